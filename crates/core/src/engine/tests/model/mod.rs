@@ -1,7 +1,7 @@
 //! The rules of a pair (R1 to R8, `docs/invariants.md`) as a model that is searched exhaustively.
 //!
 //! It has what the consensus library has: membership takes effect when an entry is *applied*, entries wait for the disk,
-//! a power loss takes what was not synced. Elections and replication are single steps; that permits more than the
+//! a power loss takes what was not synced, and so does the end of a daemon, whose resource runs on. Elections and replication are single steps; that permits more than the
 //! library does (no leases, no timeouts), never less. Each rule can be left out: then the search must find what it is for.
 //!
 //! The implementation is held against it on random traces: engines for R1 to R5 and R7 (`conformance.rs`), whole nodes for R6 and R8
@@ -10,6 +10,7 @@
 mod conformance;
 mod forget;
 mod search;
+mod steps;
 
 /// The nodes of a pair; the third is the witness.
 pub const A: usize = 0;
@@ -39,7 +40,7 @@ pub enum What {
     Begin,
     /// The witness leaves.
     RemoveWitness,
-    /// The pair: boots of both.
+    /// The pair: the lives of both (`life`).
     Pair([u8; 2]),
     /// A peer's vote is replaced: it was powered off in this boot.
     RemovePeer(usize, u8),
@@ -72,6 +73,8 @@ pub type Entry = (u8, What);
 pub struct Node {
     pub up: bool,
     pub boot: u8,
+    /// Counts the starts of its daemon within that boot.
+    session: u8,
     term: u8,
     pub leads: bool,
     pub log: Vec<Entry>,
@@ -82,6 +85,8 @@ pub struct Node {
     pub applied: usize,
     /// The peer's boot as met in this life.
     pub met: Option<u8>,
+    /// And its session.
+    met_session: u8,
     /// The boot that this node's request names, and whether the device has confirmed it.
     asked: Option<(u8, bool)>,
     /// The same of a request whose episode is over: the device goes on with it.
@@ -111,6 +116,7 @@ pub struct World {
     fences_a_neighbour: bool,
     cuts_left: u8,
     crashes_left: u8,
+    restarts_left: u8,
     broken: Option<&'static str>,
 }
 
@@ -124,6 +130,7 @@ pub enum Step {
     Apply(usize),
     Crash(usize),
     Start(usize),
+    Restart(usize),
     Cut(usize),
     Heal(usize),
     Meet(usize),
@@ -162,6 +169,10 @@ pub struct Model {
     pub terms_max: u8,
     pub entries_max: usize,
     pub crashes: u8,
+    /// So often a daemon is started anew on a machine that runs on.
+    pub restarts: u8,
+    /// What such a daemon had started is known to run on (R8, too).
+    pub outlives_daemon: bool,
     pub cuts: u8,
     /// The resource runs on the first leader already, and everybody knows.
     pub starts_with_a_holder: bool,
@@ -191,6 +202,8 @@ impl Model {
         terms_max: 4,
         entries_max: 4,
         crashes: 1,
+        restarts: 0,
+        outlives_daemon: true,
         cuts: 1,
         starts_with_a_holder: false,
         starts_after_a_return: false,
@@ -207,6 +220,11 @@ impl Model {
 
 fn link(one: usize, other: usize) -> usize {
     one + other - 1
+}
+
+/// One number for a boot and a session. That of a boot's first session is the boot's own.
+fn life(boot: u8, session: u8) -> u8 {
+    session << 4 | boot
 }
 
 pub fn peer_of(node: usize) -> usize {
@@ -235,6 +253,7 @@ impl World {
         let node = |number: usize| Node {
             up: true,
             boot: boot_of(number),
+            session: 0,
             term,
             leads: number == A,
             log: log.clone(),
@@ -243,6 +262,7 @@ impl World {
             known,
             applied: known,
             met: (number != W).then(|| boot_of(peer_of(number))),
+            met_session: 0,
             asked: None,
             earlier: None,
         };
@@ -253,6 +273,7 @@ impl World {
             runs: [model.starts_with_a_holder, false],
             cuts_left: model.cuts,
             crashes_left: model.crashes,
+            restarts_left: model.restarts,
             ..Self::default()
         };
         world.lead(A, term);
@@ -314,12 +335,12 @@ impl World {
             .is_some_and(|lives| matches!(named, Some((_, What::Pair(boots))) if *boots == lives))
     }
 
-    /// The boots of both, if this one has met its peer.
+    /// The lives of both, if this one has met its peer.
     fn lives(&self, node: usize) -> Option<[u8; 2]> {
         let own = &self.nodes[node];
-        let mut boots = [own.met?; 2];
-        boots[node] = own.boot;
-        Some(boots)
+        let mut lives = [life(own.met?, own.met_session); 2];
+        lives[node] = life(own.boot, own.session);
+        Some(lives)
     }
 
     /// R2. That no removed voter is awaited is said by the pair entry: it is proposed only then.
@@ -426,18 +447,25 @@ impl World {
     }
 
     fn goes_off(&mut self, node: usize) {
+        self.loses_memory(node);
+        self.nodes[node].up = false;
+        self.nodes[node].session = 0;
+        if node != W {
+            self.runs[node] = false;
+        }
+    }
+
+    /// Its daemon ends. What it has started runs on.
+    fn loses_memory(&mut self, node: usize) {
         let own = &mut self.nodes[node];
-        own.up = false;
         own.leads = false;
         own.asked = None;
         own.earlier = None;
         own.met = None;
+        own.met_session = 0;
         own.log.truncate(own.durable);
         own.applied = own.applied.min(own.durable);
         own.commit = own.known.min(own.durable).max(own.applied);
-        if node != W {
-            self.runs[node] = false;
-        }
     }
 
     /// Who may be running the resource, by the log of this node: its last holder, if nothing has ended that since.
@@ -484,6 +512,7 @@ impl World {
     /// The leader may have the resource run there.
     pub fn may_run(&self, model: &Model, leader: usize, on: usize) -> bool {
         match self.holder(model, leader) {
+            Some(holder) if !model.outlives_daemon && self.nodes[holder].session > 0 => true,
             // R8: unseen is not gone.
             Some(holder) if holder != on => !model.r8 && !self.reaches(leader, holder),
             _ => !self.doubts(leader),
