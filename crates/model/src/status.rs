@@ -47,6 +47,9 @@ pub struct NodeState {
 /// takes it away.
 pub const RESTART_FOR: &str = "restart-for";
 
+/// Attribute of the failure of a recurring operation: that was cancelled since. The failure counts still, and nothing recurs any more.
+pub const CANCELLED: &str = "cancelled";
+
 /// Attributes of the history that have no field of their own, in document order.
 pub type HistoryExtra = Vec<(Text, Text)>;
 
@@ -182,6 +185,14 @@ pub struct OperationHistory {
     pub secure_params: Option<Text>,
     /// Attributes without a field (`exec-time`, `migrate_source`, `migrate_target` ...).
     pub extra: HistoryExtra,
+}
+
+impl OperationHistory {
+    /// Whether it is what is left of a recurring operation that has ended (see [`CANCELLED`]).
+    #[must_use]
+    pub fn is_cancelled(&self) -> bool {
+        self.interval_ms > 0 && self.extra.iter().any(|(name, _)| name == CANCELLED)
+    }
 }
 
 /// `ticket_state`.

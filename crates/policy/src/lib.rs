@@ -67,6 +67,9 @@ pub struct Options {
     ///   nodes. Pacemaker leaves the resource running on its target meanwhile.
     /// - What others are ordered after or colocated with is not moved to a node that is no better, only less loaded. Pacemaker moves it
     ///   unless something speaks for its place (a stickiness, say), and restarts the others.
+    /// - What is ordered after a clone is restarted when all instances of that are stopped and others started. Pacemaker restarts it only
+    ///   on nodes where one starts.
+    /// - What cannot start since it is colocated with something that cannot holds up what is ordered after it.
     pub own_rules: bool,
     /// Where resources are probed although the configuration keeps the cluster from it.
     pub to_probe: Vec<ToProbe>,

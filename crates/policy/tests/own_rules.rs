@@ -237,3 +237,74 @@ fn a_guest_that_has_arrived_runs_on_while_storage_is_restarted_elsewhere() {
         show(&plan)
     );
 }
+
+/// Simulator seed 1798153249800: it ran on beside the only instance while that moved away. As long as another one stays it may.
+#[test]
+fn what_follows_a_clone_is_restarted_when_no_instance_stays() {
+    let (runs, never) = (("web", "start", 0, ""), ("web", "monitor", 7, ""));
+    for (copies, on_b, is_restarted) in [(1, never, true), (2, runs, false)] {
+        let plan = plan(
+            &format!(
+                "primitive app ocf:x:D\nprimitive web ocf:x:D\nclone webs web meta clone-max={copies}\n\
+                 location here app inf: a\nlocation away webs -inf: a\norder o Mandatory: webs app\n"
+            ),
+            &[
+                ("a", &[("app", "start", 0, ""), runs]),
+                ("b", &[("app", "monitor", 7, ""), on_b]),
+            ],
+        );
+        let web = places(&plan, ActionKind::Stop, "web", "a")[0];
+        let stops = places(&plan, ActionKind::Stop, "app", "a");
+        let is_first = stops.first().is_some_and(|app| before(&plan, *app, web));
+        assert_eq!(is_first, is_restarted, "{}", show(&plan));
+        let starts = places(&plan, ActionKind::Start, "app", "a");
+        assert_eq!(starts.len(), usize::from(is_restarted), "{}", show(&plan));
+    }
+}
+
+/// Simulator seed 1798223204023: `base` may run nowhere, so that neither the group nor `helper` starts. The clone did, without `helper`.
+#[test]
+fn what_follows_a_resource_that_a_colocation_holds_up_waits_too() {
+    let stopped = ["base", "db", "helper", "web"].map(|id| (id, "monitor", 7, ""));
+    let plan = plan(
+        "primitive db ocf:x:D\ngroup service db\nprimitive base ocf:x:D\nprimitive helper ocf:x:D\nprimitive web ocf:x:D\nclone webs web\n\
+         location nowhere base -inf: a\norder o1 Mandatory: base service\ncolocation c inf: helper service\norder o2 Mandatory: helper webs\n",
+        &[("a", &stopped)],
+    );
+    let mut actions = plan.actions.iter();
+    let starts = actions.any(|action| action.kind == ActionKind::Start);
+    assert!(!starts, "{}", show(&plan));
+}
+
+/// Simulator seed 1025: the storage is a clone, and is restarted everywhere.
+#[test]
+fn a_migration_is_given_up_when_all_instances_under_it_are_restarted() {
+    let migrated = r#"migrate_source="b" migrate_target="a""#;
+    let plan = plan(
+        "primitive base ocf:x:D op monitor interval=4\nprimitive storage ocf:x:D\nprimitive guest ocf:x:D meta allow-migrate=true\n\
+         clone storages storage\norder o1 Mandatory: base storages\norder o2 Mandatory: storages guest\n\
+         colocation c inf: guest storages\nlocation there guest inf: a\nlocation here base inf: a\n",
+        &[
+            (
+                "a",
+                &[
+                    ("base", "failed", 7, ""),
+                    ("storage", "start", 0, ""),
+                    ("guest", "monitor", 0, ""),
+                ],
+            ),
+            (
+                "b",
+                &[
+                    ("base", "monitor", 7, ""),
+                    ("storage", "start", 0, ""),
+                    ("guest", "migrate_to", 0, migrated),
+                ],
+            ),
+        ],
+    );
+    let storage = places(&plan, ActionKind::Stop, "storage", "a")[0];
+    let guest = places(&plan, ActionKind::Stop, "guest", "a");
+    let is_first = |stop: &usize| before(&plan, *stop, storage);
+    assert!(guest.first().is_some_and(is_first), "{}", show(&plan));
+}

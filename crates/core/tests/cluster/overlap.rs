@@ -243,3 +243,24 @@ fn a_migration_to_another_host_is_another_one() {
     // It is found on the first one, and starts anew: once.
     assert_eq!(cluster.count("vm start n1"), 1, "{told}");
 }
+
+/// Seed 1798153249800: the only instance of a clone is banned from its node while what needs it is starting.
+#[test]
+fn an_instance_that_a_starting_resource_needs_is_stopped_after_it() {
+    let mut cluster = cluster(
+        "primitive arbiter ocf:test:arbiter\nprimitive db ocf:test:db\nclone db-clone db meta clone-max=1\n\
+         location a arbiter inf: n1\nlocation b db-clone 50: n1\nlocation c db-clone -inf: n3\n\
+         order o Mandatory: db-clone arbiter\n",
+    );
+    cluster.run(8_000);
+    let request = Request::Ban {
+        resource: "db".to_owned(),
+        node: Some(NodeName::from("n1")),
+        expires_ms: None,
+        who: "root".to_owned(),
+    };
+    cluster.ask("n1", request);
+    cluster.run(60_000);
+    let (started, stopped) = (cluster.at("arbiter start n1"), cluster.at("db stop n1"));
+    assert!(started < stopped, "{}", cluster.text());
+}

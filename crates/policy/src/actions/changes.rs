@@ -167,7 +167,7 @@ impl<'c> World<'c> {
             if start < stop {
                 break;
             }
-            if at < start {
+            if at < start || op.is_cancelled() {
                 continue;
             }
             let interval_ms = i64::try_from(op.interval_ms).unwrap_or(0);

@@ -160,7 +160,7 @@ impl World<'_> {
                 continue;
             };
             let action = &self.actions[start];
-            if action.is(flag::OPTIONAL) || action.is(flag::PSEUDO) {
+            if action.is(flag::OPTIONAL) {
                 continue;
             }
             let needs = action.before.clone().into_iter().any(|(first, flags)| {

@@ -25,6 +25,9 @@ impl<'c> World<'c> {
             {
                 continue;
             }
+            if op.is_cancelled() {
+                continue;
+            }
             let interval = i64::try_from(op.interval_ms).unwrap_or(0);
             self.running_action(r, Task::parse(&op.operation), interval, n);
         }

@@ -158,6 +158,12 @@ impl World<'_> {
                 self.set_reason(a, Some(&reason), false);
                 self.block_dependents(a);
                 self.update_action(a);
+                if self.own_rules {
+                    // What is ordered after it may have been judged already.
+                    for at in 0..self.actions[a].after.len() {
+                        self.update_action(self.actions[a].after[at]);
+                    }
+                }
             }
         }
         for c in self.rscs[r].children.clone() {

@@ -179,6 +179,34 @@ impl World<'_> {
         }
     }
 
+    /// The first is the start of a clone of which all instances are stopped before that, and none for a failure: it counts for what follows
+    /// on any node, not only where an instance starts.
+    pub(super) fn is_interrupted(&mut self, first: ActIx, then: ActIx) -> bool {
+        let clone = self.actions[first].rsc.filter(|&r| self.is_clone(r));
+        let Some(clone) = clone.filter(|_| self.own_rules) else {
+            return false;
+        };
+        let is_own = self.actions[then].rsc.is_none_or(|r| self.uber(r) == clone);
+        let task = self.told_task(first, &self.rscs[clone].children);
+        if is_own || task.begun() != Task::Start || self.can_interleave(first, then) {
+            return false;
+        }
+        let mut is_active = false;
+        for at in 0..self.rscs[clone].children.len() {
+            let instance = self.rscs[clone].children[at];
+            if self.rscs[instance].running.is_empty() {
+                continue;
+            }
+            let stop = self.find_action(instance, Task::Stop, None);
+            let stops = stop.is_some_and(|a| self.action_flags(a, None) & flag::OPTIONAL == 0);
+            if !stops || self.rscs[instance].failed {
+                return false;
+            }
+            is_active = true;
+        }
+        is_active
+    }
+
     fn can_interleave(&self, first: ActIx, then: ActIx) -> bool {
         let (Some(f), Some(t)) = (self.actions[first].rsc, self.actions[then].rsc) else {
             return false;

@@ -164,7 +164,8 @@ impl World<'_> {
             }
             return Changed::default();
         }
-        let first_flags = self.flags_for(first, then_node);
+        let asked_for = then_node.filter(|_| !self.is_interrupted(first, then));
+        let first_flags = self.flags_for(first, asked_for);
         let then_flags = self.flags_for(then, first_node);
         self.relate(then, at, (first_flags, then_flags), trail)
     }
