@@ -126,7 +126,8 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             node,
             boot,
             wall_ms,
-        } => node_expired(state, node, boot, wall_ms),
+            staying,
+        } => node_expired(state, node, boot, wall_ms, &staying),
         Entry::Fencing(record) => fencing(state, record),
         Entry::Intents { term: of, intents } => intents_stand(state, index, term, of, intents),
         Entry::Results {

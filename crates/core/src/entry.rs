@@ -97,6 +97,10 @@ pub enum Entry {
         /// When.
         #[n(2)]
         wall_ms: i64,
+        /// What it has not stopped all the same, by the plan that it makes for itself.
+        #[n(3)]
+        #[cbor(default)]
+        staying: Vec<String>,
     },
     /// A fencing ended.
     #[n(6)]

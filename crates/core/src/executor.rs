@@ -394,7 +394,10 @@ impl Executor {
     fn enqueue(&mut self, order: Order, now: Now, out: &mut Outbox) {
         let resource = order.call.resource.clone();
         match order.call.action.as_str() {
-            "stop" | "migrate_to" => self.cancel_all(&resource, out, |_| true),
+            "stop" | "migrate_to" => {
+                self.cancel_all(&resource, out, |_| true);
+                self.end_left_look(&resource, out);
+            }
             // They would find the role gone, and count that as a failure.
             "demote" => self.cancel_all(&resource, out, |monitor| monitor.expected_rc == PROMOTED),
             // Or the greater one. The plan may not know of a monitor that was ordered a moment ago.

@@ -22,6 +22,7 @@ use crate::ids::NodeName;
 use crate::shared::Shared;
 use crate::state::{ClusterState, NodeStatus, OpRecord, Presence, ResourceRecord};
 
+pub(crate) use alone::{base, leave_alone};
 pub use alone::{
     goes_on_until_fenced, is_left_alone, is_promoted, left_alone, left_running, resting_nodes,
     runs_on, tells_promoted, what_is_left_running,

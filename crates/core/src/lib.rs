@@ -10,6 +10,7 @@ pub mod apply;
 pub mod consensus;
 pub mod contact;
 pub mod controller;
+mod cut_off;
 pub mod devices;
 pub mod document;
 pub mod engine;

@@ -190,7 +190,7 @@ impl Node {
             shown: LogIndex(0),
             show_at: None,
             checks: BTreeMap::new(),
-            local: local::LocalStop::default(),
+            local: local::LocalStop::left(&start.inventory.remembered, now.mono),
             pair_order: None,
             admissions: BTreeMap::new(),
             watchdog_until: None,
@@ -724,7 +724,7 @@ impl Node {
         Unlogged::remember(&finished.record, out);
         if self.controller.is_some() {
             self.with_controller(|controller, world| controller.fenced(&finished, world, out));
-        } else {
+        } else if !crate::seeded::has(crate::seeded::Bug::FencingUntold) {
             self.unlogged.keep(finished.record);
             self.log_fencings(out);
         }

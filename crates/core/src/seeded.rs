@@ -95,12 +95,18 @@ pub enum Bug {
     ElectionNotAwaited,
     /// A write that does not end is waited for without end.
     HungDiskAwaited,
+    /// Each start of a daemon waits anew for a lease before it stops what its node runs.
+    WaitsAnew,
+    /// Without fencing, what a lost node cannot stop is started elsewhere when its time has run out.
+    StayingReleased,
+    /// Who has had a machine fenced, and does not lead any more, tells nobody.
+    FencingUntold,
     /// An answer counts from its arrival, however old it is (the engine's tests have it: in the simulator another rule covers it).
     LateAnswerCounts,
 }
 
 /// What the simulator must find, with its name.
-pub const ALL: [(&str, Bug); 45] = [
+pub const ALL: [(&str, Bug); 48] = [
     ("R1-sends-before-durable", Bug::SendsBeforeDurable),
     ("R2-always-eligible", Bug::AlwaysEligible),
     ("R3-fences-too-early", Bug::FencesTooEarly),
@@ -146,6 +152,9 @@ pub const ALL: [(&str, Bug); 45] = [
     ("votes-kept", Bug::VotesKept),
     ("election-not-awaited", Bug::ElectionNotAwaited),
     ("hung-disk-awaited", Bug::HungDiskAwaited),
+    ("waits-anew", Bug::WaitsAnew),
+    ("staying-released", Bug::StayingReleased),
+    ("fencing-untold", Bug::FencingUntold),
 ];
 
 #[cfg(any(test, feature = "seeded-bugs"))]

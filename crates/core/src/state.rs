@@ -502,7 +502,7 @@ pub struct OpRecord {
     /// Bounded tail of its output, kept of failures only.
     #[n(11)]
     pub output: String,
-    /// `migrate_source`, `migrate_target` where it migrated.
+    /// Further attributes: `migrate_source` and `migrate_target` where it migrated, `shutdown-lock`, `cancelled`.
     #[n(12)]
     pub migration: Vec<(String, String)>,
 }

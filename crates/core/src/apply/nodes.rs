@@ -245,14 +245,19 @@ pub(super) fn node_lost(
     vec![Change::Node(node)]
 }
 
-/// Whatever it was to stop has stopped. What it leaves alone may run there for ever.
+/// Whatever it was to stop has stopped. What it leaves alone may run there for ever, and so may what a live migration was bringing: that
+/// arrives over another network, whether the node has heard of it or not.
 pub(super) fn node_expired(
     state: &mut ClusterState,
     node: NodeName,
     boot: Boot,
     wall_ms: i64,
+    staying: &[String],
 ) -> Vec<Change> {
     let applied = state.applied;
+    let is_arriving = |id: &str| state.holders[id][&node].source.is_some();
+    let stays = |id: &&str| staying.iter().any(|other| other == id) || is_arriving(id);
+    let mut kept: BTreeSet<String> = state.held_by(&node).filter(stays).map(Into::into).collect();
     let status = state.nodes.entry(node.clone()).or_default();
     if status.incarnation.boot != boot || status.presence != Presence::Lost {
         return void("the node is no longer lost");
@@ -260,8 +265,8 @@ pub(super) fn node_expired(
     status.presence = Presence::Expired;
     status.ended_at = applied;
     status.since_wall_ms = wall_ms;
-    let left_alone = std::mem::take(&mut status.left_alone);
-    forget_all_but(state, &node, &left_alone);
+    kept.append(&mut status.left_alone);
+    forget_all_but(state, &node, &kept);
     vec![Change::Node(node)]
 }
 

@@ -1,10 +1,13 @@
 //! Results of agents: the history of a node's operations, its fail counts, and who holds what.
 
+use quorate_model::status::CANCELLED;
+
 use super::nodes::device_is_back;
 use super::{Change, owed, void};
 use crate::entry::{FailureWeight, Report};
 use crate::event::{Digests, Outcome};
 use crate::ids::{Incarnation, NodeName, Term};
+use crate::orders::is_local;
 use crate::shared::Shared;
 use crate::state::{
     Certificate, ClusterState, Holder, NodeStatus, OpRecord, RECENT_MAX, ResourceRecord,
@@ -150,6 +153,13 @@ pub(crate) fn record_history(status: &mut NodeStatus, report: &Report) {
     if report.operation == "cancel" {
         if let Some(resource) = status.resources.get_mut(&report.resource) {
             resource.operations.remove(&report.key);
+            // Its failure stays, and would pass for a monitor that has to be cancelled.
+            let failure = format!("{}_last_failure_0", report.resource);
+            if let Some(failure) = resource.operations.get_mut(&failure)
+                && failure.key == report.key
+            {
+                failure.migration = vec![(CANCELLED.to_owned(), "true".to_owned())];
+            }
         }
         return;
     }
@@ -355,6 +365,11 @@ fn record_holder(
         return;
     }
     let nodes = state.holders.entry(report.resource.clone()).or_default();
+    let is_arriving = nodes.get(node).is_some_and(|own| own.source.is_some());
+    if is_arriving && is_local(&report.action) {
+        // It did not know whether the migration was over: what has arrived since is looked for.
+        return;
+    }
     if is_stopped || is_believed {
         nodes.remove(node);
     } else if let Some(holder) = nodes.get_mut(node) {

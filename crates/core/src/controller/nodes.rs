@@ -213,6 +213,7 @@ impl Controller {
                             node: name.clone(),
                             boot: incarnation.boot,
                             wall_ms: world.now.wall_ms,
+                            staying: staying(world, name),
                         },
                     );
                 }
@@ -395,6 +396,18 @@ fn gone_after(world: &World<'_>, name: &NodeName, loss: &mut Loss) -> Option<u64
     }
     // Its lease may have been extended up to the moment of the loss.
     Some(on_any_clock(2 * detection_ms + watchdog_ms))
+}
+
+/// What runs on there when that time is over. A watchdog makes an end of all that is not to be left alone.
+fn staying(world: &World<'_>, name: &NodeName) -> Vec<String> {
+    if facts::is_fencing_enabled(world.state) {
+        return Vec::new();
+    }
+    let staying = crate::cut_off::staying(world.state, name, world.now.wall_ms);
+    if !staying.is_empty() && crate::seeded::has(crate::seeded::Bug::StayingReleased) {
+        return Vec::new();
+    }
+    staying
 }
 
 /// So long it takes until this time has passed on the slowest clock, milliseconds.

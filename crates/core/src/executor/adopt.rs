@@ -4,7 +4,7 @@
 use super::{Executor, PROMOTED, Purpose, Recurring, Run, ends, is_look, monitors};
 use crate::apply::undegraded;
 use crate::entry::FailureWeight;
-use crate::event::{AgentCall, AgentResult, FoundRun, Outcome};
+use crate::event::{AgentCall, AgentResult, Effect, FoundRun, Outcome};
 use crate::ids::{Now, RunId, Term};
 use crate::message::{Order, OrderKind};
 use crate::outbox::Outbox;
@@ -97,6 +97,17 @@ impl Executor {
                 self.left_orders.insert(order.name.clone(), order);
             }
             None => self.await_run(found.run, order),
+        }
+    }
+
+    /// A monitor of an earlier session may hang until its timeout, and nobody wants to know what it says.
+    pub(super) fn end_left_look(&self, resource: &str, out: &mut Outbox) {
+        let is_it = |run: &&RunId| {
+            let known = self.runs.get(run);
+            known.is_some_and(|it| it.is_left && it.is_look && it.purpose == Purpose::Discarded)
+        };
+        if let Some(run) = self.busy.get(resource).filter(is_it) {
+            out.effect(Effect::KillAgent(*run));
         }
     }
 

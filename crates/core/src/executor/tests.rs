@@ -105,6 +105,20 @@ fn a_stop_that_hangs_across_a_restart_is_awaited_before_it_is_done_again() {
     assert_eq!(executor.kept_result("3.1.1"), Some(true));
 }
 
+/// Seed 1798223203849: the stop of a fence device waited for its board, and until then the node began nothing.
+#[test]
+fn a_stop_ends_the_monitor_that_an_earlier_session_left_running() {
+    for (action, is_ended) in [("monitor", true), ("off", false)] {
+        let mut executor = restarted(&[]);
+        executor.found(&[found(1, "", action, None)], NOW);
+        let mut out = Outbox::default();
+        executor.order(order("3.1.1", "stop"), Lease::Valid, NOW, &mut out);
+        let kills = |effect: &Effect| matches!(effect, Effect::KillAgent(RunId(1)));
+        assert_eq!(out.effects.iter().any(kills), is_ended);
+        assert_eq!(runs(&out), []);
+    }
+}
+
 #[test]
 fn a_start_whose_exit_code_is_lost_is_looked_at_and_never_done_again() {
     let mut executor = restarted(&[order("3.1.1", "start")]);

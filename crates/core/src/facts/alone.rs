@@ -114,7 +114,8 @@ pub fn left_running(state: &ClusterState) -> Vec<(&NodeName, &str)> {
     held
 }
 
-fn base(id: &str) -> &str {
+/// A resource without the number of its instance.
+pub(crate) fn base(id: &str) -> &str {
     id.split(':').next().unwrap_or(id)
 }
 
@@ -168,7 +169,7 @@ pub fn what_is_left_running(
             )
         } else {
             format!(
-                "it may be running on {node} still, which was to leave it alone when it left or was cut off"
+                "it may be running on {node} still, which was not to stop it, or could not, when it left or was cut off"
             )
         };
         let way_out = format!(
@@ -185,11 +186,16 @@ pub(super) fn leave(configuration: &mut Configuration, state: &ClusterState) {
         .into_iter()
         .map(|(_, id)| base(id))
         .collect();
-    if held.is_empty() {
+    leave_alone(configuration, &held);
+}
+
+/// These primitives are not managed, whatever is configured.
+pub(crate) fn leave_alone(configuration: &mut Configuration, ids: &[&str]) {
+    if ids.is_empty() {
         return;
     }
     each_primitive(configuration, |member| {
-        if held.contains(&member.id.as_str()) {
+        if ids.contains(&member.id.as_str()) {
             let id = format!("{}-runs-on", member.id);
             let mut set: AttributeSet = empty_set(SetKind::Meta, id.clone());
             set.pairs.push(pair_of(&id, "is-managed", "false"));

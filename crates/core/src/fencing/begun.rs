@@ -278,6 +278,13 @@ impl FencingCoordinator {
                 && !is_logged(begun, state);
             is_at_it || is_open || is_to_be_on
         });
+        for Left { begun, .. } in &mut self.notes.left {
+            // The device may be at it still, and nobody else would power on the other one of a pair.
+            let is_recent = context.now.wall_ms.abs_diff(begun.wall_ms) < ACTS_WITHIN_MS;
+            if is_recent && (context.is_reachable)(&begun.target) {
+                begun.goes_on_as(state);
+            }
+        }
         let notes = &mut self.notes;
         let left = notes.left.iter().map(|left| &left.begun);
         if notes
@@ -411,10 +418,6 @@ impl FencingCoordinator {
                 self.notes.own.push(left.begun);
                 continue;
             }
-            if is_there {
-                // The device may be at it still, and nobody else would power on the other one of a pair.
-                left.begun.goes_on_as(state);
-            }
             self.notes.left.push(left);
         }
     }
@@ -439,8 +442,8 @@ mod tests {
     use crate::state::{Evidence, FenceRecord, NodeStatus};
 
     /// n1 has begun to switch boot 2 of n2 off, and is started anew. Its log has gone on since and knows of boot 1 only: whether n2 is
-    /// powered on, by where it stands there and what was done last to end that boot; `back`: it answers at the first look.
-    fn is_powered_on(presence: Presence, action: &str, back: bool) -> bool {
+    /// powered on, by where it stands there and what was done last to end that boot; `back`: it answers so many milliseconds after that start.
+    fn is_powered_on(presence: Presence, action: &str, back: Option<u64>) -> bool {
         let (own, target) = (NodeName::from("n1"), NodeName::from("n2"));
         let begun = Begun {
             target: target.clone(),
@@ -486,8 +489,8 @@ mod tests {
             ..ClusterState::default()
         };
         let mut fencing = FencingCoordinator::new(1, &records, Millis(0));
-        let looks = [(LISTEN_MS, back), (LISTEN_MS + AGAIN_MS, false)];
-        for (mono, is_there) in looks.into_iter().skip(usize::from(!back)) {
+        let looks = [(back.unwrap_or(0), true), (LISTEN_MS + AGAIN_MS, false)];
+        for (mono, is_there) in looks.into_iter().skip(usize::from(back.is_none())) {
             let context = Context {
                 state: &state,
                 own: &own,
@@ -500,6 +503,7 @@ mod tests {
                 },
             };
             fencing.settle_begun(&context, &mut Outbox::default());
+            fencing.note(&context);
         }
         !fencing.power_ons.is_empty()
     }
@@ -507,19 +511,21 @@ mod tests {
     /// Seed 1798074851507: the boot that was to end had not joined yet.
     #[test]
     fn whose_last_boot_the_log_does_not_know_is_powered_on_if_the_one_before_was_fenced() {
-        assert!(is_powered_on(Presence::Fenced, "reboot", false));
+        assert!(is_powered_on(Presence::Fenced, "reboot", None));
         assert!(
-            !is_powered_on(Presence::Fenced, "off", false),
+            !is_powered_on(Presence::Fenced, "off", None),
             "it stays off"
         );
         let why = "there may have been more boots since, and others may have dealt with them";
-        assert!(!is_powered_on(Presence::Online, "reboot", false), "{why}");
+        assert!(!is_powered_on(Presence::Online, "reboot", None), "{why}");
     }
 
     /// The machine answered when the daemon had just been started anew, and then its device was done with the power-off that an earlier life
     /// had begun: of a pair nobody was left who could power it on.
     #[test]
     fn who_answers_while_a_device_may_be_at_it_is_looked_after_for_longer() {
-        assert!(is_powered_on(Presence::Online, "on", true));
+        assert!(is_powered_on(Presence::Online, "on", Some(LISTEN_MS)));
+        // Seed 1798223209847: and was off again before this daemon had listened for it.
+        assert!(is_powered_on(Presence::Online, "on", Some(LISTEN_MS / 2)));
     }
 }

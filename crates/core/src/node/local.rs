@@ -1,36 +1,48 @@
 //! Without quorum: what this node does by itself (`no-quorum-policy`), once its lease is gone and no fencing
 //! of its peer is under way that would bring the quorum back.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_policy::Options;
 use quorate_policy::plan::ActionKind;
 
-use crate::apply::{rc_and_status, record_history};
+use crate::apply::{is_failure, rc_and_status, record_history};
+use crate::cut_off;
 use crate::engine::Blocked;
-use crate::event::{AgentCall, LogLevel};
-use crate::executor::{Executor, Lease};
+use crate::event::{AgentCall, Effect, LogLevel};
+use crate::executor::Lease;
 use crate::facts::{self, Quorum};
-use crate::ids::{Millis, NodeName};
-use crate::orders::{self, local_name};
+use crate::ids::Millis;
+use crate::orders::{self, is_local, local_name};
 use crate::outbox::Outbox;
 use crate::runner::{Runner, Step, is_free, runs_on};
-use crate::state::{ClusterState, MemberRole, NodeStatus, Presence};
+use crate::state::{ClusterState, MemberRole, NodeStatus, OpRecord};
 
 use super::Node;
 
 /// Between two looks.
 const LOOK_MS: u64 = 500;
+/// Under this name a wait is remembered on this boot.
+const WAIT: &str = "without-lease";
+
+/// How long a node has done without a lease. The others count on its end: it does not begin anew with each start of the daemon.
+#[derive(Clone, Copy, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+struct Wait {
+    /// On the clock of this boot, which all its daemons share.
+    #[n(0)]
+    since_ms: u64,
+    /// It has found a leader again since its lease ended: that one had the time to give it another.
+    #[n(1)]
+    is_renewed: bool,
+}
 
 /// A local stop under way.
 #[derive(Default)]
 pub(super) struct LocalStop {
-    /// Without quorum since then.
-    since: Option<Millis>,
+    wait: Option<Wait>,
+    /// What outlives this daemon of it.
+    remembered: Option<Wait>,
     /// It hears of a leader.
     has_leader: bool,
-    /// It has found one again since its lease ended: that one had the time to give it another.
-    has_waited: bool,
     runner: Option<Runner>,
     look_at: Option<Millis>,
     number: u64,
@@ -38,6 +50,28 @@ pub(super) struct LocalStop {
 }
 
 impl LocalStop {
+    /// With what an earlier daemon of this boot has left.
+    pub(super) fn left(remembered: &BTreeMap<String, Vec<u8>>, now: Millis) -> Self {
+        let bytes = remembered.get(WAIT);
+        Self {
+            // Not before the shell has told what runs still.
+            look_at: bytes.map(|_| now.plus(1)),
+            remembered: bytes.and_then(|bytes| minicbor::decode(bytes).ok()),
+            ..Self::default()
+        }
+    }
+
+    fn remember(&mut self, wait: Option<Wait>, out: &mut Outbox) {
+        if std::mem::replace(&mut self.remembered, wait) == wait {
+            return;
+        }
+        let encode = |wait| minicbor::to_vec(wait).expect("encoding into memory cannot fail");
+        out.effect(Effect::Remember {
+            key: WAIT.to_owned(),
+            value: wait.map(encode),
+        });
+    }
+
     /// When it needs the next tick.
     pub(super) fn deadline(&self) -> Millis {
         self.look_at.unwrap_or(Millis(u64::MAX))
@@ -50,28 +84,14 @@ impl Node {
         let now = self.now.mono;
         // Not whether it hears of a leader: one that does not hear this node gives it no lease, and has others start what it runs.
         if self.lease() == Lease::Valid || self.held_here().is_empty() {
+            self.local.remember(None, out);
             self.local = LocalStop {
                 number: self.local.number,
                 ..LocalStop::default()
             };
             return;
         }
-        // A member without a vote notices later that there is no leader: what counts is the end of its lease.
-        let lease = self.engine.as_ref().and_then(super::Engine::lease_until);
-        let earliest = Millis(now.0.saturating_sub(self.settings.detection_ms));
-        // Who hears its leader all the same has slept perhaps, and is about to get a lease again.
-        let began = match lease {
-            Some(until) if self.leader.is_none() => until.clamp(earliest, now),
-            _ => now,
-        };
-        let has_leader = self.leader.is_some();
-        let had_leader = std::mem::replace(&mut self.local.has_leader, has_leader);
-        let is_found_again = has_leader && !had_leader && self.local.since.is_some();
-        if is_found_again && !self.local.has_waited {
-            self.local.has_waited = true;
-            self.local.since = Some(now);
-        }
-        let since = *self.local.since.get_or_insert(began);
+        let since = self.waits_since(out);
         if self.local.look_at.is_some_and(|at| at > now) {
             return;
         }
@@ -81,10 +101,14 @@ impl Node {
         }
         let held = self.held_here();
         let is_left_alone = |id: &String| facts::is_left_alone(&self.state, &self.name, id);
-        if self.local.has_told && held.iter().all(is_left_alone) {
+        if held.iter().all(is_left_alone) {
             // When it is back it hears of the maintenance's end before it has a lease.
-            self.local.since = Some(now);
-            return;
+            if let Some(wait) = &mut self.local.wait {
+                wait.since_ms = now.0;
+            }
+            if self.local.has_told {
+                return;
+            }
         }
         if !self.local.has_told {
             self.local.has_told = true;
@@ -113,6 +137,41 @@ impl Node {
             self.plan_locally();
         }
         self.drive_locally(out);
+    }
+
+    /// Since when this node has done without a lease.
+    fn waits_since(&mut self, out: &mut Outbox) -> Millis {
+        let now = self.now.mono;
+        // A member without a vote notices later that there is no leader: what counts is the end of its lease.
+        let lease = self.engine.as_ref().and_then(super::Engine::lease_until);
+        let earliest = Millis(now.0.saturating_sub(self.settings.detection_ms));
+        // Who hears its leader all the same has slept perhaps, and is about to get a lease again.
+        let began = match lease {
+            Some(until) if self.leader.is_none() => until.clamp(earliest, now),
+            _ => now,
+        };
+        let is_forgotten = |_: &Wait| crate::seeded::has(crate::seeded::Bug::WaitsAnew);
+        let earlier = || self.local.remembered.filter(|wait| !is_forgotten(wait));
+        let known = self.local.wait.or_else(earlier);
+        let has_leader = self.leader.is_some();
+        let had_leader = std::mem::replace(&mut self.local.has_leader, has_leader);
+        let wait = match known {
+            Some(wait) if wait.is_renewed || had_leader || !has_leader => wait,
+            Some(_) => Wait {
+                since_ms: now.0,
+                is_renewed: true,
+            },
+            None => Wait {
+                since_ms: began.0,
+                is_renewed: false,
+            },
+        };
+        self.local.wait = Some(wait);
+        // Where nobody counts on its end, a daemon that was started anew has all its time to find the others.
+        if self.is_succeeded_unfenced() {
+            self.local.remember(Some(wait), out);
+        }
+        Millis(wait.since_ms)
     }
 
     /// What this boot may be running: what the log says, and what was begun or stopped here since.
@@ -191,18 +250,13 @@ impl Node {
     }
 
     fn plan_locally(&mut self) {
-        let alone = alone(&self.state, &self.name, &self.executor);
-        let mut cib = facts::cib(&alone, Quorum::Lost, self.now.wall_ms);
+        let wall_ms = self.now.wall_ms;
+        let alone = self.state_alone();
+        let mut cib = facts::cib(&alone, Quorum::Lost, wall_ms);
         if self.is_succeeded_unfenced() {
-            facts::set_option(&mut cib.configuration, "no-quorum-policy", "stop");
+            cut_off::has_to_stop(&mut cib);
         }
-        let options = Options {
-            now: self.now.wall_ms / 1_000,
-            own_rules: true,
-            to_probe: facts::to_probe(&alone, &[]),
-            ..Options::default()
-        };
-        let mut plan = orders::without_numbers((self.scheduler)(&cib, &options));
+        let mut plan = cut_off::plan(&alone, &cib, wall_ms, self.scheduler);
         if plan.actions.iter().any(|action| !action.inputs.is_empty())
             && crate::seeded::has(crate::seeded::Bug::LocalStopUnordered)
         {
@@ -289,48 +343,58 @@ impl Node {
         }
         self.local.runner = Some(runner);
     }
-}
 
-/// The state as this node must act on it alone: the others are gone, and of its own resources runs what the log says
-/// that it may hold, and what was begun here since, whether the log has it yet or not.
-fn alone(state: &ClusterState, own: &NodeName, executor: &Executor) -> ClusterState {
-    let mut alone = state.clone();
-    // What they held is no reason to leave it alone here: a resource may just have come from there.
-    for nodes in alone.holders.values_mut() {
-        nodes.retain(|name, _| name == own);
-    }
-    for (name, node) in &mut alone.nodes {
-        if name != own {
-            node.presence = Presence::Left;
-            node.resources.clear();
-            continue;
+    /// The state as this node must act on it alone, with what was begun here, whether the log has it yet or not.
+    fn state_alone(&self) -> ClusterState {
+        let mut alone = cut_off::state_of(&self.state, &self.name);
+        let Some(node) = alone.nodes.get_mut(&self.name) else {
+            return alone;
+        };
+        // A failure that blocks (`on-fail=block`) the others may not know of, or an operator has had it forgotten since. Only what fails
+        // on the way down counts then.
+        let forgets_failures = self.is_succeeded_unfenced();
+        if forgets_failures {
+            for resource in self.state.held_by(&self.name) {
+                forget_failures(node, resource);
+            }
         }
-        // The log may say already that it was lost: of such a node nothing would be stopped.
-        node.presence = Presence::Online;
-        if crate::seeded::has(crate::seeded::Bug::LocalStopForgets) {
-            continue;
+        if crate::seeded::has(crate::seeded::Bug::LocalStopForgets)
+            || crate::seeded::has(crate::seeded::Bug::UnrecordedForgotten)
+        {
+            return alone;
         }
-        let held = state
-            .holders
-            .iter()
-            .filter(|(_, nodes)| nodes.contains_key(own));
-        for (resource, _) in held {
-            node.has_begun(resource);
-        }
-        if crate::seeded::has(crate::seeded::Bug::UnrecordedForgotten) {
-            continue;
-        }
-        for resource in executor.monitored_resources() {
+        for resource in self.executor.monitored_resources() {
             node.has_begun(&resource);
         }
-        for report in executor.unrecorded() {
+        for report in self.executor.unrecorded() {
             record_history(node, report);
+            let has_failed = is_failure(report.result.outcome, report.expected_rc);
+            if forgets_failures && has_failed && !is_local(&report.action) {
+                forget_failures(node, &report.resource);
+            }
         }
-        for call in executor.begun() {
+        for call in self.executor.begun() {
             begins(node, call);
         }
+        alone
     }
-    alone
+}
+
+/// It counts as running, and well.
+fn forget_failures(node: &mut NodeStatus, resource: &str) {
+    let Some(record) = node.resources.get_mut(resource) else {
+        return;
+    };
+    let failure = record.operations.get(&format!("{resource}_last_failure_0"));
+    // A probe that finds it running has not failed, whatever was expected of it.
+    let has_found = |known: &OpRecord| {
+        known.operation == "monitor" && known.status == 0 && matches!(known.rc, 0 | 8)
+    };
+    if let Some(call_id) = failure.filter(|it| !has_found(it)).map(|it| it.call_id) {
+        let operations = &mut record.operations;
+        operations.retain(|_, operation| operation.call_id != call_id);
+        node.has_begun(resource);
+    }
 }
 
 /// A call that was begun here, with what runs it.

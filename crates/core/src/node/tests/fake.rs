@@ -1,10 +1,16 @@
 //! An engine that keeps what it is given: the harness is the log.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use crate::engine::{EngineInput, EngineOutput, EngineStart};
 use crate::ids::{Lineage, LogIndex, Millis, NodeName, Term};
 use crate::store::StoreError;
+
+thread_local! {
+    /// Whether the next engine has a lease from its first step on.
+    pub static STARTS_WITH_LEASE: Cell<bool> = const { Cell::new(true) };
+}
 
 /// Stands in for the engine.
 #[derive(Debug)]
@@ -24,7 +30,7 @@ impl Engine {
     pub fn start(start: EngineStart, now: Millis) -> Result<(Self, Vec<EngineOutput>), StoreError> {
         let engine = Self {
             inputs: Vec::new(),
-            has_lease: true,
+            has_lease: STARTS_WITH_LEASE.replace(true),
             heard: None,
             applied: BTreeMap::new(),
             now,

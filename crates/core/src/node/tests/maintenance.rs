@@ -316,3 +316,29 @@ primitive st2 stonith:external/ipmi params hostname=n2
         assert_eq!(places, expected, "{}", cluster.trace.join("\n"));
     }
 }
+
+/// Seed 1798223210661: its failure passed for a monitor that runs. That was cancelled again and again, until the leader paused.
+#[test]
+fn a_monitor_that_has_failed_is_cancelled_once_and_begun_again() {
+    let text = "primitive db ocf:sim:Database op monitor interval=10s on-fail=ignore\n\
+                location here db inf: n1\nproperty stonith-enabled=false\n";
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], text);
+    cluster.run(1_000);
+    let fails = [1; 2].into();
+    cluster.scripted.insert("db monitor n1".to_owned(), fails);
+    cluster.run(10_000);
+    let before = cluster.state().next_transition;
+    for (switch, monitors) in [(Switch::On, 0), (Switch::Off, 1)] {
+        let request = Request::Maintenance {
+            node: Some("n1".into()),
+            switch,
+            who: "root".to_owned(),
+        };
+        cluster.ask("n1", request);
+        cluster.run(1_000);
+        let remembered = cluster.hosts["n1"].tmpfs.keys();
+        let running = remembered.filter(|key| key.starts_with("monitor/"));
+        assert_eq!(running.count(), monitors, "{}", cluster.trace.join("\n"));
+    }
+    assert!(cluster.state().next_transition < before + 8);
+}

@@ -21,6 +21,7 @@ mod readings;
 mod restarts;
 mod returns;
 mod runners;
+mod staying;
 mod topologies;
 mod unfenced;
 mod unprobed;
@@ -218,6 +219,12 @@ impl Cluster {
     }
 
     fn start_daemon(&mut self, name: &str) {
+        self.starts_from_genesis(name, true);
+        self.catch_up(name);
+        self.meets_the_others(name);
+    }
+
+    fn starts_from_genesis(&mut self, name: &str, has_lease: bool) {
         let now = self.clock();
         let host = self.hosts.get_mut(name).expect("known host");
         let incarnation = Incarnation {
@@ -265,6 +272,7 @@ impl Cluster {
             },
             speaks: Level::CURRENT,
         };
+        fake::STARTS_WITH_LEASE.set(has_lease);
         let (node, effects) = Node::start_with(start, now, quorate_policy::schedule);
         host.node = Some(node);
         host.applied = 0;
@@ -289,7 +297,10 @@ impl Cluster {
                 tag: None,
             },
         );
-        self.catch_up(name);
+    }
+
+    fn meets_the_others(&mut self, name: &str) {
+        let incarnation = self.incarnation(name);
         let others: Vec<String> = self
             .alive()
             .into_iter()
@@ -819,6 +830,17 @@ impl Cluster {
             self.elect();
         }
         self.start_daemon(name);
+    }
+
+    /// The same where it reaches nobody: it finds so many entries on its disk.
+    fn restart_cut_off(&mut self, name: &str, entries: usize) {
+        self.hosts.get_mut(name).expect("known host").session += 1;
+        self.starts_from_genesis(name, false);
+        self.cut_off.remove(name);
+        self.held_from = Some(entries);
+        self.catch_up(name);
+        self.held_from = None;
+        self.cut_off.insert(name.to_owned());
     }
 
     fn ask(&mut self, name: &str, request: Request) -> Option<Response> {

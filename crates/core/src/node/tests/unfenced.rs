@@ -8,7 +8,7 @@ use crate::state::Presence;
 const ALL: [&str; 3] = ["address", "db", "fs"];
 
 /// Three nodes without fencing; n1 runs the group, n2 leads.
-fn with(more: &str) -> Cluster {
+pub(super) fn with(more: &str) -> Cluster {
     let text = format!("{GROUP}property stonith-enabled=false {more}\n");
     let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
     cluster.run(3_000);
@@ -19,7 +19,7 @@ fn with(more: &str) -> Cluster {
 }
 
 /// The others hear nothing of it, and it gets no lease.
-fn is_lost(cluster: &mut Cluster, node: &str) {
+pub(super) fn is_lost(cluster: &mut Cluster, node: &str) {
     silent(cluster, node);
     cluster.engine_of(node).has_lease = false;
     cluster.step(node, Event::Tick);
@@ -159,7 +159,7 @@ location fs-on-n1 fs 100: n1
 /// No device in either: fencing is switched off, or watchdogs are counted on.
 const UNFENCED: [&str; 2] = ["property stonith-enabled=false\n", "# no devices\n"];
 
-fn applies(cluster: &mut Cluster, text: &str) {
+pub(super) fn applies(cluster: &mut Cluster, text: &str) {
     let request = Request::Apply {
         text: text.to_owned(),
         based_on: None,
@@ -171,7 +171,7 @@ fn applies(cluster: &mut Cluster, text: &str) {
     cluster.run(100);
 }
 
-fn confirms(cluster: &mut Cluster, node: &str) -> Option<Response> {
+pub(super) fn confirms(cluster: &mut Cluster, node: &str) -> Option<Response> {
     let request = Request::confirm_fenced(node.into(), "root".to_owned());
     let reply = cluster.ask("n2", request);
     cluster.run(5_000);
@@ -189,7 +189,7 @@ fn with_two(text: &str) -> Cluster {
 }
 
 /// What runs on the two that were not cut off.
-fn elsewhere(cluster: &Cluster) -> Vec<&str> {
+pub(super) fn elsewhere(cluster: &Cluster) -> Vec<&str> {
     let mut active = cluster.active_on("n2");
     active.extend(cluster.active_on("n3"));
     active.sort_unstable();

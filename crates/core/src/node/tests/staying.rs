@@ -1,0 +1,175 @@
+//! Without fencing the others start what a lost node has had the time to stop. So it must stop that, whatever befalls it meanwhile, and what
+//! it cannot or may not stop must start nowhere else. The harness fails on a second owner.
+
+use super::finds::{GROUP, answers};
+use super::unfenced::{applies, confirms, elsewhere, is_lost, with};
+use super::*;
+use crate::seeded::{Bug, Careless};
+
+const UNFENCED: &str = "property stonith-enabled=false\n";
+const DB: &str = "primitive db ocf:sim:Database op monitor interval=10s\n";
+
+/// n1 runs a file system, an address and a database, each by itself; n2 leads.
+fn apart(db: &str, more: &str) -> (Cluster, String) {
+    let group = "group all fs address db\nlocation all-on-n1 all 100: n1\n";
+    let places = "location fs-on-n1 fs 100: n1\nlocation address-on-n1 address 100: n1\nlocation db-on-n1 db 100: n1\n";
+    let text = GROUP.replace(group, places).replace(DB, db) + more + UNFENCED;
+    let mut cluster = with("");
+    applies(&mut cluster, &text);
+    cluster.run(1_000);
+    assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
+    (cluster, text)
+}
+
+fn is_cut_off(cluster: &mut Cluster) {
+    cluster.cut_off.insert("n1".to_owned());
+    is_lost(cluster, "n1");
+}
+
+/// What stays on n1 starts elsewhere when an operator has vouched for that, and the status says so until then.
+#[track_caller]
+fn stays_until_vouched(cluster: &mut Cluster, staying: &[&str]) {
+    cluster.run(400_000);
+    let told = cluster.trace.join("\n");
+    assert_eq!(cluster.active_on("n1"), staying, "{told}");
+    let last = cluster.state().ledger.back().expect("a decision");
+    for id in ["address", "db", "fs"] {
+        let stays = staying.contains(&id);
+        assert_eq!(elsewhere(cluster).contains(&id), !stays, "{id}\n{told}");
+        let mut blocked = last.blocked.iter();
+        let is_told = blocked.any(|(what, _, out)| what == id && out.contains("fence confirm n1"));
+        assert_eq!(is_told, stays, "{id}: {last:?}");
+    }
+    cluster.cut("n1");
+    confirms(cluster, "n1");
+    assert!(elsewhere(cluster).contains(&"fs"), "{told}");
+}
+
+/// The harness begins on 2023-11-14 at 22:30:00 UTC. What the rule had left alone started elsewhere in the moment in which it ended, and in
+/// which the lost node began to stop it.
+#[test]
+fn what_a_rule_leaves_alone_stays() {
+    let windows = [
+        "date lt \"2023-11-14 22:34:00Z\"",
+        // It begins while the database is still being stopped.
+        "date gt \"2023-11-14 22:30:10Z\"",
+    ];
+    for window in windows {
+        let ruled = format!("meta rule {window} is-managed=false op monitor");
+        let fs = "primitive fs ocf:sim:Mount op monitor";
+        let (mut cluster, text) = apart(DB, "order fs-first Mandatory: fs db\n");
+        let text = text.replace(fs, &fs.replace("op monitor", &ruled));
+        applies(&mut cluster, &text);
+        cluster.slow.insert("db stop".to_owned(), 15_000);
+        cluster.slow.insert("fs stop".to_owned(), 15_000);
+        is_cut_off(&mut cluster);
+        cluster.run(400_000);
+        assert!(!elsewhere(&cluster).contains(&"fs"), "{window}");
+        assert!(cluster.state().holders.contains_key("fs"), "{window}");
+    }
+}
+
+/// The file system cannot be stopped under it. Both were started on a second node.
+#[test]
+fn what_has_failed_to_stop_stays() {
+    let (mut cluster, text) = apart(DB, "order fs-first Mandatory: fs db\n");
+    let fails = [1; 100].into();
+    cluster.scripted.insert("db stop n1".to_owned(), fails);
+    applies(&mut cluster, &format!("{text}location away db -inf: n1\n"));
+    cluster.run(5_000);
+    is_cut_off(&mut cluster);
+    stays_until_vouched(&mut cluster, &["db", "fs"]);
+}
+
+/// Nobody else can know of that failure: it is no reason to leave the database running.
+#[test]
+fn what_fails_when_its_node_is_cut_off_is_stopped_although_it_is_to_be_blocked() {
+    let blocks = DB.replace("interval=10s", "interval=100ms on-fail=block");
+    let (mut cluster, _) = apart(&blocks, "");
+    is_cut_off(&mut cluster);
+    let fails = [1; 100].into();
+    cluster.scripted.insert("db monitor n1".to_owned(), fails);
+    stays_until_vouched(&mut cluster, &[]);
+}
+
+/// Each start of it waited anew for a leader.
+#[test]
+fn a_daemon_that_dies_again_and_again_stops_what_it_runs_in_time() {
+    let mut cluster = with("");
+    let known = cluster.hosts["n1"].applied;
+    is_cut_off(&mut cluster);
+    for _ in 0..400 {
+        cluster.run(600);
+        cluster.restart_cut_off("n1", known);
+    }
+    assert_eq!(elsewhere(&cluster), ["address", "db", "fs"]);
+}
+
+/// What it had waited in an earlier silence does not count: it is about to get a lease.
+#[test]
+fn a_restarted_daemon_that_had_a_lease_waits_for_the_next_one() {
+    let mut cluster = with("");
+    cluster.engine_of("n1").has_lease = false;
+    cluster.step("n1", Event::Tick);
+    cluster.run(500);
+    cluster.engine_of("n1").has_lease = true;
+    cluster.run(60_000);
+    let known = cluster.hosts["n1"].applied;
+    cluster.restart_cut_off("n1", known);
+    cluster.run(900);
+    assert_eq!(cluster.count("db stop n1"), 0);
+}
+
+/// n1 is cut off while a machine is on its way there from n3, and has stopped what it knew of when that arrives.
+fn arrives_too_late(more: &str) -> Cluster {
+    let text = format!("primitive vm ocf:sim:Machine meta allow-migrate=true\n{more}");
+    let mut cluster = Cluster::new(
+        &["n1", "n2", "n3"],
+        &format!("{text}location l vm 100: n3\n"),
+    );
+    cluster.elect_node("n2");
+    cluster.run(2_000);
+    cluster.slow.insert("vm migrate_to".to_owned(), 8_000);
+    applies(&mut cluster, &format!("{text}location l vm 100: n1\n"));
+    is_cut_off(&mut cluster);
+    cluster.run(7_000);
+    assert_eq!(cluster.count("vm migrate_to n3"), 0);
+    cluster.run(1_000);
+    assert_eq!(cluster.count("vm migrate_to n3"), 1);
+    let host = cluster.hosts.get_mut("n1").expect("known host");
+    host.active.insert("vm".to_owned());
+    cluster
+}
+
+/// Seed 1798223203083: the node's word that it had stopped the machine counted, and that was started a second time.
+#[test]
+fn what_may_have_arrived_after_its_stop_is_looked_for() {
+    for more in [UNFENCED, NO_DEVICES] {
+        for away_ms in [1_000, 400_000] {
+            let mut cluster = arrives_too_late(&format!("{more}\n"));
+            cluster.run(away_ms);
+            assert!(elsewhere(&cluster).is_empty(), "{more}");
+            cluster.cut_off.clear();
+            cluster.engine_of("n1").has_lease = true;
+            cluster.catch_up("n1");
+            answers(&mut cluster, "n1");
+            cluster.run(20_000);
+            let told = cluster.trace.join("\n");
+            assert_eq!(cluster.active_on("n1"), ["vm"], "{more}{told}");
+        }
+    }
+}
+
+#[test]
+#[should_panic = "is active on"]
+fn who_waits_anew_at_each_start_has_a_second_owner() {
+    let _bug = Careless::with(Bug::WaitsAnew);
+    a_daemon_that_dies_again_and_again_stops_what_it_runs_in_time();
+}
+
+#[test]
+#[should_panic = "is active on"]
+fn so_has_what_is_released_although_it_stays() {
+    let _bug = Careless::with(Bug::StayingReleased);
+    what_has_failed_to_stop_stays();
+}
