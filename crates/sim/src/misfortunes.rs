@@ -212,6 +212,44 @@ pub fn draw_left_off(origin: &Rng, shape: &Shape, until: Time, steps: &mut Vec<S
     story.at + 30 * SECOND
 }
 
+/// Of seeds without fencing, those in which something keeps a machine that is cut off from stopping what it runs.
+const SOME_UNFENCED: Rate = Rate::percent(35);
+
+/// The database's machine is cut off for longer than the others wait for it. Its daemon dies again and again meanwhile, or a member of the
+/// group has failed to stop before that. Gives the time at which it is over.
+pub fn draw_cannot_stop(origin: &Rng, shape: &Shape, until: Time, steps: &mut Vec<Step>) -> Time {
+    let mut rng = origin.fork("cannot stop");
+    if !rng.chance(SOME_UNFENCED) {
+        return until;
+    }
+    steps.clear();
+    let mut story = Story::begin(8_000..14_000, rng, shape, steps);
+    let host = Host(0);
+    let is_blocked = story.rng.chance(Rate::percent(50));
+    if is_blocked {
+        let stop = Fault::Agent {
+            resource: (*story.rng.pick(&["disk", "address", "db"])).to_owned(),
+            action: "stop",
+            manner: Manner::Fails,
+        };
+        story.now(300_000..300_001, stop);
+        story.now(10_000..200_000, Fault::Operate(Operation::Standby(host)));
+        // What fails when nobody hears of it is the risk of who has switched fencing off.
+        story.at += story.rng.between(8_000, 10_000) * MS;
+    }
+    let cut = Fault::Isolate {
+        host,
+        links: 3,
+        from_bmcs: false,
+    };
+    story.now(120_000..220_000, cut);
+    if !is_blocked {
+        story.at += story.rng.below(1_500) * MS;
+        story.now(120_000..220_000, Fault::CrashLoop(host));
+    }
+    story.at + 220 * SECOND
+}
+
 struct Story<'s> {
     rng: Rng,
     servers: u64,

@@ -171,6 +171,7 @@ fn named(fault: &mut Fault) -> Vec<&mut Host> {
     match fault {
         Fault::PowerLoss { host, .. }
         | Fault::DaemonKill(host)
+        | Fault::CrashLoop(host)
         | Fault::Pause(host)
         | Fault::Standstill(host)
         | Fault::Hiccup(host)

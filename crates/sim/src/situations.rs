@@ -3,13 +3,14 @@
 use crate::scenario::Moment;
 
 /// What the world counts beside the faults that followed a moment.
-const SEEN: [&str; 51] = [
+const SEEN: [&str; 52] = [
     "a BMC lied fully",
     "a BMC said no and powered off later",
     "a BMC said yes and did nothing",
     LEADER_LOST,
     BACK_EARLY,
     "a cluster met with nothing but slowness",
+    "a daemon died again and again",
     "a daemon too old for its cluster refused to go on",
     "a device that lied fully was found out",
     "a fenced machine was left to the next leader",

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_core::event::Outcome;
 use quorate_core::ids::{Boot, Session};
+use quorate_core::state::FenceRecord;
 
 use crate::time::{SECOND, Time};
 
@@ -482,6 +483,13 @@ pub enum Fact {
         index: u64,
         /// Digest of the state.
         digest: u64,
+    },
+    /// A leader showed the history of fencings.
+    HistoryShown {
+        /// After which entry.
+        index: u64,
+        /// Newest last.
+        records: Vec<FenceRecord>,
     },
     /// A node's disk says that an entry is committed.
     Committed {

@@ -4,6 +4,7 @@
 mod exclusive;
 mod fencing;
 mod gate;
+mod history;
 mod holders;
 mod leases;
 pub mod liveness;
@@ -32,10 +33,11 @@ pub struct Violation {
 
 /// What can be made good: a service was late, stopped for nothing or not looked at, or somebody was told something wrong. All else is two
 /// owners, two histories, a daemon that ends by itself, or an acknowledged change lost.
-const MENDABLE: [&str; 11] = [
+const MENDABLE: [&str; 12] = [
     "fencing",
     "founding",
     "gate",
+    "history",
     "joining",
     "liveness",
     "monitored",
@@ -79,6 +81,7 @@ pub fn all() -> Vec<Box<dyn Checker>> {
         Box::<once::Once>::default(),
         Box::<order::Order>::default(),
         Box::<fencing::Fencing>::default(),
+        Box::<history::History>::default(),
         Box::<liveness::Liveness>::default(),
         Box::<monitored::Monitored>::default(),
         Box::<rows::Rows>::default(),

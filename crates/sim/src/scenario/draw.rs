@@ -16,7 +16,7 @@ use crate::{misfortunes, repairs, undertakings};
 pub struct FaultRates(pub Vec<(FaultKind, Rate)>);
 
 /// Kinds that came later: drawn apart, so that a seed without them does what it did before there were any.
-const LATER: [FaultKind; 8] = [
+const LATER: [FaultKind; 9] = [
     FaultKind::Standstill,
     FaultKind::AgentLies,
     FaultKind::BmcLiesFully,
@@ -25,6 +25,7 @@ const LATER: [FaultKind; 8] = [
     FaultKind::Load,
     FaultKind::DiskStalls,
     FaultKind::DiskHangs,
+    FaultKind::CrashLoop,
 ];
 
 /// The most that a clock runs fast or slow: two of them differ by no more than leases bear (2 %).
@@ -161,7 +162,8 @@ impl Scenario {
                 steps.retain(|step| step.fault.leaves_time_to_stop());
                 hands::draw_changes(&origin, &shape, faults_until, &mut steps);
                 hands::draw_commands(&origin, &shape, faults_until, &mut steps);
-                return hands::draw_unheard(&origin, &shape, faults_until, &mut steps);
+                let until = hands::draw_unheard(&origin, &shape, faults_until, &mut steps);
+                return misfortunes::draw_cannot_stop(&origin, &shape, until, &mut steps);
             }
             let until = misfortunes::draw(&origin, &shape, faults_until, &mut steps);
             let until = undertakings::draw(&origin, &mut shape, until, &mut steps);
@@ -383,6 +385,7 @@ fn draw_fault(rng: &mut Rng, shape: &Shape, kind: FaultKind) -> Option<Fault> {
             bmc_too: rng.chance(Rate::percent(20)),
         },
         FaultKind::DaemonKill => Fault::DaemonKill(host),
+        FaultKind::CrashLoop => Fault::CrashLoop(host),
         FaultKind::Pause => Fault::Pause(host),
         // Recovery without a fence device rests on a watchdog, which counts on real hardware only: that has a clock of its own.
         FaultKind::Standstill if shape.watchdog && !shape.all_have_devices() => return None,

@@ -17,6 +17,8 @@ pub enum Fault {
     Blackout,
     /// The daemon is killed; the resources go on. It is back when the fault heals.
     DaemonKill(Host),
+    /// The daemon dies again and again within a second of its start, and is started anew at once.
+    CrashLoop(Host),
     /// Nothing runs on the machine for a while; its clocks run on.
     Pause(Host),
     /// The machine is stopped as a virtual machine is: its clocks stand still, and it cannot know that it stood.
@@ -124,6 +126,7 @@ impl Fault {
             Self::Operate(operation) => is_safe(operation),
             Self::PowerLoss { .. }
             | Self::Blackout
+            | Self::CrashLoop(_)
             | Self::Hiccup(_)
             | Self::Load(_)
             | Self::Lag(_)

@@ -131,6 +131,7 @@ impl Fault {
         match self {
             Self::PowerLoss { host, .. }
             | Self::DaemonKill(host)
+            | Self::CrashLoop(host)
             | Self::Pause(host)
             | Self::Standstill(host)
             | Self::Hiccup(host)

@@ -12,6 +12,8 @@ pub enum FaultKind {
     Blackout,
     /// A daemon is killed.
     DaemonKill,
+    /// A daemon dies again and again.
+    CrashLoop,
     /// A machine stands still for a while.
     Pause,
     /// Its clocks do, too.
@@ -75,7 +77,7 @@ pub enum FaultKind {
 }
 
 /// All kinds with their names. New ones come last: each draws after those before it.
-pub const KINDS: [(FaultKind, &str); 33] = [
+pub const KINDS: [(FaultKind, &str); 34] = [
     (FaultKind::PowerLoss, "power-loss"),
     (FaultKind::Blackout, "blackout"),
     (FaultKind::DaemonKill, "daemon-kill"),
@@ -109,6 +111,7 @@ pub const KINDS: [(FaultKind, &str); 33] = [
     (FaultKind::Load, "load"),
     (FaultKind::DiskStalls, "disk-stalls"),
     (FaultKind::DiskHangs, "disk-hangs"),
+    (FaultKind::CrashLoop, "crash-loop"),
 ];
 
 /// Where a scenario has a rate.

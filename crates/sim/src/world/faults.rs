@@ -15,6 +15,9 @@ use crate::truth::{Fact, Host, PowerCause, Stage};
 /// another one.
 const ASTRAY: Time = 3 * SECOND;
 
+/// So long after a daemon's death the service manager starts it again, as the package's unit has it.
+const RESTART: Time = 100 * MS;
+
 /// Nothing holds frames back for longer.
 pub(crate) const LAG_MAX: Time = 6 * SECOND;
 
@@ -104,6 +107,7 @@ impl World<'_> {
                 }
             }
             Fault::DaemonKill(host) => self.daemon_dies(host, "killed"),
+            Fault::CrashLoop(host) => self.crashes(host, number),
             Fault::Pause(host) => self.pauses(host),
             Fault::Standstill(host) => {
                 self.pauses(host);
@@ -163,6 +167,23 @@ impl World<'_> {
             Fault::WallClock(host, error) => self.racks[host.0].clock.wall_error_ms = error,
             Fault::Operate(operation) => self.operate(&operation),
         }
+    }
+
+    /// A daemon dies once more, as long as that step lasts.
+    pub(crate) fn crashes(&mut self, host: Host, step: usize) {
+        if !self.ongoing.contains(&step) {
+            return;
+        }
+        let restarts_at = self.now() + RESTART;
+        if self.truth.machines[host.0].daemon && !self.truth.machines[host.0].paused {
+            self.situation("a daemon died again and again");
+            self.daemon_dies(host, "crashed");
+            let powers = self.racks[host.0].powers;
+            let starts = Happening::DaemonStarts { host, powers };
+            self.queue.push(restarts_at, starts);
+        }
+        let at = restarts_at + self.load_chance.between(50, 900) * MS;
+        self.queue.push(at, Happening::Crashes { host, step });
     }
 
     pub(crate) fn disk(&mut self, host: Host) -> Disk {
@@ -298,7 +319,7 @@ impl World<'_> {
             }
             Fault::Pause(host) | Fault::Standstill(host) => self.goes_on(host),
             Fault::Hiccup(host) if self.truth.machines[host.0].hiccup => self.goes_on(host),
-            Fault::Hiccup(_) => {}
+            Fault::Hiccup(_) | Fault::CrashLoop(_) => {}
             Fault::Load(host) => self.racks[host.0].load -= 1,
             Fault::Lag(_) => self.net.catch_up(self.truth.now),
             Fault::Cut {

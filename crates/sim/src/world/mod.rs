@@ -77,6 +77,8 @@ pub(crate) enum Happening {
     Booted { host: Host, powers: u64 },
     /// The daemon starts.
     DaemonStarts { host: Host, powers: u64 },
+    /// It dies once more, for this step of the scenario.
+    Crashes { host: Host, step: usize },
     /// Others dial a machine whose daemon died.
     Dialled { host: Host, powers: u64, left: u32 },
     /// The power comes back by itself.
@@ -319,6 +321,7 @@ impl<'m> World<'m> {
             } => self.device_acts(target, device, on, asked_at),
             Happening::Booted { host, powers } => self.booted(host, powers),
             Happening::DaemonStarts { host, powers } => self.daemon_starts(host, powers),
+            Happening::Crashes { host, step } => self.crashes(host, step),
             Happening::Reboots { host, powers } => self.reboots(host, powers),
             Happening::PowerBack { host } => self.power_on(host),
             Happening::Stalls { host } => self.stalls(host),

@@ -266,6 +266,9 @@ impl World<'_> {
                 index,
                 digest,
             });
+            if leads && let Some(records) = super::quiet::fencing_history(state) {
+                self.fact(&Fact::HistoryShown { index, records });
+            }
         }
     }
 

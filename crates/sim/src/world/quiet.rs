@@ -2,6 +2,7 @@
 
 use quorate_core::admin::{Lifetime, Request, Switch};
 use quorate_core::ids::NodeName;
+use quorate_core::state::FenceRecord;
 
 use super::last_change::LastChange;
 use super::operations::ticket;
@@ -38,6 +39,15 @@ pub(crate) fn applied_index(state: &[u8]) -> Option<u64> {
     let mut decoder = minicbor::Decoder::new(state.get(1..)?);
     decoder.array().ok()?;
     decoder.u64().ok()
+}
+
+/// The history of fencings in an encoded state.
+pub(crate) fn fencing_history(state: &[u8]) -> Option<Vec<FenceRecord>> {
+    const FIELDS_BEFORE: usize = 7;
+    let mut decoder = minicbor::Decoder::new(state.get(1..)?);
+    decoder.array().ok()?;
+    (0..FIELDS_BEFORE).try_for_each(|_| decoder.skip()).ok()?;
+    decoder.decode().ok()
 }
 
 impl World<'_> {
@@ -308,9 +318,12 @@ impl World<'_> {
     fn is_helped(&self, host: Host) -> bool {
         // Of a pair nobody is left who could know of a power-off that came after its device had said no, and after the machine had answered.
         let is_pair = self.truth.machines.len() == 2;
+        // Nor of two founders, while a third one is about to get its vote (R2).
+        let shape = &self.scenario.shape;
+        let were_two = is_pair || shape.machines() - shape.late <= 2;
         let helps = |fault: &Fault| match fault {
             Fault::WallClock(..) => true,
-            Fault::Bmc { manner, .. } => is_pair && *manner == BmcManner::LiesNo,
+            Fault::Bmc { manner, .. } => were_two && *manner == BmcManner::LiesNo,
             _ => false,
         };
         // Of a pair the one that had it switched off is the only one that knows.
@@ -392,6 +405,31 @@ mod tests {
     use crate::fake::Fake;
     use crate::scenario::{Device, Scenario, Shapes};
     use crate::trace::Trace;
+
+    /// Were the fields numbered anew, the checkers would see nothing, and find nothing wrong.
+    #[test]
+    fn parts_of_a_state_are_found_where_it_has_them() {
+        use quorate_core::state::{ClusterState, FenceOutcome};
+        let record = FenceRecord {
+            target: "n2".into(),
+            boot: quorate_core::ids::Boot(7),
+            action: "off".to_owned(),
+            devices: Vec::new(),
+            by: "n1".into(),
+            reason: String::new(),
+            outcome: FenceOutcome::Refuted,
+            wall_ms: 0,
+            took_ms: 0,
+            is_ordered: false,
+        };
+        let state = ClusterState {
+            applied: quorate_core::ids::LogIndex(9),
+            fencing: [record.clone()].into(),
+            ..ClusterState::default()
+        };
+        assert_eq!(applied_index(&state.encode()), Some(9));
+        assert_eq!(fencing_history(&state.encode()), Some(vec![record]));
+    }
 
     /// Who goes off by a fencing forgets nothing of it for the others, and each outlet has to be asked to switch it on.
     #[test]
