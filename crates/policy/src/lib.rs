@@ -70,6 +70,7 @@ pub struct Options {
     /// - What is ordered after a clone is restarted when all instances of that are stopped and others started. Pacemaker restarts it only
     ///   on nodes where one starts.
     /// - What cannot start since it is colocated with something that cannot holds up what is ordered after it.
+    /// - What cannot be stopped keeps all from being stopped that it needs, also through groups and other resources.
     pub own_rules: bool,
     /// Where resources are probed although the configuration keeps the cluster from it.
     pub to_probe: Vec<ToProbe>,

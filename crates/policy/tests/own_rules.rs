@@ -24,6 +24,7 @@ fn running(nodes: &[(&str, &[Known<'_>])]) -> Cib {
             };
             let (operation, expected) = match *operation {
                 "failed" => ("monitor", 0),
+                "stop" => ("stop", 0),
                 operation => (operation, *rc),
             };
             text += &format!(
@@ -307,4 +308,27 @@ fn a_migration_is_given_up_when_all_instances_under_it_are_restarted() {
     let guest = places(&plan, ActionKind::Stop, "guest", "a");
     let is_first = |stop: &usize| before(&plan, *stop, storage);
     assert!(guest.first().is_some_and(is_first), "{}", show(&plan));
+}
+
+/// Simulator seed 318: the database had failed to stop, and what its group needs was stopped under it.
+#[test]
+fn nothing_is_stopped_under_what_cannot_be_stopped() {
+    let above = [
+        "group service fs db\norder o Mandatory: base service\n",
+        "order o1 Mandatory: base fs\norder o2 Mandatory: fs db\n",
+    ];
+    for above in above {
+        for (last, rc, is_stopped) in [("stop", 1, false), ("start", 0, true)] {
+            let text = "node a attributes standby=on\nprimitive base ocf:x:D\nprimitive fs ocf:x:D\nprimitive db ocf:x:D\n";
+            let runs = [
+                ("base", "start", 0, ""),
+                ("fs", "start", 0, ""),
+                ("db", last, rc, ""),
+            ];
+            let never = runs.map(|(id, ..)| (id, "monitor", 7, ""));
+            let plan = plan(&format!("{text}{above}"), &[("a", &runs), ("b", &never)]);
+            let stops = places(&plan, ActionKind::Stop, "base", "a");
+            assert_eq!(!stops.is_empty(), is_stopped, "{above}{}", show(&plan));
+        }
+    }
 }

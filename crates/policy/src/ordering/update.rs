@@ -378,7 +378,31 @@ impl World<'_> {
             self.actions[then].flags &= !flag::RUNNABLE;
             changed.then = true;
         }
+        if flags & rel::THEN_IMPLIES_FIRST != 0
+            && first_flags & flag::RUNNABLE == 0
+            && self.own_rules
+            && self.actions[first].task.begun() == Task::Stop
+            && self.actions[then].task == Task::Stop
+            && first_rsc.is_some_and(|r| self.cannot_stop(r))
+        {
+            let (given, kind) = (first_flags, rel::UNRUNNABLE_BLOCKS);
+            changed.merge(go(self, given, flag::RUNNABLE, kind));
+        }
         changed
+    }
+
+    /// It is active, and something keeps it from being stopped, or a part of it. What is only left alone is not waited for.
+    fn cannot_stop(&self, r: RscIx) -> bool {
+        let rsc = &self.rscs[r];
+        if !self.is_primitive(r) {
+            return rsc.children.iter().any(|&child| self.cannot_stop(child));
+        }
+        let is_stuck = |&a: &ActIx| {
+            let action = &self.actions[a];
+            let is_due = rsc.blocked || rsc.managed && !action.is(flag::OPTIONAL);
+            action.task == Task::Stop && !action.is(flag::RUNNABLE) && is_due
+        };
+        !rsc.running.is_empty() && rsc.actions.iter().any(is_stuck)
     }
 
     pub(super) fn update_ordered(&mut self, push: Push, trail: &mut Trail) -> Changed {
