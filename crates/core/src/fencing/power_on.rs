@@ -13,8 +13,8 @@ use crate::outbox::{Outbox, To};
 use crate::state::{ClusterState, Evidence, FenceOutcome, FenceRecord};
 
 /// Attempts to power a machine on again.
-const ON_TRIES_MAX: u32 = 4;
-/// Before the next of them.
+const ON_TRIES_MAX: u32 = 6;
+/// Before the second one, and twice as long before each further one: a board may be busy for a while when it has just switched off.
 const ON_PAUSE_MS: u64 = 2_000;
 
 /// A machine that is to be powered on again; nobody waits for it.
@@ -28,7 +28,7 @@ pub(super) struct PowerOn {
     pub(super) again: Option<Millis>,
     /// The run that is switching it off still: before that has ended nothing is gained.
     after: Option<u64>,
-    /// It waited for a device that might have been at it still. Somebody may want the machine off since.
+    /// It waited for a device that might have been at it still, or that failed. Somebody may want the machine off since.
     is_late: bool,
 }
 
@@ -316,7 +316,8 @@ impl FencingCoordinator {
             }
             self.power_ons.remove(position);
         } else {
-            on.again = Some(now.plus(ON_PAUSE_MS));
+            on.again = Some(now.plus(ON_PAUSE_MS << (on.tries.max(1) - 1)));
+            on.is_late |= on.tries > 1;
             on.run = 0;
         }
         true

@@ -1,7 +1,7 @@
 //! An operator has a machine powered on, while something else is done to it.
 
 use super::attempts::fence;
-use super::fencing::presence;
+use super::fencing::{presence, with};
 use super::*;
 use crate::admin::FenceAction;
 use crate::state::Presence;
@@ -184,4 +184,26 @@ fn a_machine_that_reads_off_is_not_powered_on() {
         matches!(&reply, Some(Response::Refused { reason, .. }) if is_told(reason)),
         "{reply:?}"
     );
+}
+
+/// Seed 1798224161933: its board refused for ten seconds, and all attempts were over by then. Unless an operator wants it off meanwhile.
+#[test]
+fn a_board_that_is_busy_for_a_while_powers_on_in_the_end() {
+    for is_wanted_off in [false, true] {
+        let mut cluster = with("");
+        cluster.comes_back = true;
+        cluster.slow.insert("ipmi on".to_owned(), 1_000);
+        cluster.cut("n1");
+        cluster.run(1_500);
+        assert_eq!(presence(&cluster, "n1"), Presence::Fenced);
+        cluster.dead_bmcs.insert("ipmi".to_owned());
+        cluster.run(20_000);
+        cluster.dead_bmcs.clear();
+        if is_wanted_off {
+            cluster.ask("n2", fence("n1", FenceAction::Off));
+        }
+        cluster.run(60_000);
+        let told = cluster.trace.join("\n");
+        assert_eq!(cluster.hosts["n1"].is_powered, !is_wanted_off, "{told}");
+    }
 }
