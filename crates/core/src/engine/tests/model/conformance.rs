@@ -13,19 +13,19 @@
 //! delivered no answer of the peer for the detection time.
 //!
 //! Not compared: that anything happens (the model and the network only permit); what runs where (R6 and R8 are the manager's:
-//! `node/tests/conformance.rs`); a daemon that starts again in the same boot, which the model does not have.
+//! `node/tests/conformance.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use raft::eraftpb;
 
-use super::{Entry, Model, Node, Nodes, Proposal, Step, W, What, World, count, peer_of};
+use super::{Entry, Model, Node, Nodes, Proposal, Step, W, What, World, count, life, peer_of};
 use crate::consensus::memory_log::MemoryLog;
 use crate::consensus::saved;
 use crate::engine::tests::cluster::{Cluster, names};
 use crate::engine::{Engine, EngineInput, MemberChange};
-use crate::ids::{Boot, NodeName, Tag};
+use crate::ids::{Boot, Incarnation, NodeName, Tag};
 use crate::rng::Rng;
 use crate::seeded::{Bug, Careless};
 use crate::store::Saved;
@@ -61,6 +61,7 @@ struct Seen {
     elections: u64,
     requests: u64,
     seizures: u64,
+    restarts: u64,
 }
 
 /// The model beside a cluster.
@@ -70,13 +71,15 @@ struct Replay<'a> {
     world: World,
     /// Of each node, in the order in which they began.
     boots: [Vec<Boot>; 3],
+    /// And the starts of its daemon.
+    lives: [Vec<Incarnation>; 3],
     /// Whatever was proposed, by place and term.
     entries: BTreeMap<(usize, u8), What>,
     /// Whom somebody voted for, by term and voter.
     votes: BTreeMap<(u8, usize), usize>,
     /// How often each has asked for its peer's end.
     requests: [usize; 3],
-    /// Who asked in which boot for the end of which boot.
+    /// Who asked in which life for the end of which boot.
     asked: BTreeSet<(usize, u8, u8)>,
     seen: &'a mut Seen,
 }
@@ -94,6 +97,7 @@ impl<'a> Replay<'a> {
             names,
             world,
             boots: Default::default(),
+            lives: Default::default(),
             entries: BTreeMap::new(),
             votes: BTreeMap::new(),
             requests: [0; 3],
@@ -143,13 +147,13 @@ impl<'a> Replay<'a> {
         let log = engine.consensus.log();
         let hard = log.hard_state();
         let leads = engine.consensus.role().leads;
-        let boot = self.boot(number, engine.life.incarnation.boot);
+        let (boot, session) = self.life(number, engine.life.incarnation);
         let met = self.met(number, engine);
         let own = &mut self.world.nodes[number];
         let led = own.leads.then_some(own.term);
         own.up = true;
-        own.boot = boot;
-        own.met = met;
+        (own.boot, own.session) = (boot, session);
+        (own.met, own.met_session) = met.map_or((None, 0), |(boot, session)| (Some(boot), session));
         own.leads &= leads;
         if engine.consensus.is_stopped() && length(log.last()) > own.log.len() {
             self.seizes(cluster, number, engine);
@@ -211,7 +215,9 @@ impl<'a> Replay<'a> {
         };
         let (own, other) = (&self.world.nodes[number], &self.world.nodes[peer]);
         let has_ended = !other.up || other.boot != boot;
-        let has_asked = self.asked.contains(&(number, own.boot, boot));
+        let has_asked = self
+            .asked
+            .contains(&(number, life(own.boot, own.session), boot));
         let is_lost = self.may_miss(cluster, number);
         let may = has_ended && has_asked && is_lost && self.world.is_eligible(number);
         self.permits(may, number, "go on alone");
@@ -345,7 +351,8 @@ impl<'a> Replay<'a> {
         self.permits(may, number, "have its peer powered off");
         let own = &self.world.nodes[number];
         let met = own.met.expect("who is eligible has met its peer");
-        self.asked.insert((number, own.boot, met));
+        self.asked
+            .insert((number, life(own.boot, own.session), met));
         self.seen.requests += 1;
     }
 
@@ -387,7 +394,8 @@ impl<'a> Replay<'a> {
             }
             Content::Plain(data) => match Record::decode(&data) {
                 Ok(Record::Pair(pair)) => {
-                    What::Pair([0, 1].map(|node| self.boot(node, pair.lives[node].1.boot)))
+                    let lives = [0, 1].map(|node| self.life(node, pair.lives[node].1));
+                    What::Pair(lives.map(|(boot, session)| life(boot, session)))
                 }
                 _ => What::Begin,
             },
@@ -406,13 +414,26 @@ impl<'a> Replay<'a> {
         small(number as u64)
     }
 
-    fn met(&mut self, number: usize, engine: &Engine) -> Option<u8> {
+    /// And the sessions of each.
+    fn life(&mut self, node: usize, incarnation: Incarnation) -> (u8, u8) {
+        let lives = &mut self.lives[node];
+        if !lives.contains(&incarnation) {
+            lives.push(incarnation);
+        }
+        let before = lives.iter().take_while(|known| **known != incarnation);
+        let session = before
+            .filter(|known| known.boot == incarnation.boot)
+            .count();
+        (self.boot(node, incarnation.boot), small(session as u64))
+    }
+
+    fn met(&mut self, number: usize, engine: &Engine) -> Option<(u8, u8)> {
         if number == W {
             return None;
         }
         let peer = peer_of(number);
         let life = engine.contacts.life(&self.names[peer])?;
-        Some(self.boot(peer, life.incarnation.boot))
+        Some(self.life(peer, life.incarnation))
     }
 
     /// The two servers have a bad day. `also` is done between two of their misfortunes.
@@ -430,6 +451,12 @@ impl<'a> Replay<'a> {
                 5 if is_on => {
                     cluster.propose(&name, b"entry");
                 }
+                6 if is_on && rng.draw().is_multiple_of(2) => {
+                    cluster.stop(&name);
+                    self.follow(cluster);
+                    cluster.start_daemon(&name);
+                    self.seen.restarts += 1;
+                }
                 _ => {}
             }
             self.follow(cluster);
@@ -443,7 +470,7 @@ impl<'a> Replay<'a> {
 #[test]
 fn two_engines_do_what_the_model_lets_them_do() {
     let mut seen = Seen::default();
-    for seed in 0..60 {
+    for seed in 0..90 {
         let mut cluster = Cluster::started(2, 9_000 + seed);
         Replay::new(&cluster, seed, &mut seen).bad_day(&mut cluster, |_, _| {});
     }
@@ -452,6 +479,7 @@ fn two_engines_do_what_the_model_lets_them_do() {
         seen.eligible > 1_000 && seen.elections > 60 && seen.requests > 5 && seen.seizures > 2,
         "too little happened: {seen:?}"
     );
+    assert!(seen.restarts > 50, "{seen:?}");
 }
 
 #[test]

@@ -224,6 +224,7 @@ fn link(one: usize, other: usize) -> usize {
 
 /// One number for a boot and a session. That of a boot's first session is the boot's own.
 fn life(boot: u8, session: u8) -> u8 {
+    assert!(boot < 16 && session < 16, "a day has few of either");
     session << 4 | boot
 }
 
