@@ -82,6 +82,11 @@ impl ExecutorLease {
         self.entered = now;
     }
 
+    /// It ends now at the latest.
+    pub fn give_up(&mut self, now: Millis) {
+        self.until = self.until.map(|until| until.min(now));
+    }
+
     /// There has been none for so long.
     #[must_use]
     pub fn is_missed(&self, now: Millis, ms: u64) -> bool {

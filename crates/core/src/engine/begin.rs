@@ -81,6 +81,7 @@ impl Engine {
             contacts: Contacts::default(),
             heartbeats: std::collections::BTreeMap::new(),
             lease: ExecutorLease::default(),
+            woke: Millis(0),
             succession: Succession::new(now),
             pair: Pair::default(),
             transfers: Transfers::default(),

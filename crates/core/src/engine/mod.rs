@@ -99,6 +99,8 @@ pub struct Engine {
     /// When a remote member that has the whole log last got a heartbeat, by number.
     heartbeats: BTreeMap<u64, Millis>,
     lease: ExecutorLease,
+    /// When the last long stall of this process ended: what it had asked before gives no lease.
+    woke: Millis,
     succession: Succession,
     pair: Pair,
     transfers: Transfers,
@@ -337,12 +339,14 @@ impl Engine {
             .filter_map(|id| self.roster.members.get(id))
             .filter_map(|record| self.contacts.support(&record.name, term))
             .collect();
-        leader_lease_until(
-            self.now,
-            lease_ms(self.settings.detection_ms),
-            self.voters.len(),
-            &mut supports,
-        )
+        let lease_ms = lease_ms(self.settings.detection_ms);
+        let until = leader_lease_until(self.now, lease_ms, self.voters.len(), &mut supports)?;
+        let is_from_before = until < self.woke.plus(lease_ms);
+        Some(if is_from_before {
+            until.min(self.woke)
+        } else {
+            until
+        })
     }
 
     /// The term this node leads in (after `Leading`).
@@ -423,6 +427,11 @@ impl Engine {
             // No longer than it stood still: who stalls every second would never fence anybody.
             self.pair
                 .stood_still(now.plus(late.min(self.settings.detection_ms)));
+        }
+        // Whatever held this process for so long may have held its clock for longer: only what is asked from now on gives it a lease.
+        if late > lease_ms(self.settings.detection_ms) / 2 {
+            self.woke = now;
+            self.lease.give_up(now);
         }
         self.now = now;
     }

@@ -312,6 +312,7 @@ impl Engine {
         if let Some(remaining) = answer.lease_ms
             && !role.leads
             && role.leader == id
+            && sent >= self.woke
         {
             self.lease
                 .extend(role.term, sent, remaining, lease_ms(detection_ms));

@@ -371,6 +371,34 @@ fn a_frozen_host_that_wakes_with_heartbeats_in_its_buffers() {
     }
 }
 
+/// By its clock the lease lasts still; a hypervisor may have made up only a part of the time.
+#[test]
+fn who_notices_a_long_pause_distrusts_its_lease() {
+    for (pause_ms, is_trusted) in [(300, true), (700, false)] {
+        for is_leader in [false, true] {
+            let mut cluster = Cluster::started(3, 870);
+            let leader = cluster.wait_leader();
+            cluster.run(2_000);
+            let frozen = if is_leader {
+                leader.clone()
+            } else {
+                others(&leader).0
+            };
+            let name = frozen.clone();
+            cluster.run_until("a fresh lease", 1_000, move |c| {
+                c.engine(&name.0).lease_until() > Some(c.now.plus(750))
+            });
+            cluster.nodes.get_mut(&frozen).expect("known").is_frozen = true;
+            cluster.run(pause_ms);
+            cluster.thaw(&frozen, |_| {});
+            let has_lease = |c: &Cluster| c.engine(&frozen.0).lease_until() > Some(c.now);
+            assert_eq!(has_lease(&cluster), is_trusted, "{pause_ms}, {is_leader}");
+            cluster.run(1_000);
+            assert!(has_lease(&cluster), "{pause_ms}, {is_leader}");
+        }
+    }
+}
+
 #[test]
 #[should_panic = "a lease until"]
 fn without_their_age_old_answers_give_it_a_lease() {
