@@ -150,8 +150,15 @@ impl Client {
             .map_err(|_| Error::new("the request is longer than 4 GiB", ""))?;
         let mut frame = length.to_be_bytes().to_vec();
         frame.extend_from_slice(&bytes);
-        self.stream.write_all(&frame).map_err(gone)?;
-        self.stream.flush().map_err(gone)
+        let sent = self.stream.write_all(&frame);
+        match sent.and_then(|()| self.stream.flush()) {
+            // Who may not ask is told so at once, and the connection is closed.
+            Err(e) if e.kind() == std::io::ErrorKind::BrokenPipe => match self.next() {
+                Ok(Response::Refused { reason, help }) => Err(Error::new(reason, help)),
+                _ => Err(gone(e)),
+            },
+            sent => sent.map_err(gone),
+        }
     }
 
     /// Waits for the next response; a refusal becomes an error.

@@ -1,7 +1,9 @@
 //! Who may do what from elsewhere, what they see, and a new authority while everything runs.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::process::CommandExt;
+use std::process::Command;
 
 use quorate_node::clock;
 use quorate_node::pki::authority::Authority;
@@ -374,4 +376,35 @@ fn a_witness_does_not_replace_the_authority() {
     assert!(said.contains("only a server replaces"), "{said}");
     let trusted = server.good(&["certificate", "--json"]);
     assert!(trusted.contains("\"authorities\":1"), "{trusted}");
+}
+
+/// Also where the socket's own mode lets him in: the kernel says who asks.
+#[test]
+fn another_user_of_the_host_is_refused_at_the_socket() {
+    const NOBODY: u32 = 65_534;
+    if fs::metadata("/proc/self").unwrap().uid() != 0 {
+        eprintln!("SKIPPED: only root can ask as another user");
+        return;
+    }
+    let _alone = alone();
+    let root = tempfile::tempdir().unwrap();
+    let node = single(root.path());
+    let socket = node.root.join("run/socket");
+    // The build may lie where that user cannot get.
+    let program = root.path().join("quorate");
+    fs::copy(env!("CARGO_BIN_EXE_quorate"), &program).unwrap();
+    for path in socket
+        .ancestors()
+        .take_while(|path| path.starts_with(root.path()))
+    {
+        fs::set_permissions(path, fs::Permissions::from_mode(0o777)).unwrap();
+    }
+    for (user, is_let_in) in [(0, true), (NOBODY, false)] {
+        let mut status = Command::new(&program);
+        status.arg("status").env("QUORATE_SOCKET", &socket);
+        let output = status.uid(user).gid(user).output().unwrap();
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(said.contains("is neither root nor"), !is_let_in, "{said}");
+        assert_eq!(output.stdout.is_empty(), !is_let_in, "{said}");
+    }
 }
