@@ -47,6 +47,8 @@ pub enum Mishap {
     BrokenDisk,
     /// The active server's processors have more to do than they can.
     BusyHost,
+    /// The active server's daemon dies again and again, within a second of each start.
+    CrashLoop,
     /// All agents on the active server hang, and go on later.
     HangingAgents,
     /// An agent hangs in its monitor.
@@ -117,6 +119,12 @@ const RIGHT_CLOCK: &str = "\
 /// Seconds for either.
 const CLOCK_MAX_S: &str = "30";
 
+/// Twelve deaths in some eight seconds, at uneven distances. It ends by itself, or with the host.
+const CRASH_LOOP: &str = "\
+    for tenths in 9 4 7 5 8 6 9 4 7 5 8 6; do
+        systemctl kill --kill-whom=main --signal=KILL quorate; sleep 0.$tenths
+    done >/dev/null 2>&1 &";
+
 /// A backup of the member's state, taken while its daemon is down.
 const KEEP_DISK: &str = "\
     systemctl stop quorate && cp -a /var/lib/quorate /root/earlier && systemctl start quorate";
@@ -143,7 +151,7 @@ impl From<Fault> for Mishap {
 
 impl Mishap {
     /// Those that are not among the demo's.
-    const OWN: [Self; 31] = [
+    const OWN: [Self; 32] = [
         Self::BmcSilent,
         Self::BmcLies,
         Self::BmcSlow,
@@ -159,6 +167,7 @@ impl Mishap {
         Self::FullDisk,
         Self::BrokenDisk,
         Self::BusyHost,
+        Self::CrashLoop,
         Self::HangingAgents,
         Self::HangingMonitor,
         Self::LyingMonitor,
@@ -203,6 +212,7 @@ impl Mishap {
             Self::FullDisk => "full-disk",
             Self::BrokenDisk => "broken-disk",
             Self::BusyHost => "busy-host",
+            Self::CrashLoop => "crash-loop",
             Self::HangingAgents => "hanging-agents",
             Self::HangingMonitor => "hanging-monitor",
             Self::LyingMonitor => "lying-monitor",
@@ -250,6 +260,7 @@ impl Mishap {
             Self::FullDisk => "full disk under the active server's daemon",
             Self::BrokenDisk => "broken disk under the active server's daemon",
             Self::BusyHost => "busy processors on the active server",
+            Self::CrashLoop => "the active server's daemon dies again and again",
             Self::HangingAgents => "all agents of the active server hang, and go on later",
             Self::HangingMonitor => "the address's monitor hangs",
             Self::LyingMonitor => "the address's monitor says that it is gone",
@@ -319,6 +330,7 @@ impl Mishap {
             | Self::LyingStart
             | Self::StallingDisk
             | Self::FullDisk
+            | Self::CrashLoop
             | Self::Blackout
             | Self::Disaster => Expectation::Returns,
         }
@@ -335,6 +347,7 @@ impl Mishap {
             Self::Demo(Fault::BothReset)
             | Self::StallingDisk
             | Self::FullDisk
+            | Self::CrashLoop
             | Self::BmcRefuses
             | Self::BmcLate
             | Self::Blackout => None,
@@ -393,6 +406,7 @@ impl Mishap {
                 | Self::StallingDisk
                 | Self::FullDisk
                 | Self::BusyHost
+                | Self::CrashLoop
                 | Self::WrongClock
         )
     }
@@ -525,6 +539,7 @@ impl Mishap {
                     QUIET_LONG.as_secs()
                 ))
                 .map(drop),
+            Self::CrashLoop => active.shell(CRASH_LOOP).map(drop),
             Self::HangingAgents => active.shell(&hang_agents()).map(drop),
             Self::HangingMonitor => trap(active, ADDRESS, "monitor", "sleep 600"),
             Self::LyingMonitor => trap(active, ADDRESS, "monitor", "exit 7"),
