@@ -22,7 +22,7 @@ use crate::devices;
 use crate::engine::Engine;
 use crate::engine::{EngineInput, EngineOutput, EngineStart, MemberChange, PairFencing, Settings};
 use crate::entry::{Entry, Report};
-use crate::event::{Effect, Event, LogLevel};
+use crate::event::{AgentCall, Effect, Event, LogLevel};
 use crate::executor::{Coordinator, Executor, Lease};
 use crate::fencing::{self, Context, FencingCoordinator, Finished, Waiter};
 use crate::ids::{Incarnation, Lineage, LogIndex, Millis, NodeName, Now, Tag, Term};
@@ -32,7 +32,7 @@ use crate::outbox::{Outbox, Purpose, To};
 use crate::planner::Scheduler;
 use crate::requests::{Origin, Requests};
 use crate::start::{Start, Timing};
-use crate::state::{ClusterState, FenceOutcome, FenceRecord, MemberRole};
+use crate::state::{ClusterState, Evidence, FenceOutcome, FenceRecord, MemberRole};
 use crate::world::{Contact, World};
 #[cfg(test)]
 use tests::fake::Engine;
@@ -631,6 +631,9 @@ impl Node {
                 if let Some(boot) = reboots.filter(|_| !is_refused && !is_word) {
                     self.with_fencing(|fencing, context, _| fencing.runs_for(&call, boot, context));
                 }
+                if !is_refused && call.action == "off" && call.target.as_ref() == Some(&from.0) {
+                    self.seconds(&from, &call, reboots.is_some());
+                }
                 self.executor.run_device(id, term, by, call, out);
             }
             Message::DeviceDone { id, term, result } => self.device_done(id, term, &result, out),
@@ -641,6 +644,22 @@ impl Node {
             }
             Message::Answer { id, response } => out.answers.push((id, response)),
         }
+    }
+
+    /// A leader has itself switched off by this node. The record is for when it is seen to have booted since.
+    fn seconds(&mut self, leader: &NodeName, call: &AgentCall, is_reboot: bool) {
+        self.unlogged.seconds(FenceRecord {
+            target: leader.clone(),
+            boot: self.state.boot(leader),
+            action: if is_reboot { "reboot" } else { "off" }.to_owned(),
+            devices: vec![call.resource.clone()],
+            by: self.name.clone(),
+            reason: "it led, and had itself fenced".to_owned(),
+            outcome: FenceOutcome::Confirmed(Evidence::Device),
+            wall_ms: self.now.wall_ms,
+            took_ms: 0,
+            is_ordered: false,
+        });
     }
 
     /// Lets the controller work with what this node sees.
@@ -702,7 +721,6 @@ impl Node {
 
     /// A fencing ended: tells all who waited, and the log.
     fn fenced(&mut self, mut finished: Finished, out: &mut Outbox) {
-        use crate::state::Evidence;
         let outcome = &mut finished.record.outcome;
         let is_off = *outcome == FenceOutcome::Confirmed(Evidence::PowerOff);
         let is_for_a_pair = |waiter: &Waiter| matches!(waiter, Waiter::Pair(_));
@@ -843,7 +861,6 @@ fn is_empty(out: &Outbox) -> bool {
 
 /// What whoever asked for a fencing is told.
 fn answer(record: &FenceRecord) -> crate::admin::Response {
-    use crate::state::FenceOutcome;
     let (done, doing) = match record.is_on() {
         true => ("powered on", "powering on"),
         false => ("fenced", "fencing"),

@@ -492,6 +492,9 @@ impl Node {
                 contact.refused = None;
                 out.log(LogLevel::Info, format!("{peer} answers."));
                 self.spare_peer(peer, out);
+                if self.unlogged.is_back(peer, incarnation.boot, &self.state) {
+                    self.log_fencings(out);
+                }
                 let finished = self.with_fencing(|fencing, context, executor| {
                     fencing.met(peer, incarnation.boot, context, executor, out)
                 });

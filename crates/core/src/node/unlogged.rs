@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::event::Effect;
 use crate::ids::{Boot, NodeName, Tag};
 use crate::outbox::Outbox;
-use crate::state::{FenceOutcome, FenceRecord};
+use crate::state::{ClusterState, FenceOutcome, FenceRecord};
 
 /// So many are kept while no log takes them.
 const WAITING_MAX: usize = 64;
@@ -20,6 +20,8 @@ pub(super) struct Unlogged {
     waiting: VecDeque<FenceRecord>,
     /// On their way into the log.
     underway: BTreeMap<Tag, FenceRecord>,
+    /// Leaders that had this node switch them off: they cannot tell of it.
+    seconded: BTreeMap<NodeName, FenceRecord>,
 }
 
 impl Unlogged {
@@ -53,6 +55,31 @@ impl Unlogged {
     pub fn keep(&mut self, record: FenceRecord) {
         crate::apply::make_room(&mut self.waiting, WAITING_MAX);
         self.waiting.push_back(record);
+    }
+
+    /// A leader has this node run a device against that leader itself.
+    pub fn seconds(&mut self, record: FenceRecord) {
+        self.seconded.insert(record.target.clone(), record);
+    }
+
+    /// A node answers. Where it had this one switch it off and is back before the next leader has fenced it, nothing else would say why it
+    /// booted. Returns whether that waits for a leader now.
+    pub fn is_back(&mut self, node: &NodeName, boot: Boot, state: &ClusterState) -> bool {
+        let has_ended = |record: &FenceRecord| record.boot != boot;
+        let Some(record) = self.seconded.remove(node).filter(has_ended) else {
+            return false;
+        };
+        let is_told = |known: &FenceRecord| {
+            known.target == *node
+                && known.boot == record.boot
+                && !known.is_on()
+                && matches!(known.outcome, FenceOutcome::Confirmed(_))
+        };
+        let is_news = !state.fencing.iter().any(is_told);
+        if is_news {
+            self.keep(record);
+        }
+        is_news
     }
 
     /// All that wait, for a leader who is there now.

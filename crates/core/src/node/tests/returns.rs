@@ -150,3 +150,34 @@ fn what_was_under_way_in_an_earlier_boot_is_not_ordered_from_the_next_one() {
         "{told}"
     );
 }
+
+/// Seed 7998: it was back before anybody had missed it, and the history did not say why it had booted.
+#[test]
+fn that_a_leader_had_itself_fenced_is_told_by_who_did_it() {
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], super::finds::GROUP);
+    cluster.run(3_000);
+    cluster.scripted.insert("db stop n1".to_owned(), [1].into());
+    let (resource, node, who) = ("db".to_owned(), None, String::new());
+    cluster.ask(
+        "n1",
+        Request::Restart {
+            resource,
+            node,
+            who,
+        },
+    );
+    cluster.run(200);
+    assert!(!cluster.hosts["n1"].is_powered);
+    cluster.lost.clear();
+    cluster.leader = None;
+    cluster.power_on("n1");
+    cluster.elect_node("n2");
+    cluster.run(3_000);
+    let history = &cluster.state().fencing;
+    let told: Vec<_> = history
+        .iter()
+        .map(|it| (it.target.0.as_str(), it.boot))
+        .collect();
+    assert_eq!(told, [("n1", Boot(1))], "{}", cluster.trace.join("\n"));
+    assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
+}
