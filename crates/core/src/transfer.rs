@@ -378,6 +378,27 @@ mod tests {
         }
     }
 
+    /// Whatever length the last part that arrives has: nothing is whole before the last byte, and the next transfer has none of it.
+    #[test]
+    fn interrupted_at_any_byte_nothing_of_it_is_taken() {
+        let short = |fill| {
+            let mut message = snapshot(fill);
+            message.mut_snapshot().data = vec![fill; 500].into();
+            message
+        };
+        for arrived in 0..500 {
+            let (mut old, mut new, mut receiver) = <(Transfers, Transfers, Transfers)>::default();
+            old.begin(2, &short(1));
+            let mut part = old.due(Millis(0), ANSWER_MS).remove(0).1.remove(0);
+            part.bytes.truncate(arrived);
+            let (_, whole) = receiver.part(1, 2, &part).expect("it begins");
+            assert!(whole.is_none());
+            new.last = 40;
+            let whole = carry(&mut new, &mut receiver, &short(2), 1).expect("whole");
+            assert_eq!(whole.get_snapshot().data[..], [2; 500]);
+        }
+    }
+
     /// Who gets parts now, and how many.
     fn due(sender: &mut Transfers, now: u64) -> Vec<(u64, usize)> {
         let due = sender.due(Millis(now), ANSWER_MS);

@@ -340,7 +340,7 @@ mod tests {
 
     #[test]
     fn a_commit_takes_one_round_trip_and_remote_members_do_not_slow_it() {
-        for (voters, remotes) in [(3, 0), (5, 20)] {
+        for (voters, remotes) in [(3, 0), (5, 20), (32, 0)] {
             let figures = measure(voters, remotes, &|| Duration::ZERO);
             let (median, slowest) = figures.commit_ms;
             assert!(median <= ROUND_TRIP_MS + 1, "{figures:?}");

@@ -160,6 +160,21 @@ mod tests {
         );
     }
 
+    /// A connection may end anywhere, in a part of a snapshot, too: who reads it gets whole messages or none.
+    #[test]
+    fn interrupted_at_any_byte_no_half_of_a_message_arrives() {
+        let parts = [vec![1; 300], vec![2; 300]];
+        let mut wire = Vec::new();
+        for part in &parts {
+            put_chunk(&mut wire, Lane::Bulk, &part[..200], false);
+            put_chunk(&mut wire, Lane::Bulk, &part[200..], true);
+        }
+        for end in 0..=wire.len() {
+            let whole = end / (wire.len() / parts.len());
+            assert_eq!(split(&wire[..end]).unwrap(), parts[..whole], "{end}");
+        }
+    }
+
     #[test]
     fn what_never_ends_is_cut_off() {
         let mut wire = Vec::new();
