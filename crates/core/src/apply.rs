@@ -108,12 +108,14 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             wall_ms,
             is_doubted,
             applied,
+            staying,
         } => {
             let loss = Loss {
                 reason,
                 wall_ms,
                 is_doubted,
                 applied,
+                staying,
             };
             node_lost(state, node, incarnation, loss)
         }
@@ -126,8 +128,7 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             node,
             boot,
             wall_ms,
-            staying,
-        } => node_expired(state, node, boot, wall_ms, &staying),
+        } => node_expired(state, node, boot, wall_ms),
         Entry::Fencing(record) => fencing(state, record),
         Entry::Intents { term: of, intents } => intents_stand(state, index, term, of, intents),
         Entry::Results {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_model::cib::Cib;
+use quorate_model::cib::{Cib, Primitive};
 use quorate_policy::Options;
 use quorate_policy::plan::{ActionKind, Plan};
 
@@ -36,9 +36,11 @@ pub fn state_of(state: &ClusterState, own: &NodeName) -> ClusterState {
     alone
 }
 
-/// Without fencing every `no-quorum-policy` counts as `stop`: no other would leave a resource one owner.
+/// Without fencing every `no-quorum-policy` counts as `stop`, and every resource needs a quorum: nothing else would leave it one owner.
 pub fn has_to_stop(cib: &mut Cib) {
     facts::set_option(&mut cib.configuration, "no-quorum-policy", "stop");
+    let is_service = |own: &Primitive| own.class.as_deref() != Some("stonith");
+    facts::set_meta(&mut cib.configuration, ("requires", "quorum"), is_service);
 }
 
 /// The plan for such a state, at this wall time (Unix milliseconds).
@@ -53,10 +55,10 @@ pub fn plan(alone: &ClusterState, cib: &Cib, wall_ms: i64, scheduler: Scheduler)
     orders::without_numbers(scheduler(cib, &options))
 }
 
-/// What a lost node does not stop although it has had the time, beside what the log knows to be left alone there: what a rule had left alone
-/// at its loss or has now, what is blocked by a failure, and whatever that needs. Only the scheduler knows all reasons.
+/// What a node that is lost now does not stop at one of these wall times (Unix milliseconds): what is left alone, be it by a rule, what is
+/// blocked by a failure, and whatever that needs. Only the scheduler knows all reasons.
 #[must_use]
-pub fn staying(state: &ClusterState, node: &NodeName, wall_ms: i64) -> Vec<String> {
+pub fn staying(state: &ClusterState, node: &NodeName, times: [i64; 2]) -> Vec<String> {
     let Some(status) = state.node(node) else {
         return Vec::new();
     };
@@ -76,19 +78,16 @@ pub fn staying(state: &ClusterState, node: &NodeName, wall_ms: i64) -> Vec<Strin
         own.resources
             .extend(failed.map(|(id, record)| (id.clone(), record.clone())));
     }
-    let left_alone: Vec<&str> = status.left_alone.iter().map(|id| base(id)).collect();
     let mut staying = BTreeSet::new();
-    for wall_ms in [status.since_wall_ms, wall_ms] {
+    for wall_ms in times {
         let mut cib = facts::cib(&alone, Quorum::Lost, wall_ms);
         has_to_stop(&mut cib);
-        // It may not have heard that they are managed again.
-        facts::leave_alone(&mut cib.configuration, &left_alone);
         let plan = plan(&alone, &cib, wall_ms, quorate_policy::schedule);
         let stops = plan.actions.iter().filter(|it| it.kind == ActionKind::Stop);
         let stopped: BTreeSet<&str> = stops
-            .filter_map(|stop| Some(base(&stop.resource.as_ref()?.id)))
+            .filter_map(|stop| Some(stop.resource.as_ref()?.id.as_str()))
             .collect();
-        staying.extend(state.held_by(node).filter(|id| !stopped.contains(base(id))));
+        staying.extend(state.held_by(node).filter(|id| !stopped.contains(id)));
     }
     staying.into_iter().map(str::to_owned).collect()
 }

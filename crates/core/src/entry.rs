@@ -71,6 +71,10 @@ pub enum Entry {
         /// What it had applied of the log: the last that it can have heard; absent where nobody can say.
         #[n(5)]
         applied: Option<LogIndex>,
+        /// Where nobody fences it: what it does not stop, by the plan that it makes for itself.
+        #[n(6)]
+        #[cbor(default)]
+        staying: Vec<String>,
     },
     /// A node left in good order: nothing runs there.
     #[n(4)]
@@ -97,10 +101,6 @@ pub enum Entry {
         /// When.
         #[n(2)]
         wall_ms: i64,
-        /// What it has not stopped all the same, by the plan that it makes for itself.
-        #[n(3)]
-        #[cbor(default)]
-        staying: Vec<String>,
     },
     /// A fencing ended.
     #[n(6)]

@@ -22,7 +22,7 @@ use crate::ids::NodeName;
 use crate::shared::Shared;
 use crate::state::{ClusterState, NodeStatus, OpRecord, Presence, ResourceRecord};
 
-pub(crate) use alone::{base, leave_alone};
+pub(crate) use alone::base;
 pub use alone::{
     goes_on_until_fenced, is_left_alone, is_promoted, left_alone, left_running, resting_nodes,
     runs_on, tells_promoted, what_is_left_running,
@@ -243,6 +243,24 @@ pub(crate) fn set_option(configuration: &mut Configuration, name: &str, value: &
     let mut set = empty_set(SetKind::Cluster, name.to_owned());
     set.pairs.push(pair_of(name, name, value));
     configuration.options.push(set);
+}
+
+/// Sets a meta attribute of some primitives, whatever the operator's document says of it.
+pub(crate) fn set_meta(
+    configuration: &mut Configuration,
+    (name, value): (&str, &str),
+    is_meant: impl Fn(&Primitive) -> bool,
+) {
+    each_primitive(configuration, |member| {
+        if is_meant(member) {
+            let id = format!("{}-own-{name}", member.id);
+            let mut set = empty_set(SetKind::Meta, id.clone());
+            set.pairs.push(pair_of(&id, name, value));
+            // The greatest score counts, and among equals the last set.
+            set.score = Some("INFINITY".to_owned());
+            member.sets.push(set);
+        }
+    });
 }
 
 /// Every node that may run resources has armed a watchdog: each makes an end of itself when its lease has ended. Who is

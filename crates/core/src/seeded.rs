@@ -97,7 +97,7 @@ pub enum Bug {
     HungDiskAwaited,
     /// Each start of a daemon waits anew for a lease before it stops what its node runs.
     WaitsAnew,
-    /// Without fencing, what a lost node cannot stop is started elsewhere when its time has run out.
+    /// Without fencing, what a lost node does not stop is started elsewhere when its time has run out.
     StayingReleased,
     /// Who has had a machine fenced, and does not lead any more, tells nobody.
     FencingUntold,

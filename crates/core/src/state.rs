@@ -310,7 +310,7 @@ pub struct NodeStatus {
     #[cbor(default)]
     pub undeviced_at: LogIndex,
     /// What it leaves running, whomever it misses, of what it held when it was lost: the operator had that left alone, by what it had
-    /// heard. It holds this also when its time has run out.
+    /// heard, or it cannot be stopped, or may arrive there yet. It holds this also when its time has run out.
     #[n(26)]
     #[cbor(default)]
     pub left_alone: BTreeSet<String>,

@@ -198,6 +198,7 @@ pub(super) struct Loss {
     pub wall_ms: i64,
     pub is_doubted: bool,
     pub applied: Option<LogIndex>,
+    pub staying: Vec<String>,
 }
 
 pub(super) fn node_lost(
@@ -210,8 +211,12 @@ pub(super) fn node_lost(
     // Where nobody knows, it had heard of what was in force when it booted.
     let booted_at = state.node(&node).map(|status| status.booted_at);
     let heard = loss.applied.or(booted_at);
-    let left_alone = unheard::left_alone(state, &node, heard);
+    let mut left_alone = unheard::left_alone(state, &node, heard);
     let runs_on = !held.is_empty() && left_alone.len() == held.len();
+    let stays = |id: &&&str| {
+        loss.staying.iter().any(|other| other == *id) || unheard::arrives(state, &node, id, heard)
+    };
+    left_alone.extend(held.iter().filter(stays).map(|id| (*id).to_owned()));
     let detection_ms = unheard::detection_ms(state, &node, heard);
     let undeviced_at = state.node(&node).map(|status| status.undeviced_at);
     let had_device = !devices::levels(state, &node).is_empty() || heard < undeviced_at;
@@ -245,19 +250,14 @@ pub(super) fn node_lost(
     vec![Change::Node(node)]
 }
 
-/// Whatever it was to stop has stopped. What it leaves alone may run there for ever, and so may what a live migration was bringing: that
-/// arrives over another network, whether the node has heard of it or not.
+/// Whatever it was to stop has stopped. What it leaves alone may run there for ever.
 pub(super) fn node_expired(
     state: &mut ClusterState,
     node: NodeName,
     boot: Boot,
     wall_ms: i64,
-    staying: &[String],
 ) -> Vec<Change> {
     let applied = state.applied;
-    let is_arriving = |id: &str| state.holders[id][&node].source.is_some();
-    let stays = |id: &&str| staying.iter().any(|other| other == id) || is_arriving(id);
-    let mut kept: BTreeSet<String> = state.held_by(&node).filter(stays).map(Into::into).collect();
     let status = state.nodes.entry(node.clone()).or_default();
     if status.incarnation.boot != boot || status.presence != Presence::Lost {
         return void("the node is no longer lost");
@@ -265,8 +265,8 @@ pub(super) fn node_expired(
     status.presence = Presence::Expired;
     status.ended_at = applied;
     status.since_wall_ms = wall_ms;
-    kept.append(&mut status.left_alone);
-    forget_all_but(state, &node, &kept);
+    let left_alone = std::mem::take(&mut status.left_alone);
+    forget_all_but(state, &node, &left_alone);
     vec![Change::Node(node)]
 }
 
@@ -480,6 +480,7 @@ mod tests {
                 wall_ms: 0,
                 is_doubted: false,
                 applied: None,
+                staying: Vec::new(),
             };
             node_lost(&mut state, "n1".into(), Incarnation::default(), loss);
             let status = &state.nodes[&NodeName::from("n1")];

@@ -96,3 +96,25 @@ pub(super) fn left_alone(
     let left = state.held_by(node).filter(is_left_alone);
     left.map(str::to_owned).collect()
 }
+
+/// Whether a live migration may bring it there when the node has stopped all that it knows of: that goes over another network. Not where the node
+/// had heard that it was to take it up (`migrate_from`), since it had arrived by then.
+pub(super) fn arrives(
+    state: &ClusterState,
+    node: &NodeName,
+    id: &str,
+    heard: Option<LogIndex>,
+) -> bool {
+    let holder = state.holders.get(id).and_then(|nodes| nodes.get(node));
+    let Some((holder, source)) = holder.and_then(|it| Some((it, it.source.as_deref()?))) else {
+        return false;
+    };
+    let is_taken_up = state.node(source).is_some_and(|source| {
+        let known = source.resources.get(id).into_iter();
+        let mut known = known.flat_map(|record| record.operations.values());
+        // The holder's own action is another one than that.
+        known.any(|operation| operation.operation == "migrate_to")
+            && !source.recent.contains(&holder.action)
+    });
+    !is_taken_up || heard < Some(holder.index)
+}

@@ -213,7 +213,6 @@ impl Controller {
                             node: name.clone(),
                             boot: incarnation.boot,
                             wall_ms: world.now.wall_ms,
-                            staying: staying(world, name),
                         },
                     );
                 }
@@ -262,6 +261,7 @@ impl Controller {
                 wall_ms: world.now.wall_ms,
                 is_doubted: doubts(world, name),
                 applied: contact.and_then(|contact| contact.applied),
+                staying: staying(world, name),
             },
         );
         let ago = i64::try_from(world.now.mono.since(since)).unwrap_or(0);
@@ -383,8 +383,7 @@ fn gone_after(world: &World<'_>, name: &NodeName, loss: &mut Loss) -> Option<u64
             return None;
         }
         let stop_ms = loss.stop_ms.get_or_insert_with(|| stop_time(world, name));
-        // It may not have heard that nobody fences it any more.
-        return Some(on_any_clock((1 + PATIENCE) * detection_ms + *stop_ms));
+        return Some(unfenced_ms(detection_ms, *stop_ms));
     }
     let watchdog_ms = status.watchdog_ms?;
     // The node may not know that the device is gone: then it feeds its watchdog for ever.
@@ -398,12 +397,20 @@ fn gone_after(world: &World<'_>, name: &NodeName, loss: &mut Loss) -> Option<u64
     Some(on_any_clock(2 * detection_ms + watchdog_ms))
 }
 
-/// What runs on there when that time is over. A watchdog makes an end of all that is not to be left alone.
+/// How long after its loss a node that nobody fences has stopped what takes so long to stop. It may not have heard that nobody fences it any more.
+fn unfenced_ms(detection_ms: u64, stop_ms: u64) -> u64 {
+    on_any_clock((1 + PATIENCE) * detection_ms + stop_ms)
+}
+
+/// What runs on there when that time is over. A watchdog or a device makes an end of all that is not to be left alone.
 fn staying(world: &World<'_>, name: &NodeName) -> Vec<String> {
-    if facts::is_fencing_enabled(world.state) {
+    if facts::is_fencing_enabled(world.state) || world.state.held_by(name).next().is_none() {
         return Vec::new();
     }
-    let staying = crate::cut_off::staying(world.state, name, world.now.wall_ms);
+    let wait_ms = unfenced_ms(world.detection_ms, stop_time(world, name));
+    let now = world.now.wall_ms;
+    let times = [now, now.saturating_add_unsigned(wait_ms)];
+    let staying = crate::cut_off::staying(world.state, name, times);
     if !staying.is_empty() && crate::seeded::has(crate::seeded::Bug::StayingReleased) {
         return Vec::new();
     }

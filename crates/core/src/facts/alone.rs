@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use quorate_model::cib::{AttributeSet, Configuration, Node, SetKind};
+use quorate_model::cib::{AttributeSet, Configuration, Node, Primitive};
 
 use crate::document;
 use crate::ids::NodeName;
 use crate::state::{ClusterState, NodeStatus, OpRecord, Presence};
 
-use super::{each_primitive, empty_set, is_fencing_enabled, pair_of};
+use super::{is_fencing_enabled, set_meta};
 
 /// Whether the operator wants a resource left alone: it stays when its node leaves, or loses the others.
 #[must_use]
@@ -186,20 +186,8 @@ pub(super) fn leave(configuration: &mut Configuration, state: &ClusterState) {
         .into_iter()
         .map(|(_, id)| base(id))
         .collect();
-    leave_alone(configuration, &held);
-}
-
-/// These primitives are not managed, whatever is configured.
-pub(crate) fn leave_alone(configuration: &mut Configuration, ids: &[&str]) {
-    if ids.is_empty() {
-        return;
+    if !held.is_empty() {
+        let is_held = |own: &Primitive| held.contains(&own.id.as_str());
+        set_meta(configuration, ("is-managed", "false"), is_held);
     }
-    each_primitive(configuration, |member| {
-        if ids.contains(&member.id.as_str()) {
-            let id = format!("{}-runs-on", member.id);
-            let mut set: AttributeSet = empty_set(SetKind::Meta, id.clone());
-            set.pairs.push(pair_of(&id, "is-managed", "false"));
-            member.sets.insert(0, set);
-        }
-    });
 }

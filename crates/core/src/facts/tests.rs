@@ -182,6 +182,7 @@ fn what_a_lost_node_was_starting_runs_there_until_it_is_off() {
             wall_ms: 0,
             is_doubted: false,
             applied: None,
+            staying: Vec::new(),
         },
     );
     let cib = cib_for_plan(&state, &[], 0, &mut Histories::default());

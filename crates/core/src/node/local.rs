@@ -350,14 +350,6 @@ impl Node {
         let Some(node) = alone.nodes.get_mut(&self.name) else {
             return alone;
         };
-        // A failure that blocks (`on-fail=block`) the others may not know of, or an operator has had it forgotten since. Only what fails
-        // on the way down counts then.
-        let forgets_failures = self.is_succeeded_unfenced();
-        if forgets_failures {
-            for resource in self.state.held_by(&self.name) {
-                forget_failures(node, resource);
-            }
-        }
         if crate::seeded::has(crate::seeded::Bug::LocalStopForgets)
             || crate::seeded::has(crate::seeded::Bug::UnrecordedForgotten)
         {
@@ -369,7 +361,8 @@ impl Node {
         for report in self.executor.unrecorded() {
             record_history(node, report);
             let has_failed = is_failure(report.result.outcome, report.expected_rc);
-            if forgets_failures && has_failed && !is_local(&report.action) {
+            // It may block (`on-fail=block`), and the others cannot know. What fails on the way down cannot be helped.
+            if has_failed && !is_local(&report.action) && self.is_succeeded_unfenced() {
                 forget_failures(node, &report.resource);
             }
         }

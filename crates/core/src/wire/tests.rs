@@ -108,6 +108,7 @@ fn valid() -> [Vec<u8>; 7] {
         wall_ms: 5,
         is_doubted: true,
         applied: None,
+        staying: vec!["db".to_owned()],
     };
     let request = Request::Fence {
         node: "n2".into(),

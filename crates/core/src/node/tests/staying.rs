@@ -4,6 +4,7 @@
 use super::finds::{GROUP, answers};
 use super::unfenced::{applies, confirms, elsewhere, is_lost, with};
 use super::*;
+use crate::admin::Switch;
 use crate::seeded::{Bug, Careless};
 
 const UNFENCED: &str = "property stonith-enabled=false\n";
@@ -172,4 +173,130 @@ fn who_waits_anew_at_each_start_has_a_second_owner() {
 fn so_has_what_is_released_although_it_stays() {
     let _bug = Careless::with(Bug::StayingReleased);
     what_has_failed_to_stop_stays();
+}
+
+/// n1 runs what this configures, and n2 leads; nobody is fenced.
+fn running(text: &str) -> Cluster {
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], &format!("{text}{UNFENCED}"));
+    cluster.run(3_000);
+    cluster.elect_node("n2");
+    cluster.run(1_000);
+    cluster
+}
+
+fn asks(cluster: &mut Cluster, request: Request) {
+    let reply = cluster.ask("n2", request);
+    assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
+}
+
+/// The node has not heard of any of it.
+#[test]
+fn what_an_operator_does_after_the_loss_releases_nothing() {
+    let (mut cluster, text) = apart(DB, "order fs-first Mandatory: fs db\n");
+    let fails = [1; 100].into();
+    cluster.scripted.insert("db stop n1".to_owned(), fails);
+    applies(&mut cluster, &format!("{text}location away db -inf: n1\n"));
+    cluster.run(5_000);
+    is_cut_off(&mut cluster);
+    cluster.run(5_000);
+    let (resource, node, who) = (None, None, String::new());
+    asks(
+        &mut cluster,
+        Request::Cleanup {
+            resource,
+            node,
+            who,
+        },
+    );
+    applies(
+        &mut cluster,
+        &text.replace("order fs-first Mandatory: fs db\n", ""),
+    );
+    stays_until_vouched(&mut cluster, &["db", "fs"]);
+}
+
+/// Nor does it keep anything there.
+#[test]
+fn a_maintenance_after_the_loss_needs_nobody_to_vouch() {
+    let mut cluster = with("");
+    cluster.cut("n1");
+    cluster.run(5_000);
+    for switch in [Switch::On, Switch::Off] {
+        let (node, who) = (None, String::new());
+        asks(&mut cluster, Request::Maintenance { node, switch, who });
+        cluster.run(400_000);
+    }
+    assert_eq!(elsewhere(&cluster), ["address", "db", "fs"]);
+}
+
+#[test]
+fn of_instances_that_differ_only_the_one_stays_that_has_failed_to_stop() {
+    let text = "primitive ip ocf:sim:Address\nclone ips ip meta globally-unique=true clone-max=2 clone-node-max=2\n";
+    let mut cluster = running(&format!("{text}location here ips inf: n1\n"));
+    assert_eq!(cluster.active_on("n1"), ["ip:0", "ip:1"]);
+    let fails = [1; 100].into();
+    cluster.scripted.insert("ip:0 stop n1".to_owned(), fails);
+    let (resource, node, who) = ("ip".to_owned(), None, String::new());
+    asks(
+        &mut cluster,
+        Request::Restart {
+            resource,
+            node,
+            who,
+        },
+    );
+    cluster.run(5_000);
+    is_cut_off(&mut cluster);
+    cluster.run(400_000);
+    let held: Vec<&String> = cluster.state().holders.keys().collect();
+    assert_eq!(cluster.active_on("n1"), ["ip:0"]);
+    assert_eq!(held, ["ip:0"]);
+}
+
+/// Whatever shape it has, and whatever it says that it needs.
+#[test]
+fn what_is_well_does_not_stay() {
+    let db = "primitive db ocf:sim:Database op monitor interval=10s\nlocation here db 100: n1\n";
+    let web = "primitive web ocf:sim:Process\n";
+    let all = [
+        db.replace("op monitor", "meta requires=nothing op monitor"),
+        format!("{db}rsc_defaults requires=nothing\n"),
+        format!(
+            "rsc_template base ocf:sim:Database\n{}",
+            db.replace("ocf:sim:Database", "@base")
+        ),
+        format!(
+            "{db}{web}clone webs web meta promotable=true notify=true\nlocation top webs role=Promoted 100: n1\n"
+        ),
+        format!(
+            "{db}{web}group both web\nclone webs both meta interleave=true\norder o Mandatory: webs db\n"
+        ),
+    ];
+    for text in all {
+        let mut cluster = running(&text);
+        assert!(cluster.active_on("n1").contains(&"db"), "{text}");
+        is_cut_off(&mut cluster);
+        cluster.run(400_000);
+        let n1 = NodeName::from("n1");
+        assert_eq!(cluster.state().held_by(&n1).count(), 0, "{text}");
+        assert!(elsewhere(&cluster).contains(&"db"), "{text}");
+    }
+}
+
+/// Nothing more can arrive then, and the node knows what it has.
+#[test]
+fn what_was_being_taken_up_is_recovered() {
+    let text = "primitive vm ocf:sim:Machine meta allow-migrate=true\n";
+    let mut cluster = running(&format!("{text}location l vm 100: n3\n"));
+    cluster.slow.insert("vm migrate_from".to_owned(), 8_000);
+    applies(
+        &mut cluster,
+        &format!("{text}location l vm 100: n1\n{UNFENCED}"),
+    );
+    assert_eq!(cluster.count("vm migrate_to n3"), 1);
+    let heard = cluster.state().applied;
+    cluster.engine_of("n2").applied.insert("n1".into(), heard);
+    cluster.cut("n1");
+    cluster.run(400_000);
+    assert_eq!(elsewhere(&cluster), ["vm"], "{}", cluster.trace.join("\n"));
 }

@@ -295,7 +295,11 @@ fn a_cleanup_while_a_node_is_away_promotes_nothing_beside_what_it_was_to_leave_a
         is_lost(&mut cluster, "n1");
         cluster.run(400_000);
         assert_eq!(cluster.active_on("n1"), ["web"]);
-        applies(&mut cluster, PROMOTED);
+        // That it is said in so many words does not count more than that nobody can look.
+        applies(
+            &mut cluster,
+            &unmanaged.replace("is-managed=false", "is-managed=true"),
+        );
         let reply = cluster.ask("n2", request);
         assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
         cluster.run(100_000);
