@@ -237,6 +237,12 @@ impl Sim {
                 }
                 ExitCode::SUCCESS
             }
+            None if !self.bug.is_empty() && !self.bugs => {
+                eprintln!(
+                    "error: --bug goes with --bugs, which looks for it, or with replay SEED, which runs with it"
+                );
+                ExitCode::from(2)
+            }
             None => self.run_seeds(),
         }
     }

@@ -68,7 +68,11 @@ impl Checker for Fencing {
             Fact::FenceAsked {
                 by, target, action, ..
             } if action == "off" || action == "reboot" => {
-                let innocent = self.is_innocent(truth, *target);
+                // While not all have a vote, one that is cut off may be the only voter, and nobody else is company.
+                let apart = truth.machines[by.0].apart.get(target);
+                let is_apart = apart.is_some_and(|at| truth.now - at <= ANSWER_TIME);
+                let may_lead_alone = truth.all_vote_since.is_none() && is_apart;
+                let innocent = self.is_innocent(truth, *target) && !may_lead_alone;
                 self.asked.insert((*target, truth.now), (*by, innocent));
             }
             // A former request that failed excuses nothing: who was back since must not be switched off by the next one.

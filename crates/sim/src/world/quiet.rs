@@ -326,8 +326,9 @@ impl World<'_> {
             Fault::Bmc { manner, .. } => were_two && *manner == BmcManner::LiesNo,
             _ => false,
         };
-        // Of a pair the one that had it switched off is the only one that knows.
-        let is_forgotten = is_pair && self.racks[host.0].fencer.is_none();
+        // Of a pair the one that had it switched off is the only one that knows; so it is of one outlet, under a machine that runs on.
+        let is_powered = self.truth.machines[host.0].powered;
+        let is_forgotten = (is_pair || is_powered) && self.racks[host.0].fencer.is_none();
         is_forgotten || self.racks[host.0].is_helped || self.has_happened(helps)
     }
 
