@@ -24,7 +24,7 @@ fn running(nodes: &[(&str, &[Known<'_>])]) -> Cib {
             };
             let (operation, expected) = match *operation {
                 "failed" => ("monitor", 0),
-                "stop" => ("stop", 0),
+                operation @ ("stop" | "migrate_from") => (operation, 0),
                 operation => (operation, *rc),
             };
             text += &format!(
@@ -331,4 +331,22 @@ fn nothing_is_stopped_under_what_cannot_be_stopped() {
             assert_eq!(!stops.is_empty(), is_stopped, "{above}{}", show(&plan));
         }
     }
+}
+
+/// Simulator seed 1798226010695: both nodes had stopped it within the second of the failure, and what did not run was sent on its way again.
+#[test]
+fn after_a_failed_arrival_what_its_source_has_stopped_is_started() {
+    let migrated = r#"migrate_source="b" migrate_target="a""#;
+    let plan = plan(
+        "primitive guest ocf:x:D meta allow-migrate=true\nlocation there guest inf: a\n",
+        &[
+            ("a", &[("guest", "migrate_from", 1, migrated)]),
+            ("b", &[("guest", "stop", 0, "")]),
+        ],
+    );
+    for kind in [ActionKind::MigrateTo, ActionKind::Stop] {
+        assert_eq!(places(&plan, kind, "guest", "b"), [0; 0], "{}", show(&plan));
+    }
+    let starts = ["a", "b"].map(|node| places(&plan, ActionKind::Start, "guest", node));
+    assert_eq!(starts.concat().len(), 1, "{plan:?}");
 }

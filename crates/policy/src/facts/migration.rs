@@ -228,7 +228,11 @@ impl<'c> World<'c> {
         };
         self.rscs[r].role = Role::Started;
         let to = self.find_result(r, "migrate_to", source, Some(target), Some(0));
-        let newer = self.newer_state(r, source, to, op);
+        // Its part of the migration is no longer known, and it has stopped since: the clocks of two nodes need not be asked.
+        let known = self.history_on(r, source).filter(|_| to.is_none());
+        let last = known.and_then(|known| in_order(&known.operations).pop());
+        let has_stopped = last.is_some_and(|o| o.operation == "stop" && (o.rc, o.status) == (0, 0));
+        let newer = has_stopped || self.newer_state(r, source, to, op);
         if !self.unknown_on(r, source)
             && !newer
             && let Some(s) = self.find_node(source).filter(|&s| self.nodes[s].online)
