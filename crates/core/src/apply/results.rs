@@ -92,7 +92,13 @@ fn brought_along(state: &ClusterState, report: &Report) -> Option<Digests> {
         let has_begun = matches!(known.operation.as_str(), "start" | "migrate_from");
         undegraded(known.rc) == 0 && known.status == 0 && (is_probe || has_begun)
     });
-    let begun = begun.max_by_key(|known| known.call_id)?;
+    // Where a cleanup has taken that, its departure tells whether it had what was configured then.
+    let left = || {
+        known
+            .operations
+            .get(&format!("{}_migrate_to_0", report.resource))
+    };
+    let begun = begun.max_by_key(|known| known.call_id).or_else(left)?;
     begun.digests.clone()
 }
 
@@ -529,10 +535,10 @@ mod tests {
     }
 
     /// Seed 1798122170273: its parameters changed while it was on its way, and it ran on with the old ones for good. Seed 5003272: a probe had
-    /// found it running before.
+    /// found it running before. Seed 1798226010695: its history was cleaned up while it was on its way.
     #[test]
     fn what_has_migrated_runs_with_what_it_was_started_with() {
-        for begun in ["start", "monitor"] {
+        for begun in ["start", "monitor", "migrate_to"] {
             arrives_with_old_parameters(begun);
         }
     }
