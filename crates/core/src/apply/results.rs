@@ -249,6 +249,10 @@ pub(crate) fn record_history(status: &mut NodeStatus, report: &Report) {
             !is_over || *key == failure
         });
     }
+    if report.operation == "monitor" && report.interval_ms == 0 && (rc, op_status) == (7, 0) {
+        // No stop will follow here, which would take it away: the migration would count as broken off wherever the resource runs.
+        resource.operations.remove(&format!("{id}_migrate_to_0"));
+    }
     if has_failed {
         let key = format!("{id}_last_failure_0");
         resource.operations.insert(key, record.clone());
@@ -540,6 +544,18 @@ mod tests {
     fn what_has_migrated_runs_with_what_it_was_started_with() {
         for begun in ["start", "monitor", "migrate_to"] {
             arrives_with_old_parameters(begun);
+        }
+    }
+
+    /// Seed 1798226441583: its target was fenced, and its source looked at. It was restarted for ever.
+    #[test]
+    fn a_departure_is_forgotten_where_nothing_is_found_any_more() {
+        for (found, is_known) in [(0, true), (7, false)] {
+            let mut home = NodeStatus::default();
+            record_history(&mut home, &report("migrate_to", 0, 0, "same"));
+            record_history(&mut home, &report("monitor", 0, found, "same"));
+            let known = &home.resources["db"].operations;
+            assert_eq!(known.contains_key("db_migrate_to_0"), is_known);
         }
     }
 
