@@ -101,12 +101,20 @@ pub enum Bug {
     StayingReleased,
     /// Who has had a machine fenced, and does not lead any more, tells nobody.
     FencingUntold,
+    /// Who has switched off a leader at its own wish tells nobody.
+    OwnFencingUntold,
+    /// A live migration's target that has stopped the resource by itself is believed, though that may have arrived since.
+    ArrivalForgotten,
+    /// What leaves by a live migration is taken to have the parameters that it is sent away with.
+    DepartureBelieved,
+    /// A departure stays in the history of a node on which a look has found nothing since.
+    DepartureKept,
     /// An answer counts from its arrival, however old it is (the engine's tests have it: in the simulator another rule covers it).
     LateAnswerCounts,
 }
 
 /// What the simulator must find, with its name.
-pub const ALL: [(&str, Bug); 48] = [
+pub const ALL: [(&str, Bug); 52] = [
     ("R1-sends-before-durable", Bug::SendsBeforeDurable),
     ("R2-always-eligible", Bug::AlwaysEligible),
     ("R3-fences-too-early", Bug::FencesTooEarly),
@@ -155,6 +163,10 @@ pub const ALL: [(&str, Bug); 48] = [
     ("waits-anew", Bug::WaitsAnew),
     ("staying-released", Bug::StayingReleased),
     ("fencing-untold", Bug::FencingUntold),
+    ("own-fencing-untold", Bug::OwnFencingUntold),
+    ("arrival-forgotten", Bug::ArrivalForgotten),
+    ("departure-believed", Bug::DepartureBelieved),
+    ("departure-kept", Bug::DepartureKept),
 ];
 
 #[cfg(any(test, feature = "seeded-bugs"))]

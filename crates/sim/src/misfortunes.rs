@@ -250,6 +250,49 @@ pub fn draw_cannot_stop(origin: &Rng, shape: &Shape, until: Time, steps: &mut Ve
     story.at + 220 * SECOND
 }
 
+/// Of seeds in which a process moves while it runs, those in which much else happens on its way.
+const SOME_MIGRATIONS: Rate = Rate::percent(40);
+
+/// Within the seconds of a live migration its parameters change, its history is forgotten, or either end is lost: a few of these, in any order.
+/// Gives the time at which it is over.
+pub fn draw_disturbed_migration(
+    origin: &Rng,
+    shape: &Shape,
+    until: Time,
+    steps: &mut Vec<Step>,
+) -> Time {
+    let mut rng = origin.fork("disturbed migration");
+    if !rng.chance(SOME_MIGRATIONS) || !shape.migrates || shape.servers < 2 || shape.late > 0 {
+        return until;
+    }
+    steps.clear();
+    let mut story = Story::begin(8_000..12_000, rng, shape, steps);
+    // Mostly it runs beside the database's machine, which is the first.
+    let (source, target) = (Host(1), Host(0));
+    let moves = Operation::Move("worker1".to_owned(), target);
+    story.now(2_000..40_000, Fault::Operate(moves));
+    for _ in 0..story.rng.between(2, 4) {
+        story.at += story.rng.below(1_500) * MS;
+        let host = *story.rng.pick(&[source, target, target]);
+        let (links, from_bmcs, bmc_too) = (3, false, false);
+        let fault = match story.rng.below(9) {
+            0 | 1 => Fault::Operate(Operation::Apply(story.rng.between(2, 99))),
+            2 | 3 => Fault::Operate(Operation::Reprobe),
+            4 => Fault::Operate(Operation::Maintenance(None)),
+            5 => Fault::DaemonKill(host),
+            6 => Fault::PowerLoss { host, bmc_too },
+            7 => Fault::Lag(host),
+            _ => Fault::Isolate {
+                host,
+                links,
+                from_bmcs,
+            },
+        };
+        story.now(500..8_000, fault);
+    }
+    story.at + 10 * SECOND
+}
+
 struct Story<'s> {
     rng: Rng,
     servers: u64,

@@ -251,7 +251,12 @@ pub(crate) fn record_history(status: &mut NodeStatus, report: &Report) {
     }
     if report.operation == "monitor" && report.interval_ms == 0 && (rc, op_status) == (7, 0) {
         // No stop will follow here, which would take it away: the migration would count as broken off wherever the resource runs.
-        resource.operations.remove(&format!("{id}_migrate_to_0"));
+        let departure = format!("{id}_migrate_to_0");
+        if resource.operations.contains_key(&departure)
+            && !crate::seeded::has(crate::seeded::Bug::DepartureKept)
+        {
+            resource.operations.remove(&departure);
+        }
     }
     if has_failed {
         let key = format!("{id}_last_failure_0");
@@ -376,7 +381,10 @@ fn record_holder(
     }
     let nodes = state.holders.entry(report.resource.clone()).or_default();
     let is_arriving = nodes.get(node).is_some_and(|own| own.source.is_some());
-    if is_arriving && is_local(&report.action) {
+    if is_arriving
+        && is_local(&report.action)
+        && !crate::seeded::has(crate::seeded::Bug::ArrivalForgotten)
+    {
         // It did not know whether the migration was over: what has arrived since is looked for.
         return;
     }

@@ -133,7 +133,9 @@ impl Running {
             return;
         };
         let is_doubted = order.kind == OrderKind::Look && !known.action.is_empty();
-        let is_outdated = order.call.action == "migrate_to" && *known != essence(&order.call);
+        let is_outdated = order.call.action == "migrate_to"
+            && *known != essence(&order.call)
+            && !crate::seeded::has(crate::seeded::Bug::DepartureBelieved);
         if is_doubted || is_outdated {
             OF_NOBODY.clone_into(&mut digests.all);
             (digests.secure, digests.secure_params) = (None, None);

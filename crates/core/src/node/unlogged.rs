@@ -75,7 +75,8 @@ impl Unlogged {
                 && !known.is_on()
                 && matches!(known.outcome, FenceOutcome::Confirmed(_))
         };
-        let is_news = !state.fencing.iter().any(is_told);
+        let is_news = !state.fencing.iter().any(is_told)
+            && !crate::seeded::has(crate::seeded::Bug::OwnFencingUntold);
         if is_news {
             self.keep(record);
         }
