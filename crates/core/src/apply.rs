@@ -5,6 +5,7 @@
 
 mod histories;
 mod members;
+mod migrations;
 mod nodes;
 pub(crate) mod owed;
 mod results;
@@ -406,6 +407,7 @@ fn intents_stand(
             void.push(intent.action);
             continue;
         }
+        let brought = migrations::brings(state, &intent);
         let nodes = state.holders.entry(intent.resource).or_default();
         nodes.insert(
             intent.node,
@@ -416,6 +418,7 @@ fn intents_stand(
                 index,
                 is_open: true,
                 source: intent.source.map(Box::new),
+                brought,
             },
         );
         stand.push(intent.action);

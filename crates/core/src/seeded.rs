@@ -105,8 +105,8 @@ pub enum Bug {
     OwnFencingUntold,
     /// A live migration's target that has stopped the resource by itself is believed, though that may have arrived since.
     ArrivalForgotten,
-    /// What leaves by a live migration is taken to have the parameters that it is sent away with.
-    DepartureBelieved,
+    /// What arrives by a live migration is taken to have the parameters that are configured then.
+    BroughtForgotten,
     /// A departure stays in the history of a node on which a look has found nothing since.
     DepartureKept,
     /// An answer counts from its arrival, however old it is (the engine's tests have it: in the simulator another rule covers it).
@@ -165,7 +165,7 @@ pub const ALL: [(&str, Bug); 52] = [
     ("fencing-untold", Bug::FencingUntold),
     ("own-fencing-untold", Bug::OwnFencingUntold),
     ("arrival-forgotten", Bug::ArrivalForgotten),
-    ("departure-believed", Bug::DepartureBelieved),
+    ("brought-forgotten", Bug::BroughtForgotten),
     ("departure-kept", Bug::DepartureKept),
 ];
 

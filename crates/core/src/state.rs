@@ -421,7 +421,7 @@ pub enum Evidence {
 }
 
 /// A node that may be running a resource instance.
-#[derive(Debug, Clone, PartialEq, Encode, Decode)]
+#[derive(Debug, Clone, Default, PartialEq, Encode, Decode)]
 pub struct Holder {
     /// Its boot.
     #[n(0)]
@@ -441,6 +441,9 @@ pub struct Holder {
     /// Where a live migration brings it from. Few have one: boxed, it takes no room in the others.
     #[n(5)]
     pub source: Option<Box<NodeName>>,
+    /// What it ran with where it came from by a live migration, as long as it does so here.
+    #[n(6)]
+    pub brought: Option<Box<Digests>>,
 }
 
 /// History of one resource on one node.

@@ -61,7 +61,6 @@ fn forget_failure(id: &str, record: &mut Shared<ResourceRecord>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::{Boot, LogIndex, Term};
     use crate::state::{Holder, NodeStatus, OpRecord};
 
     fn record(id: &str) -> Shared<ResourceRecord> {
@@ -102,14 +101,7 @@ mod tests {
                     resources: ["db", "gone"].map(|id| (id.to_owned(), record(id))).into(),
                     ..NodeStatus::default()
                 };
-                let holder = Holder {
-                    boot: Boot(0),
-                    action: "probe".to_owned(),
-                    term: Term(1),
-                    index: LogIndex(1),
-                    is_open: false,
-                    source: None,
-                };
+                let holder = Holder::default();
                 let mut state = ClusterState::default();
                 state.nodes.insert(node.clone(), status);
                 let holders = [(node.clone(), holder)];

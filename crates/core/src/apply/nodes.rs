@@ -436,7 +436,6 @@ pub(super) fn fencing(state: &mut ClusterState, mut record: FenceRecord) -> Vec<
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::Term;
 
     fn record(target: &str, boot: u64, outcome: FenceOutcome) -> FenceRecord {
         FenceRecord {
@@ -464,14 +463,7 @@ mod tests {
                 ..NodeStatus::default()
             };
             state.nodes.insert("n1".into(), status);
-            let holder = Holder {
-                boot: Boot(0),
-                action: "probe".to_owned(),
-                term: Term(1),
-                index: LogIndex(1),
-                is_open: false,
-                source: None,
-            };
+            let holder = Holder::default();
             let holders = [("n1".into(), holder)];
             state.holders.insert("db".to_owned(), holders.into());
             state.managed_since = [("db".to_owned(), LogIndex(ended_at))].into();
@@ -494,12 +486,8 @@ mod tests {
     fn what_is_leaving_is_not_doubted() {
         let mut state = ClusterState::default();
         let holder = |source: Option<&str>| Holder {
-            boot: Boot(0),
-            action: "probe".to_owned(),
-            term: Term(1),
-            index: LogIndex(1),
-            is_open: false,
             source: source.map(|name| Box::new(NodeName::from(name))),
+            ..Holder::default()
         };
         let moving = [
             ("n1".into(), holder(None)),

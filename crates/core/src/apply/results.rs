@@ -3,9 +3,9 @@
 use quorate_model::status::CANCELLED;
 
 use super::nodes::device_is_back;
-use super::{Change, owed, void};
+use super::{Change, migrations, owed, void};
 use crate::entry::{FailureWeight, Report};
-use crate::event::{Digests, Outcome};
+use crate::event::Outcome;
 use crate::ids::{Incarnation, NodeName, Term};
 use crate::orders::is_local;
 use crate::shared::Shared;
@@ -52,9 +52,7 @@ pub(crate) fn results(
             status.recent.push_back(report.action.clone());
         }
         let mut report = believed(report);
-        if let Some(digests) = brought_along(state, &report) {
-            report.result.digests = Some(digests);
-        }
+        migrations::correct(state, &node, &mut report);
         let Some(status) = state.nodes.get_mut(&node) else {
             break;
         };
@@ -77,29 +75,6 @@ pub(crate) fn results(
 
 fn has_failed(report: &Report, operation: &str) -> bool {
     report.operation == operation && report.result.outcome != Outcome::Exited(0)
-}
-
-/// What a live migration brings runs on with what it was started with, whatever is configured by then.
-fn brought_along(state: &ClusterState, report: &Report) -> Option<Digests> {
-    let has_arrived = report.operation == "migrate_from" && !has_failed(report, "migrate_from");
-    let mut ends = report.migration.iter().filter(|_| has_arrived);
-    let (_, source) = ends.find(|(name, _)| name == "migrate_source")?;
-    let source = crate::facts::member_named(state, source)?;
-    let known = state.node(source)?.resources.get(&report.resource)?;
-    // A probe that has found it stands for its start.
-    let begun = known.operations.values().filter(|known| {
-        let is_probe = known.operation == "monitor" && known.interval_ms == 0;
-        let has_begun = matches!(known.operation.as_str(), "start" | "migrate_from");
-        undegraded(known.rc) == 0 && known.status == 0 && (is_probe || has_begun)
-    });
-    // Where a cleanup has taken that, its departure tells whether it had what was configured then.
-    let left = || {
-        known
-            .operations
-            .get(&format!("{}_migrate_to_0", report.resource))
-    };
-    let begun = begun.max_by_key(|known| known.call_id).or_else(left)?;
-    begun.digests.clone()
 }
 
 /// The report, but for a seeded bug that takes a failed stop for one that worked.
@@ -404,6 +379,7 @@ fn record_holder(
             index: state.applied,
             is_open: false,
             source: None,
+            brought: None,
         };
         nodes.insert(node.clone(), holder);
     }
@@ -416,9 +392,10 @@ fn record_holder(
 mod tests {
     use super::super::forget;
     use super::*;
-    use crate::event::AgentResult;
+    use crate::entry::Intent;
+    use crate::event::{AgentResult, Digests};
     use crate::ids::{LogIndex, Session};
-    use crate::state::{Member, Presence};
+    use crate::state::Presence;
 
     fn report(operation: &str, interval_ms: u64, rc: i32, digest: &str) -> Report {
         Report {
@@ -547,11 +524,13 @@ mod tests {
     }
 
     /// Seed 1798122170273: its parameters changed while it was on its way, and it ran on with the old ones for good. Seed 5003272: a probe had
-    /// found it running before. Seed 1798226010695: its history was cleaned up while it was on its way.
+    /// found it running before. Seeds 1798226010695, 5300: its source was cleaned up, or fenced, while it was on its way.
     #[test]
     fn what_has_migrated_runs_with_what_it_was_started_with() {
-        for begun in ["start", "monitor", "migrate_to"] {
-            arrives_with_old_parameters(begun);
+        for begun in ["start", "monitor"] {
+            for found in ["migrate_from", "monitor"] {
+                arrives_with_old_parameters(begun, found);
+            }
         }
     }
 
@@ -567,38 +546,44 @@ mod tests {
         }
     }
 
-    fn arrives_with_old_parameters(begun: &str) {
+    fn arrives_with_old_parameters(begun: &str, found: &str) {
+        let (source, target) = (NodeName::from("n1"), NodeName::from("n2"));
         let mut state = ClusterState::default();
-        let mut home = NodeStatus::default();
-        record_history(&mut home, &report(begun, 0, 0, "old"));
-        let incarnation = home.incarnation;
-        state.nodes.insert("n1".into(), home);
-        state.nodes.insert("n2".into(), NodeStatus::default());
-        for member in ["n1", "n2"] {
-            let member = NodeName::from(member);
-            state.members.insert(member, Member::default());
-        }
-        let mut arrives = report("migrate_from", 0, 0, "new");
-        arrives.number = 1;
-        arrives.migration = vec![("migrate_source".to_owned(), "n1".to_owned())];
-        arrives.action = "2.1.1".to_owned();
-        let holder = Holder {
-            boot: incarnation.boot,
-            action: "2.1.1".to_owned(),
-            term: Term(2),
-            index: state.applied,
-            is_open: true,
-            source: Some(Box::new("n1".into())),
+        let mut home = NodeStatus {
+            presence: Presence::Online,
+            ..NodeStatus::default()
         };
-        let holders = state.holders.entry("db".to_owned()).or_default();
-        holders.insert("n2".into(), holder);
-        results(&mut state, "n2".into(), incarnation, vec![arrives]);
-        // It has arrived: whatever becomes of n1 says nothing of it any more.
-        let holder = &state.holders["db"][&NodeName::from("n2")];
-        assert_eq!((holder.is_open, &holder.source), (false, &None));
-        let record = &state.nodes[&NodeName::from("n2")].resources["db"];
-        let digests = record.operations["db_migrate_from_0"].digests.clone();
-        assert_eq!(digests.expect("of the start").all, "old");
+        let incarnation = home.incarnation;
+        state.nodes.insert(target.clone(), home.clone());
+        record_history(&mut home, &report(begun, 0, 0, "old"));
+        state.nodes.insert(source.clone(), home);
+        let intent = Intent {
+            action: "2.1.1".to_owned(),
+            resource: "db".to_owned(),
+            node: target.clone(),
+            boot: incarnation.boot,
+            is_exclusive: true,
+            source: Some(source.clone()),
+        };
+        super::super::intents_stand(&mut state, LogIndex(1), Term(2), Term(2), vec![intent]);
+        state.nodes.remove(&source);
+        let steps = [
+            (found, "old"),
+            ("monitor", "old"),
+            ("reload", "new"),
+            ("monitor", "new"),
+        ];
+        for (number, (operation, digest)) in (1..).zip(steps) {
+            let mut told = report(operation, 0, 0, "new");
+            (told.number, told.action) = (number, format!("2.1.{number}"));
+            results(&mut state, target.clone(), incarnation, vec![told]);
+            // It has arrived: whatever becomes of n1 says nothing of it any more.
+            let holder = &state.holders["db"][&target];
+            assert_eq!((holder.is_open, &holder.source), (false, &None));
+            let known = state.nodes[&target].resources["db"].operations.values();
+            let last = known.max_by_key(|known| known.call_id).expect("a result");
+            assert_eq!(last.digests.as_ref().expect("digests").all, digest);
+        }
     }
 
     /// Seed 1798141303395: its parameters were changed, and its failures cleaned up. The monitor that ran on spoke before anybody had looked, and

@@ -252,6 +252,7 @@ fn a_lost_node_is_given_the_time_to_stop_everything() {
             index: LogIndex(1),
             is_open,
             source: None,
+            brought: None,
         };
         let nodes = BTreeMap::from([(lost.clone(), holder)]);
         state.holders.insert(resource.to_owned(), nodes);

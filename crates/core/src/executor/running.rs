@@ -125,23 +125,16 @@ impl Running {
     }
 
     /// After a reload that failed nobody knows with which parameters a look finds it running: they get a digest that no others have, so that
-    /// it is reloaded once more, whatever is configured by then. So does what leaves by a live migration with others than it is sent away with.
+    /// it is reloaded once more, whatever is configured by then.
     pub(super) fn judge(&self, order: &Order, result: &mut AgentResult) {
-        let (Some(known), Some(digests)) =
-            (self.calls.get(&order.call.resource), &mut result.digests)
-        else {
-            return;
-        };
-        let is_doubted = order.kind == OrderKind::Look && !known.action.is_empty();
-        let is_outdated = order.call.action == "migrate_to"
-            && *known != essence(&order.call)
-            && !crate::seeded::has(crate::seeded::Bug::DepartureBelieved);
-        if is_doubted || is_outdated {
+        let known = self.calls.get(&order.call.resource);
+        let is_doubted = known.is_some_and(|known| !known.action.is_empty());
+        if is_doubted
+            && order.kind == OrderKind::Look
+            && let Some(digests) = &mut result.digests
+        {
             OF_NOBODY.clone_into(&mut digests.all);
             (digests.secure, digests.secure_params) = (None, None);
-        }
-        if is_outdated && let Some(restart) = &mut digests.restart {
-            OF_NOBODY.clone_into(restart);
         }
     }
 

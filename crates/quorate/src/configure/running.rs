@@ -268,6 +268,7 @@ mod tests {
             index: LogIndex(1),
             is_open: false,
             source: None,
+            brought: None,
         };
         let holders = state.holders.entry("db".to_owned()).or_default();
         holders.insert(node, holder);

@@ -351,6 +351,7 @@ fn a_fence_device_that_hangs_is_no_reason_to_say_nothing() {
         index: quorate_core::ids::LogIndex(1),
         is_open: false,
         source: None,
+        brought: None,
     };
     let holders = state.holders.entry("db-fs-p".into()).or_default();
     holders.insert(n1.clone(), holder);

@@ -130,21 +130,3 @@ fn a_look_without_the_agent_says_nothing_of_what_runs() {
     let stop = ended(&mut executor, order("3.9.1", "stop"), 0, &mut memory);
     assert_eq!((stop.agent.as_str(), place_of(&stop)), ("other", "/new"));
 }
-
-/// The agent is called with what is configured now, and the service leaves with what it has.
-#[test]
-fn a_departure_with_other_parameters_is_told() {
-    for (place, digest) in [("/old", "of the call"), ("/new", "unknown")] {
-        let mut executor = restarted(&[]);
-        let start = at("/old", order("3.1.1", "start"));
-        ended(&mut executor, start, 0, &mut BTreeMap::new());
-        let mut out = Outbox::default();
-        let leaves = at(place, order("3.2.1", "migrate_to"));
-        executor.order(leaves, Lease::Valid, NOW, &mut out);
-        let mut done = result(Outcome::Exited(0));
-        done.digests.get_or_insert_default().all = "of the call".to_owned();
-        executor.done(runs(&out)[0].0, done, NOW, &mut out);
-        let told = executor.unrecorded().last().expect("a result");
-        assert_eq!(told.result.digests.as_ref().expect("digests").all, digest);
-    }
-}
