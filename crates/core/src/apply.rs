@@ -419,6 +419,7 @@ fn intents_stand(
                 is_open: true,
                 source: intent.source.map(Box::new),
                 brought,
+                has_arrived: intent.has_arrived,
             },
         );
         stand.push(intent.action);
@@ -485,6 +486,7 @@ fn forget(
         if let Some(resource) = resource {
             changes.extend(device_is_back(state, resource));
         }
+        unheard::cleaned(state, index, node);
         nodes::doubt(state, node, resource.as_deref());
         histories::forget(state, node, resource.as_deref(), &configured);
         let Some(status) = state.nodes.get_mut(node) else {

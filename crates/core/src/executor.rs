@@ -8,6 +8,8 @@ mod alone;
 mod monitors;
 mod results;
 mod running;
+
+pub(crate) use running::OF_NOBODY;
 #[cfg(test)]
 mod tests;
 
@@ -512,6 +514,15 @@ impl Executor {
         self.runs.values().any(|run| {
             run.purpose == Purpose::Discarded && run.resource == resource && !run.is_look
         })
+    }
+
+    /// Whether a run of a device that this node has asked for, by its id and term, goes on or has worked.
+    pub fn may_have_switched(&self, (id, term): (u64, Term), by: &NodeName) -> bool {
+        let by = Coordinator::Node(by.clone());
+        self.runs_device(id, term, &by)
+            || self.devices_done.iter().any(|(whom, of, known, result)| {
+                (whom, *of, *known) == (&by, term, id) && result.outcome == Outcome::Exited(0)
+            })
     }
 
     fn has_done(&mut self, by: Coordinator, term: Term, id: u64, result: AgentResult) {

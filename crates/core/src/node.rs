@@ -216,6 +216,9 @@ impl Node {
         self.is_calm = false;
         let mut out = Outbox::default();
         let is_inventory = matches!(event, Event::Inventory(_));
+        if let Some(engine) = &mut self.engine {
+            engine.notice_pause(now.mono);
+        }
         self.executor.set_lease(self.lease());
         match event {
             Event::Tick => {
@@ -632,7 +635,7 @@ impl Node {
                     self.with_fencing(|fencing, context, _| fencing.runs_for(&call, boot, context));
                 }
                 if !is_refused && call.action == "off" && call.target.as_ref() == Some(&from.0) {
-                    self.seconds(&from, &call, reboots.is_some());
+                    self.seconds(&from, (id, term), &call, reboots.is_some());
                 }
                 self.executor.run_device(id, term, by, call, out);
             }
@@ -647,8 +650,8 @@ impl Node {
     }
 
     /// A leader has itself switched off by this node. The record is for when it is seen to have booted since.
-    fn seconds(&mut self, leader: &NodeName, call: &AgentCall, is_reboot: bool) {
-        self.unlogged.seconds(FenceRecord {
+    fn seconds(&mut self, leader: &NodeName, run: (u64, Term), call: &AgentCall, is_reboot: bool) {
+        let record = FenceRecord {
             target: leader.clone(),
             boot: self.state.boot(leader),
             action: if is_reboot { "reboot" } else { "off" }.to_owned(),
@@ -659,7 +662,8 @@ impl Node {
             wall_ms: self.now.wall_ms,
             took_ms: 0,
             is_ordered: false,
-        });
+        };
+        self.unlogged.seconds(unlogged::Seconded { run, record });
     }
 
     /// Lets the controller work with what this node sees.

@@ -273,6 +273,7 @@ pub fn intent(
         node,
         is_exclusive: !anonymous.contains(base),
         source,
+        has_arrived: action.kind == ActionKind::MigrateFrom,
     })
 }
 

@@ -318,6 +318,10 @@ pub struct NodeStatus {
     #[n(27)]
     #[cbor(default)]
     pub own_detection_ms: u64,
+    /// The last entry that may have ended a reason for it not to stop something, where nobody is fenced: a failure, or a rule.
+    #[n(28)]
+    #[cbor(default)]
+    pub unblocked_at: LogIndex,
 }
 
 impl NodeStatus {
@@ -444,6 +448,10 @@ pub struct Holder {
     /// What it ran with where it came from by a live migration, as long as it does so here.
     #[n(6)]
     pub brought: Option<Box<Digests>>,
+    /// The intent was to take up what a migration had brought (`migrate_from`).
+    #[n(7)]
+    #[cbor(default)]
+    pub has_arrived: bool,
 }
 
 /// History of one resource on one node.

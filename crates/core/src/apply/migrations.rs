@@ -4,6 +4,7 @@
 use super::results::undegraded;
 use crate::entry::{Intent, Report};
 use crate::event::{Digests, Outcome};
+use crate::executor::OF_NOBODY;
 use crate::ids::NodeName;
 use crate::state::ClusterState;
 
@@ -38,9 +39,12 @@ pub(super) fn correct(state: &mut ClusterState, node: &NodeName, report: &mut Re
     let Some(holder) = nodes.and_then(|nodes| nodes.get_mut(node)) else {
         return;
     };
+    // A reload has failed since.
+    let digests = report.result.digests.as_ref();
+    let is_doubted = digests.is_some_and(|digests| digests.all == OF_NOBODY);
     match (report.operation.as_str(), report.interval_ms) {
         ("reload" | "reload-agent", _) => holder.brought = None,
-        ("migrate_from" | "monitor", 0) => {
+        ("migrate_from" | "monitor", 0) if !is_doubted => {
             if let Some(brought) = holder.brought.as_deref()
                 && report.result.digests.as_ref() != Some(brought)
                 && !crate::seeded::has(crate::seeded::Bug::BroughtForgotten)

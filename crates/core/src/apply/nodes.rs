@@ -213,8 +213,11 @@ pub(super) fn node_lost(
     let heard = loss.applied.or(booted_at);
     let mut left_alone = unheard::left_alone(state, &node, heard);
     let runs_on = !held.is_empty() && left_alone.len() == held.len();
+    let may_all_stay = unheard::is_planned_otherwise(state, &node, heard);
     let stays = |id: &&&str| {
-        loss.staying.iter().any(|other| other == *id) || unheard::arrives(state, &node, id, heard)
+        may_all_stay
+            || loss.staying.iter().any(|other| other == *id)
+            || unheard::arrives(state, &node, id, heard)
     };
     left_alone.extend(held.iter().filter(stays).map(|id| (*id).to_owned()));
     let detection_ms = unheard::detection_ms(state, &node, heard);

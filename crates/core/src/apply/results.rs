@@ -380,6 +380,7 @@ fn record_holder(
             is_open: false,
             source: None,
             brought: None,
+            has_arrived: false,
         };
         nodes.insert(node.clone(), holder);
     }
@@ -394,6 +395,7 @@ mod tests {
     use super::*;
     use crate::entry::Intent;
     use crate::event::{AgentResult, Digests};
+    use crate::executor::OF_NOBODY;
     use crate::ids::{LogIndex, Session};
     use crate::state::Presence;
 
@@ -564,17 +566,20 @@ mod tests {
             boot: incarnation.boot,
             is_exclusive: true,
             source: Some(source.clone()),
+            has_arrived: false,
         };
         super::super::intents_stand(&mut state, LogIndex(1), Term(2), Term(2), vec![intent]);
         state.nodes.remove(&source);
         let steps = [
             (found, "old"),
             ("monitor", "old"),
+            ("monitor", OF_NOBODY),
             ("reload", "new"),
             ("monitor", "new"),
         ];
         for (number, (operation, digest)) in (1..).zip(steps) {
-            let mut told = report(operation, 0, 0, "new");
+            let said = if digest == OF_NOBODY { digest } else { "new" };
+            let mut told = report(operation, 0, 0, said);
             (told.number, told.action) = (number, format!("2.1.{number}"));
             results(&mut state, target.clone(), incarnation, vec![told]);
             // It has arrived: whatever becomes of n1 says nothing of it any more.

@@ -6,7 +6,9 @@ use quorate_model::cib::Configuration;
 
 use super::owed;
 use crate::ids::{LogIndex, NodeName};
-use crate::state::{ClusterState, DETECTIONS_MAX, EarlierDetection, MANAGED_SINCE_MAX, Presence};
+use crate::state::{
+    ClusterState, DETECTIONS_MAX, EarlierDetection, MANAGED_SINCE_MAX, NodeStatus, Presence,
+};
 use crate::{document, facts};
 
 /// Notes what ended with the configuration before: whoever is cut off just now goes by it still.
@@ -16,6 +18,51 @@ pub(super) fn ended(state: &mut ClusterState, index: LogIndex, before: &Configur
         detection_ended(state, detection);
     }
     rests_end(state, index, before);
+    if !facts::is_fencing_enabled(state) {
+        let had_rule = may_rest_by_rule(before);
+        let nodes = state.nodes.values_mut();
+        for status in nodes.filter(|status| had_rule || has_failure(status)) {
+            status.unblocked_at = index;
+        }
+    }
+}
+
+/// Notes a cleanup: a failure that has blocked something goes on doing so on a node that does not hear of it.
+pub(super) fn cleaned(state: &mut ClusterState, index: LogIndex, node: &NodeName) {
+    let status = state.nodes.get_mut(node);
+    if let Some(status) = status.filter(|status| has_failure(status)) {
+        status.unblocked_at = index;
+    }
+}
+
+fn has_failure(status: &NodeStatus) -> bool {
+    let mut names = status.transient.keys();
+    names.any(|name| super::is_failure_attribute(name))
+}
+
+/// Whether a rule has a say in what is left alone.
+fn may_rest_by_rule(configuration: &Configuration) -> bool {
+    let own = crate::view::all_meta_sets(configuration).flat_map(|(_, sets)| sets);
+    let sets = own
+        .chain(&configuration.resource_defaults)
+        .chain(&configuration.options);
+    let mut pairs = sets
+        .filter(|set| set.rule.is_some())
+        .flat_map(|set| &set.pairs);
+    pairs.any(|pair| {
+        let name = pair.name.as_str();
+        matches!(name, "is-managed" | "maintenance" | "maintenance-mode")
+    })
+}
+
+/// Whether the plan that the leader has made for a lost node may stop more than the node's own does (`cut_off.rs`).
+pub(super) fn is_planned_otherwise(
+    state: &ClusterState,
+    node: &NodeName,
+    heard: Option<LogIndex>,
+) -> bool {
+    let is_unheard = |status: &NodeStatus| heard < Some(status.unblocked_at);
+    !facts::is_fencing_enabled(state) && state.node(node).is_some_and(is_unheard)
 }
 
 /// The detection time of a configuration that this entry ends.
@@ -106,15 +153,7 @@ pub(super) fn arrives(
     heard: Option<LogIndex>,
 ) -> bool {
     let holder = state.holders.get(id).and_then(|nodes| nodes.get(node));
-    let Some((holder, source)) = holder.and_then(|it| Some((it, it.source.as_deref()?))) else {
-        return false;
-    };
-    let is_taken_up = state.node(source).is_some_and(|source| {
-        let known = source.resources.get(id).into_iter();
-        let mut known = known.flat_map(|record| record.operations.values());
-        // The holder's own action is another one than that.
-        known.any(|operation| operation.operation == "migrate_to")
-            && !source.recent.contains(&holder.action)
-    });
-    !is_taken_up || heard < Some(holder.index)
+    holder.is_some_and(|holder| {
+        holder.source.is_some() && (!holder.has_arrived || heard < Some(holder.index))
+    })
 }

@@ -409,9 +409,25 @@ impl Engine {
         self.lineage
     }
 
+    /// To be called before a lease is relied on at this time: the first input after a pause need not be one for the engine.
+    pub fn notice_pause(&mut self, now: Millis) {
+        if self.is_long_pause(self.late_ms(now)) {
+            self.advance_clock(now);
+        }
+    }
+
+    /// How long after its deadline it is given this time.
+    fn late_ms(&self, now: Millis) -> u64 {
+        now.since(self.now.max(self.due))
+    }
+
+    fn is_long_pause(&self, late_ms: u64) -> bool {
+        late_ms > lease_ms(self.settings.detection_ms) / 2
+    }
+
     fn advance_clock(&mut self, now: Millis) {
         let now = now.max(self.now);
-        let late = now.since(self.now.max(self.due));
+        let late = self.late_ms(now);
         let interval = self.probe_interval_ms();
         // A process that did not run knows nothing of its peers' silence meanwhile.
         if late > interval / 4 {
@@ -429,7 +445,7 @@ impl Engine {
                 .stood_still(now.plus(late.min(self.settings.detection_ms)));
         }
         // Whatever held this process for so long may have held its clock for longer: only what is asked from now on gives it a lease.
-        if late > lease_ms(self.settings.detection_ms) / 2 {
+        if self.is_long_pause(late) {
             self.woke = now;
             self.lease.give_up(now);
         }

@@ -15,7 +15,7 @@ use crate::outbox::Outbox;
 const PREFIX: &str = "runs-with/";
 
 /// Stands for a digest where nobody knows the parameters.
-const OF_NOBODY: &str = "unknown";
+pub(crate) const OF_NOBODY: &str = "unknown";
 
 /// Agent and parameters by resource instance; with the reload that failed since, if one did.
 #[derive(Debug, Default)]

@@ -492,7 +492,11 @@ impl Node {
                 contact.refused = None;
                 out.log(LogLevel::Info, format!("{peer} answers."));
                 self.spare_peer(peer, out);
-                if self.unlogged.is_back(peer, incarnation.boot, &self.state) {
+                let (life, wall_ms) = ((peer, incarnation.boot), self.now.wall_ms);
+                if self
+                    .unlogged
+                    .is_back(life, wall_ms, &self.state, &self.executor)
+                {
                     self.log_fencings(out);
                 }
                 let finished = self.with_fencing(|fencing, context, executor| {

@@ -168,7 +168,7 @@ impl Node {
         };
         self.local.wait = Some(wait);
         // Where nobody counts on its end, a daemon that was started anew has all its time to find the others.
-        if self.is_succeeded_unfenced() {
+        if self.is_succeeded_unfenced() && self.state.members.len() != 1 {
             self.local.remember(Some(wait), out);
         }
         Millis(wait.since_ms)

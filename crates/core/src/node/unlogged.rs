@@ -4,12 +4,16 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::event::Effect;
-use crate::ids::{Boot, NodeName, Tag};
+use crate::executor::Executor;
+use crate::ids::{Boot, NodeName, Tag, Term};
 use crate::outbox::Outbox;
 use crate::state::{ClusterState, FenceOutcome, FenceRecord};
 
 /// So many are kept while no log takes them.
 const WAITING_MAX: usize = 64;
+/// A later boot of a leader is not put down to its own fencing, milliseconds: who is away for so long is fenced by the next one.
+const SECONDED_MS: i64 = 15 * 60_000;
+
 /// What the names of the remembered ones begin with.
 const PREFIX: &str = "fenced/";
 
@@ -21,7 +25,16 @@ pub(super) struct Unlogged {
     /// On their way into the log.
     underway: BTreeMap<Tag, FenceRecord>,
     /// Leaders that had this node switch them off: they cannot tell of it.
-    seconded: BTreeMap<NodeName, FenceRecord>,
+    seconded: BTreeMap<NodeName, Seconded>,
+}
+
+/// A run of a device against the leader who has asked for it.
+#[derive(Debug)]
+pub(super) struct Seconded {
+    /// The run's id and term.
+    pub run: (u64, Term),
+    /// What is to be told if it has worked.
+    pub record: FenceRecord,
 }
 
 impl Unlogged {
@@ -58,15 +71,26 @@ impl Unlogged {
     }
 
     /// A leader has this node run a device against that leader itself.
-    pub fn seconds(&mut self, record: FenceRecord) {
-        self.seconded.insert(record.target.clone(), record);
+    pub fn seconds(&mut self, seconded: Seconded) {
+        let leader = seconded.record.target.clone();
+        self.seconded.insert(leader, seconded);
     }
 
     /// A node answers. Where it had this one switch it off and is back before the next leader has fenced it, nothing else would say why it
     /// booted. Returns whether that waits for a leader now.
-    pub fn is_back(&mut self, node: &NodeName, boot: Boot, state: &ClusterState) -> bool {
-        let has_ended = |record: &FenceRecord| record.boot != boot;
-        let Some(record) = self.seconded.remove(node).filter(has_ended) else {
+    pub fn is_back(
+        &mut self,
+        (node, boot): (&NodeName, Boot),
+        wall_ms: i64,
+        state: &ClusterState,
+        executor: &Executor,
+    ) -> bool {
+        let has_ended = |Seconded { run, record }: &Seconded| {
+            record.boot != boot
+                && wall_ms.saturating_sub(record.wall_ms) < SECONDED_MS
+                && executor.may_have_switched(*run, node)
+        };
+        let Some(Seconded { record, .. }) = self.seconded.remove(node).filter(has_ended) else {
             return false;
         };
         let is_told = |known: &FenceRecord| {

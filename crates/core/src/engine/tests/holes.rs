@@ -390,8 +390,13 @@ fn who_notices_a_long_pause_distrusts_its_lease() {
             });
             cluster.nodes.get_mut(&frozen).expect("known").is_frozen = true;
             cluster.run(pause_ms);
-            cluster.thaw(&frozen, |_| {});
             let has_lease = |c: &Cluster| c.engine(&frozen.0).lease_until() > Some(c.now);
+            // An agent's result may be the first thing that it takes in.
+            let now = cluster.now;
+            let host = cluster.nodes.get_mut(&frozen).expect("known");
+            host.engine.as_mut().expect("running").notice_pause(now);
+            assert_eq!(has_lease(&cluster), is_trusted, "{pause_ms}, {is_leader}");
+            cluster.thaw(&frozen, |_| {});
             assert_eq!(has_lease(&cluster), is_trusted, "{pause_ms}, {is_leader}");
             cluster.run(1_000);
             assert!(has_lease(&cluster), "{pause_ms}, {is_leader}");

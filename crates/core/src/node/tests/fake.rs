@@ -74,6 +74,10 @@ impl Engine {
         Millis(u64::MAX)
     }
 
+    pub fn notice_pause(&mut self, now: Millis) {
+        self.now = now;
+    }
+
     pub fn lease_until(&self) -> Option<Millis> {
         self.has_lease.then_some(Millis(u64::MAX))
     }

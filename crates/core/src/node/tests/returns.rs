@@ -151,11 +151,13 @@ fn what_was_under_way_in_an_earlier_boot_is_not_ordered_from_the_next_one() {
     );
 }
 
-/// Seed 7998: it was back before anybody had missed it, and the history did not say why it had booted.
-#[test]
-fn that_a_leader_had_itself_fenced_is_told_by_who_did_it() {
+/// n1 leads and fails to stop its database. Gives the boots that the history calls fenced when it has booted again, one way or another.
+fn told_of_a_leader(has_dead_device: bool) -> Vec<(String, Boot)> {
     let mut cluster = Cluster::new(&["n1", "n2", "n3"], super::finds::GROUP);
     cluster.run(3_000);
+    if has_dead_device {
+        cluster.dead_bmcs.insert("st1".to_owned());
+    }
     cluster.scripted.insert("db stop n1".to_owned(), [1].into());
     let (resource, node, who) = ("db".to_owned(), None, String::new());
     cluster.ask(
@@ -167,17 +169,29 @@ fn that_a_leader_had_itself_fenced_is_told_by_who_did_it() {
         },
     );
     cluster.run(200);
-    assert!(!cluster.hosts["n1"].is_powered);
+    assert_eq!(cluster.hosts["n1"].is_powered, has_dead_device);
+    if has_dead_device {
+        cluster.cut("n1");
+    }
     cluster.lost.clear();
     cluster.leader = None;
     cluster.power_on("n1");
     cluster.elect_node("n2");
     cluster.run(3_000);
-    let history = &cluster.state().fencing;
-    let told: Vec<_> = history
-        .iter()
-        .map(|it| (it.target.0.as_str(), it.boot))
-        .collect();
-    assert_eq!(told, [("n1", Boot(1))], "{}", cluster.trace.join("\n"));
     assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
+    let history = cluster.state().fencing.iter();
+    let confirmed =
+        history.filter(|it| matches!(it.outcome, crate::state::FenceOutcome::Confirmed(_)));
+    confirmed.map(|it| (it.target.0.clone(), it.boot)).collect()
+}
+
+/// Seed 7998: it was back before anybody had missed it, and the history did not say why it had booted.
+#[test]
+fn that_a_leader_had_itself_fenced_is_told_by_who_did_it() {
+    assert_eq!(told_of_a_leader(false), [("n1".to_owned(), Boot(1))]);
+}
+
+#[test]
+fn a_later_boot_is_not_put_down_to_a_device_that_had_failed() {
+    assert_eq!(told_of_a_leader(true), []);
 }

@@ -215,6 +215,40 @@ fn what_an_operator_does_after_the_loss_releases_nothing() {
     stays_until_vouched(&mut cluster, &["db", "fs"]);
 }
 
+/// Nor has it heard of what was done in the moments before its loss was noticed.
+#[test]
+fn what_an_operator_does_before_the_loss_is_noticed_releases_nothing() {
+    for is_cleaned in [true, false] {
+        let order = "order fs-first Mandatory: fs db\n";
+        let (mut cluster, text) = apart(DB, order);
+        let fails = [1; 100].into();
+        cluster.scripted.insert("db stop n1".to_owned(), fails);
+        let text = format!("{text}location away db -inf: n1\n");
+        applies(&mut cluster, &text);
+        cluster.run(5_000);
+        let heard = cluster.state().applied;
+        cluster.engine_of("n2").applied.insert("n1".into(), heard);
+        cluster.cut_off.insert("n1".to_owned());
+        if is_cleaned {
+            let (resource, node, who) = (None, None, String::new());
+            asks(
+                &mut cluster,
+                Request::Cleanup {
+                    resource,
+                    node,
+                    who,
+                },
+            );
+        } else {
+            applies(&mut cluster, &text.replace(order, ""));
+        }
+        is_lost(&mut cluster, "n1");
+        cluster.run(400_000);
+        assert_eq!(cluster.active_on("n1"), ["db", "fs"]);
+        assert!(elsewhere(&cluster).is_empty());
+    }
+}
+
 /// Nor does it keep anything there.
 #[test]
 fn a_maintenance_after_the_loss_needs_nobody_to_vouch() {
@@ -299,4 +333,32 @@ fn what_was_being_taken_up_is_recovered() {
     cluster.cut("n1");
     cluster.run(400_000);
     assert_eq!(elsewhere(&cluster), ["vm"], "{}", cluster.trace.join("\n"));
+}
+
+/// What its source remembered of that was taken for the end of the present one.
+#[test]
+fn an_earlier_migration_that_failed_says_nothing_of_the_next_one() {
+    let text = format!("primitive vm ocf:sim:Machine meta allow-migrate=true\n{UNFENCED}");
+    let on = |node: &str| format!("{text}location l vm inf: {node}\n");
+    let mut cluster =
+        running("primitive vm ocf:sim:Machine meta allow-migrate=true\nlocation l vm inf: n3\n");
+    let fails = [1].into();
+    cluster
+        .scripted
+        .insert("vm migrate_to n3".to_owned(), fails);
+    for node in ["n2", "n3"] {
+        applies(&mut cluster, &on(node));
+        cluster.run(5_000);
+        assert_eq!(cluster.active_on(node), ["vm"]);
+    }
+    cluster.slow.insert("vm migrate_to".to_owned(), 8_000);
+    applies(&mut cluster, &on("n1"));
+    let heard = cluster.state().applied;
+    cluster.engine_of("n2").applied.insert("n1".into(), heard);
+    is_cut_off(&mut cluster);
+    assert!(
+        cluster.state().nodes[&NodeName::from("n1")]
+            .left_alone
+            .contains("vm")
+    );
 }
