@@ -454,13 +454,13 @@ impl Cluster for Quorate<'_> {
             "quorate",
         ])
         .map(drop)
-        // On a host that is just coming up again it is down already.
-        .or_else(
-            |error| match error.to_string().contains("No main process") {
-                true => Ok(()),
-                false => Err(error),
-            },
-        )
+        // On a host that is just coming up again it is down already, and systemd may not answer yet.
+        .or_else(|error| {
+            let told = error.to_string();
+            let is_down =
+                told.contains("No main process") || told.contains("Failed to connect to bus");
+            if is_down { Ok(()) } else { Err(error) }
+        })
     }
 
     fn milestones(&self, since_s: f64) -> Vec<Milestone> {
