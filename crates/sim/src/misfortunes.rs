@@ -3,7 +3,7 @@
 
 use crate::rng::{Rate, Rng};
 use crate::scenario::{
-    BmcManner, Devices, Fault, Manner, Moment, Operation, Shape, Step, Trigger, Whom,
+    BmcManner, Devices, Fault, Manner, Moment, Operation, Shape, Step, Trigger, Variant, Whom,
 };
 use crate::time::{MS, SECOND, Time};
 use crate::truth::Host;
@@ -289,6 +289,37 @@ pub fn draw_disturbed_migration(
             },
         };
         story.now(500..8_000, fault);
+    }
+    story.at + 10 * SECOND
+}
+
+/// Of seeds in which a process moves while it runs, those in which its target is lost on the way.
+const SOME_TARGETS: Rate = Rate::percent(20);
+
+/// The target of a live migration is not heard any more when that has just begun, and the process arrives all the same. Or the process is left
+/// alone half-way, and then neither end is heard. Gives the time at which it is over.
+pub fn draw_lost_target(origin: &Rng, shape: &Shape, until: Time, steps: &mut Vec<Step>) -> Time {
+    let mut rng = origin.fork("lost target");
+    if !rng.chance(SOME_TARGETS) || !shape.migrates || shape.servers < 2 || shape.late > 0 {
+        return until;
+    }
+    steps.clear();
+    let mut story = Story::begin(8_000..12_000, rng, shape, steps);
+    let (source, target) = (Host(1), Host(if shape.servers > 2 { 2 } else { 0 }));
+    let worker = || "worker1".to_owned();
+    story.now(
+        2_000..40_000,
+        Fault::Operate(Operation::Move(worker(), target)),
+    );
+    story.at += story.rng.between(100, 700) * MS;
+    if story.rng.chance(Rate::percent(50)) || !shape.may_leave_alone("worker1") {
+        story.now(2_000..6_000, Fault::Lag(target));
+    } else {
+        let rests = Operation::Change(Variant::Unmanaged(worker()));
+        story.now(15_000..30_000, Fault::Operate(rests));
+        story.at += story.rng.between(3_500, 5_000) * MS;
+        story.now(5_000..10_000, Fault::Lag(source));
+        story.now(20_000..60_000, Fault::Lag(target));
     }
     story.at + 10 * SECOND
 }

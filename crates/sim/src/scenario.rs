@@ -81,6 +81,13 @@ pub struct Shape {
 }
 
 impl Shape {
+    /// Whether this process may be given `is-managed=false`: the checkers do not know what becomes of a constraint then.
+    pub(crate) fn may_leave_alone(&self, worker: &str) -> bool {
+        let mut constraints = self.constraints.iter();
+        self.workers > 0
+            && !constraints.any(|one| one.first.resource == worker || one.then.resource == worker)
+    }
+
     /// All machines.
     #[must_use]
     pub fn machines(&self) -> usize {

@@ -176,6 +176,7 @@ impl Scenario {
             let until = misfortunes::draw_hung_disk(&origin, &shape, until, &mut steps);
             let until = misfortunes::draw_dead_feed(&origin, &shape, until, &mut steps);
             let until = misfortunes::draw_disturbed_migration(&origin, &shape, until, &mut steps);
+            let until = misfortunes::draw_lost_target(&origin, &shape, until, &mut steps);
             hands::draw_resting(&origin, &shape, until, &mut steps);
             hands::draw_not_installed(&origin, &shape, until, &mut steps);
             hands::draw_migrations(&origin, &shape, until, &mut steps);

@@ -348,11 +348,7 @@ pub(super) fn draw_unheard(
         return until;
     }
     let detection_ms = rng.between(2_000, 10_000);
-    let is_free = |worker: &str| {
-        let mut constraints = shape.constraints.iter();
-        !constraints.any(|one| one.first.resource == worker || one.then.resource == worker)
-    };
-    let has_worker = shape.workers > 0 && is_free("worker1");
+    let has_worker = shape.may_leave_alone("worker1");
     // Watchdogs are too short for a longer time.
     let (variant, noticed_ms) =
         match has_worker && (shape.watchdog || rng.chance(Rate::percent(50))) {
