@@ -83,7 +83,7 @@ pub enum Bug {
     BegunForgotten,
     /// What a device may have switched off that never answered stays off.
     UnansweredLeftOff,
-    /// Of a pair: a slow device ends the next boot, and whoever had asked for it does not know that one.
+    /// Of a pair: a slow device ends the next boot, and whoever had asked for it does not know that one (too rare in the simulator: a test has it).
     NextBootLeftOff,
     /// Of a pair, also who cannot write has the other one powered off.
     DiskNotAwaited,
@@ -107,14 +107,14 @@ pub enum Bug {
     ArrivalForgotten,
     /// What arrives by a live migration is taken to have the parameters that are configured then.
     BroughtForgotten,
-    /// A departure stays in the history of a node on which a look has found nothing since.
+    /// A departure stays in the history of a node on which a look has found nothing since (too rare in the simulator: a test has it).
     DepartureKept,
     /// An answer counts from its arrival, however old it is (the engine's tests have it: in the simulator another rule covers it).
     LateAnswerCounts,
 }
 
 /// What the simulator must find, with its name.
-pub const ALL: [(&str, Bug); 52] = [
+pub const ALL: [(&str, Bug); 50] = [
     ("R1-sends-before-durable", Bug::SendsBeforeDurable),
     ("R2-always-eligible", Bug::AlwaysEligible),
     ("R3-fences-too-early", Bug::FencesTooEarly),
@@ -154,7 +154,6 @@ pub const ALL: [(&str, Bug); 52] = [
     ("left-off", Bug::LeftOff),
     ("begun-forgotten", Bug::BegunForgotten),
     ("unanswered-left-off", Bug::UnansweredLeftOff),
-    ("next-boot-left-off", Bug::NextBootLeftOff),
     ("disk-not-awaited", Bug::DiskNotAwaited),
     ("rival-fenced", Bug::RivalFenced),
     ("votes-kept", Bug::VotesKept),
@@ -166,7 +165,6 @@ pub const ALL: [(&str, Bug); 52] = [
     ("own-fencing-untold", Bug::OwnFencingUntold),
     ("arrival-forgotten", Bug::ArrivalForgotten),
     ("brought-forgotten", Bug::BroughtForgotten),
-    ("departure-kept", Bug::DepartureKept),
 ];
 
 #[cfg(any(test, feature = "seeded-bugs"))]

@@ -548,6 +548,13 @@ mod tests {
         }
     }
 
+    #[test]
+    #[should_panic = "assertion"]
+    fn a_careless_version_keeps_the_departure() {
+        let _bug = crate::seeded::Careless::with(crate::seeded::Bug::DepartureKept);
+        a_departure_is_forgotten_where_nothing_is_found_any_more();
+    }
+
     fn arrives_with_old_parameters(begun: &str, found: &str) {
         let (source, target) = (NodeName::from("n1"), NodeName::from("n2"));
         let mut state = ClusterState::default();

@@ -397,3 +397,10 @@ fn who_is_let_in_while_a_slow_device_is_still_at_it_is_powered_on_after_that() {
     assert!(cluster.count("st2 on n1") > 0, "{told}");
     assert_eq!(presence(&cluster, "n2"), Presence::Online, "{told}");
 }
+
+#[test]
+#[should_panic = "assertion"]
+fn who_does_not_follow_the_next_boot_leaves_it_off() {
+    let _bug = crate::seeded::Careless::with(crate::seeded::Bug::NextBootLeftOff);
+    it_is_powered_on_also_where_a_slow_device_has_ended_its_next_boot();
+}
