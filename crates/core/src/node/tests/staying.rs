@@ -70,15 +70,21 @@ fn what_a_rule_leaves_alone_stays() {
     }
 }
 
-/// The file system cannot be stopped under it. Both were started on a second node.
-#[test]
-fn what_has_failed_to_stop_stays() {
+/// n1 is lost with a database that it has failed to stop, on top of its file system.
+fn lost_after_a_failed_stop() -> (Cluster, String) {
     let (mut cluster, text) = apart(DB, "order fs-first Mandatory: fs db\n");
     let fails = [1; 100].into();
     cluster.scripted.insert("db stop n1".to_owned(), fails);
     applies(&mut cluster, &format!("{text}location away db -inf: n1\n"));
     cluster.run(5_000);
     is_cut_off(&mut cluster);
+    (cluster, text)
+}
+
+/// The file system cannot be stopped under it. Both were started on a second node.
+#[test]
+fn what_has_failed_to_stop_stays() {
+    let (mut cluster, _) = lost_after_a_failed_stop();
     stays_until_vouched(&mut cluster, &["db", "fs"]);
 }
 
@@ -192,12 +198,7 @@ fn asks(cluster: &mut Cluster, request: Request) {
 /// The node has not heard of any of it.
 #[test]
 fn what_an_operator_does_after_the_loss_releases_nothing() {
-    let (mut cluster, text) = apart(DB, "order fs-first Mandatory: fs db\n");
-    let fails = [1; 100].into();
-    cluster.scripted.insert("db stop n1".to_owned(), fails);
-    applies(&mut cluster, &format!("{text}location away db -inf: n1\n"));
-    cluster.run(5_000);
-    is_cut_off(&mut cluster);
+    let (mut cluster, text) = lost_after_a_failed_stop();
     cluster.run(5_000);
     let (resource, node, who) = (None, None, String::new());
     asks(
