@@ -78,7 +78,7 @@ impl Histories {
             let is_open = |id: &String| {
                 let nodes = state.holders.get(id);
                 let holder = nodes.and_then(|nodes| nodes.get(&name));
-                holder.is_some_and(|holder| holder.is_open)
+                holder.is_some_and(|holder| holder.is_open) || state.needs_look(&name, id)
             };
             let pairs = status.resources.iter().filter_map(|(id, record)| {
                 let history = written.next_if(|history| history.id == *id)?;
@@ -188,20 +188,8 @@ pub fn cib_for_plan(
     earlier: &mut Histories,
 ) -> Cib {
     let is_open = |node: &NodeName, resource: &str| {
-        if under_way
-            .iter()
-            .any(|(at, what)| at == node && what == resource)
-        {
-            return false;
-        }
-        if state.may_arrive(node, resource) {
-            return false;
-        }
-        let holder = state
-            .holders
-            .get(resource)
-            .and_then(|nodes| nodes.get(node));
-        holder.is_some_and(|holder| holder.is_open)
+        let is_it = |(at, what): &(NodeName, String)| at == node && what == resource;
+        state.needs_look(node, resource) && !under_way.iter().any(is_it)
     };
     let mut settled = std::borrow::Cow::Borrowed(state);
     for (name, node) in &state.nodes {

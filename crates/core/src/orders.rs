@@ -139,6 +139,10 @@ fn task(action: &Action) -> String {
     by_kind.to_owned()
 }
 
+/// Attribute of an order, and of its result, that was given while a live migration could bring the resource yet; its value is the source.
+/// The result may reach the log when the migration is over, and says nothing of its end.
+pub(crate) const MAY_ARRIVE: &str = "may-arrive-from";
+
 /// The order for an action, if an executor is to carry it out.
 #[must_use]
 pub fn order(
@@ -165,6 +169,10 @@ pub fn order(
         if let Some(value) = meta_of(action, meta) {
             migration.push((meta.to_owned(), value.to_owned()));
         }
+    }
+    let resource = action.resource.as_ref();
+    if let Some(source) = resource.and_then(|resource| state.sender(&node, &resource.id)) {
+        migration.push((MAY_ARRIVE.to_owned(), source.to_string()));
     }
     let order = Order {
         name,

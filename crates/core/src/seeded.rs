@@ -105,6 +105,8 @@ pub enum Bug {
     OwnFencingUntold,
     /// A live migration's target that has stopped the resource by itself is believed, though that may have arrived since.
     ArrivalForgotten,
+    /// A live migration's target is looked at while its source, which was lost for a moment, is still sending.
+    SenderNotAwaited,
     /// What arrives by a live migration is taken to have the parameters that are configured then.
     BroughtForgotten,
     /// A departure stays in the history of a node on which a look has found nothing since (too rare in the simulator: a test has it).
@@ -114,7 +116,7 @@ pub enum Bug {
 }
 
 /// What the simulator must find, with its name.
-pub const ALL: [(&str, Bug); 50] = [
+pub const ALL: [(&str, Bug); 51] = [
     ("R1-sends-before-durable", Bug::SendsBeforeDurable),
     ("R2-always-eligible", Bug::AlwaysEligible),
     ("R3-fences-too-early", Bug::FencesTooEarly),
@@ -164,6 +166,7 @@ pub const ALL: [(&str, Bug); 50] = [
     ("fencing-untold", Bug::FencingUntold),
     ("own-fencing-untold", Bug::OwnFencingUntold),
     ("arrival-forgotten", Bug::ArrivalForgotten),
+    ("sender-not-awaited", Bug::SenderNotAwaited),
     ("brought-forgotten", Bug::BroughtForgotten),
 ];
 

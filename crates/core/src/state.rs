@@ -436,7 +436,7 @@ pub struct Holder {
     /// The leader's term.
     #[n(2)]
     pub term: Term,
-    /// Where the intent stands in the log.
+    /// Where the intent stands in the log, or the end of the migration.
     #[n(3)]
     pub index: LogIndex,
     /// The intent's action has not reported its result.
@@ -448,10 +448,19 @@ pub struct Holder {
     /// What it ran with where it came from by a live migration, as long as it does so here.
     #[n(6)]
     pub brought: Option<Box<Digests>>,
-    /// The intent was to take up what a migration had brought (`migrate_from`).
+    /// The source has done what it does for the migration, since the entry at `index`: what has not arrived by now never will.
     #[n(7)]
     #[cbor(default)]
     pub has_arrived: bool,
+}
+
+impl Holder {
+    /// The source of a live migration that is not over for whoever has heard of the log up to this entry.
+    #[must_use]
+    pub fn awaited_source(&self, heard: LogIndex) -> Option<&NodeName> {
+        let is_over = self.has_arrived && heard >= self.index;
+        self.source.as_deref().filter(|_| !is_over)
+    }
 }
 
 /// History of one resource on one node.
@@ -765,13 +774,40 @@ impl ClusterState {
         digest
     }
 
-    /// A live migration may bring it there yet: its source was lost while it was under way, and is not known to be off.
+    /// The node that may be sending it there at this moment, by a live migration: that one has not told of an end, and is not known to be
+    /// off. No look at the target tells anything until then.
     #[must_use]
-    pub fn may_arrive(&self, node: &NodeName, resource: &str) -> bool {
-        let holder = self.holders.get(resource).and_then(|nodes| nodes.get(node));
-        let source = holder.filter(|holder| holder.is_open);
-        let source = source.and_then(|holder| self.node(holder.source.as_deref()?));
-        source.is_some_and(|source| source.presence == Presence::Lost)
+    pub fn sender(&self, target: &NodeName, resource: &str) -> Option<&NodeName> {
+        let nodes = self.holders.get(resource)?;
+        let source = nodes.get(target)?.awaited_source(self.applied)?;
+        let may_act = match self.node(source)?.presence {
+            Presence::Lost => true,
+            Presence::Online => !crate::seeded::has(crate::seeded::Bug::SenderNotAwaited),
+            _ => false,
+        };
+        (may_act && nodes.contains_key(source)).then_some(source)
+    }
+
+    /// Whether nobody knows what became of it there, and a look would tell. Of a live migration that is its source first: a look there waits
+    /// for `migrate_to`, and ends the doubt also where that was never begun.
+    #[must_use]
+    pub fn needs_look(&self, node: &NodeName, resource: &str) -> bool {
+        let mut holders = self.holders_of(resource);
+        holders.any(|(at, holder)| {
+            let sender = holder
+                .source
+                .as_ref()
+                .and_then(|_| self.sender(at, resource));
+            match sender {
+                Some(source) => source == node && self.is_online(source),
+                None => at == node && holder.is_open,
+            }
+        })
+    }
+
+    fn is_online(&self, node: &NodeName) -> bool {
+        let status = self.node(node);
+        status.is_some_and(|status| status.presence == Presence::Online)
     }
 
     /// The nodes that may be running this resource instance.

@@ -122,7 +122,29 @@ fn templates(configuration: &Configuration) -> BTreeMap<&str, &Primitive> {
     templates.collect()
 }
 
+/// Every meta attribute set that counts for some primitive only while its rule holds.
+pub(crate) fn ruled_meta_sets(configuration: &Configuration) -> Vec<&AttributeSet> {
+    let templates = templates(configuration);
+    let mut sets = Vec::new();
+    for resource in &configuration.resources {
+        let members = resource.primitives().iter();
+        sets.extend(members.flat_map(|member| any_sets_of(resource, member, &templates)));
+    }
+    sets.retain(|set| set.kind == SetKind::Meta && set.rule.is_some());
+    sets
+}
+
 fn sets_of<'a>(
+    resource: &'a Resource,
+    member: &'a Primitive,
+    templates: &BTreeMap<&str, &'a Primitive>,
+) -> Vec<&'a AttributeSet> {
+    let mut sets = any_sets_of(resource, member, templates);
+    sets.retain(|set| set.kind == SetKind::Meta && set.rule.is_none());
+    sets
+}
+
+fn any_sets_of<'a>(
     resource: &'a Resource,
     member: &'a Primitive,
     templates: &BTreeMap<&str, &'a Primitive>,
@@ -141,6 +163,5 @@ fn sets_of<'a>(
         Resource::Bundle(bundle) => sets.extend(&bundle.sets),
         Resource::Primitive(_) | Resource::Template(_) => {}
     }
-    sets.retain(|set| set.kind == SetKind::Meta && set.rule.is_none());
     sets
 }

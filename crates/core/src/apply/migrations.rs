@@ -1,12 +1,61 @@
+//! A live migration's target holds the resource from the intent on, and what it says ends that only when nothing can arrive any more.
+//!
 //! What a live migration brings runs on with what it was started with, whatever is configured by then. Only its source's history tells that,
 //! and may be gone when it arrives: so its holder on the target keeps it from the intent on.
+
+use std::collections::BTreeMap;
 
 use super::results::undegraded;
 use crate::entry::{Intent, Report};
 use crate::event::{Digests, Outcome};
 use crate::executor::OF_NOBODY;
 use crate::ids::NodeName;
+use crate::orders::{MAY_ARRIVE, is_local};
+use crate::runner::transition_of;
+use crate::seeded::{self, Bug};
 use crate::state::ClusterState;
+
+/// A node does one thing at a time with a resource, and begins no order that a later one has overtaken: with the result of `migrate_to`, or of
+/// what a leader has ordered since, the migration is over.
+pub(super) fn source_has_spoken(state: &mut ClusterState, node: &NodeName, report: &Report) {
+    let Some(ordered) = ordered_in(&report.action).filter(|_| report.interval_ms == 0) else {
+        return;
+    };
+    let applied = state.applied;
+    let holders = state.holders.get_mut(&report.resource).into_iter();
+    for target in holders.flat_map(BTreeMap::values_mut) {
+        let is_after = report.action == target.action || Some(ordered) > ordered_in(&target.action);
+        if is_after && target.awaited_source(applied) == Some(node) {
+            (target.has_arrived, target.index) = (true, applied);
+        }
+    }
+}
+
+/// Term and transition of an action that a leader has ordered.
+fn ordered_in(action: &str) -> Option<(u64, u64)> {
+    let (term, _) = action.split_once('.')?;
+    Some((term.parse().ok()?, transition_of(action)?))
+}
+
+/// Whether the resource may have arrived since this result of a target: it is looked for once more then. `is_gone`: it says that nothing runs.
+pub(super) fn is_too_early(
+    state: &ClusterState,
+    node: &NodeName,
+    report: &Report,
+    is_gone: bool,
+) -> bool {
+    let nodes = state.holders.get(&report.resource);
+    let holder = nodes.and_then(|nodes| nodes.get(node));
+    if holder.is_none_or(|holder| holder.source.is_none()) {
+        return false;
+    }
+    if is_local(&report.action) {
+        // Who was cut off did not know whether the migration was over.
+        return !seeded::has(Bug::ArrivalForgotten);
+    }
+    let was_early = report.migration.iter().any(|(name, _)| name == MAY_ARRIVE);
+    is_gone && (was_early || state.sender(node, &report.resource).is_some())
+}
 
 /// The digests of what an intent is about to bring.
 pub(super) fn brings(state: &ClusterState, intent: &Intent) -> Option<Box<Digests>> {
@@ -47,7 +96,7 @@ pub(super) fn correct(state: &mut ClusterState, node: &NodeName, report: &mut Re
         ("migrate_from" | "monitor", 0) if !is_doubted => {
             if let Some(brought) = holder.brought.as_deref()
                 && report.result.digests.as_ref() != Some(brought)
-                && !crate::seeded::has(crate::seeded::Bug::BroughtForgotten)
+                && !seeded::has(Bug::BroughtForgotten)
             {
                 report.result.digests = Some(brought.clone());
             }

@@ -7,7 +7,6 @@ use super::{Change, migrations, owed, void};
 use crate::entry::{FailureWeight, Report};
 use crate::event::Outcome;
 use crate::ids::{Incarnation, NodeName, Term};
-use crate::orders::is_local;
 use crate::shared::Shared;
 use crate::state::{
     Certificate, ClusterState, Holder, NodeStatus, OpRecord, RECENT_MAX, ResourceRecord,
@@ -350,19 +349,11 @@ fn record_holder(
         op_status == 0 && ((report.operation == "stop" && rc == 0) || (is_probe && rc == 7));
     let is_believed =
         has_failed(report, "start") && crate::seeded::has(crate::seeded::Bug::FailedStartReleases);
-    if is_probe && is_stopped && state.may_arrive(node, &report.resource) {
-        // It is looked for once more when its source is off.
+    migrations::source_has_spoken(state, node, report);
+    if migrations::is_too_early(state, node, report, is_stopped) {
         return;
     }
     let nodes = state.holders.entry(report.resource.clone()).or_default();
-    let is_arriving = nodes.get(node).is_some_and(|own| own.source.is_some());
-    if is_arriving
-        && is_local(&report.action)
-        && !crate::seeded::has(crate::seeded::Bug::ArrivalForgotten)
-    {
-        // It did not know whether the migration was over: what has arrived since is looked for.
-        return;
-    }
     if is_stopped || is_believed {
         nodes.remove(node);
     } else if let Some(holder) = nodes.get_mut(node) {

@@ -42,8 +42,9 @@ fn has_failure(status: &NodeStatus) -> bool {
 
 /// Whether a rule has a say in what is left alone.
 fn may_rest_by_rule(configuration: &Configuration) -> bool {
-    let own = crate::view::all_meta_sets(configuration).flat_map(|(_, sets)| sets);
-    let sets = own
+    let sets = crate::view::ruled_meta_sets(configuration)
+        .into_iter()
+        .chain(configuration.nodes.iter().flat_map(|node| &node.sets))
         .chain(&configuration.resource_defaults)
         .chain(&configuration.options);
     let mut pairs = sets
@@ -51,7 +52,7 @@ fn may_rest_by_rule(configuration: &Configuration) -> bool {
         .flat_map(|set| &set.pairs);
     pairs.any(|pair| {
         let name = pair.name.as_str();
-        matches!(name, "is-managed" | "maintenance" | "maintenance-mode")
+        pair.id_ref.is_some() || matches!(name, "is-managed" | "maintenance" | "maintenance-mode")
     })
 }
 
@@ -145,7 +146,7 @@ pub(super) fn left_alone(
 }
 
 /// Whether a live migration may bring it there when the node has stopped all that it knows of: that goes over another network. Not where the node
-/// had heard that it was to take it up (`migrate_from`), since it had arrived by then.
+/// had heard that the migration was over.
 pub(super) fn arrives(
     state: &ClusterState,
     node: &NodeName,
@@ -153,7 +154,5 @@ pub(super) fn arrives(
     heard: Option<LogIndex>,
 ) -> bool {
     let holder = state.holders.get(id).and_then(|nodes| nodes.get(node));
-    holder.is_some_and(|holder| {
-        holder.source.is_some() && (!holder.has_arrived || heard < Some(holder.index))
-    })
+    holder.is_some_and(|holder| holder.awaited_source(heard.unwrap_or_default()).is_some())
 }

@@ -34,13 +34,11 @@ pub fn to_probe(state: &ClusterState, under_way: &[(NodeName, String)]) -> Vec<T
     };
     let mut found = Vec::new();
     for (resource, nodes) in &state.holders {
-        for (node, holder) in nodes {
+        for node in nodes.keys() {
             let is_under_way = under_way
                 .iter()
                 .any(|(at, what)| at == node && what == resource);
-            // What a lost node may be bringing there is looked for when that one is off.
-            let is_open = holder.is_open && !state.may_arrive(node, resource);
-            let is_unknown = is_open || says_nothing(node, resource);
+            let is_unknown = state.needs_look(node, resource) || says_nothing(node, resource);
             if is_unknown && !is_under_way && is_there(node) {
                 found.push(wanted(node, resource, true));
             }

@@ -17,6 +17,8 @@ thread_local! {
 pub struct Engine {
     pub inputs: Vec<EngineInput>,
     pub has_lease: bool,
+    /// It has stood still for longer than a lease may be trusted, and has not noticed yet.
+    pub was_paused: bool,
     /// When any peer last answered; `None`: they do all the time.
     pub heard: Option<Millis>,
     /// What each peer has applied.
@@ -31,6 +33,7 @@ impl Engine {
         let engine = Self {
             inputs: Vec::new(),
             has_lease: STARTS_WITH_LEASE.replace(true),
+            was_paused: false,
             heard: None,
             applied: BTreeMap::new(),
             now,
@@ -75,6 +78,7 @@ impl Engine {
     }
 
     pub fn notice_pause(&mut self, now: Millis) {
+        self.has_lease &= !std::mem::take(&mut self.was_paused);
         self.now = now;
     }
 

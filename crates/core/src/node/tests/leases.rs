@@ -154,3 +154,21 @@ fn an_outlet_whose_runner_has_forgotten_it_is_switched_on_again() {
         assert!(told.contains("left on "), "{told}");
     }
 }
+
+/// The first input after a pause may be an agent's result, of which the engine sees nothing.
+#[test]
+fn a_leader_that_wakes_to_a_result_orders_nothing_by_its_old_lease() {
+    let text = super::finds::GROUP;
+    let mut cluster = super::unfenced::with("");
+    cluster.elect_node("n1");
+    cluster.run(1_000);
+    cluster.slow.insert("db stop".to_owned(), 1_000);
+    let away = format!("{text}location away all -inf: n1\nproperty stonith-enabled=false\n");
+    super::unfenced::applies(&mut cluster, &away);
+    let stop = cluster.pending.iter().find(|run| run.call.action == "stop");
+    cluster.now = stop.expect("the database is being stopped").due;
+    cluster.engine_of("n1").was_paused = true;
+    cluster.end_runs();
+    assert_eq!(cluster.count("db stop n1"), 1);
+    assert!(cluster.pending.iter().all(|run| run.call.action != "stop"));
+}

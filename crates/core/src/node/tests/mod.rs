@@ -13,6 +13,7 @@ mod finds;
 mod leases;
 mod maintenance;
 mod members;
+mod migrations;
 mod orders;
 mod pauses;
 mod power_on;

@@ -70,6 +70,22 @@ fn what_a_rule_leaves_alone_stays() {
     }
 }
 
+/// The node goes by the rule still.
+#[test]
+fn what_a_rule_left_alone_stays_although_the_rule_is_taken_back_unheard() {
+    let (mut cluster, text) = apart(DB, "");
+    let ruled = "Mount meta rule date lt \"2030-01-01\" is-managed=false op";
+    applies(&mut cluster, &text.replace("Mount op", ruled));
+    let heard = cluster.state().applied;
+    cluster.engine_of("n2").applied.insert("n1".into(), heard);
+    cluster.cut_off.insert("n1".to_owned());
+    applies(&mut cluster, &text);
+    is_lost(&mut cluster, "n1");
+    cluster.run(400_000);
+    assert_eq!(cluster.active_on("n1"), ["fs"]);
+    assert!(!elsewhere(&cluster).contains(&"fs"));
+}
+
 /// n1 is lost with a database that it has failed to stop, on top of its file system.
 fn lost_after_a_failed_stop() -> (Cluster, String) {
     let (mut cluster, text) = apart(DB, "order fs-first Mandatory: fs db\n");
@@ -125,6 +141,19 @@ fn a_restarted_daemon_that_had_a_lease_waits_for_the_next_one() {
     cluster.restart_cut_off("n1", known);
     cluster.run(900);
     assert_eq!(cluster.count("db stop n1"), 0);
+}
+
+/// Nobody succeeds it: each of its daemons has all its time to elect itself.
+#[test]
+fn a_lone_member_waits_anew() {
+    let mut cluster = Cluster::new(&["n1"], &format!("{DB}{UNFENCED}"));
+    cluster.run(3_000);
+    let known = cluster.hosts["n1"].applied;
+    for _ in 0..5 {
+        cluster.restart_cut_off("n1", known);
+        cluster.run(600);
+    }
+    assert_eq!(cluster.active_on("n1"), ["db"]);
 }
 
 /// n1 is cut off while a machine is on its way there from n3, and has stopped what it knew of when that arrives.

@@ -1,0 +1,122 @@
+//! A live migration is the one action that changes another node than the one that runs it: nothing that its target says counts before its
+//! source is done, or off. The harness fails on a second owner.
+
+use super::finds::{answers, silent};
+use super::unfenced::{applies, confirms, elsewhere};
+use super::*;
+use crate::seeded::{Bug, Careless};
+
+/// No device can fence: a lost node stays lost until a test vouches for it.
+fn placed(node: &str) -> String {
+    format!(
+        "primitive vm ocf:sim:Machine meta allow-migrate=true op monitor interval=10s\n\
+         location l vm 100: {node}\n{NO_DEVICES}\n"
+    )
+}
+
+/// It runs on n3, and takes 8 s to migrate; n2 leads.
+fn at_home() -> Cluster {
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], &placed("n3"));
+    cluster.elect_node("n2");
+    cluster.run(2_000);
+    cluster.slow.insert("vm migrate_to".to_owned(), 8_000);
+    cluster
+}
+
+/// It is on its way to n1, and n3 is not heard.
+fn with_silent_source() -> Cluster {
+    let mut cluster = at_home();
+    applies(&mut cluster, &placed("n1"));
+    silent(&mut cluster, "n3");
+    cluster.run(1_000);
+    cluster
+}
+
+fn arrives(cluster: &mut Cluster) {
+    for (name, host) in &mut cluster.hosts {
+        host.active.remove("vm");
+        host.active.extend((name == "n1").then(|| "vm".to_owned()));
+    }
+}
+
+/// Its source dies before it has told of the arrival, and a plan would rather start it on n2 than on n1.
+#[track_caller]
+fn is_found_when_its_source_is_off(cluster: &mut Cluster) {
+    arrives(cluster);
+    cluster.cut("n3");
+    silent(cluster, "n3");
+    applies(cluster, &placed("n2").replace("true", "false"));
+    confirms(cluster, "n3");
+    cluster.run(20_000);
+    let told = cluster.trace.join("\n");
+    assert_eq!(elsewhere(cluster), ["vm"], "{told}");
+    assert!(cluster.position("vm stop n1") < cluster.position("vm start n2"));
+}
+
+/// Seed 1798230994134: the target was looked at as soon as the source was back, and held nothing from then on.
+#[test]
+fn a_source_that_is_back_may_be_sending_still() {
+    let mut cluster = with_silent_source();
+    // Else the next plan sends it once more, and has the target hold it anew.
+    applies(&mut cluster, &placed("n3"));
+    answers(&mut cluster, "n3");
+    cluster.run(3_000);
+    is_found_when_its_source_is_off(&mut cluster);
+}
+
+#[test]
+#[should_panic = "is active on"]
+fn a_look_that_does_not_wait_for_the_source_makes_a_second_owner() {
+    let _bug = Careless::with(Bug::SenderNotAwaited);
+    a_source_that_is_back_may_be_sending_still();
+}
+
+/// Nothing is stopped or started for it.
+#[test]
+fn what_a_source_that_is_back_has_sent_runs_on() {
+    let mut cluster = with_silent_source();
+    answers(&mut cluster, "n3");
+    while cluster.count("vm migrate_to n3") == 0 {
+        cluster.run(10);
+    }
+    arrives(&mut cluster);
+    cluster.run(20_000);
+    let holders: Vec<_> = cluster.state().holders_of("vm").collect();
+    let told = cluster.trace.join("\n");
+    assert!(
+        matches!(holders[..], [(node, holder)] if node.0 == "n1" && !holder.is_open),
+        "{holders:?}\n{told}"
+    );
+    let restarts = cluster.count("vm stop n1") + cluster.count("vm start n1");
+    assert_eq!(restarts, 0, "{told}");
+}
+
+/// The look was ordered by an operator, and what it saw before the arrival is told when the source is off.
+#[test]
+fn a_look_that_was_ordered_too_early_does_not_count_however_late_it_is_told() {
+    let mut cluster = with_silent_source();
+    cluster.slow.insert("vm monitor".to_owned(), 3_000);
+    let sees_nothing = [7].into();
+    cluster
+        .scripted
+        .insert("vm monitor n1".to_owned(), sees_nothing);
+    let (node, who) = (Some("n1".into()), String::new());
+    cluster.ask("n2", Request::Reprobe { node, who });
+    cluster.run(500);
+    let looks = |run: &Pending| run.host == "n1" && run.call.action == "monitor";
+    assert!(cluster.pending.iter().any(looks));
+    is_found_when_its_source_is_off(&mut cluster);
+}
+
+/// No result of that order will ever come: a look at the source ends the doubt.
+#[test]
+fn a_migration_that_was_never_begun_is_not_awaited() {
+    let mut cluster = at_home();
+    cluster.lost_orders.insert("vm migrate_to n3".to_owned());
+    applies(&mut cluster, &placed("n1"));
+    cluster.elect_node("n1");
+    cluster.lost_orders.clear();
+    cluster.run(20_000);
+    assert_eq!(cluster.count("vm migrate_to n3"), 1);
+    assert_eq!(cluster.active_on("n1"), ["vm"]);
+}
