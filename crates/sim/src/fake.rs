@@ -1,10 +1,12 @@
 //! A brain that is no cluster at all, for tests of the world: one node decides, and knows nothing of faults.
 
+use std::collections::BTreeMap;
+
 use quorate_core::admin::{LocalView, Request, Response};
 use quorate_core::event::{AgentCall, Effect, Event};
 use quorate_core::ids::{BatchId, LogIndex, Millis, NodeName, Now, RunId};
 use quorate_core::start::{Founder, Start};
-use quorate_core::state::{ClusterState, Member, MemberRole};
+use quorate_core::state::{ClusterState, Holder, Member, MemberRole};
 use quorate_core::store::{Batch, StoreOp};
 
 use crate::brain::{Brain, Maker};
@@ -58,6 +60,7 @@ impl Maker for Fake {
             state: ClusterState {
                 applied: LogIndex(1),
                 members: members.map(votes).collect(),
+                holders: GROUP.map(on_first).into(),
                 ..ClusterState::default()
             },
             starts,
@@ -72,6 +75,11 @@ impl Maker for Fake {
         };
         (Box::new(node), effects)
     }
+}
+
+fn on_first(resource: &str) -> (String, BTreeMap<NodeName, Holder>) {
+    let holders = [("n1".into(), Holder::default())];
+    (resource.to_owned(), holders.into())
 }
 
 impl FakeNode {

@@ -67,6 +67,8 @@ pub struct Rack {
     pub stopped_clock: Option<Time>,
     /// Number of its boot.
     pub boot: Boot,
+    /// When that began.
+    pub booted_at: Time,
     /// Counts power cycles: what was planned for an earlier one does not happen.
     pub powers: u64,
     /// Counts starts of the daemon.

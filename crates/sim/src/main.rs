@@ -62,6 +62,9 @@ struct Sim {
     /// Only clusters of so many machines: `2`, or `2..6`, 6 not included.
     #[arg(long, global = true, value_parser = sizes)]
     nodes: Option<(u64, u64)>,
+    /// Only those of the seeds of whose line in `draws` this text is a part, to search where something has changed. Given several times: all of them.
+    #[arg(long, value_name = "TEXT", conflicts_with = "bugs")]
+    with: Vec<String>,
     /// Print the result as JSON.
     #[arg(long)]
     json: bool,
@@ -177,6 +180,12 @@ fn fuzz_seeds(seeds: (u64, u64), directory: &Path) -> ExitCode {
     ExitCode::SUCCESS
 }
 
+/// What a seed has drawn.
+fn line(drawn: &Scenario) -> String {
+    let (shape, network) = (&drawn.shape, &drawn.network);
+    format!("{shape:?} {network:?} {} {:?}", drawn.sync_max, drawn.steps)
+}
+
 fn main() -> ExitCode {
     Sim::parse().run()
 }
@@ -229,11 +238,7 @@ impl Sim {
             Some(Task::FuzzSeeds { directory }) => fuzz_seeds(self.seeds, directory),
             Some(Task::Draws) => {
                 for seed in self.seeds.0..self.seeds.1 {
-                    let drawn = Scenario::draw(seed, self.shapes(seed));
-                    println!(
-                        "{seed} {:?} {:?} {} {:?}",
-                        drawn.shape, drawn.network, drawn.sync_max, drawn.steps
-                    );
+                    println!("{seed} {}", line(&Scenario::draw(seed, self.shapes(seed))));
                 }
                 ExitCode::SUCCESS
             }
@@ -289,6 +294,12 @@ impl Sim {
         } else {
             Vec::new()
         };
+        if found.seeds == 0 && !self.with.is_empty() {
+            eprintln!(
+                "error: none of these seeds draws that; see what they draw with: cargo xtask sim draws"
+            );
+            return ExitCode::from(2);
+        }
         self.report(&found, (range.1 - range.0, seconds), &bugs);
         // Without the feature there are none to be found: that proves nothing either.
         let all_found =
@@ -331,12 +342,12 @@ impl Sim {
             if seed >= end || self.is_late(begun) {
                 return;
             }
+            let drawn = Scenario::draw(seed, self.shapes(seed));
+            if !self.with.iter().all(|text| line(&drawn).contains(text)) {
+                continue;
+            }
             seeds().insert(seed, Instant::now());
-            let outcome = run(
-                &Scenario::draw(seed, self.shapes(seed)),
-                &Production,
-                Trace::default(),
-            );
+            let outcome = run(&drawn, &Production, Trace::default());
             seeds().remove(&seed);
             let mut found = found.lock().expect("no thread panics while it holds it");
             found.add(seed, outcome);

@@ -312,10 +312,10 @@ pub fn draw_lost_target(origin: &Rng, shape: &Shape, until: Time, steps: &mut Ve
         Fault::Operate(Operation::Move(worker(), target)),
     );
     story.at += story.rng.between(100, 700) * MS;
-    if story.rng.chance(Rate::percent(50)) || !shape.may_leave_alone("worker1") {
+    if story.rng.chance(Rate::percent(50)) {
         story.now(2_000..6_000, Fault::Lag(target));
     } else {
-        let rests = Operation::Change(Variant::Unmanaged(worker()));
+        let rests = Operation::Change(Variant::left_alone(origin));
         story.now(15_000..30_000, Fault::Operate(rests));
         story.at += story.rng.between(3_500, 5_000) * MS;
         story.now(5_000..10_000, Fault::Lag(source));

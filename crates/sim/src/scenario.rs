@@ -81,13 +81,6 @@ pub struct Shape {
 }
 
 impl Shape {
-    /// Whether this process may be given `is-managed=false`: the checkers do not know what becomes of a constraint then.
-    pub(crate) fn may_leave_alone(&self, worker: &str) -> bool {
-        let mut constraints = self.constraints.iter();
-        self.workers > 0
-            && !constraints.any(|one| one.first.resource == worker || one.then.resource == worker)
-    }
-
     /// All machines.
     #[must_use]
     pub fn machines(&self) -> usize {
@@ -256,6 +249,11 @@ impl Shape {
                 let begin = format!("primitive {worker} ocf:sim:Process");
                 text.replace(&begin, &format!("{begin} \\\n\tmeta is-managed=false"))
             }
+            Variant::Ruled(worker) => {
+                let begin = format!("primitive {worker} ocf:sim:Process");
+                let rests = "meta 100: rule date lt 2100-01-01 is-managed=false";
+                text.replace(&begin, &format!("{begin} \\\n\t{rests}"))
+            }
             Variant::Detection(ms) => {
                 format!("{text}property detection-time={ms}ms\n")
             }
@@ -418,7 +416,9 @@ impl Scenario {
                 step.fault,
                 Fault::Operate(
                     Operation::Maintenance(_)
-                        | Operation::Change(Variant::Resting(_) | Variant::Unmanaged(_))
+                        | Operation::Change(
+                            Variant::Resting(_) | Variant::Unmanaged(_) | Variant::Ruled(_)
+                        )
                 )
             )
         };
@@ -435,16 +435,20 @@ impl Scenario {
         configured.max().unwrap_or(0).max(SECOND)
     }
 
-    /// What must hold between the resources of the world all the time: nobody speaks of what an operator deletes.
+    /// What must hold between the resources of the world all the time: nobody speaks of what an operator deletes, and no order holds for
+    /// what he has left alone.
     #[must_use]
     pub fn demands(&self) -> Vec<Constraint> {
-        let is_deleted = |part: &Part| {
-            let without = Variant::Without(part.resource.clone());
-            let deletes = Fault::Operate(Operation::Change(without));
-            self.steps.iter().any(|step| step.fault == deletes)
+        let is_exempt = |part: &Part| {
+            self.steps.iter().any(|step| match &step.fault {
+                Fault::Operate(Operation::Change(
+                    Variant::Without(it) | Variant::Unmanaged(it) | Variant::Ruled(it),
+                )) => *it == part.resource,
+                _ => false,
+            })
         };
         let mut demands = self.shape.demands();
-        demands.retain(|one| !is_deleted(&one.first) && !is_deleted(&one.then));
+        demands.retain(|one| !is_exempt(&one.first) && !is_exempt(&one.then));
         demands
     }
 }
@@ -465,6 +469,9 @@ mod tests {
             let changed = |variant| document::derive(&shape.changed(&variant));
             let unmanaged = changed(Variant::Unmanaged("worker1".to_owned()));
             assert_eq!(left_alone(&unmanaged), ["worker1"].into());
+            let ruled = changed(Variant::Ruled("worker1".to_owned()));
+            let mut sets = ruled.primitives().flat_map(|primitive| &primitive.sets);
+            assert!(sets.any(|set| set.rule.is_some()));
             let slow = changed(Variant::Detection(7_000));
             assert_eq!(document::option(&slow, "detection-time"), Some("7000ms"));
             assert!(left_alone(&slow).is_empty());

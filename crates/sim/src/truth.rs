@@ -112,6 +112,9 @@ impl std::fmt::Display for Part {
     }
 }
 
+/// What the log has each machine answer for.
+pub type Holdings = BTreeSet<(Host, Part)>;
+
 /// What a resource demands of another one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Demand {
@@ -223,6 +226,8 @@ pub struct Truth {
     pub resources: BTreeMap<String, Resource>,
     /// What is demanded of them, by the configuration that is in force most of the time.
     pub constraints: Vec<Constraint>,
+    /// The greatest index of an entry that any disk has had.
+    pub last_entry: u64,
     /// The last fault has healed.
     pub quiet: bool,
     /// Nodes have fence devices: then they may wait for a second election before they stop what they run.
@@ -483,6 +488,13 @@ pub enum Fact {
         index: u64,
         /// Digest of the state.
         digest: u64,
+    },
+    /// A node showed who may be running what.
+    HoldingsShown {
+        /// After which entry.
+        index: u64,
+        /// All of it.
+        holdings: Holdings,
     },
     /// A leader showed the history of fencings.
     HistoryShown {

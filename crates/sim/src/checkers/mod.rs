@@ -1,6 +1,7 @@
 //! One checker for each invariant of the design's section 8. Each sees every fact right after it happened and
 //! judges the world's truth; none reads a node's memory.
 
+mod accounted;
 mod exclusive;
 mod fencing;
 mod gate;
@@ -75,6 +76,7 @@ pub fn all() -> Vec<Box<dyn Checker>> {
         Box::<exclusive::Exclusive>::default(),
         Box::<promoted::Promoted>::default(),
         Box::<holders::Holders>::default(),
+        Box::<accounted::Accounted>::default(),
         Box::<log::Log>::default(),
         Box::<terms::Terms>::default(),
         Box::<leases::Leases>::default(),

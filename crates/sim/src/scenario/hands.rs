@@ -57,6 +57,9 @@ pub(super) fn draw_changes(origin: &Rng, shape: &Shape, until: Time, steps: &mut
             3 => Operation::Change(Variant::Away(host)),
             4 => Operation::Change(Variant::With),
             5 if shape.workers > 0 => Operation::Change(Variant::Without("worker1".to_owned())),
+            6 if shape.workers > 0 && !shape.clone => {
+                Operation::Change(Variant::left_alone(origin))
+            }
             _ => Operation::Change(Variant::OneCopy),
         };
         let trigger = rng
@@ -348,11 +351,11 @@ pub(super) fn draw_unheard(
         return until;
     }
     let detection_ms = rng.between(2_000, 10_000);
-    let has_worker = shape.may_leave_alone("worker1");
+    let has_worker = shape.workers > 0;
     // Watchdogs are too short for a longer time.
     let (variant, noticed_ms) =
         match has_worker && (shape.watchdog || rng.chance(Rate::percent(50))) {
-            true => (Variant::Unmanaged("worker1".to_owned()), 1_000),
+            true => (Variant::left_alone(origin), 1_000),
             false => (Variant::Detection(detection_ms), detection_ms),
         };
     // Mostly where the database runs.
@@ -373,7 +376,7 @@ pub(super) fn draw_unheard(
     let cut_for = rng.between(60_000, 200_000) * MS;
     // What is left alone runs beside what is not.
     let moves = Operation::Move("worker1".to_owned(), host);
-    let is_moved = matches!(variant, Variant::Unmanaged(_)).then_some((
+    let is_moved = matches!(variant, Variant::Unmanaged(_) | Variant::Ruled(_)).then_some((
         at - 4 * SECOND,
         cut_at + cut_for - at,
         Fault::Operate(moves),

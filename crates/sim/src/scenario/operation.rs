@@ -2,6 +2,7 @@
 
 use quorate_core::level::Level;
 
+use crate::rng::{Rate, Rng};
 use crate::truth::Host;
 
 /// What an operator does.
@@ -103,8 +104,21 @@ pub enum Variant {
     NoBoard(Host),
     /// This worker is left alone (`is-managed=false`).
     Unmanaged(String),
+    /// The same by a rule, of which only the scheduler knows whether it holds.
+    Ruled(String),
     /// So many milliseconds without an answer make a loss.
     Detection(u64),
     /// This machine is in maintenance. What ends that is the command for it, not another configuration.
     Resting(Host),
+}
+
+impl Variant {
+    /// The first worker is left alone, in one of the two ways.
+    pub(crate) fn left_alone(rng: &Rng) -> Self {
+        let worker = "worker1".to_owned();
+        match rng.fork("by a rule").chance(Rate::percent(40)) {
+            true => Self::Ruled(worker),
+            false => Self::Unmanaged(worker),
+        }
+    }
 }

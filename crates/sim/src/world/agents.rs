@@ -15,7 +15,7 @@ use crate::time::{MS, SECOND, Time};
 use crate::truth::{Fact, Gate, Host, Kind, Stage};
 
 /// The resource in the world: instances of an anonymous clone differ in nothing.
-fn base(resource: &str) -> &str {
+pub(super) fn base(resource: &str) -> &str {
     resource.split(':').next().unwrap_or(resource)
 }
 
@@ -450,7 +450,10 @@ impl World<'_> {
         let Some(target) = target.copied().filter(|_| run.works) else {
             return run.outcome;
         };
-        let is_there = self.truth.machines[target.0].booted && self.net.is_connected(host, target);
+        // Its connection does not outlive the boot that it was made with.
+        let is_there = self.truth.machines[target.0].booted
+            && self.racks[target.0].booted_at <= run.began
+            && self.net.is_connected(host, target);
         let resource = base(&run.call.resource);
         if !is_there || self.truth.stage(host, resource) != Stage::Running {
             return Outcome::Exited(1);

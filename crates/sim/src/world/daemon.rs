@@ -570,7 +570,9 @@ impl World<'_> {
             .map(|daemon| std::mem::take(&mut daemon.writing));
         if result.is_ok() {
             for batch in batches.unwrap_or_default().iter() {
-                self.racks[host.0].log.write(batch);
+                let log = &mut self.racks[host.0].log;
+                log.write(batch);
+                self.truth.last_entry = self.truth.last_entry.max(log.last());
                 let hard = batch
                     .operations
                     .iter()

@@ -10,6 +10,7 @@ mod operations;
 mod operator;
 mod power;
 mod quiet;
+mod shown;
 mod slow;
 mod versions;
 mod wishes;

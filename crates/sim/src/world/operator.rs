@@ -49,6 +49,8 @@ pub(crate) struct Clients {
     beats: u64,
     acknowledged: BTreeMap<String, u64>,
     looked: u64,
+    /// The entry after which the holders were last looked at: most nodes show the same.
+    accounted: u64,
     tokens: u64,
     /// What was asked for lately, and may be on its way still.
     pub(super) orders: Vec<(Time, Request)>,
@@ -258,7 +260,7 @@ impl World<'_> {
             self.votes_are_shown(state);
         }
         // A survivor may go on under a new lineage already, and be heard to do so in a moment: its log is another one then.
-        let index = super::quiet::applied_index(state).filter(|_| !self.clients.recovers);
+        let index = super::shown::applied_index(state).filter(|_| !self.clients.recovers);
         if let Some(index) = index {
             self.last_change_is_shown(host, state, index);
             self.fact(&Fact::StateShown {
@@ -266,8 +268,13 @@ impl World<'_> {
                 index,
                 digest,
             });
-            if leads && let Some(records) = super::quiet::fencing_history(state) {
+            if leads && let Some(records) = super::shown::fencing_history(state) {
                 self.fact(&Fact::HistoryShown { index, records });
+            }
+            if std::mem::replace(&mut self.clients.accounted, index) != index
+                && let Some(holdings) = super::shown::holdings(state, &self.names)
+            {
+                self.fact(&Fact::HoldingsShown { index, holdings });
             }
         }
     }

@@ -2,7 +2,6 @@
 
 use quorate_core::admin::{Lifetime, Request, Switch};
 use quorate_core::ids::NodeName;
-use quorate_core::state::FenceRecord;
 
 use super::last_change::LastChange;
 use super::operations::ticket;
@@ -32,23 +31,6 @@ const GIVEN_UP: u64 = 110 * SECOND;
 
 /// So long after he has seen a failure the operator does something about it.
 pub(super) const REACTION: u64 = 2 * SECOND;
-
-/// The index after which a state was encoded, where it can be told.
-pub(crate) fn applied_index(state: &[u8]) -> Option<u64> {
-    // Version, then the fields in order; the whole would be parsed for nothing.
-    let mut decoder = minicbor::Decoder::new(state.get(1..)?);
-    decoder.array().ok()?;
-    decoder.u64().ok()
-}
-
-/// The history of fencings in an encoded state.
-pub(crate) fn fencing_history(state: &[u8]) -> Option<Vec<FenceRecord>> {
-    const FIELDS_BEFORE: usize = 7;
-    let mut decoder = minicbor::Decoder::new(state.get(1..)?);
-    decoder.array().ok()?;
-    (0..FIELDS_BEFORE).try_for_each(|_| decoder.skip()).ok()?;
-    decoder.decode().ok()
-}
 
 impl World<'_> {
     /// Nobody looks after a disk that hangs, nor after what hangs with it, where nothing else keeps the others from going on without its
@@ -406,31 +388,6 @@ mod tests {
     use crate::fake::Fake;
     use crate::scenario::{Device, Scenario, Shapes};
     use crate::trace::Trace;
-
-    /// Were the fields numbered anew, the checkers would see nothing, and find nothing wrong.
-    #[test]
-    fn parts_of_a_state_are_found_where_it_has_them() {
-        use quorate_core::state::{ClusterState, FenceOutcome};
-        let record = FenceRecord {
-            target: "n2".into(),
-            boot: quorate_core::ids::Boot(7),
-            action: "off".to_owned(),
-            devices: Vec::new(),
-            by: "n1".into(),
-            reason: String::new(),
-            outcome: FenceOutcome::Refuted,
-            wall_ms: 0,
-            took_ms: 0,
-            is_ordered: false,
-        };
-        let state = ClusterState {
-            applied: quorate_core::ids::LogIndex(9),
-            fencing: [record.clone()].into(),
-            ..ClusterState::default()
-        };
-        assert_eq!(applied_index(&state.encode()), Some(9));
-        assert_eq!(fencing_history(&state.encode()), Some(vec![record]));
-    }
 
     /// Who goes off by a fencing forgets nothing of it for the others, and each outlet has to be asked to switch it on.
     #[test]
