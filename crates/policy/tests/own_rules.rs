@@ -333,6 +333,33 @@ fn nothing_is_stopped_under_what_cannot_be_stopped() {
     }
 }
 
+/// Simulator seed 1798237284280: the role was taken from under what could not be stopped, and given to another instance.
+#[test]
+fn nothing_is_demoted_under_what_cannot_be_stopped() {
+    let text = "node a attributes standby=on\nprimitive store ocf:x:D\nprimitive fs ocf:x:D\nprimitive db ocf:x:D\n\
+                clone stores store meta promotable=true\nlocation top stores role=Promoted 10: b\n\
+                order o1 Mandatory: stores:promote fs:start\ncolocation c inf: fs stores:Promoted\norder o2 Mandatory: fs db\n";
+    for (last, rc, is_moved) in [("stop", 1, false), ("start", 0, true)] {
+        let here = [
+            ("store", "promote", 0, ""),
+            ("fs", "start", 0, ""),
+            ("db", last, rc, ""),
+        ];
+        let mut there = here.map(|(id, ..)| (id, "monitor", 7, ""));
+        there[0] = ("store", "start", 0, "");
+        let plan = plan(text, &[("a", &here), ("b", &there)]);
+        let steps = [
+            (ActionKind::Demote, "a"),
+            (ActionKind::Stop, "a"),
+            (ActionKind::Promote, "b"),
+        ];
+        for (kind, node) in steps {
+            let is_planned = !places(&plan, kind, "store", node).is_empty();
+            assert_eq!(is_planned, is_moved, "{kind:?}\n{}", show(&plan));
+        }
+    }
+}
+
 /// Simulator seed 1798226010695: both nodes had stopped it within the second of the failure, and what did not run was sent on its way again.
 #[test]
 fn after_a_failed_arrival_what_its_source_has_stopped_is_started() {

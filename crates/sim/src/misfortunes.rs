@@ -236,6 +236,7 @@ pub fn draw_cannot_stop(origin: &Rng, shape: &Shape, until: Time, steps: &mut Ve
         story.now(10_000..200_000, Fault::Operate(Operation::Standby(host)));
         // What fails when nobody hears of it is the risk of who has switched fencing off.
         story.at += story.rng.between(8_000, 10_000) * MS;
+        story.at += u64::from(shape.slow_plans) * 20 * SECOND;
     }
     let cut = Fault::Isolate {
         host,

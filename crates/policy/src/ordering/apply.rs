@@ -23,9 +23,48 @@ impl World<'_> {
                 self.update_action(a);
             }
         }
+        if self.own_rules {
+            self.block_behind_demotions();
+        }
         if self.have_remote {
             self.disable_invalid();
         }
+    }
+
+    /// An instance that cannot be demoted is not stopped either, and no other one is promoted.
+    fn block_behind_demotions(&mut self) {
+        let mut demotions: Vec<ActIx> = (0..self.actions.len()).collect();
+        demotions.retain(|&a| self.actions[a].task == Task::Demote);
+        // What is blocked behind one may block another one that was passed.
+        let next = |world: &Self, open: &[ActIx]| {
+            let mut open = open.iter().enumerate();
+            open.find_map(|(at, &a)| Some((at, world.cannot_demote(a)?)))
+        };
+        while let Some((at, own)) = next(self, &demotions) {
+            demotions.remove(at);
+            let reason = format!("{} cannot be demoted", self.rscs[own].id);
+            for a in 0..self.actions.len() {
+                let action = &self.actions[a];
+                let follows = action.rsc.is_some_and(|r| match action.task {
+                    Task::Stop => r == own,
+                    task => task == Task::Promote && self.uber(r) == self.uber(own),
+                });
+                if follows && action.is(flag::RUNNABLE) && !action.is(flag::OPTIONAL) {
+                    self.block(a, &reason);
+                }
+            }
+        }
+    }
+
+    /// The instance, if this demotion is due on a node that is there, and cannot be done.
+    fn cannot_demote(&self, a: ActIx) -> Option<RscIx> {
+        let action = &self.actions[a];
+        if action.is(flag::OPTIONAL) || action.is(flag::RUNNABLE) {
+            return None;
+        }
+        let (r, node) = (action.rsc?, &self.nodes[action.node?]);
+        let is_due = self.is_primitive(r) && self.rscs[r].managed;
+        (is_due && node.online && !node.unclean).then_some(r)
     }
 
     /// The next action of a resource that one side of a constraint means, the latest made first: the last one before
@@ -154,20 +193,24 @@ impl World<'_> {
         let reason = format!("colocation with {}", self.rscs[why].id);
         for a in self.rscs[r].actions.clone().into_iter().rev() {
             if self.actions[a].task == task && self.actions[a].is(flag::RUNNABLE) {
-                self.actions[a].flags &= !flag::RUNNABLE;
-                self.set_reason(a, Some(&reason), false);
-                self.block_dependents(a);
-                self.update_action(a);
-                if self.own_rules {
-                    // What is ordered after it may have been judged already.
-                    for at in 0..self.actions[a].after.len() {
-                        self.update_action(self.actions[a].after[at]);
-                    }
-                }
+                self.block(a, &reason);
             }
         }
         for c in self.rscs[r].children.clone() {
             self.mark_blocked(c, task, why);
+        }
+    }
+
+    fn block(&mut self, a: ActIx, reason: &str) {
+        self.actions[a].flags &= !flag::RUNNABLE;
+        self.set_reason(a, Some(reason), false);
+        self.block_dependents(a);
+        self.update_action(a);
+        if self.own_rules {
+            // What is ordered after it may have been judged already.
+            for at in 0..self.actions[a].after.len() {
+                self.update_action(self.actions[a].after[at]);
+            }
         }
     }
 

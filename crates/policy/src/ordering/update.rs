@@ -382,7 +382,7 @@ impl World<'_> {
             && first_flags & flag::RUNNABLE == 0
             && self.own_rules
             && self.actions[first].task.begun() == Task::Stop
-            && self.actions[then].task == Task::Stop
+            && matches!(self.actions[then].task, Task::Stop | Task::Demote)
             && first_rsc.is_some_and(|r| self.cannot_stop(r))
         {
             let (given, kind) = (first_flags, rel::UNRUNNABLE_BLOCKS);

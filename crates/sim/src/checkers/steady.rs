@@ -120,7 +120,10 @@ impl Checker for Steady {
                 recurring,
             } => {
                 if !recurring {
-                    self.works.insert((*host, resource.clone()), truth.now);
+                    // What follows long work at once is part of it: a stop that was cut short, and is tried again.
+                    let follows = self.long_work.get(host) == Some(&truth.now);
+                    let begun = if follows { 0 } else { truth.now };
+                    self.works.insert((*host, resource.clone()), begun);
                 }
                 let is_own = is_local(name) && self.decides(truth, *host, name);
                 if !matches!(action.as_str(), "stop" | "demote") {

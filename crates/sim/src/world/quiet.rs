@@ -246,6 +246,8 @@ impl World<'_> {
                     self.ask_for_acknowledged();
                 }
                 None => self.last_change_is_asked_for(),
+                // The plan that mends that may be in the making.
+                Some(_) if self.outdated().is_some() => {}
                 Some(at) if now - since >= STEADY && now - at >= STEADY / 2 => return self.ends(),
                 Some(_) => {}
             }
@@ -347,6 +349,12 @@ impl World<'_> {
         others.map(|other| self.racks[other.0].lives).sum()
     }
 
+    /// Something that runs with other parameters than are configured, in a sentence.
+    fn outdated(&self) -> Option<String> {
+        let revision = self.last_change.revision.as_deref()?;
+        self.truth.outdated(revision).into_iter().next()
+    }
+
     fn ends(&mut self) {
         if let Some(host) = self
             .truth
@@ -368,9 +376,7 @@ impl World<'_> {
         {
             self.violate("liveness", format!("after the quiet phase {lacking}"));
         }
-        let revision = self.last_change.revision.as_deref();
-        let outdated = revision.map(|revision| self.truth.outdated(revision));
-        if let Some(what) = outdated.and_then(|found| found.into_iter().next()) {
+        if let Some(what) = self.outdated() {
             self.violate("liveness", what);
         }
         if !self.truth.has_cause {
