@@ -64,7 +64,7 @@ impl World<'_> {
     }
 
     /// Whether an action waits for another, directly or not.
-    fn waits_for(&self, a: ActIx, other: ActIx) -> bool {
+    pub(crate) fn waits_for(&self, a: ActIx, other: ActIx) -> bool {
         let mut seen = vec![false; self.actions.len()];
         let mut stack = vec![a];
         while let Some(x) = stack.pop() {

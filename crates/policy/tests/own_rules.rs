@@ -27,9 +27,13 @@ fn running(nodes: &[(&str, &[Known<'_>])]) -> Cib {
                 operation @ ("stop" | "migrate_from") => (operation, 0),
                 operation => (operation, *rc),
             };
+            let digest = match more.contains("op-digest") {
+                true => "",
+                false => r#"op-digest="""#,
+            };
             text += &format!(
                 r#"<lrm_resource id="{id}" class="ocf" provider="x" type="D"><lrm_rsc_op id="{id}_{name}" operation_key="{id}_{operation}_{interval}"
-                operation="{operation}" call-id="{call}" rc-code="{rc}" op-status="0" interval="{interval}" op-digest="" transition-key="1:1:{expected}:x"
+                operation="{operation}" call-id="{call}" rc-code="{rc}" op-status="0" interval="{interval}" {digest} transition-key="1:1:{expected}:x"
                 transition-magic="0:{rc};1:1:{expected}:x" {more}/></lrm_resource>"#
             );
         }
@@ -330,6 +334,21 @@ fn nothing_is_stopped_under_what_cannot_be_stopped() {
             let stops = places(&plan, ActionKind::Stop, "base", "a");
             assert_eq!(!stops.is_empty(), is_stopped, "{above}{}", show(&plan));
         }
+    }
+}
+
+/// Simulator seed 1798237337280: its stop had to come before the group's, and its migration after the group's start. Nothing was done any more.
+#[test]
+fn what_can_only_be_restarted_under_a_guest_does_not_wait_for_its_migration() {
+    let text = "primitive fs ocf:x:D\nprimitive guest ocf:x:D meta allow-migrate=true\n\
+                group base fs\norder o Mandatory: base guest\nlocation here base inf: a\nlocation there guest 100: b\n";
+    for more in ["", r#"op-digest="changed""#] {
+        let here = [("fs", "start", 0, more), ("guest", "start", 0, more)];
+        let never = here.map(|(id, ..)| (id, "monitor", 7, ""));
+        let plan = plan(text, &[("a", &here), ("b", &never)]);
+        assert_eq!(plan.blocked, [], "{}", show(&plan));
+        let migrates = !places(&plan, ActionKind::MigrateTo, "guest", "a").is_empty();
+        assert_eq!(migrates, more.is_empty(), "{}", show(&plan));
     }
 }
 

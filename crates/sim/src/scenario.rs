@@ -425,6 +425,15 @@ impl Scenario {
         self.steps.iter().any(rests)
     }
 
+    /// A fence device is stopped for a while.
+    #[must_use]
+    pub fn may_stop_devices(&self) -> bool {
+        (0..self.shape.machines()).any(|host| {
+            let stops = Fault::Operate(Operation::Stop(self.shape.devices.one_of(Host(host))));
+            self.steps.iter().any(|step| step.fault == stops)
+        })
+    }
+
     /// The longest detection time that is ever in force.
     #[must_use]
     pub fn detection_max(&self) -> Time {

@@ -66,8 +66,13 @@ pub(super) fn promote_first(mut plan: Plan) -> Plan {
         .collect();
     // What else begins on its node after a start may need the instance beside it.
     let may_need = |n: usize| {
-        let begins = [ActionKind::Start, ActionKind::Promote].contains(&plan.actions[n].kind);
-        begins && after[n] && behind[n] && !cut[n] && !needed[n]
+        let kinds = [
+            ActionKind::Start,
+            ActionKind::Promote,
+            ActionKind::MigrateFrom,
+        ];
+        let begins = kinds.contains(&plan.actions[n].kind);
+        begins && (after[n] || needed[n]) && behind[n] && !cut[n]
     };
     let may_need: Vec<usize> = (0..plan.actions.len()).filter(|n| may_need(*n)).collect();
     let mut beside = nowhere.clone();
@@ -82,6 +87,10 @@ pub(super) fn promote_first(mut plan: Plan) -> Plan {
         for then in may_need.iter().filter(is_beside) {
             beside[*then] |= after_it[*then];
         }
+    }
+    if (0..plan.actions.len()).any(|n| beside[n] && needed[n]) {
+        // The promotion needs that, so it has to wait.
+        return plan;
     }
     let put_off: Vec<bool> = (0..plan.actions.len())
         .map(|n| behind[n] && !cut[n] && !needed[n] && (!after[n] || beside[n]))
@@ -194,6 +203,22 @@ pub(super) mod tests {
         let resource = action.resource.as_mut().expect("one");
         id.clone_into(&mut resource.id);
         action
+    }
+
+    /// Seeds 1798238007420, 1798238017094: the promotion needed another resource, and that was started without the instance beside it.
+    #[test]
+    fn a_start_is_not_put_off_that_the_promotion_needs_by_way_of_another_resource() {
+        for (node, count) in [("n2", 3), ("n3", 2)] {
+            let plan = Plan {
+                actions: vec![
+                    action(ActionKind::Start, "n2", &[]),
+                    of("fs", action(ActionKind::Start, node, &[0])),
+                    action(ActionKind::Promote, "n1", &[1]),
+                ],
+                ..Plan::default()
+            };
+            assert_eq!(promote_first(plan).actions.len(), count, "{node}");
+        }
     }
 
     /// Several are to be promoted, and the instance on n2 has died: its promotion was carried out before it had been started. Whether

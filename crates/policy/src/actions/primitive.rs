@@ -69,7 +69,7 @@ impl World<'_> {
             && current != assigned
             && self.rscs[r].next_role >= Role::Started;
         if moving {
-            migrate = self.can_migrate(r, current);
+            migrate = self.can_migrate(r, current) && !self.given_up.contains(&r);
             need_stop = true;
         }
         let multiple = self.migration_state(r, current, all, clean, &mut migrate, &mut need_stop);
@@ -125,7 +125,6 @@ impl World<'_> {
         let (source, target) = (rsc.partial_source, rsc.partial_target);
         if source.is_some()
             && target.is_some()
-            && !self.given_up.contains(&r)
             && *migrate
             && all == 2
             && current == source
@@ -148,10 +147,16 @@ impl World<'_> {
     }
 
     /// Resources that have arrived by a live migration, and have to be started anew there: what they need is (re)started where they are.
+    /// And those whose migration waits for what waits for their stop.
     pub(crate) fn hopeless_migrations(&mut self) -> Vec<RscIx> {
         let mut found = Vec::new();
         if !self.own_rules {
             return found;
+        }
+        for &a in &self.graph {
+            if self.actions[a].task == Task::MigrateTo && self.waits_for(a, a) {
+                found.extend(self.actions[a].rsc);
+            }
         }
         for r in 0..self.rscs.len() {
             let target = self.rscs[r].partial_target;

@@ -60,8 +60,10 @@ impl Checker for Fencing {
                 let key = (*host, Some(resource.clone()));
                 if *outcome != Outcome::Exited(0) {
                     self.reasons.insert(key, truth.now + REASON_TIME);
-                } else if let Some(until) = self.reasons.get_mut(&key) {
-                    // It has stopped after all; what was asked for may be on its way.
+                } else if let Some(until) = self.reasons.get_mut(&key)
+                    && !truth.may_stop_devices
+                {
+                    // It has stopped after all; what was asked for may be on its way, or wait for a device that an operator has stopped.
                     *until = (*until).min(truth.now + ANSWER_TIME);
                 }
             }

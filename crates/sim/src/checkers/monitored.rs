@@ -29,6 +29,8 @@ pub struct Monitored {
     /// Starts, stops, runs of fence devices and the like under way, and when the last one ended: the next plan may have to wait for them.
     /// What a machine without power was at is not among them: nobody may wait for that.
     acts: BTreeSet<(Host, String)>,
+    /// How many runs of a device are among them: one that was given up goes on beside the next.
+    asked: BTreeMap<(Host, String), u32>,
     acted: Time,
     /// Since when nothing has kept a leader from planning: the quiet phase, or the last word to a fence device in it.
     quiet_since: Time,
@@ -127,6 +129,7 @@ impl Checker for Monitored {
             Fact::PowerOff { host, .. } => {
                 self.watches.retain(|(on, _), _| on != host);
                 self.acts.retain(|(on, _)| on != host);
+                self.asked.retain(|(on, _), _| on != host);
             }
             // What a plan begins after a fencing waits for its end. Nobody waits until a machine is on again, but for one that is let in.
             Fact::FenceAsked {
@@ -134,11 +137,17 @@ impl Checker for Monitored {
             } => {
                 self.quiet_since = truth.now;
                 if action != "on" || truth.has_gate {
+                    *self.asked.entry((*by, device.clone())).or_default() += 1;
                     self.acts.insert((*by, device.clone()));
                 }
             }
-            Fact::FenceAnswered { by, device } if self.acts.remove(&(*by, device.clone())) => {
-                self.acted = truth.now;
+            Fact::FenceAnswered { by, device } => {
+                let key = (*by, device.clone());
+                let left = self.asked.entry(key.clone()).or_default();
+                *left = left.saturating_sub(1);
+                if *left == 0 && self.acts.remove(&key) {
+                    self.acted = truth.now;
+                }
             }
             Fact::QuietBegins => self.quiet_since = truth.now,
             // Every machine shows its state again and again.

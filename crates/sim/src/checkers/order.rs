@@ -30,6 +30,8 @@ pub struct Order {
     own: BTreeSet<(Host, String)>,
     /// What a monitor has denied although it is there: nobody can know better before the next one.
     denied: BTreeSet<(Host, Part)>,
+    /// What its last monitor has not found well.
+    failed: BTreeSet<(Host, Part)>,
     /// Starts, stops, promotions and demotions under way.
     busy: BTreeMap<(Host, String), String>,
     /// Where each was started last, and by which transition.
@@ -138,10 +140,16 @@ impl Order {
             self.busy.remove(&key);
         }
         let is_own = self.own.remove(&key);
+        let whole = (host, Part::of(resource));
+        if matches!(action, "monitor" | "start") {
+            match outcome {
+                Outcome::Exited(0 | 8) => self.failed.remove(&whole),
+                _ => action == "monitor" && self.failed.insert(whole.clone()),
+            };
+        }
         let Outcome::Exited(rc) = outcome else {
             return;
         };
-        let whole = (host, Part::of(resource));
         let role = (host, promoted(resource));
         match (action, rc) {
             ("start" | "migrate_from", 0) => {
@@ -297,13 +305,15 @@ impl Order {
         Ok(())
     }
 
-    /// An instance of a clone that a monitor has missed: Pacemaker (2.1.5, by `crm_simulate`) stops and starts it, and lets what is only
+    /// An instance of a clone that a monitor has missed, or failed on: Pacemaker (2.1.5, by `crm_simulate`) stops and starts it, and lets what is only
     /// ordered after the clone run on.
     fn is_recovered(&self, truth: &Truth, host: Host, first: &Part) -> bool {
         let key = (host, first.clone());
         let known = truth.resources.get(&first.resource);
         known.is_some_and(|known| known.is_clone)
-            && (self.gone.contains_key(&key) || self.denied.contains(&key))
+            && (self.gone.contains_key(&key)
+                || self.denied.contains(&key)
+                || self.failed.contains(&key))
     }
 
     /// By what agents said, or although they did not: a start that failed or took too long may have done its work all the same.

@@ -264,6 +264,9 @@ impl World<'_> {
         };
         let outcome = self.end_stage(host, &run);
         self.scores(host, &run);
+        if run.call.action == "stop" && outcome != Outcome::Exited(0) {
+            self.stop_failed_at.get_or_insert(self.truth.now);
+        }
         if run.call.class != "stonith" {
             self.fact(&Fact::RunEnds {
                 host,

@@ -7,7 +7,7 @@ use crate::disk::Disk;
 use crate::machine::Held;
 use crate::network::{LINKS, Wire};
 use crate::rng::Rate;
-use crate::scenario::{BmcManner, Fault, Moment, Whom};
+use crate::scenario::{BmcManner, Fault, Manner, Moment, Whom};
 use crate::time::{MS, SECOND, Time};
 use crate::truth::{Fact, Host, PowerCause, Stage};
 
@@ -80,12 +80,36 @@ impl World<'_> {
         }
     }
 
+    /// Without fencing, a stop that fails when nobody hears of it any more makes two owners under any manager. The stop that was to fail
+    /// before this cut may not have come about: an operator's request gets lost, too.
+    fn would_hide_a_failed_stop(&self, fault: &Fault) -> bool {
+        let stops_fail = |number: &usize| {
+            let fault = &self.scenario.steps[*number].fault;
+            matches!(
+                fault,
+                Fault::Agent {
+                    action: "stop",
+                    manner: Manner::Fails,
+                    ..
+                }
+            )
+        };
+        let is_known = |at: Time| self.truth.now - at > 3 * SECOND;
+        self.scenario.shape.unfenced
+            && matches!(fault, Fault::Isolate { .. })
+            && self.ongoing.iter().any(stops_fail)
+            && !self.stop_failed_at.is_some_and(is_known)
+    }
+
     /// A step begins.
     pub(crate) fn step_begins(&mut self, number: usize) {
         if self.truth.quiet {
             return;
         }
         let fault = self.scenario.steps[number].fault.clone();
+        if self.would_hide_a_failed_stop(&fault) {
+            return self.say_world(|| format!("NOT {fault:?}: no stop has failed yet"));
+        }
         // Who is cut off from one machine is so no longer when that one is cut off from all.
         self.settle_disturbed();
         self.moment(Moment::FaultBegins, Host(0), None);

@@ -169,6 +169,8 @@ pub(crate) struct World<'m> {
     pub(crate) armed: Vec<usize>,
     pub(crate) last_hiccup: Option<Time>,
     pub(crate) steady_since: Option<Time>,
+    /// When the first stop failed.
+    pub(crate) stop_failed_at: Option<Time>,
     pub(crate) last_change: last_change::LastChange,
     pub(crate) over: bool,
 }
@@ -215,6 +217,7 @@ impl<'m> World<'m> {
             has_devices: shape.all_have_devices(),
             constraints: scenario.demands(),
             may_rest: scenario.may_rest(),
+            may_stop_devices: scenario.may_stop_devices(),
             detection_max: scenario.detection_max(),
             has_gate: shape.fencing && shape.devices.devices == Devices::BmcAndGate,
             ..Truth::default()
@@ -271,6 +274,7 @@ impl<'m> World<'m> {
             armed: Vec::new(),
             last_hiccup: None,
             steady_since: None,
+            stop_failed_at: None,
             last_change: last_change::LastChange::default(),
             over: false,
         };
