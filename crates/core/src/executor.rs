@@ -525,6 +525,16 @@ impl Executor {
             })
     }
 
+    /// What such a run has said, where it has failed.
+    #[must_use]
+    pub fn failure_of(&self, (id, term): (u64, Term), by: &NodeName) -> Option<&str> {
+        let by = Coordinator::Node(by.clone());
+        let mut done = self.devices_done.iter();
+        let (.., result) =
+            done.find(|(whom, of, known, _)| (whom, *of, *known) == (&by, term, id))?;
+        (result.outcome != Outcome::Exited(0)).then_some(&result.exit_reason)
+    }
+
     fn has_done(&mut self, by: Coordinator, term: Term, id: u64, result: AgentResult) {
         if self.devices_done.len() >= DEVICES_DONE_MAX {
             self.devices_done.pop_front();

@@ -352,6 +352,20 @@ fn what_can_only_be_restarted_under_a_guest_does_not_wait_for_its_migration() {
     }
 }
 
+/// Simulator seed 1798238859603: an operator had it restarted, and what needs it ran on meanwhile on another node.
+#[test]
+fn what_follows_a_clone_is_restarted_with_its_only_instance() {
+    let text = "primitive web ocf:x:D\nprimitive app ocf:x:D\nclone webs web meta clone-max=1\norder o Mandatory: webs app\n\
+                location here webs inf: a\nlocation there app inf: b\n";
+    for more in ["", r#"op-digest="changed""#] {
+        let here = [("web", "start", 0, more), ("app", "monitor", 7, "")];
+        let there = [("web", "monitor", 7, ""), ("app", "start", 0, "")];
+        let plan = plan(text, &[("a", &here), ("b", &there)]);
+        let stops = places(&plan, ActionKind::Stop, "app", "b");
+        assert_eq!(stops.is_empty(), more.is_empty(), "{}", show(&plan));
+    }
+}
+
 /// Simulator seed 1798237284280: the role was taken from under what could not be stopped, and given to another instance.
 #[test]
 fn nothing_is_demoted_under_what_cannot_be_stopped() {

@@ -458,6 +458,11 @@ impl Scenario {
         };
         let mut demands = self.shape.demands();
         demands.retain(|one| !is_exempt(&one.first) && !is_exempt(&one.then));
+        // Without fencing, a promoted instance that may run on where a change was not heard has its whole clone left alone.
+        let changes = |step: &Step| matches!(step.fault, Fault::Operate(Operation::Change(_)));
+        if self.shape.unfenced && self.steps.iter().any(changes) {
+            demands.retain(|one| !matches!(one.then.resource.as_str(), "store" | "galera"));
+        }
         demands
     }
 }

@@ -14,7 +14,7 @@ use crate::message::{Message, Order};
 use crate::orders;
 use crate::outbox::{Outbox, Purpose, To};
 use crate::runner::{Runner, Step, is_free};
-use crate::state::{Presence, TransitionRecord};
+use crate::state::{ClusterState, Presence, TransitionRecord};
 use crate::world::World;
 
 use super::fences::fence_request;
@@ -165,9 +165,17 @@ impl Controller {
         self.ended.insert(action.to_owned());
     }
 
-    /// Reports that were not accepted come again.
-    pub fn reports_dropped(&mut self) {
-        self.taken.clear();
+    /// Reports that were not accepted come again. The transition went on by them, so no plan is made before their nodes have told anew.
+    pub fn reports_dropped(&mut self, state: &ClusterState, now: Millis) {
+        for (node, (session, last)) in std::mem::take(&mut self.taken) {
+            let logged = state
+                .node(&node)
+                .map(|it| (it.report_session, it.last_report));
+            if logged != Some((session, last)) {
+                self.joined.remove(&node);
+            }
+        }
+        self.not_accepted(now);
     }
 
     pub(super) fn result(&mut self, node: &NodeName, report: &Report, is_taken: bool, now: Millis) {

@@ -567,7 +567,7 @@ impl Node {
                 // Those that wait come after it.
                 self.gathered.clear();
                 if let Some(controller) = &mut self.controller {
-                    controller.reports_dropped();
+                    controller.reports_dropped(&self.state, self.now.mono);
                 }
                 None
             }

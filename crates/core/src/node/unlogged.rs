@@ -85,19 +85,25 @@ impl Unlogged {
         state: &ClusterState,
         executor: &Executor,
     ) -> bool {
-        let has_ended = |Seconded { run, record }: &Seconded| {
-            record.boot != boot
-                && wall_ms.saturating_sub(record.wall_ms) < SECONDED_MS
-                && executor.may_have_switched(*run, node)
+        let has_ended = |Seconded { record, .. }: &Seconded| {
+            record.boot != boot && wall_ms.saturating_sub(record.wall_ms) < SECONDED_MS
         };
-        let Some(Seconded { record, .. }) = self.seconded.remove(node).filter(has_ended) else {
+        let Some(Seconded { run, mut record }) = self.seconded.remove(node).filter(has_ended)
+        else {
             return false;
         };
+        if let Some(words) = executor.failure_of(run, node) {
+            // It may have acted all the same, or something else has: the attempt is what is known.
+            record.outcome = FenceOutcome::Failed(words.to_owned());
+        } else if !executor.may_have_switched(run, node) {
+            return false;
+        }
+        let has_failed = matches!(record.outcome, FenceOutcome::Failed(_));
         let is_told = |known: &FenceRecord| {
             known.target == *node
                 && known.boot == record.boot
                 && !known.is_on()
-                && matches!(known.outcome, FenceOutcome::Confirmed(_))
+                && (has_failed || matches!(known.outcome, FenceOutcome::Confirmed(_)))
         };
         let is_news = !state.fencing.iter().any(is_told)
             && !crate::seeded::has(crate::seeded::Bug::OwnFencingUntold);

@@ -197,8 +197,13 @@ impl World<'_> {
             if self.rscs[instance].running.is_empty() {
                 continue;
             }
-            let stop = self.find_action(instance, Task::Stop, None);
-            let stops = stop.is_some_and(|a| self.action_flags(a, None) & flag::OPTIONAL == 0);
+            // The stop of a restart becomes due only when its start is judged.
+            let is_starting = self.rscs[instance].start_pending;
+            let stops = [Task::Stop, Task::Start].into_iter().any(|task| {
+                let action = self.find_action(instance, task, None);
+                let action = action.filter(|_| task == Task::Stop || !is_starting);
+                action.is_some_and(|a| self.action_flags(a, None) & flag::OPTIONAL == 0)
+            });
             if !stops || self.rscs[instance].failed {
                 return false;
             }

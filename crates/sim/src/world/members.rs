@@ -10,7 +10,7 @@ use quorate_core::store::{self, StoreError};
 
 use super::{Happening, World};
 use crate::machine::Rack;
-use crate::scenario::{Fault, Operation};
+use crate::scenario::{Fault, Operation, Step};
 use crate::time::{MS, SECOND};
 use crate::truth::{Fact, Host, PowerCause};
 
@@ -59,8 +59,12 @@ impl World<'_> {
                 )
             )
         };
-        let mut steps = self.scenario.steps.iter();
-        let is_last = steps.all(|step| step.at <= now && !keeps_from(&step.fault));
+        let is_past = |number, step: &Step| match step.trigger {
+            Some(_) => self.begun.contains(&number),
+            None => step.at <= now,
+        };
+        let mut steps = self.scenario.steps.iter().enumerate();
+        let is_last = steps.all(|(number, step)| is_past(number, step) && !keeps_from(&step.fault));
         let is_survived = match self.truth.machines.len() {
             0 | 1 => false,
             2 => self.scenario.shape.fencing && is_last,

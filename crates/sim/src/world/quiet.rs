@@ -322,13 +322,16 @@ impl World<'_> {
         self.begun.iter().any(|number| is_it(&steps[*number].fault))
     }
 
-    /// An outlet that says no and switches off later may do that after it was switched on again.
+    /// An outlet that says no and switches off later may do that after it was switched on again. So may a slow one that was asked before all
+    /// machines lost their power.
     fn acts_late(&self) -> bool {
-        let lies = |fault: &Fault| {
-            let manner = BmcManner::LiesNo;
-            matches!(fault, Fault::Bmc { manner: found, .. } if *found == manner)
+        let has = |manner: BmcManner| {
+            self.has_happened(
+                |it| matches!(it, Fault::Bmc { manner: found, .. } if *found == manner),
+            )
         };
-        self.has_happened(lies)
+        has(BmcManner::LiesNo)
+            || has(BmcManner::Slow) && self.has_happened(|fault| *fault == Fault::Blackout)
     }
 
     /// A machine of which an outlet is off that somebody is to switch on again: whoever had it switched off, the next leader, or the one

@@ -45,3 +45,33 @@ fn a_start_that_fails_at_once_is_not_tried_again_without_end() {
     cluster.run(3_000);
     assert_eq!(cluster.active_on("n1"), ["db"]);
 }
+
+/// Seed 1798238846782: the log took nothing while the lead was being handed over, in vain. The next plan did not know of the last stop, and
+/// started what needs a file system without it.
+#[test]
+fn nothing_is_planned_without_a_result_that_the_log_has_refused() {
+    let mut cluster = super::unfenced::with("");
+    cluster.slow.insert("fs stop".to_owned(), 1_000);
+    let (resource, node, who) = ("fs".to_owned(), None, String::new());
+    let restart = Request::Restart {
+        resource,
+        node,
+        who,
+    };
+    cluster.ask("n2", restart);
+    cluster.run(500);
+    cluster.refuses = Some(0);
+    while cluster.count("fs stop n1") == 0 {
+        cluster.run(10);
+    }
+    cluster.refuses = None;
+    // What it tells again takes a while.
+    cluster.cut_off.insert("n1".to_owned());
+    cluster.run(600);
+    let told = cluster.trace.join("\n");
+    assert!(!told.contains("): stop fs on n1;"), "{told}");
+    cluster.cut_off.clear();
+    cluster.catch_up("n1");
+    cluster.run(3_000);
+    assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
+}

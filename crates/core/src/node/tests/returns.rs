@@ -151,12 +151,15 @@ fn what_was_under_way_in_an_earlier_boot_is_not_ordered_from_the_next_one() {
     );
 }
 
-/// n1 leads and fails to stop its database. Gives the boots that the history calls fenced when it has booted again, one way or another.
-fn told_of_a_leader(has_dead_device: bool) -> Vec<(String, Boot)> {
+/// n1 leads and fails to stop its database. Gives the boots of which the history tells when it has booted again, one way or another, and
+/// whether it calls them fenced.
+fn told_of_a_leader(has_dead_device: bool) -> Vec<(Boot, bool)> {
     let mut cluster = Cluster::new(&["n1", "n2", "n3"], super::finds::GROUP);
     cluster.run(3_000);
     if has_dead_device {
         cluster.dead_bmcs.insert("st1".to_owned());
+        // The leader is gone before it hears of the failure.
+        cluster.slow.insert("st1 off".to_owned(), 300);
     }
     cluster.scripted.insert("db stop n1".to_owned(), [1].into());
     let (resource, node, who) = ("db".to_owned(), None, String::new());
@@ -172,6 +175,7 @@ fn told_of_a_leader(has_dead_device: bool) -> Vec<(String, Boot)> {
     assert_eq!(cluster.hosts["n1"].is_powered, has_dead_device);
     if has_dead_device {
         cluster.cut("n1");
+        cluster.run(300);
     }
     cluster.lost.clear();
     cluster.leader = None;
@@ -180,18 +184,21 @@ fn told_of_a_leader(has_dead_device: bool) -> Vec<(String, Boot)> {
     cluster.run(3_000);
     assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
     let history = cluster.state().fencing.iter();
-    let confirmed =
-        history.filter(|it| matches!(it.outcome, crate::state::FenceOutcome::Confirmed(_)));
-    confirmed.map(|it| (it.target.0.clone(), it.boot)).collect()
+    let of_n1 = history.filter(|it| it.target.0 == "n1" && it.reason.contains("itself"));
+    let is_confirmed = |outcome: &_| matches!(outcome, crate::state::FenceOutcome::Confirmed(_));
+    of_n1
+        .map(|it| (it.boot, is_confirmed(&it.outcome)))
+        .collect()
 }
 
 /// Seed 7998: it was back before anybody had missed it, and the history did not say why it had booted.
 #[test]
 fn that_a_leader_had_itself_fenced_is_told_by_who_did_it() {
-    assert_eq!(told_of_a_leader(false), [("n1".to_owned(), Boot(1))]);
+    assert_eq!(told_of_a_leader(false), [(Boot(1), true)]);
 }
 
+/// The attempt is told: a device may act when it has said no (seeds 1798238843440, 1798238864914).
 #[test]
 fn a_later_boot_is_not_put_down_to_a_device_that_had_failed() {
-    assert_eq!(told_of_a_leader(true), []);
+    assert_eq!(told_of_a_leader(true), [(Boot(1), false)]);
 }
