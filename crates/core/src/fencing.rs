@@ -98,6 +98,8 @@ pub struct Context<'a> {
     pub is_led: bool,
     /// This node does, and its lease holds.
     pub has_lease: bool,
+    /// The latest term that this node knows of.
+    pub term: Term,
     /// Now.
     pub now: Now,
 }
@@ -191,7 +193,7 @@ pub struct FencingCoordinator {
     notes: Notes,
     next_run: u64,
     seed: u64,
-    /// Numbers of runs count within this; a leader's term, or the session where there is none.
+    /// Numbers of runs count within this: it is drawn for each life of the daemon.
     term: Term,
 }
 
@@ -418,6 +420,7 @@ impl FencingCoordinator {
                     is_sure,
                     reboots,
                     is_word: false,
+                    said_in: Some(context.term),
                 },
             );
         }
@@ -538,6 +541,7 @@ impl FencingCoordinator {
                     is_sure: is_sure(job),
                     reboots: reboots(job),
                     is_word,
+                    said_in: Some(context.term),
                 },
             );
         }

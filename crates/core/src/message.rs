@@ -45,7 +45,7 @@ pub enum Message {
         /// Names the run for its coordinator.
         #[n(0)]
         id: u64,
-        /// The coordinator's term, so that numbers of two leaders cannot be mixed up.
+        /// Names the coordinator's life, so that numbers of two of them cannot be mixed up. No term of the log.
         #[n(1)]
         term: Term,
         /// What to run.
@@ -63,6 +63,9 @@ pub enum Message {
         #[n(5)]
         #[cbor(default)]
         is_word: bool,
+        /// The term of the log that the coordinator knew when it said this; none in the words of an older version.
+        #[n(6)]
+        said_in: Option<Term>,
     },
     /// The answer.
     #[n(5)]

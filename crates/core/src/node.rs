@@ -620,12 +620,17 @@ impl Node {
                 is_sure,
                 reboots,
                 is_word,
+                said_in,
             } => {
                 let target = call.target.as_deref().map(NodeName::from);
                 let contact = target.and_then(|target| self.contacts.get(&target));
                 let is_up = contact.is_some_and(|contact| contact.is_up);
                 let by = Coordinator::Node(from.clone());
+                // What it was meant for may have been fenced and powered on since.
+                let is_outdated = said_in.is_some_and(|said_in| said_in < self.executor.term())
+                    && matches!(call.action.as_str(), "off" | "reboot");
                 let why_not = match (is_sure, is_up) {
+                    _ if is_outdated => Some("a newer leader is known here"),
                     (false, true) => Some(crate::fencing::ANSWERS_HERE),
                     _ => is_word.then_some(crate::fencing::NOT_BEGUN),
                 };
@@ -692,6 +697,7 @@ impl Node {
             is_reachable: &is_reachable,
             is_led: self.leader.is_some(),
             has_lease,
+            term: self.term,
             now: self.now,
         };
         work(&mut self.fencing, &context, &mut self.executor)

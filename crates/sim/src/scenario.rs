@@ -425,13 +425,15 @@ impl Scenario {
         self.steps.iter().any(rests)
     }
 
-    /// A fence device is stopped for a while.
+    /// Fence devices have delays, or one is stopped for a while.
     #[must_use]
-    pub fn may_stop_devices(&self) -> bool {
-        (0..self.shape.machines()).any(|host| {
-            let stops = Fault::Operate(Operation::Stop(self.shape.devices.one_of(Host(host))));
-            self.steps.iter().any(|step| step.fault == stops)
-        })
+    pub fn devices_may_wait(&self) -> bool {
+        let devices = &self.shape.devices;
+        devices.fixed_s + devices.random_s + devices.priority_s > 0
+            || (0..self.shape.machines()).any(|host| {
+                let stops = Fault::Operate(Operation::Stop(devices.one_of(Host(host))));
+                self.steps.iter().any(|step| step.fault == stops)
+            })
     }
 
     /// The longest detection time that is ever in force.

@@ -57,11 +57,20 @@ impl Controller {
                     _ => false,
                 }
         };
-        let left_off = |record: &FenceRecord| LeftOff {
-            target: record.target.clone(),
-            boot: record.boot,
-            devices: devices::rebooting(world.state, &record.devices),
-            wait_ms: 0,
+        let left_off = |record: &FenceRecord| {
+            let mut devices = devices::rebooting(world.state, &record.devices);
+            // Another leader may have had its outlets switched off meanwhile, and died: then not even its board has power.
+            if world.answers(&record.target).is_none() {
+                let mut feeding = feeding(world, &record.target);
+                feeding.retain(|outlet| !devices.contains(outlet));
+                devices.extend(feeding);
+            }
+            LeftOff {
+                target: record.target.clone(),
+                boot: record.boot,
+                devices,
+                wait_ms: 0,
+            }
         };
         let last = last.into_values().filter(|record| is_left_off(record));
         let mut left: Vec<LeftOff> = last.map(left_off).collect();
@@ -278,15 +287,20 @@ fn half_off_since(world: &World<'_>, record: &FenceRecord) -> Option<LeftOff> {
 /// What feeds a node that answers, where that is more than one outlet.
 pub fn outlets(world: &World<'_>, target: NodeName) -> Option<LeftOff> {
     let boot = world.answers(&target)?.boot;
-    let mut levels = devices::switches(world.state, &target);
-    levels.retain(|level| level.len() > 1 && level.iter().all(Device::is_switched_back));
-    let devices: Vec<Device> = levels.into_iter().flatten().collect();
+    let devices = feeding(world, &target);
     (!devices.is_empty()).then_some(LeftOff {
         target,
         boot,
         devices,
         wait_ms: 0,
     })
+}
+
+/// The outlets of a node, where it has more than one.
+fn feeding(world: &World<'_>, target: &NodeName) -> Vec<Device> {
+    let mut levels = devices::switches(world.state, target);
+    levels.retain(|level| level.len() > 1 && level.iter().all(Device::is_switched_back));
+    levels.into_iter().flatten().collect()
 }
 
 pub(super) fn fence_request(

@@ -492,6 +492,7 @@ mod tests {
         let looks = [(back.unwrap_or(0), true), (LISTEN_MS + AGAIN_MS, false)];
         for (mono, is_there) in looks.into_iter().skip(usize::from(back.is_none())) {
             let context = Context {
+                term: crate::ids::Term(1),
                 state: &state,
                 own: &own,
                 is_reachable: &|_| is_there,

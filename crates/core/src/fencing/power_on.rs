@@ -287,6 +287,7 @@ impl FencingCoordinator {
                         is_sure,
                         reboots: None,
                         is_word: false,
+                        said_in: Some(context.term),
                     },
                 );
             }

@@ -197,6 +197,7 @@ impl Node {
 
 fn ask(id: u64, runner: NodeName, call: &AgentCall, out: &mut Outbox) {
     let message = Message::RunDevice {
+        said_in: None,
         id,
         term: CHECK_TERM,
         call: call.clone(),

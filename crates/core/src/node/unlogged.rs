@@ -103,7 +103,8 @@ impl Unlogged {
             known.target == *node
                 && known.boot == record.boot
                 && !known.is_on()
-                && (has_failed || matches!(known.outcome, FenceOutcome::Confirmed(_)))
+                && (has_failed && known.wall_ms >= record.wall_ms
+                    || matches!(known.outcome, FenceOutcome::Confirmed(_)))
         };
         let is_news = !state.fencing.iter().any(is_told)
             && !crate::seeded::has(crate::seeded::Bug::OwnFencingUntold);

@@ -61,9 +61,9 @@ impl Checker for Fencing {
                 if *outcome != Outcome::Exited(0) {
                     self.reasons.insert(key, truth.now + REASON_TIME);
                 } else if let Some(until) = self.reasons.get_mut(&key)
-                    && !truth.may_stop_devices
+                    && !truth.devices_may_wait
                 {
-                    // It has stopped after all; what was asked for may be on its way, or wait for a device that an operator has stopped.
+                    // It has stopped after all; what was asked for may be on its way, or wait for its device.
                     *until = (*until).min(truth.now + ANSWER_TIME);
                 }
             }

@@ -30,7 +30,7 @@ pub struct Order {
     own: BTreeSet<(Host, String)>,
     /// What a monitor has denied although it is there: nobody can know better before the next one.
     denied: BTreeSet<(Host, Part)>,
-    /// What its last monitor has not found well.
+    /// What its last monitor has not found well, or has failed to be reloaded.
     failed: BTreeSet<(Host, Part)>,
     /// Starts, stops, promotions and demotions under way.
     busy: BTreeMap<(Host, String), String>,
@@ -141,10 +141,10 @@ impl Order {
         }
         let is_own = self.own.remove(&key);
         let whole = (host, Part::of(resource));
-        if matches!(action, "monitor" | "start") {
+        if matches!(action, "monitor" | "start" | "reload-agent") {
             match outcome {
                 Outcome::Exited(0 | 8) => self.failed.remove(&whole),
-                _ => action == "monitor" && self.failed.insert(whole.clone()),
+                _ => action != "start" && self.failed.insert(whole.clone()),
             };
         }
         let Outcome::Exited(rc) = outcome else {

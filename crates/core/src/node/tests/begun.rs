@@ -152,6 +152,7 @@ fn who_was_asked_to_switch_its_leader_off_powers_it_on_where_nobody_leads() {
         ..AgentCall::default()
     };
     let asked = Message::RunDevice {
+        said_in: None,
         id: 1,
         term: Term(1),
         call,

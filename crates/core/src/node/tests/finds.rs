@@ -126,6 +126,18 @@ fn who_answers_the_one_with_the_device_is_switched_off_only_when_that_is_meant()
     cluster.run(3_000);
     let told = cluster.trace.join("\n");
     assert_eq!(cluster.count("st2 off n1"), 1, "{told}");
+    assert!(!obeys_a_late_word(0, false));
+}
+
+/// Seed 1798239592325: it was held back for four seconds, and switched off a machine that the next leader had fenced and powered on.
+#[test]
+fn nobody_is_switched_off_for_an_older_leader() {
+    assert!(obeys_a_late_word(0, true));
+    assert!(!obeys_a_late_word(1, true));
+}
+
+/// Whether n1 switches off n2, which answers it, for who led so many terms ago.
+fn obeys_a_late_word(terms_ago: u64, is_sure: bool) -> bool {
     let mut cluster = with_far_device();
     let call = AgentCall {
         resource: "st2".to_owned(),
@@ -139,20 +151,16 @@ fn who_answers_the_one_with_the_device_is_switched_off_only_when_that_is_meant()
     let late = Message::RunDevice {
         id: 99,
         term: Term(1),
+        said_in: Some(Term(cluster.term - terms_ago)),
         call,
-        is_sure: false,
+        is_sure,
         reboots: None,
         is_word: false,
     };
     let (from, bytes) = (NodeName::from("n3"), late.encode());
     cluster.inject("n1", EngineOutput::Message { from, bytes });
     cluster.run(1_000);
-    assert_eq!(
-        cluster.count("st2 off n1"),
-        0,
-        "{}",
-        cluster.trace.join("\n")
-    );
+    cluster.count("st2 off n1") > 0
 }
 
 /// Seed 3523: a leader that had been cut off itself asked the first one that it reached again to power the second one off, a

@@ -207,3 +207,33 @@ fn a_board_that_is_busy_for_a_while_powers_on_in_the_end() {
         assert_eq!(cluster.hosts["n1"].is_powered, !is_wanted_off, "{told}");
     }
 }
+
+/// Seed 1798239630351: a second leader had had its outlets switched off, and died. Only the board was asked to power it on, which had no power.
+#[test]
+fn who_was_left_off_has_its_outlets_switched_on_too() {
+    let text = "\
+primitive ipmi stonith:external/ipmi params hostname=n1
+primitive a stonith:fence_apc params pcmk_host_list=n1
+primitive b stonith:fence_apc params pcmk_host_list=n1
+fencing_topology n1: ipmi a,b
+";
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], text);
+    cluster.run(500);
+    cluster.elect_node("n2");
+    cluster.run(1_000);
+    cluster.ask("n2", fence("n1", FenceAction::Reboot));
+    cluster.run(5_000);
+    let switched_on = |cluster: &Cluster| {
+        let of = |outlet| ["n2", "n3"].map(|by| cluster.count(&format!("{outlet} on {by}")));
+        ["a", "b"].map(|outlet| of(outlet).iter().sum::<usize>())
+    };
+    assert_eq!(switched_on(&cluster), [0, 0]);
+    cluster.elect_node("n3");
+    cluster.run(5_000);
+    assert_eq!(
+        switched_on(&cluster),
+        [1, 1],
+        "{}",
+        cluster.trace.join("\n")
+    );
+}
