@@ -605,8 +605,17 @@ fn look_first(mut plan: Plan, state: &ClusterState) -> Plan {
             && state.holders_of(&resource.id).any(|(name, _)| name == node)
     });
     if is_blind {
-        plan.actions
-            .retain(|action| action.kind == ActionKind::Probe);
+        // A look at the source of a live migration waits for that, perhaps for minutes: no fencing waits with it.
+        let is_sent = |(id, nodes): (&String, &BTreeMap<NodeName, _>)| {
+            nodes
+                .keys()
+                .any(|target| state.sender(target, id).is_some())
+        };
+        let takes_long = state.holders.iter().any(is_sent);
+        plan.actions.retain(|action| match action.kind {
+            ActionKind::Fence => takes_long && action.inputs.is_empty(),
+            kind => kind == ActionKind::Probe,
+        });
         for action in &mut plan.actions {
             action.inputs.clear();
         }

@@ -371,15 +371,20 @@ fn what_follows_a_clone_is_restarted_with_its_only_instance() {
 fn nothing_is_demoted_under_what_cannot_be_stopped() {
     let text = "node a attributes standby=on\nprimitive store ocf:x:D\nprimitive fs ocf:x:D\nprimitive db ocf:x:D\n\
                 clone stores store meta promotable=true\nlocation top stores role=Promoted 10: b\n\
-                order o1 Mandatory: stores:promote fs:start\ncolocation c inf: fs stores:Promoted\norder o2 Mandatory: fs db\n";
+                order o1 Mandatory: stores:promote fs:start\ncolocation c inf: fs stores:Promoted\norder o2 Mandatory: fs db\n\
+                primitive vip ocf:x:D\norder o3 Mandatory: vip:start stores:promote\nprimitive low ocf:x:D\n\
+                clone lows low meta promotable=true\nlocation base lows role=Promoted 10: b\norder o4 Mandatory: lows:promote stores:promote\n";
     for (last, rc, is_moved) in [("stop", 1, false), ("start", 0, true)] {
         let here = [
             ("store", "promote", 0, ""),
+            ("low", "promote", 0, ""),
+            ("vip", "start", 0, ""),
             ("fs", "start", 0, ""),
             ("db", last, rc, ""),
         ];
         let mut there = here.map(|(id, ..)| (id, "monitor", 7, ""));
         there[0] = ("store", "start", 0, "");
+        there[1] = ("low", "start", 0, "");
         let plan = plan(text, &[("a", &here), ("b", &there)]);
         let steps = [
             (ActionKind::Demote, "a"),
@@ -387,9 +392,13 @@ fn nothing_is_demoted_under_what_cannot_be_stopped() {
             (ActionKind::Promote, "b"),
         ];
         for (kind, node) in steps {
-            let is_planned = !places(&plan, kind, "store", node).is_empty();
-            assert_eq!(is_planned, is_moved, "{kind:?}\n{}", show(&plan));
+            for id in ["store", "low"] {
+                let is_planned = !places(&plan, kind, id, node).is_empty();
+                assert_eq!(is_planned, is_moved, "{kind:?} {id}\n{}", show(&plan));
+            }
         }
+        let stops = places(&plan, ActionKind::Stop, "vip", "a");
+        assert_eq!(!stops.is_empty(), is_moved, "{}", show(&plan));
     }
 }
 

@@ -37,13 +37,8 @@ fn ordered_in(action: &str) -> Option<(u64, u64)> {
     Some((term.parse().ok()?, transition_of(action)?))
 }
 
-/// Whether the resource may have arrived since this result of a target: it is looked for once more then. `is_gone`: it says that nothing runs.
-pub(super) fn is_too_early(
-    state: &ClusterState,
-    node: &NodeName,
-    report: &Report,
-    is_gone: bool,
-) -> bool {
+/// Whether the resource may have arrived since this result of a target: it is looked for once more then.
+pub(super) fn is_too_early(state: &ClusterState, node: &NodeName, report: &Report) -> bool {
     let nodes = state.holders.get(&report.resource);
     let holder = nodes.and_then(|nodes| nodes.get(node));
     if holder.is_none_or(|holder| holder.source.is_none()) {
@@ -54,7 +49,12 @@ pub(super) fn is_too_early(
         return !seeded::has(Bug::ArrivalForgotten);
     }
     let was_early = report.migration.iter().any(|(name, _)| name == MAY_ARRIVE);
-    is_gone && (was_early || state.sender(node, &report.resource).is_some())
+    let is_found = report.operation == "monitor" && is_well(report);
+    !is_found && (was_early || state.sender(node, &report.resource).is_some())
+}
+
+fn is_well(report: &Report) -> bool {
+    matches!(report.result.outcome, Outcome::Exited(rc) if undegraded(rc) == 0)
 }
 
 /// The digests of what an intent is about to bring.
@@ -83,8 +83,10 @@ fn kept<'s>(state: &'s ClusterState, node: &NodeName, id: &str) -> Option<&'s Di
 
 /// A result that stands for its start says what it has brought, not what the agent was called with; until a reload has worked.
 pub(super) fn correct(state: &mut ClusterState, node: &NodeName, report: &mut Report) {
-    let is_well = matches!(report.result.outcome, Outcome::Exited(rc) if undegraded(rc) == 0);
-    let nodes = state.holders.get_mut(&report.resource).filter(|_| is_well);
+    let nodes = state
+        .holders
+        .get_mut(&report.resource)
+        .filter(|_| is_well(report));
     let Some(holder) = nodes.and_then(|nodes| nodes.get_mut(node)) else {
         return;
     };

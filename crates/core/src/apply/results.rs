@@ -350,7 +350,7 @@ fn record_holder(
     let is_believed =
         has_failed(report, "start") && crate::seeded::has(crate::seeded::Bug::FailedStartReleases);
     migrations::source_has_spoken(state, node, report);
-    if migrations::is_too_early(state, node, report, is_stopped) {
+    if migrations::is_too_early(state, node, report) {
         return;
     }
     let nodes = state.holders.entry(report.resource.clone()).or_default();

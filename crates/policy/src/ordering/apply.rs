@@ -57,7 +57,7 @@ impl World<'_> {
     }
 
     /// The instance, if this demotion is due on a node that is there, and cannot be done.
-    fn cannot_demote(&self, a: ActIx) -> Option<RscIx> {
+    pub(super) fn cannot_demote(&self, a: ActIx) -> Option<RscIx> {
         let action = &self.actions[a];
         if action.is(flag::OPTIONAL) || action.is(flag::RUNNABLE) {
             return None;

@@ -381,14 +381,24 @@ impl World<'_> {
         if flags & rel::THEN_IMPLIES_FIRST != 0
             && first_flags & flag::RUNNABLE == 0
             && self.own_rules
-            && self.actions[first].task.begun() == Task::Stop
             && matches!(self.actions[then].task, Task::Stop | Task::Demote)
-            && first_rsc.is_some_and(|r| self.cannot_stop(r))
+            && first_rsc.is_some_and(|r| match self.actions[first].task.begun() {
+                Task::Stop => self.cannot_stop(r),
+                Task::Demote => self.keeps_its_role(r),
+                _ => false,
+            })
         {
             let (given, kind) = (first_flags, rel::UNRUNNABLE_BLOCKS);
             changed.merge(go(self, given, flag::RUNNABLE, kind));
         }
         changed
+    }
+
+    /// An instance of it cannot be demoted.
+    fn keeps_its_role(&self, r: RscIx) -> bool {
+        let rsc = &self.rscs[r];
+        rsc.children.iter().any(|&child| self.keeps_its_role(child))
+            || rsc.actions.iter().any(|&a| self.cannot_demote(a).is_some())
     }
 
     /// It is active, and something keeps it from being stopped, or a part of it. What is only left alone is not waited for.

@@ -108,6 +108,37 @@ fn a_look_that_was_ordered_too_early_does_not_count_however_late_it_is_told() {
     is_found_when_its_source_is_off(&mut cluster);
 }
 
+/// A stop follows it, which finds nothing to stop yet.
+#[test]
+fn nor_does_one_that_has_failed() {
+    let mut cluster = with_silent_source();
+    cluster
+        .scripted
+        .insert("vm monitor n1".to_owned(), [1].into());
+    let (node, who) = (Some("n1".into()), String::new());
+    cluster.ask("n2", Request::Reprobe { node, who });
+    cluster.run(2_000);
+    assert_eq!(cluster.count("vm stop n1"), 1);
+    let mut holders = cluster.state().holders_of("vm");
+    assert!(holders.any(|(node, _)| node.0 == "n1"));
+}
+
+/// The look at the source waits for `migrate_to`, and that for a target that is dead.
+#[test]
+fn a_fencing_does_not_wait_for_the_look_at_the_source() {
+    let mut cluster = with_silent_source();
+    cluster.cut("n1");
+    silent(&mut cluster, "n1");
+    cluster.run(200);
+    answers(&mut cluster, "n3");
+    cluster.run(200);
+    let attempts = |cluster: &Cluster| cluster.trace.join("\n").matches("Fencing n1:").count();
+    let before = attempts(&cluster);
+    cluster.run(5_000);
+    assert_eq!(cluster.count("vm migrate_to n3"), 0);
+    assert!(attempts(&cluster) > before, "{}", cluster.trace.join("\n"));
+}
+
 /// No result of that order will ever come: a look at the source ends the doubt.
 #[test]
 fn a_migration_that_was_never_begun_is_not_awaited() {
