@@ -56,10 +56,10 @@ impl World<'_> {
         }
     }
 
-    /// The instance, if this demotion is due on a node that is there, and cannot be done.
+    /// The instance, if this is a demotion that is due on a node that is there, and cannot be done.
     pub(super) fn cannot_demote(&self, a: ActIx) -> Option<RscIx> {
         let action = &self.actions[a];
-        if action.is(flag::OPTIONAL) || action.is(flag::RUNNABLE) {
+        if action.task != Task::Demote || action.is(flag::OPTIONAL) || action.is(flag::RUNNABLE) {
             return None;
         }
         let (r, node) = (action.rsc?, &self.nodes[action.node?]);

@@ -85,3 +85,30 @@ fn who_wakes_with_an_old_plan_fences_nobody_without_a_lease() {
     let told = cluster.trace.join("\n");
     assert!(told.contains("st1 off"), "{told}");
 }
+
+/// Seed 1798240847434: a start that cannot be done without a quorum was taken for a demotion that cannot, and blocked a stop.
+#[test]
+fn what_a_promotion_would_need_is_stopped_without_a_quorum() {
+    let text = "\
+primitive base ocf:sim:Process
+primitive web ocf:sim:Process
+primitive store ocf:sim:Process op monitor interval=3s
+clone webs web
+clone stores store meta promotable=true clone-max=1 target-role=Unpromoted
+location here base inf: n1
+location there stores inf: n1
+order o1 Mandatory: base webs
+order o2 Mandatory: webs:start stores:promote
+colocation c inf: stores:Promoted webs
+property stonith-enabled=false
+";
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], text);
+    cluster.run(3_000);
+    cluster.elect_node("n2");
+    cluster.run(1_000);
+    assert_eq!(cluster.active_on("n1"), ["base", "store", "web"]);
+    cluster.cut_off.insert("n1".to_owned());
+    super::unfenced::is_lost(&mut cluster, "n1");
+    cluster.run(10_000);
+    assert!(cluster.position("web stop n1") < cluster.position("base stop n1"));
+}
