@@ -234,12 +234,16 @@ impl FencingCoordinator {
         executor: &mut Executor,
         out: &mut Outbox,
     ) {
-        // Whoever is being fenced again is not powered on in between.
-        let is_at_it = |job: &Job| job.request.action != FenceAction::On;
-        let jobs = &self.jobs;
-        self.power_ons
-            .retain(|on| !jobs.get(&on.target).is_some_and(is_at_it));
         let is_due = |on: &PowerOn| on.again.is_some_and(|at| at <= context.now.mono);
+        // Whoever is being fenced again is not powered on in between. A slow command of the fencing before may outlast this one, too.
+        let jobs = &self.jobs;
+        self.power_ons.retain(
+            |on| match jobs.get(&on.target).map(|job| job.request.action) {
+                None | Some(FenceAction::On) => true,
+                Some(FenceAction::Reboot) => on.after.is_some() && !is_due(on),
+                Some(FenceAction::Off) => false,
+            },
+        );
         let is_overruled = |on: &PowerOn| on.is_late && was_to_stay_off(context.state, &on.target);
         self.power_ons.retain(|on| !is_due(on) || !is_overruled(on));
         self.power_ons.retain(|on| {

@@ -202,3 +202,26 @@ fn that_a_leader_had_itself_fenced_is_told_by_who_did_it() {
 fn a_later_boot_is_not_put_down_to_a_device_that_had_failed() {
     assert_eq!(told_of_a_leader(true), [(Boot(1), false)]);
 }
+
+/// Seed 1798241175004: the second fencing took the place of what was to follow the first one's slow command, which ended the third boot
+/// before that had joined.
+#[test]
+fn a_slow_command_is_made_good_although_another_fencing_came_between() {
+    let mut cluster = with("");
+    cluster.slow.insert("st1 off".to_owned(), 15_000);
+    cluster.cut("n1");
+    cluster.run(2_000);
+    cluster.slow.clear();
+    cluster.power_on("n1");
+    cluster.run(2_000);
+    cluster.cut("n1");
+    cluster.run(40_000);
+    let told = cluster.trace.join("\n");
+    let last = |action| {
+        let is_it =
+            |line: &String| !line.contains('[') && line.contains(&format!(" st1 {action} "));
+        cluster.trace.iter().rposition(is_it)
+    };
+    assert_eq!(told.matches(" st1 off ").count(), 2, "{told}");
+    assert!(last("on") > last("off"), "{told}");
+}
