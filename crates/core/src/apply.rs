@@ -419,7 +419,7 @@ fn intents_stand(
                 is_open: true,
                 source: intent.source.map(Box::new),
                 brought,
-                has_arrived: intent.has_arrived,
+                is_source_done: intent.is_source_done,
             },
         );
         stand.push(intent.action);

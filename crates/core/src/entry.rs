@@ -290,10 +290,10 @@ pub struct Intent {
     /// The source of a migration.
     #[n(5)]
     pub source: Option<NodeName>,
-    /// The migration has brought it, and the node is to take it up (`migrate_from`).
+    /// The source has done its part, and the node is to take it up (`migrate_from`).
     #[n(6)]
     #[cbor(default)]
-    pub has_arrived: bool,
+    pub is_source_done: bool,
 }
 
 /// One result on its way from an executor into the log.

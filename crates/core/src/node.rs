@@ -4,6 +4,7 @@
 //! left, and gives the shell the effects in order.
 
 mod drain;
+mod fences;
 mod inflow;
 mod local;
 mod pair_order;
@@ -22,9 +23,9 @@ use crate::devices;
 use crate::engine::Engine;
 use crate::engine::{EngineInput, EngineOutput, EngineStart, MemberChange, PairFencing, Settings};
 use crate::entry::{Entry, Report};
-use crate::event::{AgentCall, Effect, Event, LogLevel};
-use crate::executor::{Coordinator, Executor, Lease};
-use crate::fencing::{self, Context, FencingCoordinator, Finished, Waiter};
+use crate::event::{Effect, Event, LogLevel};
+use crate::executor::{Executor, Lease};
+use crate::fencing::{self, FencingCoordinator};
 use crate::ids::{Incarnation, Lineage, LogIndex, Millis, NodeName, Now, Tag, Term};
 use crate::level::Level;
 use crate::message::Message;
@@ -32,7 +33,7 @@ use crate::outbox::{Outbox, Purpose, To};
 use crate::planner::Scheduler;
 use crate::requests::{Origin, Requests};
 use crate::start::{Start, Timing};
-use crate::state::{ClusterState, Evidence, FenceOutcome, FenceRecord, MemberRole};
+use crate::state::{ClusterState, FenceOutcome, MemberRole};
 use crate::world::{Contact, World};
 #[cfg(test)]
 use tests::fake::Engine;
@@ -622,27 +623,15 @@ impl Node {
                 is_word,
                 said_in,
             } => {
-                let target = call.target.as_deref().map(NodeName::from);
-                let contact = target.and_then(|target| self.contacts.get(&target));
-                let is_up = contact.is_some_and(|contact| contact.is_up);
-                let by = Coordinator::Node(from.clone());
-                // What it was meant for may have been fenced and powered on since.
-                let is_outdated = said_in.is_some_and(|said_in| said_in < self.executor.term())
-                    && matches!(call.action.as_str(), "off" | "reboot");
-                let why_not = match (is_sure, is_up) {
-                    _ if is_outdated => Some("a newer leader is known here"),
-                    (false, true) => Some(crate::fencing::ANSWERS_HERE),
-                    _ => is_word.then_some(crate::fencing::NOT_BEGUN),
+                let asked = fences::Asked {
+                    run: (id, term),
+                    call,
+                    is_sure,
+                    reboots,
+                    is_word,
+                    said_in,
                 };
-                let is_refused = why_not
-                    .is_some_and(|why| self.executor.refuse_device(id, term, &by, &call, why));
-                if let Some(boot) = reboots.filter(|_| !is_refused && !is_word) {
-                    self.with_fencing(|fencing, context, _| fencing.runs_for(&call, boot, context));
-                }
-                if !is_refused && call.action == "off" && call.target.as_ref() == Some(&from.0) {
-                    self.seconds(&from, (id, term), &call, reboots.is_some());
-                }
-                self.executor.run_device(id, term, by, call, out);
+                self.run_device(&from, asked, out);
             }
             Message::DeviceDone { id, term, result } => self.device_done(id, term, &result, out),
             Message::Request { id, request } => {
@@ -654,23 +643,6 @@ impl Node {
         }
     }
 
-    /// A leader has itself switched off by this node. The record is for when it is seen to have booted since.
-    fn seconds(&mut self, leader: &NodeName, run: (u64, Term), call: &AgentCall, is_reboot: bool) {
-        let record = FenceRecord {
-            target: leader.clone(),
-            boot: self.state.boot(leader),
-            action: if is_reboot { "reboot" } else { "off" }.to_owned(),
-            devices: vec![call.resource.clone()],
-            by: self.name.clone(),
-            reason: "it led, and had itself fenced".to_owned(),
-            outcome: FenceOutcome::Confirmed(Evidence::Device),
-            wall_ms: self.now.wall_ms,
-            took_ms: 0,
-            is_ordered: false,
-        };
-        self.unlogged.seconds(unlogged::Seconded { run, record });
-    }
-
     /// Lets the controller work with what this node sees.
     fn with_controller(&mut self, work: impl FnOnce(&mut Controller, &World<'_>)) {
         let Some(mut controller) = self.controller.take() else {
@@ -680,97 +652,6 @@ impl Node {
         world.leads = Some(controller.term());
         work(&mut controller, &world);
         self.controller = Some(controller);
-    }
-
-    /// Lets the fencing coordinator work with what this node sees.
-    fn with_fencing<R>(
-        &mut self,
-        work: impl FnOnce(&mut FencingCoordinator, &Context<'_>, &mut Executor) -> R,
-    ) -> R {
-        let has_lease = self.world().may_dispatch();
-        let contacts = &self.contacts;
-        let is_reachable =
-            |node: &NodeName| contacts.get(node).is_some_and(|contact| contact.is_up);
-        let context = Context {
-            state: &self.state,
-            own: &self.name,
-            is_reachable: &is_reachable,
-            is_led: self.leader.is_some(),
-            has_lease,
-            term: self.term,
-            now: self.now,
-        };
-        work(&mut self.fencing, &context, &mut self.executor)
-    }
-
-    fn device_done(
-        &mut self,
-        id: u64,
-        term: Term,
-        result: &crate::event::AgentResult,
-        out: &mut Outbox,
-    ) {
-        if self.check_done(id, term, result, out) {
-            return;
-        }
-        let finished = self.with_fencing(|fencing, context, executor| {
-            fencing.device_done(id, term, result, context, executor, out)
-        });
-        if let Some(finished) = finished {
-            self.fenced(finished, out);
-        }
-    }
-
-    fn fencing_tick(&mut self, out: &mut Outbox) {
-        let finished =
-            self.with_fencing(|fencing, context, executor| fencing.tick(context, executor, out));
-        for finished in finished {
-            self.fenced(finished, out);
-        }
-    }
-
-    /// A fencing ended: tells all who waited, and the log.
-    fn fenced(&mut self, mut finished: Finished, out: &mut Outbox) {
-        let outcome = &mut finished.record.outcome;
-        let is_off = *outcome == FenceOutcome::Confirmed(Evidence::PowerOff);
-        let is_for_a_pair = |waiter: &Waiter| matches!(waiter, Waiter::Pair(_));
-        if !is_off && finished.waiters.iter().any(is_for_a_pair) {
-            // This node did not go on alone, so the other one may have: a record that counts later, when both speak again,
-            // would start here what runs there.
-            if let FenceOutcome::Confirmed(_) = outcome {
-                let why = "it may run on: no device read its power back as off";
-                *outcome = FenceOutcome::Failed(why.to_owned());
-            }
-        }
-        for waiter in &finished.waiters {
-            match waiter {
-                Waiter::Pair(request) => out.verdicts.push((*request, is_off)),
-                Waiter::Request(id) => out.answers.push((*id, answer(&finished.record))),
-                Waiter::Action(_) => {}
-            }
-        }
-        Unlogged::remember(&finished.record, out);
-        if self.controller.is_some() {
-            self.with_controller(|controller, world| controller.fenced(&finished, world, out));
-        } else if !crate::seeded::has(crate::seeded::Bug::FencingUntold) {
-            self.unlogged.keep(finished.record);
-            self.log_fencings(out);
-        }
-    }
-
-    /// What this node has fenced belongs into the log, whoever leads now: the machine would be powered off once more.
-    fn log_fencings(&mut self, out: &mut Outbox) {
-        if self.leader.is_none() {
-            return;
-        }
-        for record in self.unlogged.take() {
-            let contact = self.contacts.get(&record.target);
-            let life = contact.filter(|contact| contact.is_up);
-            let life = life.and_then(|contact| contact.incarnation);
-            if !unlogged::is_void(&record, life.map(|life| life.boot)) {
-                out.propose(Purpose::Record, Entry::Fencing(record));
-            }
-        }
     }
 
     fn advance(&mut self, out: &mut Outbox) {
@@ -867,37 +748,4 @@ fn is_empty(out: &Outbox) -> bool {
         && out.verdicts.is_empty()
         && out.fences.is_empty()
         && out.transfer.is_none()
-}
-
-/// What whoever asked for a fencing is told.
-fn answer(record: &FenceRecord) -> crate::admin::Response {
-    let (done, doing) = match record.is_on() {
-        true => ("powered on", "powering on"),
-        false => ("fenced", "fencing"),
-    };
-    match &record.outcome {
-        FenceOutcome::Confirmed(_) => crate::admin::Response::Done {
-            text: format!("{} is {done}", record.target),
-            index: LogIndex(0),
-        },
-        FenceOutcome::Failed(why) => crate::requests::refused(
-            &format!("{doing} {} failed: {why}", record.target),
-            &if record.devices.is_empty() {
-                format!(
-                    "add a stonith resource that can fence {0}, or correct what is there (quorate edit); if it is off: \
-                     quorate fence confirm {0}",
-                    record.target
-                )
-            } else {
-                format!(
-                    "try the device by hand: quorate fence check {}",
-                    record.target
-                )
-            },
-        ),
-        FenceOutcome::Refuted => crate::requests::refused(
-            &format!("{} answers after it was fenced", record.target),
-            "its fence device lies: check it, or add another",
-        ),
-    }
 }

@@ -281,7 +281,7 @@ pub fn intent(
         node,
         is_exclusive: !anonymous.contains(base),
         source,
-        has_arrived: action.kind == ActionKind::MigrateFrom,
+        is_source_done: action.kind == ActionKind::MigrateFrom,
     })
 }
 

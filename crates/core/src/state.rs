@@ -451,14 +451,14 @@ pub struct Holder {
     /// The source has done what it does for the migration, since the entry at `index`: what has not arrived by now never will.
     #[n(7)]
     #[cbor(default)]
-    pub has_arrived: bool,
+    pub is_source_done: bool,
 }
 
 impl Holder {
     /// The source of a live migration that is not over for whoever has heard of the log up to this entry.
     #[must_use]
     pub fn awaited_source(&self, heard: LogIndex) -> Option<&NodeName> {
-        let is_over = self.has_arrived && heard >= self.index;
+        let is_over = self.is_source_done && heard >= self.index;
         self.source.as_deref().filter(|_| !is_over)
     }
 }

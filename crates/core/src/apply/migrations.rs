@@ -26,7 +26,7 @@ pub(super) fn source_has_spoken(state: &mut ClusterState, node: &NodeName, repor
     for target in holders.flat_map(BTreeMap::values_mut) {
         let is_after = report.action == target.action || Some(ordered) > ordered_in(&target.action);
         if is_after && target.awaited_source(applied) == Some(node) {
-            (target.has_arrived, target.index) = (true, applied);
+            (target.is_source_done, target.index) = (true, applied);
         }
     }
 }

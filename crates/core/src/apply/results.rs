@@ -371,7 +371,7 @@ fn record_holder(
             is_open: false,
             source: None,
             brought: None,
-            has_arrived: false,
+            is_source_done: false,
         };
         nodes.insert(node.clone(), holder);
     }
@@ -564,7 +564,7 @@ mod tests {
             boot: incarnation.boot,
             is_exclusive: true,
             source: Some(source.clone()),
-            has_arrived: false,
+            is_source_done: false,
         };
         super::super::intents_stand(&mut state, LogIndex(1), Term(2), Term(2), vec![intent]);
         state.nodes.remove(&source);

@@ -253,7 +253,7 @@ fn a_lost_node_is_given_the_time_to_stop_everything() {
             is_open,
             source: None,
             brought: None,
-            has_arrived: false,
+            is_source_done: false,
         };
         let nodes = BTreeMap::from([(lost.clone(), holder)]);
         state.holders.insert(resource.to_owned(), nodes);

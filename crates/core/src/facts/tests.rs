@@ -86,7 +86,7 @@ fn starts() -> Entry {
         boot: Boot(1),
         is_exclusive: true,
         source: None,
-        has_arrived: false,
+        is_source_done: false,
     };
     Entry::Intents {
         term: Term(1),

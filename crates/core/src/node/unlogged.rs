@@ -98,15 +98,7 @@ impl Unlogged {
         } else if !executor.may_have_switched(run, node) {
             return false;
         }
-        let has_failed = matches!(record.outcome, FenceOutcome::Failed(_));
-        let is_told = |known: &FenceRecord| {
-            known.target == *node
-                && known.boot == record.boot
-                && !known.is_on()
-                && (has_failed && known.wall_ms >= record.wall_ms
-                    || matches!(known.outcome, FenceOutcome::Confirmed(_)))
-        };
-        let is_news = !state.fencing.iter().any(is_told)
+        let is_news = !state.fencing.iter().any(|known| tells_of(known, &record))
             && !crate::seeded::has(crate::seeded::Bug::OwnFencingUntold);
         if is_news {
             self.keep(record);
@@ -151,6 +143,15 @@ impl Unlogged {
     }
 }
 
+/// Whether the history says with `known` all that `record` would add. Two nodes' clocks are compared: at worst a failure is told twice, or once for
+/// two.
+fn tells_of(known: &FenceRecord, record: &FenceRecord) -> bool {
+    let is_same_end = known.target == record.target && known.boot == record.boot && !known.is_on();
+    let has_failed = matches!(record.outcome, FenceOutcome::Failed(_));
+    let is_same_failure = has_failed && known.wall_ms >= record.wall_ms;
+    is_same_end && (is_same_failure || matches!(known.outcome, FenceOutcome::Confirmed(_)))
+}
+
 /// Who was only kept from its storage, and answers in that very boot, has been taken back in since: it would have to be cut off anew.
 pub(super) fn is_void(record: &FenceRecord, answers: Option<Boot>) -> bool {
     matches!(record.outcome, FenceOutcome::Confirmed(evidence) if !evidence.is_off())
@@ -167,24 +168,37 @@ mod tests {
     use super::*;
     use crate::state::Evidence;
 
+    fn record(action: &str, outcome: FenceOutcome, wall_ms: i64) -> FenceRecord {
+        FenceRecord {
+            target: NodeName::from("n1"),
+            boot: Boot(1),
+            action: action.to_owned(),
+            devices: Vec::new(),
+            by: NodeName::from("n2"),
+            reason: String::new(),
+            outcome,
+            wall_ms,
+            took_ms: 0,
+            is_ordered: false,
+        }
+    }
+
+    /// Seed 1798238864914: a device said no twice, and acted the second time.
+    #[test]
+    fn an_earlier_failure_does_not_stand_for_a_later_one() {
+        let failed = |wall_ms| record("reboot", FenceOutcome::Failed(String::new()), wall_ms);
+        let done = |wall_ms| record("reboot", FenceOutcome::Confirmed(Evidence::Device), wall_ms);
+        assert!(!tells_of(&failed(1), &failed(2)));
+        assert!(tells_of(&failed(3), &failed(2)));
+        assert!(!tells_of(&failed(3), &done(2)));
+        assert!(tells_of(&done(1), &failed(2)));
+    }
+
     /// What failed, and who was let in, belongs into the log although the node answers.
     #[test]
     fn only_a_node_that_was_kept_from_its_storage_and_is_back_makes_a_record_void() {
-        let is_void = |action: &str, outcome, answers| {
-            let record = FenceRecord {
-                target: NodeName::from("n1"),
-                boot: Boot(1),
-                action: action.to_owned(),
-                devices: Vec::new(),
-                by: NodeName::from("n2"),
-                reason: String::new(),
-                outcome,
-                wall_ms: 0,
-                took_ms: 0,
-                is_ordered: false,
-            };
-            is_void(&record, answers)
-        };
+        let is_void =
+            |action: &str, outcome, answers| is_void(&record(action, outcome, 0), answers);
         let (own, device) = (Some(Boot(1)), FenceOutcome::Confirmed(Evidence::Device));
         assert!(is_void("off", device.clone(), own));
         assert!(!is_void("off", device.clone(), Some(Boot(2))));
