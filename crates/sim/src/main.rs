@@ -51,7 +51,7 @@ struct Sim {
     #[arg(long, default_value = "0..1000", value_parser = seeds, global = true)]
     seeds: (u64, u64),
     /// Run so many seeds that nobody ran before; the first is printed, so that each can be replayed.
-    #[arg(long, conflicts_with = "seeds")]
+    #[arg(long, conflicts_with = "seeds", value_parser = clap::value_parser!(u64).range(1..))]
     fresh: Option<u64>,
     /// Fail only for two owners, two histories or a lost change; what else is found is printed.
     #[arg(long)]
@@ -158,7 +158,7 @@ fn seeds(text: &str) -> Result<(u64, u64), String> {
 
 fn sizes(text: &str) -> Result<(u64, u64), String> {
     let (from, to) = match text.parse::<u64>() {
-        Ok(count) => (count, count + 1),
+        Ok(count) => (count, count.saturating_add(1)),
         Err(_) => seeds(text).map_err(|_| "write how many machines, 3, or a range, 2..6")?,
     };
     match (from, to) {
@@ -321,7 +321,7 @@ impl Sim {
         let base = SystemTime::now()
             .duration_since(SystemTime::UNIX_EPOCH)
             .map_or(0, |since| since.as_secs() * 1_000);
-        (base, base + count.max(1))
+        (base, base.saturating_add(count))
     }
 
     fn work(

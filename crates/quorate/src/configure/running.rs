@@ -269,7 +269,7 @@ mod tests {
             is_open: false,
             source: None,
             brought: None,
-            has_arrived: false,
+            is_source_done: false,
         };
         let holders = state.holders.entry("db".to_owned()).or_default();
         holders.insert(node, holder);

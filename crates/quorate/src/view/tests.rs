@@ -352,7 +352,7 @@ fn a_fence_device_that_hangs_is_no_reason_to_say_nothing() {
         is_open: false,
         source: None,
         brought: None,
-        has_arrived: false,
+        is_source_done: false,
     };
     let holders = state.holders.entry("db-fs-p".into()).or_default();
     holders.insert(n1.clone(), holder);
