@@ -19,13 +19,17 @@ const MASK_CHANGED: &str = "********(changed)";
 /// Whether a parameter of that name holds a secret (and not the way to one).
 pub fn is_secret(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
-    let names_one = ["passw", "secret", "token", "cookie"]
+    let names_one = ["passw", "passphrase", "secret", "token", "cookie"]
         .iter()
         .any(|word| name.contains(word))
-        || name.ends_with("_pass")
+        || ["_pass", "_pw", "_pwd", "auth_key", "authkey"]
+            .iter()
+            .any(|end| name.ends_with(end))
         || matches!(
             name.as_str(),
             "pass"
+                | "pw"
+                | "pwd"
                 | "wsrep_sst_auth"
                 | "snmp_priv_key"
                 | "community"

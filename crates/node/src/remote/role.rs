@@ -181,6 +181,13 @@ impl Operator {
                             }
                         }
                     }
+                    for holder in decoded
+                        .holders
+                        .values_mut()
+                        .flat_map(|nodes| nodes.values_mut())
+                    {
+                        holder.brought = None;
+                    }
                     Response::State {
                         state: decoded.encode(),
                         local,
@@ -208,6 +215,8 @@ impl Operator {
 #[cfg(test)]
 mod tests {
     use quorate_core::admin::{Lifetime, LocalView, OnErrors};
+    use quorate_core::event::Digests;
+    use quorate_core::state::Holder;
 
     use super::*;
 
@@ -246,6 +255,41 @@ mod tests {
             Request::Apply { who, .. } => assert_eq!(who, "ann (remote)"),
             other => panic!("{other:?}"),
         }
+    }
+
+    /// A digest is made of all parameters, so that a password can be guessed by it.
+    #[test]
+    fn who_may_not_configure_sees_no_digest_wherever_it_is_kept() {
+        let digests = Digests {
+            all: "d1ge57".into(),
+            ..Digests::default()
+        };
+        let mut state = ClusterState::default();
+        let holder = Holder {
+            brought: Some(Box::new(digests.clone())),
+            ..Holder::default()
+        };
+        state
+            .holders
+            .entry("vm".into())
+            .or_default()
+            .insert("n1".into(), holder);
+        let status = state.nodes.entry("n1".into()).or_default();
+        let record = status.resources.entry("vm".into()).or_default();
+        record.operations.entry("start".into()).or_default().digests = Some(digests);
+        let times_seen = |role| {
+            let (state, local) = (state.encode(), LocalView::default());
+            match operator(role).seen(Response::State { state, local }) {
+                Response::State { state, .. } => {
+                    String::from_utf8_lossy(&state).matches("d1ge57").count()
+                }
+                other => panic!("{other:?}"),
+            }
+        };
+        assert_eq!(
+            [Role::Read, Role::Operate, Role::Configure].map(times_seen),
+            [0, 0, 2]
+        );
     }
 
     #[test]

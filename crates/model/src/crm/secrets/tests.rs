@@ -240,3 +240,21 @@ fn a_comparison_shows_which_secret_changes_and_not_what_it_is() {
     assert_eq!(after.matches("(changed)").count(), 1, "{after}");
     assert!(!after.contains("wolf"), "{after}");
 }
+
+#[test]
+fn the_usual_short_forms_name_a_secret_too() {
+    for name in [
+        "passphrase",
+        "db_pwd",
+        "ROOT_PW",
+        "pwd",
+        "auth_key",
+        "ring_authkey",
+    ] {
+        let text = format!("primitive p ocf:own:Agent params {name}=tiger\n");
+        assert!(!mask(&text).contains("tiger"), "{name}");
+    }
+    for name in ["passphrase_file", "auth", "key", "pwm"] {
+        assert!(!is_secret(name), "{name}");
+    }
+}
