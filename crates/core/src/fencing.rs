@@ -5,6 +5,7 @@
 //! counts for recovery, never for quorum. Retries are bounded; what failed is said with the way out.
 
 pub mod begun;
+mod crossed;
 mod join;
 mod levels;
 mod power_on;
@@ -186,6 +187,7 @@ struct Asked {
 pub struct FencingCoordinator {
     jobs: BTreeMap<NodeName, Job>,
     power_ons: Vec<PowerOn>,
+    switching_on: crossed::SwitchingOn,
     /// After the end of which boot each machine was last powered on from here, or is to be, and by which devices.
     rebooted: BTreeMap<NodeName, (Boot, BTreeSet<String>)>,
     /// How often in a row a machine was back in another boot while a device was still switching it off, and when it was last.
@@ -204,6 +206,7 @@ impl FencingCoordinator {
         Self {
             jobs: BTreeMap::new(),
             power_ons: Vec::new(),
+            switching_on: crossed::SwitchingOn::default(),
             rebooted: BTreeMap::new(),
             overtaken: BTreeMap::new(),
             notes: Notes::read(records, now),
@@ -399,6 +402,10 @@ impl FencingCoordinator {
         let call = device.call(target, action, devices::timeout_ms(context.state));
         job.run = id;
         job.overdue = context.now.mono.plus(call.timeout_ms + GRACE_MS);
+        if action == "on" && !job.is_unfencing {
+            self.switching_on
+                .begins(id, target, job.overdue, context.now.mono);
+        }
         job.runner.clone_from(&runner);
         if runner == *context.own {
             job.asked = None;
@@ -436,7 +443,11 @@ impl FencingCoordinator {
         executor: &mut Executor,
         out: &mut Outbox,
     ) -> Option<Finished> {
-        if term != self.term || self.power_on_done(id, result, context.now.mono, out) {
+        if term != self.term {
+            return None;
+        }
+        self.switching_on.ends(id, context.now.mono);
+        if self.power_on_done(id, result, context.now.mono, out) {
             return None;
         }
         let target = self

@@ -166,6 +166,12 @@ impl Requests {
             .retain(|_, origin| *origin != Origin::Client(client));
     }
 
+    /// A request arrived that is not looked into.
+    pub fn refuse(&mut self, origin: Origin, refusal: Response, out: &mut Outbox) {
+        out.answers
+            .extend(self.open(origin).map(|id| (id, refusal)));
+    }
+
     /// A request arrived.
     pub fn request(
         &mut self,

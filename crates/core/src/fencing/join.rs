@@ -77,6 +77,17 @@ impl FencingCoordinator {
         None
     }
 
+    /// A machine other than this one that a device may be switching off right now.
+    #[must_use]
+    pub fn switches_off_another(&self, than: &NodeName) -> Option<&NodeName> {
+        let mut targets = self
+            .jobs
+            .iter()
+            .filter(|(_, job)| job.request.action != FenceAction::On)
+            .map(|(target, _)| target);
+        targets.find(|target| !target.0.eq_ignore_ascii_case(&than.0))
+    }
+
     /// That boot of it is about to end.
     pub(super) fn is_going_off(&self, target: &NodeName, boot: Boot) -> bool {
         let is_it = |job: &Job| job.request.boot == boot && job.request.action != FenceAction::On;

@@ -129,6 +129,9 @@ impl FencingCoordinator {
             self.run(target, "power-status", context, executor, out);
             return None;
         }
+        if self.repeats_if_crossed(target, context) {
+            return None;
+        }
         self.succeeded(target, context, executor, out)
     }
 

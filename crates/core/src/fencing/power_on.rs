@@ -264,7 +264,10 @@ impl FencingCoordinator {
             let timeout_ms = devices::timeout_ms(context.state);
             let call = on.device.call(&on.target, "on", timeout_ms);
             // The message may get lost, or who runs it.
-            on.again = Some(context.now.mono.plus(call.timeout_ms + GRACE_MS));
+            let overdue = context.now.mono.plus(call.timeout_ms + GRACE_MS);
+            on.again = Some(overdue);
+            self.switching_on
+                .begins(id, &on.target, overdue, context.now.mono);
             let mut runners = devices::runners(
                 context.state,
                 &on.device.id,

@@ -26,6 +26,19 @@ const SHOW_MS: u64 = 100;
 impl Node {
     /// A request of a client or of another node.
     pub(super) fn request(&mut self, origin: Origin, request: Request, out: &mut Outbox) {
+        // Who goes may be the only one to know of that, or be needed for a quorum when the device has acted.
+        if let Request::Remove { node, .. } = &request
+            && self.controller.is_some()
+            && let Some(target) = self.fencing.switches_off_another(node)
+        {
+            let reason =
+                format!("{target} is being fenced: {node} stays a member until that is over");
+            let refusal = refused(
+                &reason,
+                "try again in a moment; quorate status shows the fencing",
+            );
+            return self.requests.refuse(origin, refusal, out);
+        }
         let mut requests = std::mem::take(&mut self.requests);
         let has_leader = self.leader.is_some();
         let wanted = requests.request(origin, request, &self.world(), has_leader, out);

@@ -15,7 +15,7 @@ primitive stw stonith:external/ipmi params hostname=w
 location db-first db 100: n1
 ";
 
-fn three(more: &str) -> Cluster {
+pub(super) fn three(more: &str) -> Cluster {
     let mut cluster = Cluster::new(&["n1", "n2", "w"], &format!("{DATABASE}{more}"));
     cluster.run(500);
     cluster.elect_node("n2");

@@ -23,6 +23,8 @@ pub struct Engine {
     pub heard: Option<Millis>,
     /// What each peer has applied.
     pub applied: BTreeMap<NodeName, LogIndex>,
+    /// For so long each peer's disk has been at one write.
+    pub writing_ms: u64,
     now: Millis,
     lineage: Lineage,
 }
@@ -36,6 +38,7 @@ impl Engine {
             was_paused: false,
             heard: None,
             applied: BTreeMap::new(),
+            writing_ms: 0,
             now,
             lineage: start.identity.lineage,
         };
@@ -70,7 +73,7 @@ impl Engine {
     }
 
     pub fn writing_ms_of(&self, _peer: &NodeName) -> u64 {
-        0
+        self.writing_ms
     }
 
     pub fn deadline(&self) -> Millis {

@@ -486,3 +486,20 @@ fn a_new_leader_takes_back_what_is_blocked_no_more() {
     cluster.run(5_000);
     assert_eq!(cluster.state().next_transition, number, "once");
 }
+
+/// Seed 1798248342536: the one that was removed had a slow board switch a third one off. Nobody who was left knew of that, nor had a quorum.
+#[test]
+fn nobody_is_removed_while_another_one_is_being_switched_off() {
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], DATABASE);
+    cluster.run(1_000);
+    cluster.slow.insert("st3 off".to_owned(), 5_000);
+    cluster.ask(
+        "n1",
+        super::attempts::fence("n3", crate::admin::FenceAction::Reboot),
+    );
+    let reply = cluster.ask("n1", remove("n2"));
+    assert!(
+        matches!(&reply, Some(Response::Refused { reason, .. }) if reason.starts_with("n3 is being fenced")),
+        "{reply:?}"
+    );
+}

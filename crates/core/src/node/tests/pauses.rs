@@ -75,3 +75,22 @@ fn nothing_is_planned_without_a_result_that_the_log_has_refused() {
     cluster.run(3_000);
     assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
 }
+
+/// Above the limit slow is dead, and the history says how slow.
+#[test]
+fn who_is_fenced_for_being_slow_is_told_for_how_long_and_whether_by_its_disk() {
+    for writing_ms in [0, 7_000] {
+        let mut cluster = super::attempts::three("");
+        cluster.engine_of("n2").writing_ms = writing_ms;
+        let since = Millis(cluster.now - 1_250);
+        cluster.cut_off.insert("n1".to_owned());
+        cluster.inject("n2", contact("n1", ContactState::Lost { since }));
+        cluster.run(1_000);
+        let reason = &cluster.state().fencing.back().expect("a record").reason;
+        let silence = reason.strip_prefix("it was lost: no answer for ");
+        let ms = silence.and_then(|words| words.split(' ').next()?.parse().ok());
+        assert!(matches!(ms, Some(1_250..=2_250)), "{reason}");
+        let names_the_disk = reason.contains("its disk had not ended a write for 7 s");
+        assert_eq!(names_the_disk, writing_ms > 0, "{reason}");
+    }
+}

@@ -237,3 +237,22 @@ fencing_topology n1: ipmi a,b
         cluster.trace.join("\n")
     );
 }
+
+/// Seed 1798249076452: the board carried out a slow "on" after the operator's "off", and he was told that the machine was off.
+#[test]
+fn nobody_is_told_that_a_machine_is_off_while_it_is_being_switched_on() {
+    let mut cluster = super::attempts::three("");
+    cluster.slow.insert("st1 on".to_owned(), 4_000);
+    cluster.cut("n1");
+    cluster.run(2_000);
+    assert_eq!(cluster.ask("n2", fence("n1", FenceAction::Off)), None);
+    cluster.run(1_000);
+    assert_eq!(cluster.replies.pop_back(), None);
+    cluster.run(10_000);
+    let told = cluster.trace.join("\n");
+    assert!(
+        matches!(cluster.replies.pop_back(), Some(Response::Done { .. })),
+        "{told}"
+    );
+    assert!(!cluster.hosts["n1"].is_powered, "{told}");
+}
