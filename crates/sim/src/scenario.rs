@@ -400,6 +400,7 @@ impl Scenario {
                         | Operation::Join(_)
                         | Operation::Shutdown(_)
                         | Operation::GetDisk { .. }
+                        | Operation::EmptyDisk(_)
                         | Operation::Disaster { .. }
                         | Operation::GiveUp(_)
                 ) | Fault::DiskWorn(..)

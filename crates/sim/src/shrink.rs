@@ -218,6 +218,7 @@ fn named(fault: &mut Fault) -> Vec<&mut Host> {
                 Variant::Away(host) | Variant::NoBoard(host) | Variant::Resting(host),
             ) => vec![host],
             Operation::GetDisk { host, of } => vec![host, of],
+            Operation::EmptyDisk(host) => vec![host],
             Operation::Apply(_)
             | Operation::Change(_)
             | Operation::Maintenance(None)

@@ -3,7 +3,7 @@
 use crate::scenario::Moment;
 
 /// What the world counts beside the faults that followed a moment.
-const SEEN: [&str; 52] = [
+const SEEN: [&str; 54] = [
     "a BMC lied fully",
     "a BMC said no and powered off later",
     "a BMC said yes and did nothing",
@@ -17,6 +17,8 @@ const SEEN: [&str; 52] = [
     "a lost bit hit nothing",
     "a machine came back with an old disk",
     "a machine came back with another's disk",
+    "a machine came back with an empty disk",
+    "one of a pair came back with a wrong disk",
     "a machine could not write down who it is",
     "a machine stood still for a moment",
     "a machine was added",

@@ -27,7 +27,7 @@ enum Undertaking {
     Retirement,
     /// A machine comes back with an earlier state of its disk.
     OldDisk,
-    /// A machine comes back with a copy of another's disk.
+    /// A machine comes back with a copy of another's disk, or an empty one.
     ForeignDisk,
     /// All machines but one are destroyed.
     Disaster,
@@ -99,15 +99,20 @@ pub fn draw(origin: &Rng, shape: &mut Shape, until: Time, steps: &mut Vec<Step>)
             let host = plan.anyone();
             plan.operate(3_000..15_000, Operation::KeepDisk(host));
             let of = host;
-            plan.last(12_000..25_000, Operation::GetDisk { host, of });
-            plan.calm_before();
+            plan.wrong_disk(
+                origin,
+                until,
+                12_000..25_000,
+                Operation::GetDisk { host, of },
+            );
         }
         Undertaking::ForeignDisk => {
             let (host, of) = (plan.anyone(), plan.anyone());
-            if host != of {
-                plan.last(14_000..30_000, Operation::GetDisk { host, of });
-                plan.calm_before();
-            }
+            let operation = match host == of {
+                true => Operation::EmptyDisk(host),
+                false => Operation::GetDisk { host, of },
+            };
+            plan.wrong_disk(origin, until, 14_000..30_000, operation);
         }
         Undertaking::Disaster => {
             let survivor = plan.anyone();
@@ -142,6 +147,24 @@ impl Plan<'_> {
         order
     }
 
+    /// In half of the seeds before all other faults. In the others after them, which end at `until`: an image may be from their midst then.
+    fn wrong_disk(
+        &mut self,
+        origin: &Rng,
+        until: Time,
+        after_ms: std::ops::Range<u64>,
+        operation: Operation,
+    ) {
+        let is_afterwards = origin.fork("wrong disk").chance(Rate::percent(50));
+        if is_afterwards {
+            self.at = self.at.max(until);
+        }
+        self.last(after_ms, operation);
+        if !is_afterwards {
+            self.calm_before();
+        }
+    }
+
     /// Nobody takes a machine or its disk away unless all others have been well for a while: other faults come later.
     fn calm_before(&mut self) {
         let at = self.at;
@@ -151,6 +174,7 @@ impl Plan<'_> {
                 Fault::Operate(
                     Operation::KeepDisk(_)
                         | Operation::GetDisk { .. }
+                        | Operation::EmptyDisk(_)
                         | Operation::Retire(_)
                         | Operation::Replace(_)
                 )

@@ -17,6 +17,9 @@ const fn on_slow_clock(time: Time) -> Time {
 /// Whoever starts has caught up and votes after so long.
 const VOTING_TIME: Time = 10 * SECOND;
 
+/// But not if they were in touch for less than this.
+const CATCHING_UP: Time = SECOND;
+
 /// One of two goes on alone when the other one is off, and so does the last one that is left where members go: all the others have begun
 /// anew since they answered it last, or have no vote: never had one, or were removed.
 fn may_be_alone(truth: &Truth, host: Host) -> bool {
@@ -29,7 +32,7 @@ fn may_be_alone(truth: &Truth, host: Host) -> bool {
             let is_new = truth.now.saturating_sub(machine.began) < VOTING_TIME;
             let supported = supported_by.get(&other).copied().unwrap_or(0);
             let votes = machine.daemon && !machine.is_remote && !machine.has_left;
-            !votes || is_new || machine.began > supported
+            !votes || is_new || machine.began + CATCHING_UP > supported
         })
 }
 
@@ -115,6 +118,7 @@ mod tests {
         truth.machines.pop();
         truth.now = 100 * SECOND;
         let start = begins(0, "db", "start", "4.1.1");
+        truth.machines[0].supported_by = [(Host(1), CATCHING_UP)].into();
         assert!(Leases::default().observe(&truth, &start).is_err());
         truth.machines[1].daemon = false;
         assert_eq!(Leases::default().observe(&truth, &start), Ok(()));

@@ -32,6 +32,8 @@ pub struct Monitored {
     /// How many runs of a device are among them: one that was given up goes on beside the next.
     asked: BTreeMap<(Host, String), u32>,
     acted: Time,
+    /// What is there although its stop has ended: until it is looked for again, or its machine is off, plans wait for a fencing.
+    unstopped: BTreeSet<(Host, String)>,
     /// Since when nothing has kept a leader from planning: the quiet phase, or the last word to a fence device in it.
     quiet_since: Time,
 }
@@ -53,9 +55,10 @@ impl Monitored {
             // begin takes a leader that nothing keeps from planning.
             let known = truth.resources.get(resource);
             let has_roles = known.is_some_and(|known| known.promoted_max > 0);
+            let is_there = |(on, id): &(Host, String)| truth.machines[on.0].stages.contains_key(id);
             let machines = truth.machines.iter();
             let calm_since = machines.map(|machine| machine.disturbed.max(machine.began));
-            let acted = match self.acts.is_empty() {
+            let acted = match self.acts.is_empty() && !self.unstopped.iter().any(is_there) {
                 true => self.acted,
                 false => truth.now,
             };
@@ -101,6 +104,9 @@ impl Checker for Monitored {
                 ..
             } => {
                 let key = (*host, resource.clone());
+                if !recurring && self.unstopped.remove(&key) {
+                    self.acted = truth.now;
+                }
                 if action != "monitor" {
                     self.acts.insert(key.clone());
                 }
@@ -121,6 +127,9 @@ impl Checker for Monitored {
                 if action != "monitor" && self.acts.remove(&key) {
                     self.acted = truth.now;
                 }
+                if action == "stop" && truth.machines[host.0].stages.contains_key(resource) {
+                    self.unstopped.insert(key.clone());
+                }
                 if let Some(watch) = self.watches.get_mut(&key) {
                     watch.runs = watch.runs.saturating_sub(1);
                     watch.last = truth.now;
@@ -129,6 +138,7 @@ impl Checker for Monitored {
             Fact::PowerOff { host, .. } => {
                 self.watches.retain(|(on, _), _| on != host);
                 self.acts.retain(|(on, _)| on != host);
+                self.unstopped.retain(|(on, _)| on != host);
                 self.asked.retain(|(on, _), _| on != host);
             }
             // What a plan begins after a fencing waits for its end. Nobody waits until a machine is on again, but for one that is let in.

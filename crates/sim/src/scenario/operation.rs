@@ -78,6 +78,8 @@ pub enum Operation {
         /// Whose disk it was.
         of: Host,
     },
+    /// The machine is installed anew, and founded as on its first day: its name and number are the old ones, its log is empty.
+    EmptyDisk(Host),
     /// All machines but one are lost for good; that one is told to go on alone.
     Disaster {
         /// Which one.

@@ -168,9 +168,7 @@ impl World<'_> {
             Some(self.disk(of).copy())
         };
         let Some(image) = image else { return };
-        // Of a pair the other one may wait for whom the disk belonged to, and only an operator's word helps (`recover`).
-        let is_pair = self.truth.machines.len() == 2;
-        if image.is_empty() || is_pair || !self.can_spare(host) {
+        if image.is_empty() || !self.can_spare(host) {
             return;
         }
         self.situation(if of == host {
@@ -182,6 +180,27 @@ impl World<'_> {
         self.members_change();
         self.say(host, || format!("gets a disk that {of} had before"));
         self.disk(host).become_like(&image);
+        self.boots_with_wrong_disk(host);
+    }
+
+    /// Whatever sets machines up runs once more on one whose disk is empty.
+    fn is_founded_anew(&mut self, host: Host) {
+        if !self.can_spare(host) {
+            return;
+        }
+        self.situation("a machine came back with an empty disk");
+        self.power_off(host, PowerCause::Outage);
+        self.members_change();
+        self.say(host, || "has an empty disk, and is founded anew".to_owned());
+        self.racks[host.0].storage.wipe();
+        self.found(host);
+        self.boots_with_wrong_disk(host);
+    }
+
+    fn boots_with_wrong_disk(&mut self, host: Host) {
+        if self.truth.machines.len() == 2 {
+            self.situation("one of a pair came back with a wrong disk");
+        }
         self.racks[host.0].is_disk_foreign = true;
         self.racks[host.0].is_helped = true;
         self.power_on(host);
@@ -315,6 +334,7 @@ impl World<'_> {
             Operation::Remove(host) => self.is_taken_out(*host),
             Operation::KeepDisk(host) => self.keeps_disk(*host),
             Operation::GetDisk { host, of } => self.gets_disk(*host, *of),
+            Operation::EmptyDisk(host) => self.is_founded_anew(*host),
             Operation::Disaster { survivor } => self.only_one_is_left(*survivor),
             _ => {}
         }

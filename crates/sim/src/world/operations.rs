@@ -117,6 +117,7 @@ impl World<'_> {
             | Operation::Remove(_)
             | Operation::KeepDisk(_)
             | Operation::GetDisk { .. }
+            | Operation::EmptyDisk(_)
             | Operation::Disaster { .. } => return self.changes_members(operation),
             Operation::Install(host, level) => return self.installs(*host, *level),
             Operation::HoldLevel(hold) => Request::Level { hold: *hold, who },
@@ -220,7 +221,9 @@ impl World<'_> {
             Operation::Move(resource, _)
             | Operation::MoveAway(resource)
             | Operation::Ban(resource, _) => self.operate(&Operation::Clear(resource.clone())),
-            Operation::GetDisk { host, .. } | Operation::GiveUp(host) => {
+            Operation::GetDisk { host, .. }
+            | Operation::EmptyDisk(host)
+            | Operation::GiveUp(host) => {
                 self.wipes_foreign_disk(*host);
             }
             _ => {}
