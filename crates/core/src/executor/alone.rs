@@ -25,7 +25,7 @@ impl Executor {
     /// Whether the order is passed over, since whoever gave it did not know what this node was about to stop.
     pub(super) fn is_overtaken(&mut self, order: &Order, now: Now, out: &mut Outbox) -> bool {
         if is_local(&order.name) {
-            self.alone.is_untold = true;
+            self.alone.is_untold |= order.call.class != "stonith";
             return false;
         }
         // Begun before this daemon was: its stops did not pass here.

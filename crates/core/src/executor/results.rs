@@ -234,9 +234,11 @@ impl Executor {
         self.leaders_know(next);
     }
 
-    /// Something that this node stops by itself, for want of a quorum, is under way.
+    /// Something that this node stops by itself, for want of a quorum, is under way. Nothing runs on top of a fence device, whose stop may wait
+    /// for a silent board.
     pub(super) fn stops_by_itself(&self) -> bool {
-        self.ordered().any(|order| is_local(&order.name))
+        self.ordered()
+            .any(|order| is_local(&order.name) && order.call.class != "stonith")
     }
 
     /// Whether an ordered action has ended, and as expected.

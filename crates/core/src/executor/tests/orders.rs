@@ -240,3 +240,22 @@ fn a_look_at_very_many_resources_is_not_forgotten() {
     executor.order(late, Lease::Valid, NOW, &mut out);
     assert_eq!(runs(&out), []);
 }
+
+/// Seed 1798248349053: the stop of a fence device waited for its start, whose board was silent, and the database waited for that stop.
+#[test]
+fn a_fence_device_that_is_stopped_for_want_of_a_quorum_holds_up_nothing() {
+    for (class, begins) in [("stonith", true), ("ocf", false)] {
+        let mut executor = restarted(&[]);
+        let mut out = Outbox::default();
+        for (name, action) in [("3.1.1", "start"), ("local.3.1.0.2", "stop")] {
+            let mut other = order(name, action);
+            (other.call.resource, other.call.class) = ("other".to_owned(), class.to_owned());
+            executor.order(other, Lease::Valid, NOW, &mut out);
+        }
+        let mut start = order("3.2.1", "start");
+        start.kind = OrderKind::Begin;
+        let mut out = Outbox::default();
+        executor.order(start, Lease::Valid, NOW, &mut out);
+        assert_eq!(runs(&out).len(), usize::from(begins), "{class}");
+    }
+}
