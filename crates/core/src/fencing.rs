@@ -446,7 +446,7 @@ impl FencingCoordinator {
         if term != self.term {
             return None;
         }
-        self.switching_on.ends(id, context.now.mono);
+        self.switching_on.ends(id, result.outcome, context.now.mono);
         if self.power_on_done(id, result, context.now.mono, out) {
             return None;
         }

@@ -3,10 +3,14 @@
 
 use super::{Context, FencingCoordinator, Phase};
 use crate::admin::FenceAction;
+use crate::devices::Device;
+use crate::event::Outcome;
 use crate::ids::{Millis, NodeName};
 
 /// Before the machine is switched off once more.
 const PAUSE_MS: u64 = 1_000;
+/// A board may carry out a command that has failed for so long yet.
+const AFTER_FAILURE_MS: u64 = 10_000;
 
 /// Runs of devices that switch a machine on.
 #[derive(Debug, Default)]
@@ -27,9 +31,13 @@ impl SwitchingOn {
         self.0.push(Run { id, target, end });
     }
 
-    pub(super) fn ends(&mut self, id: u64, now: Millis) {
+    pub(super) fn ends(&mut self, id: u64, outcome: Outcome, now: Millis) {
+        let end = match outcome {
+            Outcome::Exited(0) => now,
+            _ => now.plus(AFTER_FAILURE_MS),
+        };
         for run in self.0.iter_mut().filter(|run| run.id == id) {
-            run.end = run.end.min(now);
+            run.end = run.end.min(end);
         }
     }
 
@@ -39,7 +47,7 @@ impl SwitchingOn {
 }
 
 impl FencingCoordinator {
-    /// All devices have read the target as off. Returns whether they have to do it all once more.
+    /// All devices have read the target as off. Returns whether they have to do it once more.
     pub(super) fn repeats_if_crossed(&mut self, target: &NodeName, context: &Context<'_>) -> bool {
         let Some(job) = self.jobs.get_mut(target) else {
             return false;
@@ -49,10 +57,27 @@ impl FencingCoordinator {
             return false;
         }
         self.switching_on.forget_ended(target, context.now.mono);
-        (job.device, job.tries, job.reread, job.said_off) = (0, 1, None, false);
+        job.device = first_to_repeat(&job.levels[job.level]);
+        (job.tries, job.reread, job.said_off) = (1, None, false);
         job.phase = Phase::Delay {
             until: context.now.mono.plus(PAUSE_MS),
         };
         true
     }
+}
+
+/// The first of the outlets that feed the machine side by side, or else the last switch: a board before them has lost its own power.
+fn first_to_repeat(level: &[Device]) -> usize {
+    let has_its_like = |device: &Device| {
+        level
+            .iter()
+            .filter(|other| other.agent == device.agent)
+            .count()
+            > 1
+    };
+    let outlet = level
+        .iter()
+        .position(|device| !device.unfences && has_its_like(device));
+    let last = || level.iter().rposition(|device| !device.unfences);
+    outlet.or_else(last).unwrap_or(0)
 }

@@ -28,7 +28,7 @@ pub(super) struct PowerOn {
     pub(super) again: Option<Millis>,
     /// The run that is switching it off still: before that has ended nothing is gained.
     after: Option<u64>,
-    /// It waited for a device that might have been at it still, or that failed. Somebody may want the machine off since.
+    /// It waited for a device that might have been at it still, or was tried before. Somebody may want the machine off since.
     is_late: bool,
 }
 
@@ -221,6 +221,7 @@ impl FencingCoordinator {
             };
             self.power_ons.push(PowerOn {
                 after: is_busy.then_some(job.run),
+                is_late: is_busy,
                 ..PowerOn::of(target, device, again)
             });
         }
@@ -258,6 +259,7 @@ impl FencingCoordinator {
                 continue;
             }
             on.tries += 1;
+            on.is_late = true;
             on.run = self.next_run;
             self.next_run += 1;
             let (id, term) = (on.run, self.term);
@@ -325,7 +327,6 @@ impl FencingCoordinator {
             self.power_ons.remove(position);
         } else {
             on.again = Some(now.plus(ON_PAUSE_MS << (on.tries.max(1) - 1)));
-            on.is_late |= on.tries > 1;
             on.run = 0;
         }
         true

@@ -255,6 +255,10 @@ impl Node {
         match Entry::decode(self.state.level.read(payload)) {
             Ok(Entry::Admit { node, .. }) => self.admit(Some(request), node.name, out),
             Ok(Entry::Retire { node }) => {
+                // A fencing may have begun since it was asked for; `keep_members` takes the entry back.
+                if let Some(refusal) = self.why_it_must_stay(&node) {
+                    return out.answers.push((request, refusal));
+                }
                 let member = self.state.members.get(&node);
                 if member.is_some_and(|member| member.raft_id.0 == 0) {
                     // It was admitted and never taken in: only who is in can be taken out.

@@ -26,17 +26,9 @@ const SHOW_MS: u64 = 100;
 impl Node {
     /// A request of a client or of another node.
     pub(super) fn request(&mut self, origin: Origin, request: Request, out: &mut Outbox) {
-        // Who goes may be the only one to know of that, or be needed for a quorum when the device has acted.
         if let Request::Remove { node, .. } = &request
-            && self.controller.is_some()
-            && let Some(target) = self.fencing.switches_off_another(node)
+            && let Some(refusal) = self.why_it_must_stay(node)
         {
-            let reason =
-                format!("{target} is being fenced: {node} stays a member until that is over");
-            let refusal = refused(
-                &reason,
-                "try again in a moment; quorate status shows the fencing",
-            );
             return self.requests.refuse(origin, refusal, out);
         }
         let mut requests = std::mem::take(&mut self.requests);
@@ -62,6 +54,16 @@ impl Node {
                 Err(refusal) => out.answers.push((id, *refusal)),
             },
         }
+    }
+
+    /// While another machine is being switched off, who goes may be the only one to know of that, or be needed for a quorum afterwards.
+    pub(super) fn why_it_must_stay(&self, node: &NodeName) -> Option<Response> {
+        self.controller.as_ref()?;
+        let target = self.fencing.switches_off_another(node)?;
+        Some(refused(
+            &format!("{target} is being fenced: {node} stays a member until that is over"),
+            "try again in a moment; quorate status shows the fencing",
+        ))
     }
 
     fn shown_state(&self) -> Response {

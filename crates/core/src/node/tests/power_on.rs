@@ -256,3 +256,55 @@ fn nobody_is_told_that_a_machine_is_off_while_it_is_being_switched_on() {
     );
     assert!(!cluster.hosts["n1"].is_powered, "{told}");
 }
+
+/// The board has no power any more when the outlets are off: asked once more, it made a failure of it.
+#[test]
+fn a_board_behind_its_outlets_is_not_asked_when_these_are_switched_off_once_more() {
+    let text = "\
+primitive ipmi stonith:external/ipmi params hostname=n1
+primitive a stonith:fence_apc params pcmk_host_list=n1
+primitive b stonith:fence_apc params pcmk_host_list=n1
+fencing_topology n1: ipmi,a,b
+";
+    let mut cluster = Cluster::new(&["n2", "n3", "n1"], text);
+    cluster.run(500);
+    cluster.elect_node("n2");
+    cluster.run(1_000);
+    cluster.slow.insert("a on".to_owned(), 8_000);
+    cluster.ask("n2", fence("n1", FenceAction::Reboot));
+    cluster.run(2_000);
+    cluster.ask("n2", fence("n1", FenceAction::Off));
+    cluster.run(20_000);
+    let told = cluster.trace.join("\n");
+    let offs = |device| {
+        ["n2", "n3"]
+            .map(|by| cluster.count(&format!("{device} off {by}")))
+            .iter()
+            .sum::<usize>()
+    };
+    assert!(offs("ipmi") == 2 && offs("a") > 2, "{told}");
+    assert!(
+        matches!(cluster.replies.back(), Some(Response::Done { .. })),
+        "{told}"
+    );
+}
+
+/// Its first "on" had failed, and the second one did not look at what the next leader had been told meanwhile.
+#[test]
+fn a_former_leader_does_not_try_again_to_power_on_what_is_to_stay_off() {
+    let mut cluster = super::attempts::three("");
+    // The next leader's is quick, and ends first.
+    cluster
+        .scripted
+        .insert("st1 on n2".to_owned(), [0, 1].into());
+    cluster.slow.insert("st1 on".to_owned(), 6_000);
+    cluster.cut("n1");
+    cluster.run(2_000);
+    cluster.slow.clear();
+    cluster.elect_node("w");
+    cluster.run(500);
+    cluster.ask("w", fence("n1", FenceAction::Off));
+    cluster.run(30_000);
+    let ons = ["n2", "w"].map(|by| cluster.count(&format!("st1 on {by}")));
+    assert_eq!(ons, [2, 0], "{}", cluster.trace.join("\n"));
+}
