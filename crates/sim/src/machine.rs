@@ -134,6 +134,8 @@ pub struct Rack {
     pub kept: Option<Disk>,
     /// It has a disk that is not its last one.
     pub is_disk_foreign: bool,
+    /// It has come back with an old disk, another's or an empty one at some time.
+    pub had_wrong_disk: bool,
     /// An operator has taken it for lost for good.
     pub is_given_up: bool,
     /// The log as its disk has it: digests of its entries, by place.

@@ -202,6 +202,7 @@ impl World<'_> {
             self.situation("one of a pair came back with a wrong disk");
         }
         self.racks[host.0].is_disk_foreign = true;
+        self.racks[host.0].had_wrong_disk = true;
         self.racks[host.0].is_helped = true;
         self.power_on(host);
     }
@@ -251,6 +252,24 @@ impl World<'_> {
     pub(crate) fn wipes_foreign_disk(&mut self, host: Host) {
         if self.racks[host.0].is_disk_foreign {
             self.starts_over(host, SECOND);
+        }
+    }
+
+    /// One of a pair was back with a wrong disk for a moment, and was wiped before the two had agreed on each other again. The other one may
+    /// not go on by itself then (R2), and says so: the operator does as he is told.
+    pub(super) fn reads_what_a_survivor_waits_for(&mut self, waits: &[(String, String)]) {
+        let is_wiped = |host: &Host| self.racks[host.0].joins && self.racks[host.0].had_wrong_disk;
+        let wiped = self.truth.hosts().find(is_wiped);
+        let Some(wiped) = wiped.filter(|_| self.truth.machines.len() == 2) else {
+            return;
+        };
+        let way_out = format!("quorate recover --lost {wiped}");
+        let is_told = |(what, help): &(String, String)| {
+            what.contains("may not go on alone") && help.ends_with(&way_out)
+        };
+        if self.truth.quiet && !self.clients.recovers && waits.iter().any(is_told) {
+            let (lost, who) = (vec![NodeName(wiped.to_string())], "operator".to_owned());
+            self.request(Request::Recover { lost, who }, true);
         }
     }
 

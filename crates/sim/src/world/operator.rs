@@ -133,6 +133,7 @@ impl World<'_> {
             let leads = local.leader.as_ref() == Some(&name(host));
             if !self.racks[host.0].is_disk_foreign {
                 self.state_shown(host, state, digest, leads);
+                self.reads_what_a_survivor_waits_for(&local.waits);
             }
         }
         let Some((_, waits)) = self.clients.waiting.remove(&client.0) else {
