@@ -265,7 +265,7 @@ impl World<'_> {
         };
         let way_out = format!("quorate recover --lost {wiped}");
         let is_told = |(what, help): &(String, String)| {
-            what.contains("may not go on alone") && help.ends_with(&way_out)
+            !what.contains("fencing it failed") && help.ends_with(&way_out)
         };
         if self.truth.quiet && !self.clients.recovers && waits.iter().any(is_told) {
             let (lost, who) = (vec![NodeName(wiped.to_string())], "operator".to_owned());
