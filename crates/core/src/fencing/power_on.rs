@@ -247,6 +247,17 @@ impl FencingCoordinator {
         );
         let is_overruled = |on: &PowerOn| on.is_late && was_to_stay_off(context.state, &on.target);
         self.power_ons.retain(|on| !is_due(on) || !is_overruled(on));
+        // A device that an operator has stopped since ends what it has begun, but need not for a machine that runs.
+        self.power_ons.retain(|on| {
+            let is_stopped = || devices::is_out_of_service(context.state, &on.device.id);
+            let is_needless = is_due(on) && on.tries > 0 && (context.is_reachable)(&on.target) && is_stopped();
+            if is_needless {
+                let (device, target) = (&on.device.id, &on.target);
+                let text = format!("{device} was stopped before it had powered {target} on. That answers: see that all that feeds it is on.");
+                out.log(LogLevel::Warn, text);
+            }
+            !is_needless
+        });
         self.power_ons.retain(|on| {
             let is_over = is_due(on) && on.tries >= ON_TRIES_MAX;
             if is_over {

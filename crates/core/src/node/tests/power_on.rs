@@ -308,3 +308,30 @@ fn a_former_leader_does_not_try_again_to_power_on_what_is_to_stay_off() {
     let ons = ["n2", "w"].map(|by| cluster.count(&format!("st1 on {by}")));
     assert_eq!(ons, [2, 0], "{}", cluster.trace.join("\n"));
 }
+
+/// Seed 1798252129065: an operator had powered it on by hand, and stopped its device, which was asked again and again.
+#[test]
+fn a_stopped_device_is_not_asked_again_to_power_on_what_runs() {
+    let mut cluster = super::attempts::three("");
+    for by in ["n2", "w"] {
+        cluster
+            .scripted
+            .insert(format!("st1 on {by}"), [1; 9].into());
+    }
+    cluster.cut("n1");
+    cluster.run(2_000);
+    cluster.power_on("n1");
+    let (resource, who) = ("st1".to_owned(), String::new());
+    let switch = crate::admin::Switch::Off;
+    cluster.ask(
+        "n2",
+        Request::Run {
+            resource,
+            switch,
+            who,
+        },
+    );
+    cluster.run(60_000);
+    let ons = ["n2", "w"].map(|by| cluster.count(&format!("st1 on {by}")));
+    assert_eq!(ons, [1, 0], "{}", cluster.trace.join("\n"));
+}
