@@ -177,7 +177,7 @@ fn cib_with(state: &ClusterState, quorum: Quorum, wall_ms: i64, histories: &mut 
 /// The same for a new plan. An intent that is open still was not begun, or its result is lost: what is known of its
 /// resource there does not count, so that it is probed (see `to_probe`). Except for what is `under_way`: there the plan is made as if
 /// it had not begun. And what is not configured any more is probed by nobody: it counts as running, so that it is stopped. So does what a
-/// lost node may have begun: nobody can look there, and what it needs is not to be stopped before that node is off.
+/// lost node may have begun, or holds without a history: nobody can look there, and what it needs is not to be stopped before that node is off.
 ///
 /// The same for equal state and time, whatever is in `earlier`.
 #[must_use]
@@ -218,6 +218,12 @@ pub fn cib_for_plan(
             } else {
                 status.has_begun(resource);
             }
+        }
+    }
+    for (name, id, record) in unknown::forgotten_on_lost(state) {
+        if let Some(status) = settled.to_mut().nodes.get_mut(name) {
+            status.resources.insert(id.to_owned(), record.into());
+            status.has_begun(id);
         }
     }
     cib_with(&settled, Quorum::Has, wall_ms, earlier)

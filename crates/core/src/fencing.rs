@@ -676,6 +676,7 @@ impl FencingCoordinator {
         executor: &mut Executor,
         out: &mut Outbox,
     ) -> Option<Finished> {
+        self.has_answered(target);
         let job = self.jobs.get(target)?;
         if job.request.action == FenceAction::On
             || job.request.boot == boot

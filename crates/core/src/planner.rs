@@ -142,7 +142,7 @@ impl Planner {
     }
 
     /// The last plan that was made, though the cluster may have gone on since: for those who look themselves whether what it says still
-    /// holds. Each is given once; `None`: it is being made.
+    /// holds. Not one that was made under other options of the cluster: a maintenance may have begun. Each is given once; `None`: it is being made.
     pub fn recent(
         &mut self,
         cib: &Cib,
@@ -153,7 +153,10 @@ impl Planner {
         if !is_aside {
             return Some((self.scheduler)(cib, options));
         }
-        let is_recent = |asked: &Question| (options.now - asked.options.now).abs() <= RECENT_S;
+        let is_recent = |asked: &Question| {
+            (options.now - asked.options.now).abs() <= RECENT_S
+                && asked.cib.configuration.options == cib.configuration.options
+        };
         let made = self.made.pop().filter(|(asked, _)| is_recent(asked));
         let made = made.map(|(_, plan)| plan);
         if made.is_none() {
@@ -274,8 +277,21 @@ mod tests {
         assert_eq!(asked, WASTED_MAX);
     }
 
+    /// Seed 1798252328310: a node was fenced by a plan from before the maintenance.
     #[test]
-    fn a_recent_plan_is_given_once_whatever_has_changed() {
+    fn a_plan_from_before_a_maintenance_is_not_recent() {
+        let mut planner = Planner::new(Use::Fencing, Term(3), scheduler);
+        let out = &mut Outbox::default();
+        assert_eq!(planner.recent(&cib("a"), &at(1), true, out), None);
+        let asked = request(out);
+        planner.made(asked.id, asked.make());
+        let resting = cib("a\nproperty maintenance-mode=true");
+        assert_eq!(planner.recent(&resting, &at(2), true, out), None);
+        assert_eq!(request(out).id.number, 2);
+    }
+
+    #[test]
+    fn a_recent_plan_is_given_once_whatever_else_has_changed() {
         let mut planner = Planner::new(Use::Fencing, Term(3), scheduler);
         let out = &mut Outbox::default();
         assert_eq!(planner.recent(&cib("a"), &at(1), true, out), None);

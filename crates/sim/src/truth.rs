@@ -240,6 +240,8 @@ pub struct Truth {
     pub all_vote_since: Option<Time>,
     /// An operator has something in maintenance for a while: nothing of it is monitored then.
     pub may_rest: bool,
+    /// When he last had one ended.
+    pub rested_until: Time,
     /// A fencing that is decided may have to wait: for a delay, or for a device that he has stopped.
     pub devices_may_wait: bool,
     /// The longest detection time that is ever in force, where that is not the usual one.

@@ -173,6 +173,26 @@ fn what_a_lost_node_was_starting_runs_there_until_it_is_off() {
     let holders = state.holders.get_mut("db").expect("it is to run");
     let other = holders[NODE].clone();
     holders.insert("n2".into(), other);
+    assert_eq!(last_done_once_lost(state).as_deref(), Some("start"));
+}
+
+/// Seed 1798252325369: the same where an operator had had its history forgotten when it was frozen already.
+#[test]
+fn what_a_lost_node_holds_without_a_history_runs_there_until_it_is_off() {
+    let mut state = looked_at();
+    says(&mut state, &starts());
+    let node = state.nodes.get_mut(NODE).expect("a member");
+    node.resources.clear();
+    let text = "primitive db ocf:heartbeat:mysql\n";
+    state.configuration = quorate_model::crm::parse(text)
+        .0
+        .into_configuration()
+        .into();
+    assert_eq!(last_done_once_lost(state).as_deref(), Some("start"));
+}
+
+/// The last operation of which a plan knows when the node is lost.
+fn last_done_once_lost(mut state: ClusterState) -> Option<String> {
     let incarnation = state.nodes[NODE].incarnation;
     says(
         &mut state,
@@ -190,8 +210,5 @@ fn what_a_lost_node_was_starting_runs_there_until_it_is_off() {
     let histories = cib.status.nodes.iter().flat_map(|node| &node.resources);
     let operations = histories.flat_map(|history| &history.operations);
     let last = operations.max_by_key(|operation| operation.call_id);
-    assert_eq!(
-        last.map(|last| last.operation.to_string()),
-        Some("start".to_owned())
-    );
+    last.map(|last| last.operation.to_string())
 }

@@ -4,7 +4,7 @@ use quorate_policy::ToProbe;
 
 use crate::document;
 use crate::ids::NodeName;
-use crate::state::{ClusterState, Presence};
+use crate::state::{ClusterState, NodeStatus, Presence, ResourceRecord};
 
 /// Whether the cluster looks for whatever it does not know of a node (`enable-startup-probes`).
 #[must_use]
@@ -56,6 +56,41 @@ pub fn to_probe(state: &ClusterState, under_way: &[(NodeName, String)]) -> Vec<T
             if !holders.any(|(holder, _)| holder == node) {
                 found.push(wanted(node, resource, false));
             }
+        }
+    }
+    found
+}
+
+/// What nodes hold that are lost and to be fenced, and whose history was forgotten before that: each with an empty record that names its agent.
+/// What is left alone has rules of its own (`alone.rs`).
+pub(super) fn forgotten_on_lost(state: &ClusterState) -> Vec<(&NodeName, &str, ResourceRecord)> {
+    let is_to_be_fenced = |status: &NodeStatus| {
+        let is_left_alone = status.runs_on || !status.left_alone.is_empty();
+        status.presence == Presence::Lost && !is_left_alone && super::is_fencing_enabled(state)
+    };
+    let mut found = Vec::new();
+    for (name, status) in state
+        .nodes
+        .iter()
+        .filter(|(_, status)| is_to_be_fenced(status))
+    {
+        for id in state
+            .held_by(name)
+            .filter(|id| !status.resources.contains_key(*id))
+        {
+            // What was about to arrive by a live migration runs where it came from.
+            let is_arriving = state.holders[id][name].source.is_some();
+            let base = id.split(':').next().unwrap_or(id);
+            let own = state.configuration.primitives().find(|own| own.id == base);
+            found.extend(own.filter(|_| !is_arriving).map(|own| {
+                let record = ResourceRecord {
+                    class: own.class.clone().unwrap_or_default(),
+                    provider: own.provider.clone(),
+                    agent: own.agent.clone().unwrap_or_default(),
+                    ..ResourceRecord::default()
+                };
+                (name, id, record)
+            }));
         }
     }
     found

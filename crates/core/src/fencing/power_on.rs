@@ -30,6 +30,8 @@ pub(super) struct PowerOn {
     after: Option<u64>,
     /// It waited for a device that might have been at it still, or was tried before. Somebody may want the machine off since.
     is_late: bool,
+    /// The machine has come back since the first attempt.
+    has_answered: bool,
 }
 
 /// A machine that somebody has switched off, wholly or in part, who may have died since.
@@ -55,6 +57,7 @@ impl PowerOn {
             again: Some(at),
             after: None,
             is_late: false,
+            has_answered: false,
         }
     }
 }
@@ -129,6 +132,13 @@ impl FencingCoordinator {
             self.switch_on(&left, context.now.mono);
         }
         self.power_on_due(context, executor, out);
+    }
+
+    /// A machine answers again.
+    pub(super) fn has_answered(&mut self, target: &NodeName) {
+        for on in &mut self.power_ons {
+            on.has_answered |= on.target == *target && on.tries > 0;
+        }
     }
 
     /// Another one may have led before. It may have had any of them switched off once more, and died before it had powered that one on.
@@ -247,13 +257,13 @@ impl FencingCoordinator {
         );
         let is_overruled = |on: &PowerOn| on.is_late && was_to_stay_off(context.state, &on.target);
         self.power_ons.retain(|on| !is_due(on) || !is_overruled(on));
-        // A device that an operator has stopped since ends what it has begun, but need not for a machine that runs.
+        // A device that an operator has stopped since ends what it has begun, but need not for a machine that has come back.
         self.power_ons.retain(|on| {
             let is_stopped = || devices::is_out_of_service(context.state, &on.device.id);
-            let is_needless = is_due(on) && on.tries > 0 && (context.is_reachable)(&on.target) && is_stopped();
+            let is_needless = is_due(on) && on.has_answered && is_stopped();
             if is_needless {
                 let (device, target) = (&on.device.id, &on.target);
-                let text = format!("{device} was stopped before it had powered {target} on. That answers: see that all that feeds it is on.");
+                let text = format!("{device} was stopped before it had powered {target} on. That has come back: see that all that feeds it is on.");
                 out.log(LogLevel::Warn, text);
             }
             !is_needless

@@ -9,6 +9,9 @@ use crate::truth::{Fact, Host, MONITOR_EVERY, PROMOTED_MONITOR_EVERY, Stage, Tru
 /// So many intervals may pass without a look.
 const LATE: u64 = 3;
 
+/// Some single processes have their first look four seconds after it was ordered.
+const START_DELAY: Time = 5 * crate::time::SECOND;
+
 /// What agents do for a resource on one machine.
 #[derive(Debug, Default)]
 struct Watch {
@@ -69,6 +72,13 @@ impl Monitored {
                 None => calm_since,
             };
             let since = last.max(machine.disturbed).max(machine.began);
+            // Its first look after a maintenance may not be due yet.
+            if truth.may_rest
+                && truth.now < truth.rested_until + START_DELAY
+                && resource.starts_with("worker")
+            {
+                return None;
+            }
             let silence = truth.now.saturating_sub(since);
             (silence > LATE * every).then(|| {
                 let seconds = silence / crate::time::SECOND;

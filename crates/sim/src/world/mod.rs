@@ -217,6 +217,7 @@ impl<'m> World<'m> {
             has_devices: shape.all_have_devices(),
             constraints: scenario.demands(),
             may_rest: scenario.may_rest(),
+            rested_until: 0,
             devices_may_wait: scenario.devices_may_wait(),
             detection_max: scenario.detection_max(),
             has_gate: shape.fencing && shape.devices.devices == Devices::BmcAndGate,

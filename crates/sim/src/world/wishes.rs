@@ -62,6 +62,13 @@ impl World<'_> {
         {
             self.truth.machines[host.0].rests = false;
         }
+        if let Request::Maintenance {
+            switch: Switch::Off,
+            ..
+        } = request
+        {
+            self.truth.rested_until = now;
+        }
         if let Request::Fence { node, action, .. } = request
             && *action == FenceAction::On
             && let Some(host) = self.host(node)
