@@ -420,6 +420,7 @@ fn intents_stand(
                 source: intent.source.map(Box::new),
                 brought,
                 is_source_done: intent.is_source_done,
+                may_be_promoted: intent.may_be_promoted,
             },
         );
         stand.push(intent.action);

@@ -294,6 +294,10 @@ pub struct Intent {
     #[n(6)]
     #[cbor(default)]
     pub is_source_done: bool,
+    /// It is to be promoted.
+    #[n(7)]
+    #[cbor(default)]
+    pub may_be_promoted: bool,
 }
 
 /// One result on its way from an executor into the log.

@@ -282,6 +282,7 @@ pub fn intent(
         is_exclusive: !anonymous.contains(base),
         source,
         is_source_done: action.kind == ActionKind::MigrateFrom,
+        may_be_promoted: action.kind == ActionKind::Promote,
     })
 }
 

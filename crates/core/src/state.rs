@@ -452,6 +452,10 @@ pub struct Holder {
     #[n(7)]
     #[cbor(default)]
     pub is_source_done: bool,
+    /// Whatever its history says: a promotion was ordered and has not been seen to work, or the history that told of one was forgotten.
+    #[n(8)]
+    #[cbor(default)]
+    pub may_be_promoted: bool,
 }
 
 impl Holder {

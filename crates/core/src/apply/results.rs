@@ -362,6 +362,11 @@ fn record_holder(
             holder.is_open = false;
             holder.source = None;
         }
+        let tells_role = match report.operation.as_str() {
+            "promote" | "demote" => rc == 0,
+            _ => is_probe && matches!(undegraded(rc), 0 | 8),
+        };
+        holder.may_be_promoted &= holder.is_open || op_status != 0 || !tells_role;
     } else if is_probe && !(op_status == 4 || rc == 5) {
         let holder = Holder {
             boot: incarnation.boot,
@@ -372,6 +377,7 @@ fn record_holder(
             source: None,
             brought: None,
             is_source_done: false,
+            may_be_promoted: false,
         };
         nodes.insert(node.clone(), holder);
     }
@@ -565,6 +571,7 @@ mod tests {
             is_exclusive: true,
             source: Some(source.clone()),
             is_source_done: false,
+            may_be_promoted: false,
         };
         super::super::intents_stand(&mut state, LogIndex(1), Term(2), Term(2), vec![intent]);
         state.nodes.remove(&source);

@@ -254,6 +254,7 @@ fn a_lost_node_is_given_the_time_to_stop_everything() {
             source: None,
             brought: None,
             is_source_done: false,
+            may_be_promoted: false,
         };
         let nodes = BTreeMap::from([(lost.clone(), holder)]);
         state.holders.insert(resource.to_owned(), nodes);

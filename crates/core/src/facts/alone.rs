@@ -109,7 +109,11 @@ pub fn left_running(state: &ClusterState) -> Vec<(&NodeName, &str)> {
         .collect();
     if !held.is_empty() {
         let anonymous = crate::orders::anonymous(&state.configuration);
-        held.retain(|(node, id)| !anonymous.contains(base(id)) || is_promoted(state, node, id));
+        held.retain(|(node, id)| {
+            !anonymous.contains(base(id))
+                || is_promoted(state, node, id)
+                || state.holders[*id][*node].may_be_promoted
+        });
     }
     held
 }

@@ -87,6 +87,7 @@ fn starts() -> Entry {
         is_exclusive: true,
         source: None,
         is_source_done: false,
+        may_be_promoted: false,
     };
     Entry::Intents {
         term: Term(1),

@@ -270,6 +270,7 @@ mod tests {
             source: None,
             brought: None,
             is_source_done: false,
+            may_be_promoted: false,
         };
         let holders = state.holders.entry("db".to_owned()).or_default();
         holders.insert(node, holder);

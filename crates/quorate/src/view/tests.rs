@@ -353,6 +353,7 @@ fn a_fence_device_that_hangs_is_no_reason_to_say_nothing() {
         source: None,
         brought: None,
         is_source_done: false,
+        may_be_promoted: false,
     };
     let holders = state.holders.entry("db-fs-p".into()).or_default();
     holders.insert(n1.clone(), holder);

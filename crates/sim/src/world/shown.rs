@@ -55,7 +55,7 @@ pub(crate) fn holdings(state: &[u8], names: &BTreeMap<NodeName, Host>) -> Option
             let mut part = Part::of(super::agents::base(id));
             holdings.insert((host, part.clone()));
             let known = nodes.get(node).and_then(|node| node.resources.get(id));
-            if holder.is_open || !known.is_some_and(|known| is_unpromoted(id, known)) {
+            if holder.may_be_promoted || known.is_some_and(|known| !is_unpromoted(id, known)) {
                 part.is_promoted = true;
                 holdings.insert((host, part));
             }

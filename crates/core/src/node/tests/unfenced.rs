@@ -312,6 +312,59 @@ fn a_cleanup_while_a_node_is_away_promotes_nothing_beside_what_it_was_to_leave_a
     }
 }
 
+/// It was cut off already, and not missed yet, when its history was forgotten: nobody can tell any more that it is not promoted there.
+#[test]
+fn a_cleanup_just_before_a_node_is_missed_promotes_nothing_beside_what_it_leaves_alone() {
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], PROMOTED);
+    cluster.run(3_000);
+    cluster.elect_node("n2");
+    cluster.run(1_000);
+    let unmanaged = PROMOTED.replace("Process", "Process meta is-managed=false");
+    applies(&mut cluster, &unmanaged);
+    cluster.cut_off.insert("n1".to_owned());
+    let (node, who) = (None, String::new());
+    cluster.ask("n2", Request::Reprobe { node, who });
+    is_lost(&mut cluster, "n1");
+    cluster.run(400_000);
+    assert_eq!(cluster.active_on("n1"), ["web"]);
+    applies(&mut cluster, PROMOTED);
+    cluster.run(100_000);
+    let told = cluster.trace.join("\n");
+    assert_eq!(cluster.count("web promote n2"), 0, "{told}");
+    cluster.cut("n1");
+    confirms(&mut cluster, "n1");
+    assert_eq!(cluster.count("web promote n2"), 1, "{told}");
+}
+
+/// The log has the intent only, and the history says that it was started.
+#[test]
+fn a_promotion_whose_result_never_came_counts_where_it_is_left_alone() {
+    let stay = PROMOTED.replace("promotable=true", "promotable=true target-role=Unpromoted");
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], &stay);
+    cluster.run(3_000);
+    cluster.elect_node("n2");
+    cluster.run(1_000);
+    cluster.slow.insert("web promote".to_owned(), 5_000);
+    applies(&mut cluster, PROMOTED);
+    applies(
+        &mut cluster,
+        &PROMOTED.replace("Process", "Process meta is-managed=false"),
+    );
+    assert_eq!(cluster.count("web promote n1"), 0);
+    cluster.cut_off.insert("n1".to_owned());
+    is_lost(&mut cluster, "n1");
+    cluster.run(400_000);
+    assert_eq!(cluster.count("web promote n1"), 1);
+    applies(&mut cluster, PROMOTED);
+    cluster.run(100_000);
+    assert_eq!(
+        cluster.count("web promote n2"),
+        0,
+        "{}",
+        cluster.trace.join("\n")
+    );
+}
+
 /// The same configuration without the database.
 fn without_db(text: &str) -> String {
     let lines = text.lines().filter(|line| !line.contains("db"));
