@@ -452,7 +452,7 @@ pub struct Holder {
     #[n(7)]
     #[cbor(default)]
     pub is_source_done: bool,
-    /// Whatever its history says: a promotion was ordered and has not been seen to work, or the history that told of one was forgotten.
+    /// A promotion was ordered or found, and no demotion or probe has told otherwise since. Its history may be forgotten, or lack a result.
     #[n(8)]
     #[cbor(default)]
     pub may_be_promoted: bool,

@@ -1,4 +1,8 @@
 //! The simulator's command line.
+#![allow(
+    clippy::disallowed_types,
+    reason = "the simulator is run from outside, as a user does"
+)]
 
 use std::process::{Command, Output};
 

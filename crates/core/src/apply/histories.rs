@@ -22,22 +22,6 @@ pub(super) fn forget(
     resource: Option<&str>,
     configured: &BTreeSet<String>,
 ) {
-    let is_meant = |id: &&str| resource.is_none_or(|only| only == *id);
-    let held = state.held_by(node).filter(is_meant);
-    let promoted: Vec<String> = held
-        .filter(|id| facts::is_promoted(state, node, id))
-        .map(str::to_owned)
-        .collect();
-    // The node may be cut off already, and never be looked at.
-    for id in promoted {
-        let holder = state
-            .holders
-            .get_mut(&id)
-            .and_then(|nodes| nodes.get_mut(node));
-        holder
-            .into_iter()
-            .for_each(|holder| holder.may_be_promoted = true);
-    }
     let holders = &state.holders;
     let Some(status) = state.nodes.get_mut(node) else {
         return;

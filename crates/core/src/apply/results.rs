@@ -6,6 +6,7 @@ use super::nodes::device_is_back;
 use super::{Change, migrations, owed, void};
 use crate::entry::{FailureWeight, Report};
 use crate::event::Outcome;
+use crate::facts;
 use crate::ids::{Incarnation, NodeName, Term};
 use crate::shared::Shared;
 use crate::state::{
@@ -349,6 +350,8 @@ fn record_holder(
         op_status == 0 && ((report.operation == "stop" && rc == 0) || (is_probe && rc == 7));
     let is_believed =
         has_failed(report, "start") && crate::seeded::has(crate::seeded::Bug::FailedStartReleases);
+    let is_promoted =
+        op_status == 0 && report.operation == "monitor" && matches!(rc, PROMOTED | 9 | 191);
     migrations::source_has_spoken(state, node, report);
     if migrations::is_too_early(state, node, report) {
         return;
@@ -362,12 +365,12 @@ fn record_holder(
             holder.is_open = false;
             holder.source = None;
         }
-        let tells_role = match report.operation.as_str() {
-            "promote" | "demote" => rc == 0,
-            _ => is_probe && matches!(undegraded(rc), 0 | 8),
-        };
-        holder.may_be_promoted &= holder.is_open || op_status != 0 || !tells_role;
-    } else if is_probe && !(op_status == 4 || rc == 5) {
+        // A recurring monitor may be wrong, and is not believed that it is not.
+        let is_unpromoted =
+            (op_status, undegraded(rc)) == (0, 0) && (is_probe || report.operation == "demote");
+        holder.may_be_promoted =
+            is_promoted || holder.may_be_promoted && (holder.is_open || !is_unpromoted);
+    } else if is_probe && !facts::cannot_look(rc) {
         let holder = Holder {
             boot: incarnation.boot,
             action: "probe".to_owned(),
@@ -377,7 +380,7 @@ fn record_holder(
             source: None,
             brought: None,
             is_source_done: false,
-            may_be_promoted: false,
+            may_be_promoted: is_promoted,
         };
         nodes.insert(node.clone(), holder);
     }

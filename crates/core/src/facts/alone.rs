@@ -78,6 +78,15 @@ pub fn runs_on(state: &ClusterState, status: &NodeStatus) -> bool {
 
 /// What a probe answers where the agent, or the program that it is for, is missing.
 const NOT_INSTALLED: i32 = 5;
+/// What it answers where the agent refuses its parameters on that node.
+const INVALID: i32 = 2;
+
+/// Whether a probe's answer says that the resource cannot be run there, nor looked for. The scheduler takes that for stopped, which holds
+/// only where it never ran.
+#[must_use]
+pub fn cannot_look(rc: i32) -> bool {
+    matches!(rc, NOT_INSTALLED | INVALID)
+}
 
 /// What ran on nodes where it is not installed any more. Agents look for the program first, so this does not tell whether it has stopped: a
 /// database goes on when its package is removed.
@@ -88,8 +97,7 @@ fn not_installed(state: &ClusterState) -> impl Iterator<Item = (&NodeName, &str)
         let status = state.node(node)?;
         let known = &status.resources.get(id)?.operations;
         let mut last = known.iter().filter(|(key, _)| key.ends_with("_last_0"));
-        let is_missing =
-            last.any(|(_, last)| last.operation == "monitor" && last.rc == NOT_INSTALLED);
+        let is_missing = last.any(|(_, last)| last.operation == "monitor" && cannot_look(last.rc));
         let is_settled = status.presence == Presence::Online && !holder.is_open;
         (is_settled && is_missing).then_some((node, id))
     })
@@ -160,10 +168,10 @@ pub fn what_is_left_running(
                 format!(" (it was started by {})", known.agent)
             });
             let why = format!(
-                "it may be running on {node} still: it is not installed there any more, and nobody can look{agent}"
+                "it may be running on {node} still: it is not installed there any more, or its agent refuses the parameters, and nobody can look{agent}"
             );
             let way_out = format!(
-                "install it there again, then: quorate reprobe {node}; or have {node} rebooted: quorate fence {node}"
+                "install it there again, or correct them, then: quorate reprobe {node}; or have {node} rebooted: quorate fence {node}"
             );
             return (id.to_owned(), why, way_out);
         }

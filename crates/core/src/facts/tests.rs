@@ -185,10 +185,7 @@ fn what_a_lost_node_holds_without_a_history_runs_there_until_it_is_off() {
     let node = state.nodes.get_mut(NODE).expect("a member");
     node.resources.clear();
     let text = "primitive db ocf:heartbeat:mysql\n";
-    state.configuration = quorate_model::crm::parse(text)
-        .0
-        .into_configuration()
-        .into();
+    state.configuration = quorate_model::crm::parse(text).0.into_configuration();
     assert_eq!(last_done_once_lost(state).as_deref(), Some("start"));
 }
 

@@ -65,8 +65,7 @@ pub fn to_probe(state: &ClusterState, under_way: &[(NodeName, String)]) -> Vec<T
 /// What is left alone has rules of its own (`alone.rs`).
 pub(super) fn forgotten_on_lost(state: &ClusterState) -> Vec<(&NodeName, &str, ResourceRecord)> {
     let is_to_be_fenced = |status: &NodeStatus| {
-        let is_left_alone = status.runs_on || !status.left_alone.is_empty();
-        status.presence == Presence::Lost && !is_left_alone && super::is_fencing_enabled(state)
+        status.presence == Presence::Lost && !status.runs_on && super::is_fencing_enabled(state)
     };
     let mut found = Vec::new();
     for (name, status) in state
@@ -74,10 +73,10 @@ pub(super) fn forgotten_on_lost(state: &ClusterState) -> Vec<(&NodeName, &str, R
         .iter()
         .filter(|(_, status)| is_to_be_fenced(status))
     {
-        for id in state
-            .held_by(name)
-            .filter(|id| !status.resources.contains_key(*id))
-        {
+        for id in state.held_by(name).filter(|id| {
+            !status.resources.contains_key(*id)
+                && !status.left_alone.iter().any(|alone| alone == id)
+        }) {
             // What was about to arrive by a live migration runs where it came from.
             let is_arriving = state.holders[id][name].source.is_some();
             let base = id.split(':').next().unwrap_or(id);

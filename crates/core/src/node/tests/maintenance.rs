@@ -9,6 +9,8 @@ use crate::engine::{Blocked, PairFencing};
 
 /// What an agent answers whose program is not there.
 const NOT_INSTALLED: i32 = 5;
+/// What one answers that refuses its parameters there.
+const INVALID: i32 = 2;
 
 const GROUP: &str = "\
 # the shop's database
@@ -341,4 +343,71 @@ fn a_monitor_that_has_failed_is_cancelled_once_and_begun_again() {
         assert_eq!(running.count(), monitors, "{}", cluster.trace.join("\n"));
     }
     assert!(cluster.state().next_transition < before + 8);
+}
+
+/// A probe that says "invalid parameters" where nothing ever ran: a file of the service lies on a disk that is not mounted there.
+#[test]
+fn who_cannot_look_for_what_it_never_ran_keeps_nobody_from_starting_it() {
+    for answer in [NOT_INSTALLED, INVALID] {
+        let text = "primitive db ocf:heartbeat:mysql\nproperty stonith-enabled=false\n";
+        let mut cluster = Cluster::new(&["n1", "n2", "n3"], "property stonith-enabled=false\n");
+        cluster.run(1_000);
+        cluster
+            .scripted
+            .insert("db monitor n2".to_owned(), [answer; 9].into());
+        super::unfenced::applies(&mut cluster, text);
+        cluster.run(5_000);
+        assert_eq!(
+            cluster.active_on("n1"),
+            ["db"],
+            "{answer}: {}",
+            cluster.trace.join("\n")
+        );
+    }
+}
+
+/// No node is lost, so that no fencing helps.
+#[test]
+fn nothing_is_promoted_beside_a_promoted_instance_that_nobody_can_look_at() {
+    for answer in [NOT_INSTALLED, INVALID] {
+        let mut cluster = Cluster::new(&["n1", "n2", "n3"], super::unfenced::PROMOTED);
+        cluster.run(3_000);
+        cluster.elect_node("n2");
+        maintenance(&mut cluster, Switch::On, None);
+        cluster
+            .scripted
+            .insert("web monitor n1".to_owned(), [answer; 99].into());
+        maintenance(&mut cluster, Switch::Off, None);
+        cluster.run(60_000);
+        let promotions = ["n1", "n2"].map(|node| cluster.count(&format!("web promote {node}")));
+        assert_eq!(promotions, [1, 0], "{answer}: {}", cluster.trace.join("\n"));
+    }
+}
+
+/// The node stops nothing that it cannot look at, whatever an operator has had forgotten before it was missed.
+#[test]
+fn what_is_not_installed_is_not_taken_to_stop_when_its_node_is_cut_off() {
+    let text = "primitive db ocf:heartbeat:mysql op monitor interval=10s\nproperty stonith-enabled=false\n";
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], text);
+    cluster.run(1_000);
+    cluster.elect_node("n2");
+    maintenance(&mut cluster, Switch::On, None);
+    for action in ["monitor", "stop"] {
+        cluster
+            .scripted
+            .insert(format!("db {action} n1"), [NOT_INSTALLED; 999].into());
+    }
+    maintenance(&mut cluster, Switch::Off, None);
+    cluster.run(5_000);
+    cluster.cut_off.insert("n1".to_owned());
+    let (node, who) = (Some("n1".into()), String::new());
+    cluster.ask("n2", Request::Reprobe { node, who });
+    super::unfenced::is_lost(&mut cluster, "n1");
+    // The harness ends the test if the database is active twice.
+    cluster.run(400_000);
+    assert_eq!(cluster.active_on("n1"), ["db"]);
+    assert_eq!(
+        cluster.count("db start n2") + cluster.count("db start n3"),
+        0
+    );
 }

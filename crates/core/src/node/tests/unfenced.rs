@@ -260,7 +260,7 @@ fn what_was_left_alone_on_a_lost_node_is_looked_after_again_when_that_is_back() 
     }
 }
 
-const PROMOTED: &str = "\
+pub(super) const PROMOTED: &str = "\
 primitive web ocf:sim:Process
 primitive fs ocf:sim:Mount op monitor interval=10s
 clone web-clone web meta promotable=true
