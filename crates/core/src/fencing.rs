@@ -157,6 +157,8 @@ struct Job {
     is_unfencing: bool,
     /// What an operator asked for last: no plan leaves off what he wants on.
     ordered: Option<FenceAction>,
+    /// When he did, or when this began.
+    wanted: Millis,
     /// The target answers whoever is to run its device, and is to be switched off all the same: who asked was asked once more.
     is_sure: bool,
     /// Its note is on disk, or was waited for.
@@ -275,6 +277,7 @@ impl FencingCoordinator {
             rounds: 0,
             is_unfencing,
             ordered,
+            wanted: context.now.mono,
             is_sure: false,
             is_noted: false,
             looks_again: false,

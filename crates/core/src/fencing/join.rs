@@ -50,6 +50,7 @@ impl FencingCoordinator {
         }
         if is_ordered(&request) {
             job.ordered = Some(request.action);
+            job.wanted = context.now.mono;
         }
         // Of two orders the later one counts, and an order more than a plan.
         let stays_off = match job.ordered {

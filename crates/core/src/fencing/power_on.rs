@@ -202,9 +202,9 @@ impl FencingCoordinator {
         out: &mut Outbox,
     ) {
         let target = &job.request.target;
-        let took_ms = i64::try_from(context.now.mono.since(job.began)).unwrap_or(i64::MAX);
-        let began = context.now.wall_ms.saturating_sub(took_ms);
-        if stays_off(context.state, target, job.request.boot, began) {
+        let took_ms = i64::try_from(context.now.mono.since(job.wanted)).unwrap_or(i64::MAX);
+        let wanted = context.now.wall_ms.saturating_sub(took_ms);
+        if stays_off(context.state, target, job.request.boot, wanted) {
             return;
         }
         // What keeps a node from its storage lets it in on that node alone, when it is back: run by a peer, `fence_scsi` would

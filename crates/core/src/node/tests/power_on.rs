@@ -335,3 +335,20 @@ fn a_stopped_device_is_not_asked_again_to_power_on_what_runs() {
     let ons = ["n2", "w"].map(|by| cluster.count(&format!("st1 on {by}")));
     assert_eq!(ons, [1, 0], "{}", cluster.trace.join("\n"));
 }
+
+/// Seed 1798253212672: a former leader's "off" ended during the next one's fencing, and counted for more than the "on" that was ordered later.
+#[test]
+fn an_order_to_power_on_counts_for_more_than_an_off_that_had_ended_before_it() {
+    let mut cluster = super::attempts::three("");
+    cluster.slow.insert("st1 off".to_owned(), 4_000);
+    cluster.ask("n2", fence("n1", FenceAction::Off));
+    cluster.run(2_000);
+    cluster.elect_node("w");
+    cluster.run(500);
+    cluster.ask("w", fence("n1", FenceAction::Off));
+    cluster.run(2_500);
+    cluster.ask("w", fence("n1", FenceAction::On));
+    cluster.run(10_000);
+    let ons = ["n2", "w"].map(|by| cluster.count(&format!("st1 on {by}")));
+    assert_ne!(ons, [0, 0], "{}", cluster.trace.join("\n"));
+}
