@@ -419,3 +419,26 @@ fn after_a_failed_arrival_what_its_source_has_stopped_is_started() {
     let starts = ["a", "b"].map(|node| places(&plan, ActionKind::Start, "guest", node));
     assert_eq!(starts.concat().len(), 1, "{plan:?}");
 }
+
+/// Simulator seed 1798253212771: the probes of the address had failed on both, one of them in maintenance, so that it was not recovered. The
+/// database was started on top of it, where no disk was.
+#[test]
+fn nothing_starts_on_top_of_what_has_failed_and_is_left_alone() {
+    let text = "node b attributes maintenance=on\nprimitive vip ocf:x:D\nprimitive db ocf:x:D\ngroup all vip db\n";
+    for (last, rc, starts) in [("failed", 1, 0), ("start", 0, 1)] {
+        let here = [("vip", last, rc, ""), ("db", "monitor", 7, "")];
+        let there = [("vip", "failed", 1, ""), ("db", "monitor", 7, "")];
+        let there = if starts == 0 {
+            there
+        } else {
+            there.map(|(id, ..)| (id, "monitor", 7, ""))
+        };
+        let plan = plan(text, &[("a", &here), ("b", &there)]);
+        assert_eq!(
+            places(&plan, ActionKind::Start, "db", "a").len(),
+            starts,
+            "{}",
+            show(&plan)
+        );
+    }
+}

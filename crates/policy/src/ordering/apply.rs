@@ -25,9 +25,36 @@ impl World<'_> {
         }
         if self.own_rules {
             self.block_behind_demotions();
+            self.block_behind_failures();
         }
         if self.have_remote {
             self.disable_invalid();
+        }
+    }
+
+    /// Nothing starts on top of what has failed and is not recovered, since it is left alone: it counts as active, and may be anything.
+    fn block_behind_failures(&mut self) {
+        for a in 0..self.actions.len() {
+            let action = &self.actions[a];
+            if action.task != Task::Start || !action.is(flag::RUNNABLE) || action.is(flag::OPTIONAL)
+            {
+                continue;
+            }
+            let needs = action
+                .before
+                .iter()
+                .filter(|(_, flags)| flags & rel::UNRUNNABLE_BLOCKS != 0);
+            let starts = needs
+                .map(|(first, _)| &self.actions[*first])
+                .filter(|first| first.task == Task::Start);
+            let is_broken = |r: &RscIx| {
+                let rsc = &self.rscs[*r];
+                self.is_primitive(*r) && rsc.failed && !rsc.managed && Some(*r) != action.rsc
+            };
+            if let Some(broken) = starts.filter_map(|first| first.rsc).find(is_broken) {
+                let reason = format!("{} has failed, and is left alone", self.rscs[broken].id);
+                self.block(a, &reason);
+            }
         }
     }
 
