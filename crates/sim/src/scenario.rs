@@ -433,7 +433,10 @@ impl Scenario {
         devices.fixed_s + devices.random_s + devices.priority_s > 0
             || (0..self.shape.machines()).any(|host| {
                 let stops = Fault::Operate(Operation::Stop(devices.one_of(Host(host))));
-                self.steps.iter().any(|step| step.fault == stops)
+                let is_gone = Fault::Operate(Operation::Change(Variant::NoBoard(Host(host))));
+                self.steps
+                    .iter()
+                    .any(|step| step.fault == stops || step.fault == is_gone)
             })
     }
 

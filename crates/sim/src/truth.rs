@@ -170,6 +170,8 @@ pub struct Machine {
     pub ended: Time,
     /// Its disk takes long for each write.
     pub slow_disk: bool,
+    /// When its daemon last had to wait for its turn.
+    pub loaded: Option<Time>,
     /// It takes no resources.
     pub is_witness: bool,
     /// It never votes.

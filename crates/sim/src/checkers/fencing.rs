@@ -1,6 +1,6 @@
 //! Invariant 6: no healthy, connected node is fenced for loss of contact; fencing ends.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_core::event::Outcome;
 
@@ -27,6 +27,8 @@ const QUIET_FENCINGS_MAX: u32 = 3;
 pub struct Fencing {
     /// Until when there is a reason beside loss of contact: a failed stop of this resource, or an operator's wish.
     reasons: BTreeMap<(Host, Option<String>), Time>,
+    /// What has failed to stop, and was not stopped since: a fencing for that may wait for its device for any time.
+    unstopped: BTreeSet<(Host, String)>,
     /// What devices were asked for since a machine has booted: when, by whom, and whether nothing was wrong with it then.
     asked: BTreeMap<(Host, Time), (Host, bool)>,
     /// When a device was asked for what it has just done.
@@ -57,6 +59,10 @@ impl Checker for Fencing {
                 outcome,
                 ..
             } if action == "stop" => {
+                match *outcome == Outcome::Exited(0) {
+                    true => self.unstopped.remove(&(*host, resource.clone())),
+                    false => self.unstopped.insert((*host, resource.clone())),
+                };
                 let key = (*host, Some(resource.clone()));
                 if *outcome != Outcome::Exited(0) {
                     self.reasons.insert(key, truth.now + REASON_TIME);
@@ -93,6 +99,7 @@ impl Checker for Fencing {
             Fact::Booted { host, .. } => {
                 self.asked.retain(|(target, _), _| target != host);
                 self.reasons.retain(|(on, _), _| on != host);
+                self.unstopped.retain(|(on, _)| on != host);
             }
             Fact::PowerOff {
                 host,
@@ -148,6 +155,7 @@ impl Fencing {
             && !machine.belied
             && since(machine.disturbed) > ANSWER_TIME
             && !self.may_be_a_pair(truth, target)
+            && !(truth.devices_may_wait && self.unstopped.iter().any(|(on, _)| *on == target))
             && !self
                 .reasons
                 .iter()

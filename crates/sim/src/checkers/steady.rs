@@ -34,7 +34,8 @@ pub struct Steady {
 
 /// A majority of the voters, this machine among them, was touched by no fault, and could talk to each other, each to each.
 /// Where members come and go, or a device has lied about it, nobody can say that from outside. If two others were touched, one may
-/// have been the leader and the other the next one: that takes two elections. One takes long, too, where it needs a slow disk.
+/// have been the leader and the other the next one: that takes two elections. One takes long, too, where it needs a slow disk; and too long for those
+/// that nobody can fence, where it needs a machine under load.
 pub(super) fn has_quorum(truth: &Truth, host: Host) -> bool {
     let machine = &truth.machines[host.0];
     let is_over = |last: Time| truth.now.saturating_sub(last) > ANSWER_TIME;
@@ -65,7 +66,11 @@ pub(super) fn has_quorum(truth: &Truth, host: Host) -> bool {
         let apart = truth.machines[one.0].apart.get(&other);
         one == other || apart.is_none_or(|last| is_over(*last))
     };
-    let votes_in_time = |host: &Host| touched == 0 || !truth.machines[host.0].slow_disk;
+    let votes_in_time = |host: &Host| {
+        let machine = &truth.machines[host.0];
+        let is_loaded = !truth.has_devices && machine.loaded.is_some_and(|last| !is_over(last));
+        touched == 0 || !(machine.slow_disk || is_loaded)
+    };
     let is_in = |set: u32, host: &Host| set & 1 << host.0 != 0;
     let count = truth.machines.len() as u32;
     (0..1_u32 << count).any(|set| {

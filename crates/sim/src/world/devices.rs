@@ -66,6 +66,8 @@ impl World<'_> {
             self.racks[target.0].fencer_life = Some(self.lives_beside(target));
             self.racks[target.0].fencer = Some(host);
             self.racks[target.0].asked_on.clear();
+            // All take this machine for off: nobody can know what it does.
+            self.racks[target.0].is_helped |= self.truth.machines[host.0].belied;
         }
         if call.target.is_some() {
             let action = call.action.clone();

@@ -385,6 +385,15 @@ impl World<'_> {
 
     /// An operator's request to any node.
     pub(crate) fn request(&mut self, request: Request, insists: bool) {
+        // Nobody vouches for a machine that is there again: the cluster has gone on then, with his word or without.
+        let is_back = |node: &NodeName| {
+            self.names
+                .get(node)
+                .is_some_and(|host| self.is_alive(*host))
+        };
+        if matches!(&request, Request::Recover { lost, .. } if lost.iter().any(is_back)) {
+            return self.has_recovered();
+        }
         self.clients.recovers |= matches!(request, Request::Recover { .. });
         // One that is removed already knows of no leader any more: the others tell that it is done.
         let removed = match &request {

@@ -34,6 +34,7 @@ impl World<'_> {
         }
         let now = self.truth.now;
         let machine = &mut self.truth.machines[host.0];
+        machine.loaded = Some(now);
         if machine.powered && !machine.paused {
             machine.paused = true;
             machine.hiccup = true;
