@@ -71,6 +71,7 @@ pub struct Options {
     ///   on nodes where one starts.
     /// - What cannot start since it is colocated with something that cannot holds up what is ordered after it.
     /// - What cannot be stopped keeps all from being stopped that it needs, also through groups and other resources.
+    /// - Nothing starts on top of what has failed and is left alone. Pacemaker takes that for active.
     pub own_rules: bool,
     /// Where resources are probed although the configuration keeps the cluster from it.
     pub to_probe: Vec<ToProbe>,
