@@ -28,8 +28,7 @@ impl Executor {
             self.alone.is_untold |= order.call.class != "stonith";
             return false;
         }
-        // Begun before this daemon was: its stops did not pass here.
-        self.alone.is_untold |= !self.is_told();
+        self.notes_what_it_stopped();
         let begins = matches!(order.kind, OrderKind::Begin | OrderKind::Recurring);
         let is_older = transition_of(&order.name).is_some_and(|of| of < self.alone.known_from);
         if !begins || !(is_older || self.alone.is_untold) {
@@ -41,6 +40,11 @@ impl Executor {
             self.does_not_begin(order, since, now, out);
         }
         true
+    }
+
+    /// What was begun before this daemon was did not pass here as an order.
+    pub(super) fn notes_what_it_stopped(&mut self) {
+        self.alone.is_untold |= !self.is_told();
     }
 
     /// Whoever waits for it is told. The log need not have it, since nothing has happened.

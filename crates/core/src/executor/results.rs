@@ -216,6 +216,7 @@ impl Executor {
         if session != self.incarnation.session {
             return;
         }
+        self.notes_what_it_stopped();
         while let Some(report) = self.pending.front() {
             if report.number > upto {
                 break;

@@ -330,3 +330,22 @@ fn a_monitor_that_has_failed_speaks_after_a_restart_of_the_daemon() {
         assert_eq!(said, expected);
     }
 }
+
+/// Seed 1798254664628: the log had the stop already when the order came that was planned without it.
+#[test]
+fn what_an_earlier_session_has_stopped_holds_up_older_orders_also_when_the_log_has_it() {
+    let name = "local.3.1.0.9";
+    let mut executor = restarted(&[order(name, "stop")]);
+    let mut out = Outbox::default();
+    executor.found(&[found(90, name, "stop", Some(Outcome::Exited(0)))], NOW);
+    executor.resolve_left(NOW, &mut out);
+    executor.recorded(Session(2), u64::MAX, 5, &mut out);
+    for (name, begins) in [("3.4.1", false), ("3.5.1", true)] {
+        let mut start = order(name, "start");
+        start.kind = OrderKind::Begin;
+        start.call.resource = "web".to_owned();
+        let mut out = Outbox::default();
+        executor.order(start, Lease::Valid, NOW, &mut out);
+        assert_eq!(runs(&out).len(), usize::from(begins), "{name}");
+    }
+}
