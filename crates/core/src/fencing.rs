@@ -525,7 +525,9 @@ impl FencingCoordinator {
         for (target, job) in &mut self.jobs {
             let is_back = job.was_silent && (context.is_reachable)(target);
             // Whoever was asked in vain before would begin only now.
-            let is_void = is_back || begun::may_be_outdated(job, context);
+            let is_void = is_back
+                || begun::may_be_outdated(job, context)
+                || levels::is_from_before_a_maintenance(job, context.state);
             let id = job.run;
             let Some(asked) = job.asked.as_mut() else {
                 continue;

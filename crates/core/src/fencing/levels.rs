@@ -93,6 +93,12 @@ fn is_wanted(job: &Job) -> bool {
     has(|w| matches!(w, Waiter::Request(_))) && !has(|w| matches!(w, Waiter::Pair(_)))
 }
 
+/// Only a plan waits for it, and no plan is carried out in a maintenance.
+pub(super) fn is_from_before_a_maintenance(job: &Job, state: &ClusterState) -> bool {
+    let is_for_a_plan = |waiter: &Waiter| matches!(waiter, Waiter::Action(_));
+    facts::is_in_maintenance(state) && job.waiters.iter().all(is_for_a_plan)
+}
+
 impl FencingCoordinator {
     /// The device has done its part: the next one of the level, or the end.
     pub(super) fn next_in_level(
@@ -358,10 +364,9 @@ impl FencingCoordinator {
         if job.request.action == FenceAction::On || is_wanted(job) {
             return None;
         }
-        let is_for_a_plan = |waiter: &Waiter| matches!(waiter, Waiter::Action(_));
         let why = if job.was_silent && (context.is_reachable)(target) {
             "it answers again"
-        } else if facts::is_in_maintenance(context.state) && job.waiters.iter().all(is_for_a_plan) {
+        } else if is_from_before_a_maintenance(job, context.state) {
             "the cluster is in maintenance"
         } else {
             return None;
