@@ -79,7 +79,7 @@ pub(super) fn forgotten_on_lost(state: &ClusterState) -> Vec<(&NodeName, &str, R
         }) {
             // What was about to arrive by a live migration runs where it came from.
             let is_arriving = state.holders[id][name].source.is_some();
-            let base = id.split(':').next().unwrap_or(id);
+            let base = super::base(id);
             let own = state.configuration.primitives().find(|own| own.id == base);
             found.extend(own.filter(|_| !is_arriving).map(|own| {
                 let record = ResourceRecord {

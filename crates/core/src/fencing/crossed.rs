@@ -1,6 +1,7 @@
 //! A board carries out commands in any order: an "on" that was sent before an operator's "off" may act after it. He is told that the machine is
 //! off, and may open it; so that is said only after a round that no "on" of this node can have crossed.
 
+use super::levels::has_its_like_in;
 use super::{Context, FencingCoordinator, Phase};
 use crate::admin::FenceAction;
 use crate::devices::Device;
@@ -68,16 +69,9 @@ impl FencingCoordinator {
 
 /// The first of the outlets that feed the machine side by side, or else the last switch: a board before them has lost its own power.
 fn first_to_repeat(level: &[Device]) -> usize {
-    let has_its_like = |device: &Device| {
-        level
-            .iter()
-            .filter(|other| other.agent == device.agent)
-            .count()
-            > 1
-    };
     let outlet = level
         .iter()
-        .position(|device| !device.unfences && has_its_like(device));
+        .position(|device| !device.unfences && has_its_like_in(level, device));
     let last = || level.iter().rposition(|device| !device.unfences);
     outlet.or_else(last).unwrap_or(0)
 }

@@ -82,9 +82,13 @@ fn next_to_reread(job: &Job) -> Option<usize> {
 
 /// The level has another device of the same kind: two outlets that feed one machine, of which neither depends on the other.
 fn has_its_like(job: &Job) -> bool {
-    let agent = &current(job).agent;
-    let level = job.levels[job.level].iter();
-    level.filter(|device| device.agent == *agent).count() > 1
+    has_its_like_in(&job.levels[job.level], current(job))
+}
+
+/// The same for any device of a level.
+pub(super) fn has_its_like_in(level: &[Device], device: &Device) -> bool {
+    let alike = level.iter().filter(|other| other.agent == device.agent);
+    alike.count() > 1
 }
 
 /// An operator wants it, whoever answers. What he wants of a pair without a quorum is to go on alone, and that is over then.
