@@ -238,6 +238,8 @@ pub struct Truth {
     pub has_gate: bool,
     /// Something has happened that is worse than slow.
     pub has_cause: bool,
+    /// When an operator last asked for a ticket: what needs it finds its place only then.
+    pub ticket_asked: Time,
     /// Since when each machine has a vote, as whoever leads has told; `None` while members come and go.
     pub all_vote_since: Option<Time>,
     /// An operator has something in maintenance for a while: nothing of it is monitored then.

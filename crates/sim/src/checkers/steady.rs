@@ -15,7 +15,7 @@ use crate::truth::{Fact, Host, Truth};
 /// A fault may be answered for so long after it healed.
 const ANSWER_TIME: Time = 4 * SECOND;
 
-/// Everything has found its place so long after the last daemon started.
+/// Everything has found its place so long after the last daemon started, and the ticket was granted.
 const SETTLING_TIME: Time = 10 * SECOND;
 
 /// Follows when the last daemon started, and whom the others count as lost.
@@ -100,9 +100,10 @@ impl Steady {
     }
 
     fn is_mere_slowness(&self, truth: &Truth) -> bool {
+        let unsettled = self.started.max(truth.ticket_asked);
         !truth.has_cause
             && truth.machines.iter().all(|machine| machine.daemon)
-            && truth.now.saturating_sub(self.started) > SETTLING_TIME
+            && truth.now.saturating_sub(unsettled) > SETTLING_TIME
     }
 }
 

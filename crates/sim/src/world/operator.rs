@@ -395,6 +395,9 @@ impl World<'_> {
             return self.has_recovered();
         }
         self.clients.recovers |= matches!(request, Request::Recover { .. });
+        if matches!(request, Request::Ticket { .. }) {
+            self.truth.ticket_asked = self.truth.now;
+        }
         // One that is removed already knows of no leader any more: the others tell that it is done.
         let removed = match &request {
             Request::Remove { node, .. } => self.names.get(node).copied(),
