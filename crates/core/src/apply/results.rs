@@ -257,15 +257,17 @@ pub(crate) fn record_history(status: &mut NodeStatus, report: &Report) {
 }
 
 /// A promotion or a demotion takes the place of the start in the history, and is called with what is configured by then. What the service
-/// runs with is compared all the same: it may have been changed just before.
+/// runs with is compared all the same: it may have been changed just before. So it is with a live migration that has failed: when that
+/// failure has expired the service counts as running, as it was started.
 fn keep_start(resource: &mut ResourceRecord, report: &Report, has_failed: bool) {
     let id = &report.resource;
     let key = format!("{id}_start_0");
-    match report.operation.as_str() {
-        "promote" | "demote" => {
+    match (report.operation.as_str(), has_failed) {
+        ("promote" | "demote", _) | ("migrate_to", true) => {
             let last = resource.operations.get(&format!("{id}_last_0")).cloned();
             let is_well = |last: &Shared<OpRecord>| {
-                last.status == 0 && matches!(undegraded(last.rc), 0 | PROMOTED)
+                let runs = last.operation != "stop" && matches!(undegraded(last.rc), 0 | PROMOTED);
+                last.status == 0 && runs
             };
             if let Some(mut last) = last.filter(is_well) {
                 if last.operation != "start" {
@@ -278,7 +280,7 @@ fn keep_start(resource: &mut ResourceRecord, report: &Report, has_failed: bool) 
                 resource.operations.entry(key).or_insert(last);
             }
         }
-        _ if report.interval_ms == 0 && !has_failed => {
+        (_, false) if report.interval_ms == 0 => {
             resource.operations.remove(&key);
         }
         _ => {}
@@ -504,6 +506,18 @@ mod tests {
             record_history(&mut status, &report(operation, 0, 0, "new"));
             assert_eq!(known(&status), None, "{operation}");
         }
+    }
+
+    /// Seed 1798254662739: the failure expired, and it migrated with its old parameters, of which nobody knew any more.
+    #[test]
+    fn a_failed_migration_leaves_what_it_was_started_with() {
+        let mut status = NodeStatus::default();
+        record_history(&mut status, &report("start", 0, 0, "old"));
+        let mut failed = report("migrate_to", 0, 1, "new");
+        failed.expected_rc = 0;
+        record_history(&mut status, &failed);
+        let start = &status.resources["db"].operations["db_start_0"];
+        assert_eq!(start.digests.as_ref().expect("digests").all, "old");
     }
 
     /// A probe found it promoted, or it was reloaded meanwhile: what it runs with is compared in the same way.
