@@ -371,6 +371,7 @@ impl Controller {
         };
         let unheard = notices::unheard(&plan, world);
         let whole = (!running.is_empty()).then(|| plan.clone());
+        let planned = plan.actions.len();
         let mut plan = promotion::promote_first(look_first(plan, world.state));
         let mut kept = Vec::new();
         if let (Some(old), Some(whole)) = (old, whole) {
@@ -471,6 +472,7 @@ impl Controller {
         };
         out.propose(Purpose::Ledger, Entry::Transition(record));
         let mut runner = Runner::new(number, self.term, plan, trigger);
+        runner.is_partial = runner.plan.actions.len() < planned;
         takeover::hand_over(taken, &mut runner);
         for id in runner.ids() {
             let action = runner.action(id);

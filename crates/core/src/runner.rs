@@ -60,6 +60,8 @@ pub struct Runner {
     aborted: Option<String>,
     /// Some action had an effect.
     pub has_acted: bool,
+    /// Some of the plan was left to the next one.
+    pub is_partial: bool,
 }
 
 impl Runner {
@@ -85,6 +87,7 @@ impl Runner {
             holds: BTreeMap::new(),
             aborted: None,
             has_acted: false,
+            is_partial: false,
         };
         for id in runner.ids() {
             for input in &runner.plan.actions[id.0 as usize].inputs {
@@ -285,6 +288,13 @@ impl Runner {
     /// Void, and nothing has to be awaited.
     fn is_aborted_idle(&self) -> bool {
         self.aborted.is_some() && self.awaited().next().is_none()
+    }
+
+    /// Its own part is done, and the rest of the plan would wait for what was begun before it.
+    #[must_use]
+    pub fn holds_up_the_rest(&self) -> bool {
+        let is_taken = |id| self.taken.contains_key(&id);
+        self.is_partial && !self.is_idle() && self.running().all(is_taken)
     }
 
     /// Nothing runs: it may be replaced by another at any time.

@@ -263,6 +263,10 @@ impl Controller {
         }
         let Some(runner) = &self.runner else { return };
         super::notices::delivered(runner, &mut self.told, world, out);
+        if runner.holds_up_the_rest() {
+            self.replan("what had to come first is done");
+        }
+        let Some(runner) = &self.runner else { return };
         let is_void = self.dirty.is_some() && runner.is_idle();
         if runner.is_over(world.now.mono) || is_void {
             self.end_transition(world, out);

@@ -60,3 +60,28 @@ fn what_was_cleaned_up_is_stopped_without_a_quorum() {
     let told = cluster.trace.join("\n");
     assert!(cluster.active_on("n1").is_empty(), "{told}");
 }
+
+/// Seed 1798254656480: a plan that only looks had taken over the start of a fence device, and the next one came when that had timed out.
+#[test]
+fn what_waits_for_a_look_does_not_wait_for_what_was_begun_before() {
+    let text = format!(
+        "primitive db ocf:heartbeat:mysql op monitor interval=10s\n\
+         primitive slow ocf:sim:Process op start timeout=60s\n{NO_DEVICES}\n"
+    );
+    let stopped = text.replace("Process", "Process meta target-role=Stopped");
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], &stopped);
+    cluster.run(2_000);
+    assert_eq!(cluster.active_on("n1"), ["db"]);
+    cluster.slow.insert("slow start".to_owned(), 50_000);
+    super::unfenced::applies(&mut cluster, &text);
+    cluster.hosts.get_mut("n1").expect("n1").active.clear();
+    let request = Request::Cleanup {
+        resource: Some("db".to_owned()),
+        node: None,
+        who: "ann".to_owned(),
+    };
+    cluster.ask("n2", request);
+    cluster.run(5_000);
+    let told = cluster.trace.join("\n");
+    assert_eq!(cluster.active_on("n1"), ["db"], "{told}");
+}
