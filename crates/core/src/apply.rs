@@ -203,6 +203,7 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             record.granted = is_granted;
             if is_granted {
                 record.last_granted = Some(wall_ms / 1_000);
+                unheard::granted(state, index, &ticket);
             }
             let verb = if is_granted { "granted" } else { "revoked" };
             note(
@@ -346,7 +347,7 @@ fn configure(
         return void("the configuration has changed since");
     }
     let was_resting = crate::facts::is_in_maintenance(state);
-    let went_on = crate::facts::goes_on_until_fenced(state);
+    let was_fenced = crate::facts::is_fencing_enabled(state);
     let failing = failing(state);
     let is_guarded = |name: &&NodeName| {
         state.nodes[*name].watchdog_ms.is_some() && !devices::levels(state, name).is_empty()
@@ -354,6 +355,7 @@ fn configure(
     let guarded: Vec<NodeName> = state.nodes.keys().filter(is_guarded).cloned().collect();
     let before = std::mem::replace(&mut state.configuration, crate::document::derive(&text));
     unheard::ended(state, index, &before);
+    unheard::timeouts_end(state, index, before, wall_ms);
     for name in guarded {
         if devices::levels(state, &name).is_empty()
             && let Some(status) = state.nodes.get_mut(&name)
@@ -366,7 +368,7 @@ fn configure(
         look_anew(state);
         state.rested_at = index;
     }
-    if went_on && !crate::facts::goes_on_until_fenced(state) {
+    if was_fenced && !crate::facts::is_fencing_enabled(state) {
         state.stops_since = index;
     }
     state.document.text = text;
@@ -403,11 +405,12 @@ fn intents_stand(
             && !crate::seeded::has(crate::seeded::Bug::StartBeforeStop)
             && !crate::seeded::has(crate::seeded::Bug::FencingNotAwaited)
             && !crate::seeded::has(crate::seeded::Bug::LostIsGone);
-        if of != term || !is_online || is_held {
+        if of != term || !is_online || is_held || migrations::may_have_arrived(state, &intent) {
             void.push(intent.action);
             continue;
         }
         let brought = migrations::brings(state, &intent);
+        migrations::monitors_end(state, &intent);
         let nodes = state.holders.entry(intent.resource).or_default();
         nodes.insert(
             intent.node,

@@ -55,6 +55,33 @@ pub fn plan(alone: &ClusterState, cib: &Cib, wall_ms: i64, scheduler: Scheduler)
     orders::without_numbers(scheduler(cib, &options))
 }
 
+/// All that a node may have to do until it has stopped what it may be running, each with its resource. What is under way there ends first.
+#[must_use]
+pub fn operations<'s>(state: &'s ClusterState, node: &NodeName) -> Vec<(&'s str, &'static str)> {
+    let mut operations = Vec::new();
+    for (resource, nodes) in &state.holders {
+        let Some(holder) = nodes.get(node) else {
+            continue;
+        };
+        let resource = resource.as_str();
+        if holder.is_open {
+            let arrives = holder.source.is_some();
+            operations.push((resource, if arrives { "migrate_from" } else { "start" }));
+        }
+        let mut targets = nodes.values();
+        if targets.any(|target| target.awaited_source(state.applied) == Some(node)) {
+            operations.push((resource, "migrate_to"));
+        }
+        // After a cleanup the node looks at it before it stops it.
+        let status = state.node(node);
+        if status.is_none_or(|status| !status.resources.contains_key(resource)) {
+            operations.push((resource, "monitor"));
+        }
+        operations.extend([(resource, "demote"), (resource, "stop")]);
+    }
+    operations
+}
+
 /// What a node that is lost now does not stop at one of these wall times (Unix milliseconds): what is left alone, be it by a rule, what is
 /// blocked by a failure, and whatever that needs. Only the scheduler knows all reasons.
 #[must_use]
@@ -72,11 +99,16 @@ pub fn staying(state: &ClusterState, node: &NodeName, times: [i64; 2]) -> Vec<St
         let last = record.operations.values().max_by_key(|known| known.call_id);
         last.is_some_and(|last| last.operation == "stop" && (last.rc, last.status) != (0, 0))
     };
-    if let Some(own) = alone.nodes.get_mut(node) {
-        let records = status.resources.iter();
-        let failed = records.filter(|(_, record)| has_failed_to_stop(record));
-        own.resources
-            .extend(failed.map(|(id, record)| (id.clone(), record.clone())));
+    let records = status.resources.iter();
+    for (id, record) in records.filter(|(_, it)| has_failed_to_stop(it) || facts::is_blind(it)) {
+        if let Some(own) = alone.nodes.get_mut(node) {
+            own.resources.insert(id.clone(), record.clone());
+        }
+        // Nor that it sees more when it looks once more.
+        let holder = alone.holders.get_mut(id).and_then(|it| it.get_mut(node));
+        if let Some(holder) = holder.filter(|_| facts::is_blind(record)) {
+            holder.is_open = false;
+        }
     }
     let mut staying = BTreeSet::new();
     for wall_ms in times {

@@ -305,6 +305,10 @@ impl Executor {
             return;
         }
         self.term = order.term;
+        if order.kind == OrderKind::Expect {
+            self.running.expects(&order.call);
+            return self.running.save(out);
+        }
         if self.is_known(&order.name) && !crate::seeded::has(crate::seeded::Bug::RunsTwice) {
             self.answer_again(&order.name, now, out);
             return;
@@ -325,6 +329,7 @@ impl Executor {
             OrderKind::Leave => {
                 self.may_leave = true;
             }
+            OrderKind::Expect => {}
             OrderKind::Cancel => self.end_monitor(&order, now, out),
             OrderKind::Recurring => self.begin_recurring(order, now, out),
             OrderKind::Begin | OrderKind::End | OrderKind::Look => {

@@ -204,6 +204,9 @@ pub enum OrderKind {
     /// Nothing is left to be done here: leave.
     #[n(5)]
     Leave,
+    /// Nothing is run, nothing answered: a live migration brings the resource, with this agent and these parameters.
+    #[n(6)]
+    Expect,
 }
 
 impl Message {

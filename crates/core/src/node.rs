@@ -5,6 +5,7 @@
 
 mod drain;
 mod fences;
+mod given_up;
 mod inflow;
 mod local;
 mod pair_order;
@@ -91,6 +92,7 @@ pub struct Node {
     /// Readings of power states for requests.
     checks: BTreeMap<u64, readings::Check>,
     local: local::LocalStop,
+    given_up: Option<given_up::GivenUp>,
     /// An operator has the other one of a pair powered off, which the cluster leaves alone by itself.
     pair_order: Option<pair_order::PairOrder>,
     /// Requests for an admission that wait for the consensus.
@@ -191,6 +193,7 @@ impl Node {
             shown: LogIndex(0),
             show_at: None,
             checks: BTreeMap::new(),
+            given_up: None,
             local: local::LocalStop::left(&start.inventory.remembered, now.mono),
             pair_order: None,
             admissions: BTreeMap::new(),

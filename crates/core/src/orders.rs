@@ -298,3 +298,20 @@ fn uuid(lineage: Lineage, term: Term) -> String {
         low & 0xffff_ffff_ffff
     )
 }
+
+/// What the target of a live migration is told, as often as its source gets this order.
+#[must_use]
+pub fn for_target(
+    state: &ClusterState,
+    action: &Action,
+    order: &Order,
+) -> Option<(NodeName, Order)> {
+    let target = meta_of(action, "migrate_target").filter(|_| action.kind == ActionKind::MigrateTo);
+    let target = crate::facts::member_named(state, target?)?;
+    let notice = Order {
+        kind: OrderKind::Expect,
+        boot: state.boot(target),
+        ..order.clone()
+    };
+    Some((target.clone(), notice))
+}

@@ -99,7 +99,7 @@ pub struct ClusterState {
     #[n(21)]
     #[cbor(default)]
     pub rested_at: LogIndex,
-    /// The configuration that last ended a time in which a node without a quorum went on until it was fenced.
+    /// The configuration that last switched fencing off: who has not heard of it counts on being fenced.
     #[n(22)]
     #[cbor(default)]
     pub stops_since: LogIndex,
@@ -300,7 +300,7 @@ pub struct NodeStatus {
     #[n(23)]
     #[cbor(default)]
     pub detection_ms: u64,
-    /// What it held goes on there without a quorum, since it counts on being fenced (`no-quorum-policy` is `freeze` or `ignore`).
+    /// What it held may go on there without a quorum, since it counts on being fenced.
     #[n(24)]
     #[cbor(default)]
     pub awaits_fencing: bool,
@@ -318,10 +318,18 @@ pub struct NodeStatus {
     #[n(27)]
     #[cbor(default)]
     pub own_detection_ms: u64,
-    /// The last entry that may have ended a reason for it not to stop something, where nobody is fenced: a failure, or a rule.
+    /// The last entry that may have ended a reason for it not to stop something, where nobody is fenced: a failure, a rule, or a lost ticket.
     #[n(28)]
     #[cbor(default)]
     pub unblocked_at: LogIndex,
+    /// The last configuration that gave it less time for something that it has to do until it has stopped all, where nobody is fenced.
+    #[n(29)]
+    #[cbor(default)]
+    pub shortened_at: LogIndex,
+    /// So much longer it may take than is configured, if it has not heard of that; milliseconds.
+    #[n(30)]
+    #[cbor(default)]
+    pub stops_longer_ms: u64,
 }
 
 impl NodeStatus {

@@ -1,5 +1,7 @@
 //! How long operations may take: their timeouts as every place in the configuration that has a say gives them.
 
+use std::collections::BTreeMap;
+
 use crate::budget::OPERATION_TIMEOUT_MS;
 use crate::facts::{failcount_base as base_name, gather};
 use crate::world::{RscIx, World};
@@ -9,12 +11,23 @@ use quorate_model::cib::Cib;
 /// what is done to it. A demotion of what is never promoted takes none.
 #[must_use]
 pub fn together_ms(cib: &Cib, now: i64, operations: &[(&str, &str)]) -> u64 {
+    let each = each_ms(cib, now, operations).into_iter();
+    each.fold(0, u64::saturating_add)
+}
+
+/// The same for each of them by itself.
+#[must_use]
+pub fn each_ms(cib: &Cib, now: i64, operations: &[(&str, &str)]) -> Vec<u64> {
     let world = gather(cib, now);
+    // Of a clone's instances the first one counts.
+    let primitives = (0..world.rscs.len())
+        .rev()
+        .filter(|r| world.is_primitive(*r));
+    let known: BTreeMap<_, RscIx> = primitives
+        .map(|r| (base_name(&world.rscs[r].id), r))
+        .collect();
     let each = operations.iter().map(|(resource, operation)| {
-        let known = |r: &RscIx| {
-            world.is_primitive(*r) && base_name(&world.rscs[*r].id) == base_name(resource)
-        };
-        match (0..world.rscs.len()).find(known) {
+        match known.get(base_name(resource)).copied() {
             Some(r) if *operation == "demote" && !is_promotable(&world, r) => 0,
             Some(r) => {
                 let timeout = world.op_meta(r, operation, 0).remove("timeout");
@@ -24,7 +37,7 @@ pub fn together_ms(cib: &Cib, now: i64, operations: &[(&str, &str)]) -> u64 {
             None => OPERATION_TIMEOUT_MS,
         }
     });
-    each.fold(0, u64::saturating_add)
+    each.collect()
 }
 
 fn is_promotable(world: &World<'_>, r: RscIx) -> bool {

@@ -13,6 +13,7 @@ mod resources;
 mod result;
 mod status;
 
+use crate::Options;
 use crate::nvset;
 use crate::options::ClusterOptions;
 use crate::rule::Facts;
@@ -23,15 +24,25 @@ use std::collections::BTreeMap;
 
 /// Reads everything that the decision rests on.
 pub fn gather(cib: &Cib, now: i64) -> World<'_> {
-    gather_noting(cib, now, None)
+    let options = Options {
+        now,
+        ..Options::default()
+    };
+    gather_for(cib, &options)
+}
+
+/// The same for a decision with these options: Quorate's own rules read some histories otherwise.
+pub(crate) fn gather_for<'c>(cib: &'c Cib, options: &Options) -> World<'c> {
+    gather_noting(cib, options, None)
 }
 
 /// The same with a ledger that notes who changes which score.
-pub(crate) fn gather_noting(
-    cib: &Cib,
-    now: i64,
+pub(crate) fn gather_noting<'c>(
+    cib: &'c Cib,
+    options: &Options,
     ledger: Option<Box<crate::ledger::Ledger>>,
-) -> World<'_> {
+) -> World<'c> {
+    let (now, own_rules) = (options.now, options.own_rules);
     let index = nvset::index(cib);
     let recheck = std::cell::Cell::new(None);
     let facts = Facts::new(now, &recheck);
@@ -103,7 +114,7 @@ pub(crate) fn gather_noting(
         bounds: crate::placement::Bounds::default(),
         notifies: Vec::new(),
         owed: Vec::new(),
-        own_rules: false,
+        own_rules,
         given_up: Vec::new(),
         leaned_on: Vec::new(),
         to_probe: BTreeMap::new(),

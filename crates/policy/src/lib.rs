@@ -72,6 +72,8 @@ pub struct Options {
     /// - What cannot start since it is colocated with something that cannot holds up what is ordered after it.
     /// - What cannot be stopped keeps all from being stopped that it needs, also through groups and other resources.
     /// - Nothing starts on top of what has failed and is left alone. Pacemaker takes that for active.
+    /// - What was found dead is restarted, also when its `failure-timeout` has passed before anybody could. Pacemaker takes it for active
+    ///   until its monitor has failed once more.
     pub own_rules: bool,
     /// Where resources are probed although the configuration keeps the cluster from it.
     pub to_probe: Vec<ToProbe>,
@@ -112,7 +114,7 @@ pub fn schedule(cib: &Cib, options: &Options) -> plan::Plan {
 #[must_use]
 pub fn decide(cib: &Cib, options: &Options) -> plan::Plan {
     emit::plan(&settled(options, || {
-        let mut facts = facts::gather(cib, options.now);
+        let mut facts = facts::gather_for(cib, options);
         facts.may_rest = true;
         facts
     }))
@@ -166,7 +168,7 @@ pub(crate) fn decided<'c>(
 /// The whole pipeline with the ledger open.
 pub(crate) fn run_noting<'c>(cib: &'c Cib, options: &Options) -> world::World<'c> {
     settled(options, || {
-        facts::gather_noting(cib, options.now, Some(Box::default()))
+        facts::gather_noting(cib, options, Some(Box::default()))
     })
 }
 

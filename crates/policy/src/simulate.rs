@@ -108,7 +108,7 @@ fn execution_date(cib: &Cib) -> Option<i64> {
 #[must_use]
 pub fn simulate(cib: &Cib, request: &Request) -> Simulation {
     let mut answer = Answer::new(cib, request);
-    let now: World<'_> = facts::gather(cib, request.options.now);
+    let now: World<'_> = facts::gather_for(cib, &request.options);
     answer.status_now(&now);
     // What was gathered for the status is what the decision begins with, unless something happens in between.
     let (cib, now) = match &request.changed {
@@ -117,7 +117,7 @@ pub fn simulate(cib: &Cib, request: &Request) -> Simulation {
             answer.modifications(&changed.told);
             (
                 &changed.cib,
-                facts::gather(&changed.cib, request.options.now),
+                facts::gather_for(&changed.cib, &request.options),
             )
         }
         None => (cib, now),
@@ -148,7 +148,7 @@ pub fn simulate(cib: &Cib, request: &Request) -> Simulation {
         let mut after = cib.clone();
         let steps = execute::execute(&world, &mut after, &request.failing, &BTreeSet::new());
         answer.steps(&steps);
-        let mut revised = facts::gather(&after, request.options.now);
+        let mut revised = facts::gather_for(&after, &request.options);
         // What was under way is not shown of a status that the plan has been carried out on.
         for rsc in &mut revised.rscs {
             rsc.pending_action = None;

@@ -177,7 +177,6 @@ impl<'c> World<'c> {
     /// Takes over what the caller wants.
     pub(crate) fn heed(&mut self, options: &crate::Options) {
         self.owed.clone_from(&options.owed);
-        self.own_rules = options.own_rules;
         for wanted in &options.to_probe {
             if let Some(n) = self.find_node(&wanted.node) {
                 let names = self.to_probe.entry(n).or_default();

@@ -182,6 +182,8 @@ pub struct Machine {
     pub supported: Time,
     /// When it sent the youngest of its questions that each of the others has answered so.
     pub supported_by: BTreeMap<Host, Time>,
+    /// For how long it has been answered so by each of the others since that one began, without the silences between.
+    pub in_touch: BTreeMap<Host, Time>,
     /// The last moment at which a fault touched it, or cut it off.
     pub disturbed: Time,
     /// The last moment at which it could not talk to each of the others.

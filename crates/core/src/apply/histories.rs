@@ -31,6 +31,11 @@ pub(super) fn forget(
         let is_held = holders
             .get(id)
             .is_some_and(|nodes| nodes.contains_key(node));
+        if is_held && facts::is_blind(record) {
+            // Until the next look says more, its node is not taken to stop it (`cut_off::staying`).
+            record.operations.retain(|key, _| key.ends_with("_last_0"));
+            return true;
+        }
         let stays = is_held && (is_away || !configured.contains(owed::base(id)));
         if stays {
             forget_failure(id, record);

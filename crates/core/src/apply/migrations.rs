@@ -57,6 +57,25 @@ fn is_well(report: &Report) -> bool {
     matches!(report.result.outcome, Outcome::Exited(rc) if undegraded(rc) == 0)
 }
 
+/// Whether it is to be started where a live migration may have brought it, and nobody has looked since. The start would find it running, and
+/// the history would have the start's parameters for those that it runs with.
+pub(super) fn may_have_arrived(state: &ClusterState, intent: &Intent) -> bool {
+    let nodes = state.holders.get(&intent.resource);
+    let holder = nodes.and_then(|nodes| nodes.get(&intent.node));
+    intent.source.is_none() && holder.is_some_and(|holder| holder.source.is_some())
+}
+
+/// The source ends its monitors when it is told to send the resource away. If that stays after all they have to be ordered anew.
+pub(super) fn monitors_end(state: &mut ClusterState, intent: &Intent) {
+    let source = intent.source.as_ref();
+    let status = source.and_then(|source| state.nodes.get_mut(source));
+    if let Some(record) = status.and_then(|status| status.resources.get_mut(&intent.resource)) {
+        let failure = format!("{}_last_failure_0", intent.resource);
+        let operations = &mut record.operations;
+        operations.retain(|key, known| known.interval_ms == 0 || *key == failure);
+    }
+}
+
 /// The digests of what an intent is about to bring.
 pub(super) fn brings(state: &ClusterState, intent: &Intent) -> Option<Box<Digests>> {
     let source = intent.source.as_ref()?;

@@ -224,7 +224,8 @@ pub(super) fn node_lost(
     let undeviced_at = state.node(&node).map(|status| status.undeviced_at);
     let had_device = !devices::levels(state, &node).is_empty() || heard < undeviced_at;
     let has_heard = heard >= Some(state.stops_since);
-    let goes_on = facts::goes_on_until_fenced(state) || !has_heard;
+    // What it stops while it counts on being fenced is up to `no-quorum-policy`, `requires`, and much else.
+    let goes_on = facts::is_fencing_enabled(state) || !has_heard;
     let awaits_fencing = !held.is_empty() && goes_on;
     let Some(status) = state.nodes.get_mut(&node) else {
         return void("the node is not known");
@@ -250,6 +251,9 @@ pub(super) fn node_lost(
     status.left_alone = left_alone;
     status.awaits_fencing = awaits_fencing;
     status.detection_ms = detection_ms;
+    if heard >= Some(status.shortened_at) {
+        status.stops_longer_ms = 0;
+    }
     vec![Change::Node(node)]
 }
 

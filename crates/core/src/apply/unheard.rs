@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use quorate_model::cib::Configuration;
+use quorate_model::cib::{Cib, Configuration, Constraint};
 
 use super::owed;
 use crate::ids::{LogIndex, NodeName};
 use crate::state::{
     ClusterState, DETECTIONS_MAX, EarlierDetection, MANAGED_SINCE_MAX, NodeStatus, Presence,
 };
-use crate::{document, facts};
+use crate::{cut_off, document, facts};
 
 /// Notes what ended with the configuration before: whoever is cut off just now goes by it still.
 pub(super) fn ended(state: &mut ClusterState, index: LogIndex, before: &Configuration) {
@@ -19,10 +19,66 @@ pub(super) fn ended(state: &mut ClusterState, index: LogIndex, before: &Configur
     }
     rests_end(state, index, before);
     if !facts::is_fencing_enabled(state) {
-        let had_rule = may_rest_by_rule(before);
+        let keeps_orphans = ["stop-removed-resources", "stop-orphan-resources"]
+            .into_iter()
+            .filter_map(|name| document::option(before, name))
+            .any(|value| !document::is_true(value));
+        let is_revoked = |id| !state.tickets.get(id).is_some_and(|it| it.granted);
+        let had_reason =
+            keeps_orphans || may_rest_by_rule(before) || freezing(before).any(is_revoked);
         let nodes = state.nodes.values_mut();
-        for status in nodes.filter(|status| had_rule || has_failure(status)) {
+        for status in nodes.filter(|status| had_reason || has_failure(status)) {
             status.unblocked_at = index;
+        }
+    }
+}
+
+/// Notes that a ticket is granted: what its loss has frozen stays so on a node that does not hear of it.
+pub(super) fn granted(state: &mut ClusterState, index: LogIndex, ticket: &str) {
+    if freezing(&state.configuration).any(|id| id == ticket) {
+        for status in state.nodes.values_mut() {
+            status.unblocked_at = index;
+        }
+    }
+}
+
+/// The tickets without which something is neither stopped nor looked after.
+fn freezing(configuration: &Configuration) -> impl Iterator<Item = &str> {
+    let constraints = configuration.constraints.iter();
+    constraints.filter_map(|constraint| match constraint {
+        Constraint::Ticket(needs) if needs.loss_policy.as_deref() == Some("freeze") => {
+            Some(needs.ticket.as_str())
+        }
+        _ => None,
+    })
+}
+
+/// Notes how much longer each node may take to stop what it holds if it goes by the timeouts of the configuration before.
+pub(super) fn timeouts_end(
+    state: &mut ClusterState,
+    index: LogIndex,
+    before: Configuration,
+    wall_ms: i64,
+) {
+    if facts::is_fencing_enabled(state) || state.holders.is_empty() {
+        return;
+    }
+    let (mut nodes, mut operations) = (Vec::new(), Vec::new());
+    for node in state.nodes.keys() {
+        operations.extend(cut_off::operations(state, node));
+        nodes.resize(operations.len(), node.clone());
+    }
+    let [before, now] = [before, state.configuration.clone()].map(|configuration| {
+        let cib = Cib {
+            configuration,
+            ..Cib::default()
+        };
+        quorate_policy::duration::each_ms(&cib, wall_ms / 1_000, &operations)
+    });
+    for (node, (before, now)) in nodes.iter().zip(before.into_iter().zip(now)) {
+        if let Some(status) = state.nodes.get_mut(node).filter(|_| before > now) {
+            status.stops_longer_ms = status.stops_longer_ms.saturating_add(before - now);
+            status.shortened_at = index;
         }
     }
 }

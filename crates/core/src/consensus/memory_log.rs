@@ -152,6 +152,13 @@ impl MemoryLog {
         self.entries.get(usize::try_from(offset).ok()?)
     }
 
+    /// The term of that entry, if the log has it or its snapshot ends with it.
+    #[must_use]
+    pub fn term_at(&self, index: u64) -> Option<u64> {
+        let of_snapshot = (index == self.snapshot_index()).then(|| self.snapshot_term());
+        self.entry(index).map(|entry| entry.term).or(of_snapshot)
+    }
+
     /// Entries after an index.
     pub fn after(&self, index: u64) -> impl Iterator<Item = &Entry> {
         let skip = index.saturating_sub(self.base.0);

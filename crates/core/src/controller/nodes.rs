@@ -331,7 +331,7 @@ impl Controller {
                 (Some(_), Presence::Unseen) => return Some(format!("{name} is joining")),
                 (Some(_), _) => {}
                 (None, _) if is_rival(world, name) => {
-                    return Some(format!("{name} leads alone, too, in another lineage"));
+                    return Some(format!("{name} goes on in another lineage"));
                 }
                 (None, _) if doubts(world, name) => {
                     return Some(format!("{name} was not seen since this node started alone"));
@@ -399,7 +399,7 @@ fn gone_after(world: &World<'_>, name: &NodeName, loss: &mut Loss) -> Option<u64
 
 /// How long after its loss a node that nobody fences has stopped what takes so long to stop. It may not have heard that nobody fences it any more.
 fn unfenced_ms(detection_ms: u64, stop_ms: u64) -> u64 {
-    on_any_clock((1 + PATIENCE) * detection_ms + stop_ms)
+    on_any_clock(stop_ms.saturating_add((1 + PATIENCE) * detection_ms))
 }
 
 /// What runs on there when that time is over. A watchdog or a device makes an end of all that is not to be left alone.
@@ -419,7 +419,7 @@ fn staying(world: &World<'_>, name: &NodeName) -> Vec<String> {
 
 /// So long it takes until this time has passed on the slowest clock, milliseconds.
 fn on_any_clock(ms: u64) -> u64 {
-    ms + ms * DRIFT_PERMILLE / 1_000 + 1
+    ms.saturating_add(ms.saturating_mul(DRIFT_PERMILLE) / 1_000 + 1)
 }
 
 /// Nobody else votes.
@@ -428,12 +428,11 @@ fn leads_alone(world: &World<'_>) -> bool {
     members.all(|(name, record)| name == world.name || record.role != MemberRole::Voter)
 }
 
-/// Of two that both lead alone neither has more right than the other. An operator had one of them go on: to power that off would
+/// Of two lineages neither has more right than the other, whatever majority it has. An operator had one of them go on: to power that off would
 /// end the service that he started there, and to start anything beside it would destroy it. He decides between them.
 pub(super) fn is_rival(world: &World<'_>, name: &NodeName) -> bool {
     let contact = world.contacts.get(name);
     contact.is_some_and(|contact| contact.is_foreign)
-        && leads_alone(world)
         && !crate::seeded::has(crate::seeded::Bug::RivalFenced)
 }
 
@@ -473,26 +472,12 @@ pub(super) fn is_undead(state: &ClusterState, name: &NodeName, incarnation: Inca
     })
 }
 
-/// The longest that a node may take to stop all that it may be running, one after the other. What was just starting
-/// there ends its start first.
+/// The longest that a node may take to stop all that it may be running, one after the other.
 pub(super) fn stop_time(world: &World<'_>, node: &NodeName) -> u64 {
-    let mut operations = Vec::new();
-    for (resource, nodes) in &world.state.holders {
-        let Some(holder) = nodes.get(node) else {
-            continue;
-        };
-        let resource = resource.as_str();
-        if holder.is_open {
-            operations.push((resource, "start"));
-        }
-        // After a cleanup the node looks at it before it stops it.
-        let status = world.state.node(node);
-        if status.is_none_or(|status| !status.resources.contains_key(resource)) {
-            operations.push((resource, "monitor"));
-        }
-        operations.extend([(resource, "demote"), (resource, "stop")]);
-    }
+    let operations = crate::cut_off::operations(world.state, node);
     let wall_ms = world.now.wall_ms;
     let cib = facts::cib(world.state, facts::Quorum::Has, wall_ms);
+    let unheard_ms = world.state.node(node).map_or(0, |it| it.stops_longer_ms);
     quorate_policy::duration::together_ms(&cib, wall_ms / 1_000, &operations)
+        .saturating_add(unheard_ms)
 }

@@ -299,7 +299,7 @@ impl Controller {
                 };
                 if is_rival(world, target) {
                     runner.set(id, Step::Failed);
-                    runner.abort("it leads alone, too, in another lineage");
+                    runner.abort("it goes on in another lineage");
                     continue;
                 }
                 self.fencing.insert(target.clone());
@@ -469,6 +469,9 @@ pub(super) fn dispatch(
             let overdue = world.now.mono.plus(order.call.timeout_ms + ANSWER_GRACE_MS);
             let sent = world.now.mono;
             let is_leave = order.kind == crate::message::OrderKind::Leave;
+            if let Some((target, notice)) = orders::for_target(world.state, action, &order) {
+                batches.entry(target).or_default().push(notice);
+            }
             batches.entry(node).or_default().push(order);
             // Whoever may leave does not answer: its going is seen in the log.
             let step = if is_leave {

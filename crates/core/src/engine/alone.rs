@@ -64,9 +64,12 @@ impl Engine {
         if !self.is_only_voter() || self.is_removed {
             return;
         }
-        let is_old = answer.applied > self.consensus.log().last();
+        let log = self.consensus.log();
+        let is_old = answer.applied > log.last();
         if self.consensus.role().leads {
-            if is_old {
+            // It may have written as much itself since it started.
+            let terms = answer.applied_term.zip(log.term_at(answer.applied));
+            if is_old || terms.is_some_and(|(theirs, own)| theirs != own) {
                 self.log(
                     LogLevel::Error,
                     format!(

@@ -237,6 +237,7 @@ impl Engine {
             addresses: self.moved_to().filter(|_| role.leader == id),
             applied: self.consensus.applied(),
             writing_ms: self.writing_ms(),
+            applied_term: self.consensus.log().term_at(self.consensus.applied()),
         };
         self.send(from, Some(link), Body::Answer(answer));
     }

@@ -56,6 +56,13 @@ impl Running {
         call
     }
 
+    /// A live migration is to bring it. What is ordered when it has arrived may be of another configuration.
+    pub(super) fn expects(&mut self, call: &AgentCall) {
+        if !self.calls.contains_key(&call.resource) {
+            self.remember(call);
+        }
+    }
+
     /// Whether a look found nothing where the resource was started, or could not look, while the configuration now names another place or
     /// agent: it is looked for there, too.
     pub(super) fn is_elsewhere(&mut self, order: &Order, result: &AgentResult) -> bool {

@@ -6,7 +6,7 @@ use quorate_model::cib::{AttributeSet, Configuration, Node, Primitive};
 
 use crate::document;
 use crate::ids::NodeName;
-use crate::state::{ClusterState, NodeStatus, OpRecord, Presence};
+use crate::state::{ClusterState, NodeStatus, OpRecord, Presence, ResourceRecord};
 
 use super::{is_fencing_enabled, set_meta};
 
@@ -61,13 +61,6 @@ pub fn left_alone(configuration: &Configuration) -> BTreeSet<&str> {
     alone.map(|(primitive, _)| primitive.id.as_str()).collect()
 }
 
-/// Who has lost its quorum stops nothing then: it counts on being fenced (`no-quorum-policy`).
-#[must_use]
-pub fn goes_on_until_fenced(state: &ClusterState) -> bool {
-    let policy = state.option("no-quorum-policy");
-    matches!(policy, Some("freeze" | "ignore")) && is_fencing_enabled(state)
-}
-
 /// Whether what a lost node held may go on there for ever, and no device is to end it: it was cut off in maintenance, or counts on a
 /// fencing that was switched off since. Nobody but an operator can tell when it is over.
 #[must_use]
@@ -88,18 +81,23 @@ pub fn cannot_look(rc: i32) -> bool {
     matches!(rc, NOT_INSTALLED | INVALID)
 }
 
-/// What ran on nodes where it is not installed any more. Agents look for the program first, so this does not tell whether it has stopped: a
+/// Whether the last that was done with a resource was such a probe.
+#[must_use]
+pub fn is_blind(record: &ResourceRecord) -> bool {
+    let known = record.operations.iter();
+    let mut last = known.filter(|(key, _)| key.ends_with("_last_0"));
+    last.any(|(_, last)| last.operation == "monitor" && cannot_look(last.rc))
+}
+
+/// What ran on nodes where it is not installed any more, or its agent refuses the parameters. Agents look for the program first, so this does not tell whether it has stopped: a
 /// database goes on when its package is removed.
-fn not_installed(state: &ClusterState) -> impl Iterator<Item = (&NodeName, &str)> {
+fn out_of_sight(state: &ClusterState) -> impl Iterator<Item = (&NodeName, &str)> {
     let holders = state.holders.iter();
     let holders = holders.flat_map(|(id, nodes)| nodes.iter().map(move |of| (id.as_str(), of)));
     holders.filter_map(|(id, (node, holder))| {
         let status = state.node(node)?;
-        let known = &status.resources.get(id)?.operations;
-        let mut last = known.iter().filter(|(key, _)| key.ends_with("_last_0"));
-        let is_missing = last.any(|(_, last)| last.operation == "monitor" && cannot_look(last.rc));
         let is_settled = status.presence == Presence::Online && !holder.is_open;
-        (is_settled && is_missing).then_some((node, id))
+        (is_settled && is_blind(status.resources.get(id)?)).then_some((node, id))
     })
 }
 
@@ -113,7 +111,7 @@ pub fn left_running(state: &ClusterState) -> Vec<(&NodeName, &str)> {
     let away = state.nodes.iter().filter(|(_, status)| is_away(status));
     let mut held: Vec<(&NodeName, &str)> = away
         .flat_map(|(node, _)| state.held_by(node).map(move |id| (node, id)))
-        .chain(not_installed(state))
+        .chain(out_of_sight(state))
         .collect();
     if !held.is_empty() {
         let anonymous = crate::orders::anonymous(&state.configuration);

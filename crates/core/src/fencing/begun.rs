@@ -142,9 +142,14 @@ impl Notes {
 
 /// One of two votes, or the only one: whoever is left has no leader that would look after it.
 fn is_of_pair(state: &ClusterState, node: &NodeName) -> bool {
+    votes_among(state, node, 2)
+}
+
+/// It is one of so many voters, or of fewer.
+fn votes_among(state: &ClusterState, node: &NodeName, voters: usize) -> bool {
     let votes = |member: &&Member| member.role == MemberRole::Voter;
     let is_voter = state.members.get(node).as_ref().is_some_and(votes);
-    is_voter && state.members.values().filter(votes).count() <= 2
+    is_voter && state.members.values().filter(votes).count() <= voters
 }
 
 /// Only a leader's plans want it, and this node leads no more, or may have stood still and have a successor. That one has seen to it, and the
@@ -224,7 +229,8 @@ impl FencingCoordinator {
     /// Another node has this one switch a machine off; of a pair that may be its own, and then nobody else is left.
     pub fn runs_for(&mut self, call: &AgentCall, boot: Boot, context: &Context<'_>) {
         let target = call.target.as_deref().map(NodeName::from);
-        let Some(target) = target.filter(|target| is_of_pair(context.state, target)) else {
+        // A third one may be removed before a slow device has acted.
+        let Some(target) = target.filter(|target| votes_among(context.state, target, 3)) else {
             return;
         };
         let begun = Begun {

@@ -295,6 +295,9 @@ impl Node {
                 self.executor
                     .recorded(incarnation.session, *upto, next, out);
             }
+            if matches!(change, Change::Node(node) if *node == self.name) {
+                self.note_own_presence();
+            }
             if let Change::Fencing(node) = change {
                 if let Some(record) = self.state.fencing.back()
                     && record.outcome == FenceOutcome::Confirmed(Evidence::Operator)

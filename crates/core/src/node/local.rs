@@ -99,9 +99,7 @@ impl Node {
         if self.must_hold(since) {
             return;
         }
-        let held = self.held_here();
-        let is_left_alone = |id: &String| facts::is_left_alone(&self.state, &self.name, id);
-        if held.iter().all(is_left_alone) {
+        if self.leaves_all_alone(&self.state_to_end_by()) {
             // When it is back it hears of the maintenance's end before it has a lease.
             if let Some(wait) = &mut self.local.wait {
                 wait.since_ms = now.0;
@@ -137,6 +135,13 @@ impl Node {
             self.plan_locally();
         }
         self.drive_locally(out);
+    }
+
+    /// It holds nothing but what the operator wants left alone.
+    pub(super) fn leaves_all_alone(&self, state: &ClusterState) -> bool {
+        let held = self.held_here();
+        held.iter()
+            .all(|id| facts::is_left_alone(state, &self.name, id))
     }
 
     /// Since when this node has done without a lease.
@@ -346,7 +351,7 @@ impl Node {
 
     /// The state as this node must act on it alone, with what was begun here, whether the log has it yet or not.
     fn state_alone(&self) -> ClusterState {
-        let mut alone = cut_off::state_of(&self.state, &self.name);
+        let mut alone = cut_off::state_of(&self.state_to_end_by(), &self.name);
         let Some(node) = alone.nodes.get_mut(&self.name) else {
             return alone;
         };

@@ -251,6 +251,24 @@ impl Node {
                 "recover on a node that votes; where none is left: quorate init on a new one, and apply a backup there",
             )));
         }
+        if own.is_some_and(|own| own.is_witness) {
+            return Err(Box::new(refused(
+                "this node is a witness: alone it runs nothing, and can let nobody join",
+                "recover on a server; where none is left, or this node's configuration is newer: quorate backup FILE here, and \
+                 quorate restore FILE there (on a new one after quorate init)",
+            )));
+        }
+        let mut contacts = self.contacts.iter();
+        if let Some((name, _)) = contacts.find(|(name, it)| it.is_foreign && lost.contains(*name)) {
+            return Err(Box::new(refused(
+                &format!(
+                    "{name} answers, from another lineage: it is not off, and may be running the services"
+                ),
+                &format!(
+                    "choose one of the two: to keep {name}, `quorate leave --wipe` here and join it; to keep this node, power {name} off first"
+                ),
+            )));
+        }
         let answering = self
             .state
             .members

@@ -108,12 +108,8 @@ impl Node {
     /// No device can confirm that this node is off: others wait for its lease and its watchdog. Not where it holds nothing, or
     /// is to leave all of it alone.
     fn is_recovered_by_lease(&self) -> bool {
-        if !devices::levels(&self.state, &self.name).is_empty() {
-            return false;
-        }
-        let held = self.held_here();
-        let is_left_alone = |id: &String| facts::is_left_alone(&self.state, &self.name, id);
-        !held.iter().all(is_left_alone)
+        let state = self.state_to_end_by();
+        devices::levels(&state, &self.name).is_empty() && !self.leaves_all_alone(&state)
     }
 
     /// Whether others go on with what runs here when this node is gone without a word. Of a pair only a power-off that was read back

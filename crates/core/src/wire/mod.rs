@@ -152,6 +152,9 @@ pub struct Answer {
     #[n(7)]
     #[cbor(default)]
     pub writing_ms: u64,
+    /// The term of the entry at `applied`.
+    #[n(8)]
+    pub applied_term: Option<u64>,
 }
 
 /// A part of a snapshot.

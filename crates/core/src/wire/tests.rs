@@ -157,6 +157,7 @@ fn frames_and_messages_come_back_the_same() {
             addresses: Some(vec!["n1:3".to_owned()]),
             applied: 4,
             writing_ms: 5,
+            applied_term: Some(6),
         }),
         Body::Raft(append()),
         Body::Manager(vec![1; 100]),

@@ -120,7 +120,7 @@ impl<'c> World<'c> {
         ) {
             return;
         }
-        let expired = self.expired(&h);
+        let expired = self.expired(&h) && !self.is_dead_still(&h);
         self.remap(&mut h, on_fail, expired);
         if expired && h.expected() != h.op.rc && h.rc != h.expected() {
             if interval_ms == 0 {
@@ -203,6 +203,20 @@ impl<'c> World<'c> {
             node,
             key: h.history_key().to_owned(),
         });
+    }
+
+    /// A monitor has found it dead, and nothing was done about that since: it has not come back to life by the passing of time.
+    fn is_dead_still(&mut self, h: &Result_<'c>) -> bool {
+        let was_found_dead = h.interval_ms > 0 && h.op.rc == rc::NOT_RUNNING;
+        if !(self.own_rules && was_found_dead && self.rscs[h.r].managed) {
+            return false;
+        }
+        let is_last = self.history_at(h.r, h.n).is_some_and(|at| {
+            let known = &self.cib.status.nodes[at.node_state].resources[at.resource].operations;
+            known.iter().all(|other| other.call_id <= h.op.call_id)
+        });
+        let meta = self.op_meta(h.r, &h.op.operation, h.interval_ms);
+        is_last && self.on_fail(h.r, &h.op.operation, h.interval_ms, &meta) == OnFail::Restart
     }
 
     /// Whether a result is older than failures are remembered; schedules forgetting where it is due.

@@ -4,6 +4,8 @@ use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use quorate_core::state::ClusterState;
+use quorate_model::crm::MASK;
 use serde_json::json;
 
 use crate::configure::{Current, backups, write_private};
@@ -39,6 +41,13 @@ pub fn run(args: Args, context: &Context) -> Result {
         not_onto_a_screen(std::io::stdout().is_terminal())?;
     }
     let current = Current::fetch(context)?;
+    can_be_restored(&current.state, context.remote.is_some())?;
+    if !current.local.has_quorum {
+        eprintln!(
+            "warning: {} has no quorum: the others may have a newer configuration",
+            current.local.name
+        );
+    }
     let document = &current.state.document;
     let text = &document.text;
     match args.file {
@@ -58,6 +67,23 @@ pub fn run(args: Args, context: &Context) -> Result {
         }
     }
     Ok(Exit::Done)
+}
+
+/// What would not bring a lost cluster back must not take the place of an earlier backup.
+fn can_be_restored(state: &ClusterState, is_remote: bool) -> Result<()> {
+    if state.members.is_empty() {
+        return Err(Error::new(
+            "this node has not got the cluster's configuration yet",
+            "make the backup on another node, or wait until this one has caught up (quorate status)",
+        ));
+    }
+    if is_remote && state.document.text.contains(MASK) {
+        return Err(Error::new(
+            "this certificate is shown no passwords, and a backup without them cannot be restored",
+            "use one of the role `configure`, or make the backup on a node; to keep the rest: quorate show",
+        ));
+    }
+    Ok(())
 }
 
 /// A backup has the passwords of fence devices and databases in it: a terminal shows them, and keeps them.
@@ -81,6 +107,16 @@ fn date(replaced: SystemTime) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn what_is_empty_or_masked_is_no_backup() {
+        let mut state = ClusterState::default();
+        assert!(can_be_restored(&state, false).is_err());
+        state.members.insert("n1".into(), Default::default());
+        assert!(can_be_restored(&state, true).is_ok());
+        state.document.text = format!("primitive f stonith:fence_ipmilan params password={MASK}");
+        assert!(can_be_restored(&state, true).is_err());
+    }
 
     #[test]
     fn passwords_are_not_written_to_a_terminal() {

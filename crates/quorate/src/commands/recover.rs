@@ -104,7 +104,7 @@ fn warning(state: &ClusterState, local: &LocalView, lost: &[NodeName]) -> String
     format!(
         "Node `{}` goes on ALONE, under a new lineage, without: {}.\n\
          What could be lost: every change that a majority had and this node does not. The last entry of its log is of term {}, \
-         number {}. Compare it with the other survivors' (`quorate status --json` there, \"last_entry\"): run this where the term is \
+         number {}. Compare it with the other survivors' (`quorate status --json` there, \"last_entry\"): run this on the server where the term is \
          greatest, and among those with the same term where the number is.{running}{others}\n\
          The named nodes leave the cluster for ever; their disks must be wiped before they join again.",
         local.name,

@@ -510,6 +510,12 @@ fn without_majority(state: &ClusterState, local: &LocalView) -> Option<Blocked> 
         let names: Vec<&str> = names.iter().map(|name| name.0.as_str()).collect();
         names.join(between)
     };
+    let own = state.members.get(&NodeName::from(local.name.as_str()));
+    let without_them = if own.is_some_and(|own| own.is_witness || own.is_remote) {
+        "quorate recover on a server; where none is left, quorate backup here, and quorate init and restore on a new one".to_owned()
+    } else {
+        format!("quorate recover --lost {}", list(&all_silent, " --lost "))
+    };
     Some(Blocked {
         what: "the whole cluster".to_owned(),
         why: format!(
@@ -517,8 +523,7 @@ fn without_majority(state: &ClusterState, local: &LocalView) -> Option<Blocked> 
             list(&silent, ", ")
         ),
         way_out: format!(
-            "start their daemons or machines; only if they are gone for good: quorate recover --lost {}",
-            list(&all_silent, " --lost ")
+            "start their daemons or machines; only if they are gone for good: {without_them}"
         ),
     })
 }

@@ -32,7 +32,10 @@ fn may_be_alone(truth: &Truth, host: Host) -> bool {
             let is_new = truth.now.saturating_sub(machine.began) < VOTING_TIME;
             let supported = supported_by.get(&other).copied().unwrap_or(0);
             let votes = machine.daemon && !machine.is_remote && !machine.has_left;
-            !votes || is_new || machine.began + CATCHING_UP > supported
+            let in_touch = truth.machines[host.0].in_touch.get(&other);
+            let has_hardly_met = machine.began + CATCHING_UP > supported
+                || in_touch.is_some_and(|time| *time < CATCHING_UP);
+            !votes || is_new || has_hardly_met
         })
 }
 

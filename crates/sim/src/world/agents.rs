@@ -393,7 +393,9 @@ impl World<'_> {
         let stage = self.truth.stage(host, resource);
         let machine = &mut self.truth.machines[host.0];
         let stages = &mut machine.stages;
-        let is_taken = run.works && matches!(run.call.action.as_str(), "start" | "reload-agent");
+        // A start of what runs already changes nothing.
+        let starts = run.call.action == "start" && stage == Stage::Starting;
+        let is_taken = run.works && (starts || run.call.action == "reload-agent");
         if is_taken && let Some(revision) = revision(&run.call) {
             machine.revisions.insert(resource.to_owned(), revision);
         }

@@ -21,7 +21,7 @@ use crate::machine::{Daemon, DiskLog, Held};
 use crate::network::{LINKS, Lane, Sent, Wire};
 use crate::rng::{Rate, mix};
 use crate::scenario::Moment;
-use crate::time::MS;
+use crate::time::{MS, SECOND};
 use crate::truth::{Fact, Host};
 
 /// Others dial a daemon that is gone so often, and every so often: half a detection time.
@@ -468,9 +468,16 @@ impl World<'_> {
         if let Some((_, at)) = asked
             && (answer.lease_ms.is_some() || answer.follows_term > 0)
         {
+            let began = self.truth.machines[by.0].began;
             let machine = &mut self.truth.machines[host.0];
             machine.supported = machine.supported.max(*at);
             let supported = machine.supported_by.entry(by).or_default();
+            let in_touch = machine.in_touch.entry(by).or_default();
+            match at.saturating_sub(*supported) {
+                _ if *supported < began => *in_touch = 0,
+                since @ ..SECOND => *in_touch += since,
+                _ => {}
+            }
             *supported = (*supported).max(*at);
         }
     }

@@ -118,7 +118,7 @@ pub struct Cluster {
     /// Who led in each term of a lineage.
     leaders: BTreeMap<(Lineage, u64), NodeName>,
     /// What was committed at each index of a lineage, by anybody.
-    committed: BTreeMap<(Lineage, u64), Vec<u8>>,
+    pub committed: BTreeMap<(Lineage, u64), Vec<u8>>,
     next_tag: u64,
 }
 

@@ -203,11 +203,24 @@ fn an_old_disk_that_was_the_only_voter_gives_its_vote_to_who_knows_more() {
 /// Nobody answered when it started. As soon as one does that knows more, it ends.
 #[test]
 fn an_old_disk_that_leads_already_ends_when_it_hears_of_a_newer_one() {
+    for written in [0, 50] {
+        an_old_disk_ends_after(written);
+    }
+}
+
+fn an_old_disk_ends_after(written: u8) {
     let (mut cluster, first, second, image) = once_alone(940);
     cluster.stop(&first);
     cluster.stop(&second);
     comes_back_with(&mut cluster, &first, &image);
     cluster.run_until("its lead", 2_000, |c| c.is_alone(&first));
+    // Two histories, of which nobody can know yet.
+    let applied = cluster.nodes[&first].applied;
+    cluster.committed.retain(|(_, index), _| *index <= applied);
+    for n in 0..written {
+        cluster.commit(&first, &[n, n]);
+    }
+    cluster.committed.retain(|(_, index), _| *index <= applied);
     cluster.power_on(&second);
     cluster.run_until("its end", 1_000, |c| !leads(c, &first));
     cluster.run(5_000);

@@ -450,9 +450,9 @@ fn nobody_counts_on_a_watchdog_because_the_device_was_deleted() {
     );
 }
 
-/// Who is lost does not hear that fencing was switched off: it waits for its own, and stops late.
+/// Who is lost does not hear that fencing was switched off: it waits for its own, and stops late, if at all.
 #[test]
-fn fencing_switched_off_after_a_loss_leaves_the_lost_node_time_to_stop() {
+fn fencing_switched_off_after_a_loss_needs_an_operator_to_vouch() {
     let mut cluster = three("");
     cluster.dead_bmcs.insert("st1".to_owned());
     // All the time that it has.
@@ -469,6 +469,9 @@ fn fencing_switched_off_after_a_loss_leaves_the_lost_node_time_to_stop() {
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     // The harness ends the test where a resource is active twice.
     cluster.run(120_000);
+    assert!(cluster.active_on("n2").is_empty());
+    cluster.cut("n1");
+    super::unfenced::confirms(&mut cluster, "n1");
     assert_eq!(cluster.active_on("n2"), ["db"]);
 }
 

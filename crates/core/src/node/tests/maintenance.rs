@@ -387,6 +387,12 @@ fn nothing_is_promoted_beside_a_promoted_instance_that_nobody_can_look_at() {
 /// The node stops nothing that it cannot look at, whatever an operator has had forgotten before it was missed.
 #[test]
 fn what_is_not_installed_is_not_taken_to_stop_when_its_node_is_cut_off() {
+    for has_heard in [false, true] {
+        is_cut_off_with_what_is_not_installed(has_heard);
+    }
+}
+
+fn is_cut_off_with_what_is_not_installed(has_heard: bool) {
     let text = "primitive db ocf:heartbeat:mysql op monitor interval=10s\nproperty stonith-enabled=false\n";
     let mut cluster = Cluster::new(&["n1", "n2", "n3"], text);
     cluster.run(1_000);
@@ -399,9 +405,15 @@ fn what_is_not_installed_is_not_taken_to_stop_when_its_node_is_cut_off() {
     }
     maintenance(&mut cluster, Switch::Off, None);
     cluster.run(5_000);
-    cluster.cut_off.insert("n1".to_owned());
+    if !has_heard {
+        super::unfenced::hears_no_more(&mut cluster, "n1");
+    }
+    cluster.lost_orders.insert("db monitor n1".to_owned());
     let (node, who) = (Some("n1".into()), String::new());
     cluster.ask("n2", Request::Reprobe { node, who });
+    if has_heard {
+        super::unfenced::hears_no_more(&mut cluster, "n1");
+    }
     super::unfenced::is_lost(&mut cluster, "n1");
     // The harness ends the test if the database is active twice.
     cluster.run(400_000);

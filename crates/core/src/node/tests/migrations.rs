@@ -2,7 +2,7 @@
 //! source is done, or off. The harness fails on a second owner.
 
 use super::finds::{answers, silent};
-use super::unfenced::{applies, confirms, elsewhere};
+use super::unfenced::{applies, confirms, elsewhere, hears_no_more, is_lost};
 use super::*;
 use crate::seeded::{Bug, Careless};
 
@@ -150,4 +150,73 @@ fn a_migration_that_was_never_begun_is_not_awaited() {
     cluster.run(20_000);
     assert_eq!(cluster.count("vm migrate_to n3"), 1);
     assert_eq!(cluster.active_on("n1"), ["vm"]);
+}
+
+/// Without fencing: its own stop waits for `migrate_to`.
+#[test]
+fn a_lost_source_has_the_time_to_end_its_migration() {
+    let text = |node| {
+        let slow = placed(node).replace("op monitor", "op migrate_to timeout=600s op monitor");
+        slow + "property stonith-enabled=false\n"
+    };
+    let mut cluster = at_home();
+    applies(&mut cluster, &text("n3"));
+    cluster.slow.insert("vm migrate_to".to_owned(), 300_000);
+    applies(&mut cluster, &text("n1"));
+    hears_no_more(&mut cluster, "n3");
+    is_lost(&mut cluster, "n3");
+    cluster.run(800_000);
+    assert_eq!(cluster.active_on("n1"), ["vm"]);
+}
+
+/// A start of what runs already says that all is well, and the history would have the parameters of the start.
+#[test]
+fn what_may_have_arrived_is_looked_for_before_it_is_started() {
+    let mut cluster = at_home();
+    let devices = "primitive st stonith:external/ipmi params hostname=n3\n";
+    let text = |node| placed(node).replace(NO_DEVICES, devices);
+    applies(&mut cluster, &text("n3"));
+    applies(&mut cluster, &text("n1"));
+    arrives(&mut cluster);
+    cluster.cut("n3");
+    silent(&mut cluster, "n3");
+    cluster.run(20_000);
+    let told = cluster.trace.join("\n");
+    assert_eq!(cluster.count("vm start n1"), 0, "{told}");
+    assert!(cluster.state().holders_of("vm").all(|(_, it)| !it.is_open));
+}
+
+/// The source had ended its monitor for the migration, and the history had it still.
+#[test]
+fn what_stays_after_a_migration_that_was_given_up_is_monitored_again() {
+    let mut cluster = with_silent_source();
+    cluster
+        .scripted
+        .insert("vm migrate_to n3".to_owned(), [1].into());
+    applies(&mut cluster, &placed("n3"));
+    answers(&mut cluster, "n3");
+    cluster.run(20_000);
+    assert_eq!(cluster.active_on("n3"), ["vm"]);
+    cluster.hosts.get_mut("n3").expect("n3").active.clear();
+    cluster.run(20_000);
+    let told = cluster.trace.join("\n");
+    assert_eq!(cluster.active_on("n3"), ["vm"], "{told}");
+}
+
+/// An agent that is told of another guest finds none, and stops none.
+#[test]
+fn a_target_knows_what_arrives_whatever_is_configured_by_then() {
+    let text =
+        |node, guest| placed(node).replace("Machine", &format!("Machine params config={guest}"));
+    let mut cluster = at_home();
+    applies(&mut cluster, &text("n3", "old"));
+    applies(&mut cluster, &text("n1", "old"));
+    applies(&mut cluster, &text("n1", "new"));
+    let is_there = |run: &&Pending| run.host == "n1" && run.call.resource == "vm";
+    let first = (0..2_000).find_map(|_| {
+        cluster.run(10);
+        Some(cluster.pending.iter().find(is_there)?.call.clone())
+    });
+    let parameters = first.expect("something is done there").parameters;
+    assert!(parameters.contains(&("config".to_owned(), "old".to_owned())));
 }

@@ -109,3 +109,22 @@ location all-on-n2 all inf: n2
     assert!(last("fs start n2") < last("db start n2"), "{told}");
     assert_eq!(cluster.count("db start n2"), 1, "{told}");
 }
+
+/// Seed 1798259859119: nobody led until its failure had expired. It counted as running, and what comes after it was started.
+#[test]
+fn what_was_found_dead_is_not_taken_to_run_when_its_failure_has_expired() {
+    let text = "primitive fs ocf:sim:Mount meta failure-timeout=5s op monitor interval=1s\n";
+    let mut cluster = Cluster::new(&["n1", "n2", "w"], &format!("{text}{NO_DEVICES}\n"));
+    cluster.elect_node("n2");
+    cluster.run(3_000);
+    cluster.lost_orders.insert("fs stop n1".to_owned());
+    cluster.hosts.get_mut("n1").expect("n1").active.clear();
+    cluster.run(10_000);
+    cluster.lost_orders.clear();
+    cluster.trace.clear();
+    cluster.elect_node("w");
+    cluster.run(3_000);
+    let told = cluster.trace.join("\n");
+    assert_eq!(cluster.active_on("n1"), ["fs"], "{told}");
+    assert!(!told.contains("FAILED"), "{told}");
+}

@@ -2,7 +2,7 @@
 //! it cannot or may not stop must start nowhere else. The harness fails on a second owner.
 
 use super::finds::{GROUP, answers};
-use super::unfenced::{applies, confirms, elsewhere, is_lost, with};
+use super::unfenced::{applies, confirms, elsewhere, hears_no_more, is_lost, with};
 use super::*;
 use crate::admin::Switch;
 use crate::seeded::{Bug, Careless};
@@ -76,9 +76,7 @@ fn what_a_rule_left_alone_stays_although_the_rule_is_taken_back_unheard() {
     let (mut cluster, text) = apart(DB, "");
     let ruled = "Mount meta rule date lt \"2030-01-01\" is-managed=false op";
     applies(&mut cluster, &text.replace("Mount op", ruled));
-    let heard = cluster.state().applied;
-    cluster.engine_of("n2").applied.insert("n1".into(), heard);
-    cluster.cut_off.insert("n1".to_owned());
+    hears_no_more(&mut cluster, "n1");
     applies(&mut cluster, &text);
     is_lost(&mut cluster, "n1");
     cluster.run(400_000);
@@ -256,9 +254,7 @@ fn what_an_operator_does_before_the_loss_is_noticed_releases_nothing() {
         let text = format!("{text}location away db -inf: n1\n");
         applies(&mut cluster, &text);
         cluster.run(5_000);
-        let heard = cluster.state().applied;
-        cluster.engine_of("n2").applied.insert("n1".into(), heard);
-        cluster.cut_off.insert("n1".to_owned());
+        hears_no_more(&mut cluster, "n1");
         if is_cleaned {
             let (resource, node, who) = (None, None, String::new());
             asks(

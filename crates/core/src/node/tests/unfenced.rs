@@ -25,7 +25,14 @@ pub(super) fn is_lost(cluster: &mut Cluster, node: &str) {
     cluster.step(node, Event::Tick);
 }
 
-fn maintenance(cluster: &mut Cluster, switch: Switch) {
+/// It is cut off, and the leader knows what it has heard. Without that it counts as having heard nothing since it booted.
+pub(super) fn hears_no_more(cluster: &mut Cluster, node: &str) {
+    let heard = cluster.state().applied;
+    cluster.engine_of("n2").applied.insert(node.into(), heard);
+    cluster.cut_off.insert(node.to_owned());
+}
+
+pub(super) fn maintenance(cluster: &mut Cluster, switch: Switch) {
     let request = Request::Maintenance {
         node: None,
         switch,
