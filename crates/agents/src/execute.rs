@@ -470,6 +470,10 @@ pub fn execute(
         None if unkillable == 0 => streams.child.wait().ok(),
         None => streams.child.try_wait().ok().flatten(),
     };
+    if matches!(woken, Woken::Exited) && status.is_some_and(|status| status.signal().is_some()) {
+        // It was cut short like one that has timed out: what it had begun would go on beside the stop that follows.
+        unkillable = kill_all(pid, reaping);
+    }
     // What a program that goes on in the background still writes is not ours to wait for.
     streams.read(16);
     let ended = match (woken, status) {

@@ -75,6 +75,8 @@ struct Inner {
     kept: Mutex<Vec<RunDirectory>>,
     /// By instance and interval: what is left of recurring monitors that were given up.
     hanging: Mutex<BTreeMap<(String, u64), Hanging>>,
+    /// By resource: processes of a start or promotion that has timed out, which no signal could end.
+    unended: Mutex<BTreeMap<String, Vec<ProcessId>>>,
     /// The journal has no place for monitors, and the log says so.
     is_blind: AtomicBool,
 }
@@ -122,6 +124,7 @@ impl Runner {
                 found: Mutex::new(found),
                 kept: Mutex::default(),
                 hanging: Mutex::default(),
+                unended: Mutex::default(),
                 is_blind: AtomicBool::default(),
             }),
         })
@@ -162,6 +165,9 @@ impl Runner {
             return outcome::of(&call, &ended(Ended::Cancelled));
         }
         if let Some(result) = self.hangs(&call) {
+            return result;
+        }
+        if let Some(result) = self.may_start_yet(&call).await {
             return result;
         }
         let name = format!("{}-{:016x}", self.inner.session, run.0);
@@ -212,9 +218,41 @@ impl Runner {
             ));
         }
         result.exit_reason = outcome::bounded(&result.exit_reason);
+        let begins = matches!(call.action.as_str(), "start" | "promote" | "migrate_from");
+        if begins && result.outcome == Outcome::TimedOut && call.class != "systemd" {
+            let unended = left.iter().copied().chain(directory.supervisor());
+            let unended = unended.filter(|process| !process.is_gone()).collect();
+            lock(&self.inner.unended).insert(call.resource.clone(), unended);
+        }
         self.watch_after(&call, &result, left);
         self.keep(directory, &call, &result);
         result
+    }
+
+    /// A stop waits for what is left of a start. A `mount` that waits in the kernel for its disk has mounted nothing yet: the stop would
+    /// find all well, and the file system would be mounted here when the disk is back, and elsewhere. Gives the stop's result if that is
+    /// not to be run.
+    async fn may_start_yet(&self, call: &AgentCall) -> Option<AgentResult> {
+        if call.action != "stop" || call.class == "stonith" {
+            return None;
+        }
+        let unended = lock(&self.inner.unended).get(&call.resource)?.clone();
+        let ends = async {
+            for process in unended {
+                wait_for_exit(process).await;
+            }
+        };
+        let limit = Duration::from_millis(call.timeout_ms / 2);
+        if tokio::time::timeout(limit, ends).await.is_ok() {
+            lock(&self.inner.unended).remove(&call.resource);
+            return None;
+        }
+        let mut result = outcome::lost(format!(
+            "the start of {} still hangs in the kernel, often for a disk or a network file system, and may take effect at any time",
+            call.resource
+        ));
+        result.outcome = Outcome::TimedOut;
+        Some(result)
     }
 
     /// A recurring monitor whose last run is there still: each further one would stay, too, until the host has no process left.

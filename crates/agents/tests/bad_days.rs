@@ -371,6 +371,28 @@ async fn a_supervisor_that_hangs_is_not_waited_for() {
     stuck.goes_on().await;
 }
 
+/// The stop found nothing mounted, and another host mounted it. This one's `mount` went on when the disk was back.
+#[tokio::test]
+async fn a_stop_does_not_succeed_while_the_start_hangs_in_the_kernel() {
+    let bench = Bench::with("unended", |surroundings, directory| {
+        surroundings.ocf_root = directory.join("ocf");
+        surroundings.killed_within = Duration::ZERO;
+    });
+    let script = "#!/bin/sh\ntest $1 = start || exit 0\necho $PPID >$OCF_RESKEY_here/pid\nkill -STOP $PPID\n";
+    bench.agent("mount", script);
+    let start = bench.run("mount", "start", 5_000).await;
+    assert_eq!(start.outcome, Outcome::TimedOut, "{start:?}");
+    let early = bench.run("mount", "stop", 200).await;
+    let supervisor = std::fs::read_to_string(bench.path("pid")).expect("a number");
+    let goes_on = Command::new("kill")
+        .args(["-CONT", supervisor.trim()])
+        .status();
+    assert!(goes_on.expect("it runs").success());
+    assert!(early.exit_reason.contains("may take effect"), "{early:?}");
+    let late = bench.run("mount", "stop", 60_000).await;
+    assert_eq!(late.outcome, Outcome::Exited(0), "{late:?}");
+}
+
 /// An agent on a dead network file system: whoever opens it does not come back. A named pipe that nobody writes to stands in for that. This
 /// runtime has one thread, as the daemon's has.
 #[tokio::test]

@@ -368,7 +368,9 @@ fn configure(
         look_anew(state);
         state.rested_at = index;
     }
-    if was_fenced && !crate::facts::is_fencing_enabled(state) {
+    // Where nothing runs yet, nobody goes on with anything: most clusters without fencing begin so.
+    let has_run = !state.holders.is_empty();
+    if was_fenced && has_run && !crate::facts::is_fencing_enabled(state) {
         state.stops_since = index;
     }
     state.document.text = text;

@@ -137,6 +137,22 @@ impl Device {
         true
     }
 
+    /// Whether its configuration names the nodes that it can fence, and not this one. A topology may vouch for one that names an outlet only.
+    #[must_use]
+    pub fn is_for_others(&self, target: &NodeName) -> bool {
+        let own = ["pcmk_host_list", "pcmk_host_map"].map(|name| self.own(name));
+        let name = find(&self.parameters, "hostname").filter(|_| self.agent == "external/ipmi");
+        let named = [name, find(&self.parameters, "hostlist")];
+        own.iter().chain(&named).any(Option::is_some) && !self.can_fence(target)
+    }
+
+    /// Whether both do the same when they are asked for this node.
+    #[must_use]
+    pub fn acts_like(&self, other: &Self, target: &NodeName) -> bool {
+        (&self.id, &self.agent, &self.parameters) == (&other.id, &other.agent, &other.parameters)
+            && self.mapped(target) == other.mapped(target)
+    }
+
     /// Milliseconds to wait before it acts on this node: the fixed part, which may be given by node (`n1:5s;n2:0`), and the
     /// bound of the random part.
     #[must_use]

@@ -358,6 +358,11 @@ impl Executor {
         true
     }
 
+    /// What was started or found here and has not stopped, each with its agent and parameters.
+    pub fn runs_with(&self) -> impl Iterator<Item = &AgentCall> {
+        self.running.calls()
+    }
+
     /// Whether this node may begin something in this step.
     pub fn set_lease(&mut self, lease: Lease) {
         self.lease = lease;

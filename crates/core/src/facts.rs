@@ -199,7 +199,8 @@ pub fn cib_for_plan(
         }
         for resource in node.resources.keys().filter(|id| is_open(name, id)) {
             let base = resource.split(':').next().unwrap_or(resource);
-            let is_configured = state.configuration.primitives().any(|own| own.id == base);
+            let is_configured = state.configuration.primitives().any(|own| own.id == base)
+                && !crate::orders::is_surplus(state, resource);
             let Some(status) = settled.to_mut().nodes.get_mut(name) else {
                 continue;
             };

@@ -46,12 +46,43 @@ pub fn anonymous(configuration: &Configuration) -> BTreeSet<String> {
 }
 
 fn is_unique(clone: &CloneResource) -> bool {
-    clone
-        .sets
-        .iter()
-        .filter(|set| set.kind == SetKind::Meta)
-        .find_map(|set| document::value(set, "globally-unique"))
-        .is_some_and(document::is_true)
+    // More than one instance a node makes sense only where they can be told apart.
+    let are_several = || number(clone, "clone-node-max").is_some_and(|most| most > 1);
+    meta(clone, "globally-unique").map_or_else(are_several, document::is_true)
+}
+
+fn meta<'c>(clone: &'c CloneResource, name: &str) -> Option<&'c str> {
+    let mut sets = clone.sets.iter().filter(|set| set.kind == SetKind::Meta);
+    sets.find_map(|set| document::value(set, name))
+}
+
+fn number(clone: &CloneResource, name: &str) -> Option<usize> {
+    meta(clone, name)?.parse().ok()
+}
+
+/// The clone that gives each instance of this primitive a number of its own.
+#[must_use]
+pub fn numbering<'c>(configuration: &'c Configuration, id: &str) -> Option<&'c CloneResource> {
+    let has_it = |clone: &CloneResource| match &clone.child {
+        CloneChild::Primitive(primitive) => primitive.id == id,
+        CloneChild::Group(group) => group.members.iter().any(|member| member.id == id),
+    };
+    configuration.resources.iter().find_map(|it| match it {
+        Resource::Clone(clone) if has_it(clone) && is_unique(clone) => Some(clone),
+        _ => None,
+    })
+}
+
+/// Whether this is an instance beyond its clone's `clone-max`. No plan looks for it, as for all that is configured no more.
+#[must_use]
+pub fn is_surplus(state: &ClusterState, instance: &str) -> bool {
+    let surplus = || {
+        let (id, place) = instance.split_once(':')?;
+        let most = number(numbering(&state.configuration, id)?, "clone-max");
+        let servers = || state.members.values().filter(|it| !it.is_witness).count();
+        Some(place.parse::<usize>().ok()? >= most.unwrap_or_else(servers))
+    };
+    surplus() == Some(true)
 }
 
 /// The plan with anonymous instances under the names that executors, histories and holders know them by: without a

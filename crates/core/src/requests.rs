@@ -5,6 +5,7 @@ mod histories;
 mod joins;
 mod maintenance;
 mod moves;
+mod names;
 mod power;
 mod rights;
 mod room;
@@ -626,6 +627,13 @@ fn attributes(
     }
 }
 
+/// Why `recover` is refused there, and what to do.
+pub const NOT_ON_A_WITNESS: (&str, &str) = (
+    "this node is a witness: alone it runs nothing, and can let nobody join",
+    "recover on a server; where none is left, or this node's configuration is newer: quorate backup FILE here, and quorate restore FILE \
+     there (on a new one after quorate init)",
+);
+
 fn configure(
     world: &World<'_>,
     text: String,
@@ -658,6 +666,7 @@ fn configure(
     }
     room::for_elections(world, &text)?;
     room::for_histories(world.state, &text)?;
+    names::stay(world.state, &text)?;
     Ok(Entry::Configure {
         text,
         based_on: revision,

@@ -341,6 +341,13 @@ impl Roster {
         members
     }
 
+    /// Whether it is one of `departing_peers`.
+    #[must_use]
+    pub fn has_left(&self, name: &NodeName) -> bool {
+        let mut gone = self.departing.values().chain(self.given_up.values());
+        gone.any(|gone| gone.name == *name) && self.by_name(name).is_none()
+    }
+
     /// For the links: removed voters that must still be told, and who was given up.
     #[must_use]
     pub fn departing_peers(&self) -> Vec<Peer> {

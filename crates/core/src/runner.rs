@@ -292,9 +292,12 @@ impl Runner {
 
     /// Its own part is done, and the rest of the plan would wait for what was begun before it.
     #[must_use]
-    pub fn holds_up_the_rest(&self) -> bool {
+    pub fn holds_up_the_rest(&self, now: Millis) -> bool {
         let is_taken = |id| self.taken.contains_key(&id);
-        self.is_partial && !self.is_idle() && self.running().all(is_taken)
+        self.is_partial
+            && !self.is_idle()
+            && self.running().all(is_taken)
+            && self.held_until(now).is_none()
     }
 
     /// Nothing runs: it may be replaced by another at any time.

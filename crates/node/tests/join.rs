@@ -179,12 +179,14 @@ impl Cluster {
 
     fn plan(&self, name: &str) -> JoinPlan {
         let certificate = std::fs::read_to_string(self.paths.ca_certificate()).unwrap();
+        let own = TlsIdentity::load(&self.paths).unwrap().certificate_pem;
         JoinPlan {
             token: Token {
                 addresses: vec![self.address.clone()],
                 authority: fingerprint(&certificate).unwrap(),
                 expires_s: clock::wall_s() + 60,
                 secret: SECRET,
+                server: Token::server_of(&Facts::of_pem(&own).unwrap()),
             },
             name: name.into(),
             addresses: vec!["127.0.0.1:7998".into()],
@@ -323,6 +325,31 @@ async fn who_connects_and_says_nothing_keeps_no_newcomer_out() {
     }
     let root = tempfile::tempdir().unwrap();
     join(&paths(root.path()), &plan).await.unwrap();
+}
+
+/// Not even a word of TLS: all seats for strangers were taken, and nobody could join, or replace the authority.
+#[tokio::test]
+async fn nor_does_who_does_not_even_begin_a_handshake() {
+    let cluster = Cluster::start().await;
+    let mut silent = Vec::new();
+    for _ in 0..40 {
+        silent.push(tokio::net::TcpStream::connect(&cluster.address).await);
+    }
+    let root = tempfile::tempdir().unwrap();
+    join(&paths(root.path()), &cluster.plan("n2"))
+        .await
+        .unwrap();
+}
+
+/// Each node's certificate is the authority's, a stolen witness's too. With the secret its thief would get the authority's key.
+#[tokio::test]
+async fn the_secret_goes_to_nobody_but_the_server_that_made_the_token() {
+    let cluster = Cluster::start().await;
+    let mut plan = cluster.plan("n2");
+    plan.token.server[0] ^= 1;
+    let root = tempfile::tempdir().unwrap();
+    let refused = join(&paths(root.path()), &plan).await.unwrap_err();
+    assert!(refused.to_string().contains("made the token"), "{refused}");
 }
 
 /// Who found an old token would get the new authority's key: only the honest newcomer looks at the fingerprint in it.

@@ -679,3 +679,18 @@ async fn the_only_one_that_can_call_does_so_at_once_after_a_cut() {
     let limit = tokio::time::timeout(Duration::from_secs(60), cuts);
     limit.await.expect("a cut takes no five seconds");
 }
+
+/// Who had the old authority's key has signed for a member that is away. The rotation did without that one, and the link stood.
+#[tokio::test]
+async fn a_link_ends_when_its_authority_is_replaced() {
+    let (old, new) = (authority(), authority());
+    for thief in ["a", "c"] {
+        let mut b = TestNode::start(&old, "b", NODE_DAYS).await;
+        let other = TestNode::start(&old, thief, NODE_DAYS).await;
+        acquaint(&[&b, &other]);
+        b.says(&format!("Link 0 to {thief} is up")).await;
+        let renewed = TestNode::identity(&new, "b", NODE_DAYS);
+        b.hub.tls().replace(TlsConfigs::new(&renewed).unwrap());
+        b.says("authority that has been replaced").await;
+    }
+}

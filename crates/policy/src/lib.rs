@@ -129,7 +129,7 @@ pub fn decide_thoroughly(cib: &Cib, options: &Options) -> plan::Plan {
 /// The whole pipeline.
 pub(crate) fn run<'c>(cib: &'c Cib, options: &Options, log_scores: bool) -> world::World<'c> {
     settled(options, || {
-        let mut facts = facts::gather(cib, options.now);
+        let mut facts = facts::gather_for(cib, options);
         facts.numbers = log_scores.then(Vec::new);
         facts
     })

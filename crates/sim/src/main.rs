@@ -220,8 +220,10 @@ fn watch(over: &mpsc::Receiver<()>, begun_seeds: &Mutex<BTreeMap<u64, Instant>>)
 impl Sim {
     /// Runs it.
     fn run(&self) -> ExitCode {
-        // A panic of a node is a violation, printed as such; the hook's own words would be noise.
-        std::panic::set_hook(Box::new(|_| {}));
+        // A panic of a node is a violation, printed as such; the hook's own words would be noise, but for whoever asks where it was.
+        if !matches!(self.task, Some(Task::Replay { trace: true, .. })) {
+            std::panic::set_hook(Box::new(|_| {}));
+        }
         match &self.task {
             Some(Task::Replay {
                 seed,

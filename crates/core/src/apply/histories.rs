@@ -3,15 +3,34 @@
 use std::collections::BTreeSet;
 
 use super::owed;
-use crate::facts;
 use crate::ids::NodeName;
 use crate::shared::Shared;
 use crate::state::{ClusterState, Presence, ResourceRecord};
+use crate::{facts, orders};
 
-/// The primitives that the configuration has.
-pub(super) fn configured(state: &ClusterState) -> BTreeSet<String> {
-    let ids = state.configuration.primitives().map(|own| own.id.clone());
-    ids.collect()
+/// What plans look for when its history is forgotten.
+pub(super) struct Configured {
+    primitives: BTreeSet<String>,
+    /// Instances of them that are held, and too many.
+    surplus: BTreeSet<String>,
+}
+
+impl Configured {
+    pub(super) fn has(&self, instance: &str) -> bool {
+        self.primitives.contains(owed::base(instance)) && !self.surplus.contains(instance)
+    }
+}
+
+pub(super) fn configured(state: &ClusterState) -> Configured {
+    let primitives = state.configuration.primitives().map(|own| own.id.clone());
+    let held = state.holders.keys();
+    Configured {
+        primitives: primitives.collect(),
+        surplus: held
+            .filter(|id| orders::is_surplus(state, id))
+            .cloned()
+            .collect(),
+    }
 }
 
 /// Forgets the history of one resource on a node, or of all there. Where nobody will look it stays, but for its failures: what a node that
@@ -20,7 +39,7 @@ pub(super) fn forget(
     state: &mut ClusterState,
     node: &NodeName,
     resource: Option<&str>,
-    configured: &BTreeSet<String>,
+    configured: &Configured,
 ) {
     let holders = &state.holders;
     let Some(status) = state.nodes.get_mut(node) else {
@@ -36,7 +55,7 @@ pub(super) fn forget(
             record.operations.retain(|key, _| key.ends_with("_last_0"));
             return true;
         }
-        let stays = is_held && (is_away || !configured.contains(owed::base(id)));
+        let stays = is_held && (is_away || !configured.has(id));
         if stays {
             forget_failure(id, record);
         }
@@ -112,7 +131,10 @@ mod tests {
                 let holders = [(node.clone(), holder)];
                 state.holders.insert("db".to_owned(), holders.into());
                 let ids = ["db".to_owned(), "gone".to_owned()];
-                let configured = ids.into_iter().filter(|_| is_configured).collect();
+                let configured = Configured {
+                    primitives: ids.into_iter().filter(|_| is_configured).collect(),
+                    surplus: BTreeSet::new(),
+                };
                 forget(&mut state, &node, resource, &configured);
                 let left = &state.nodes[&node].resources;
                 let stays = presence != Presence::Online || !is_configured;

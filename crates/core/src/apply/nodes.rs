@@ -82,7 +82,7 @@ fn look_anew_at(state: &mut ClusterState, nodes: Vec<NodeName>) {
         for (id, mut record) in std::mem::take(&mut status.resources) {
             let holders = state.holders.get_mut(&id);
             let holder = holders.and_then(|nodes| nodes.get_mut(&node));
-            if configured.contains(owed::base(&id)) && record.class != "stonith" {
+            if configured.has(&id) && record.class != "stonith" {
                 let Some(holder) = holder else { continue };
                 // No plan goes by it before it was looked at.
                 holder.is_open = true;
@@ -396,7 +396,6 @@ pub(super) fn fencing(state: &mut ClusterState, mut record: FenceRecord) -> Vec<
                     status.since_wall_ms = record.wall_ms;
                     status.reason.clone_from(&record.reason);
                     status.fence_failures = 0;
-                    status.distrusted.clear();
                     forget_life(state, &target);
                 }
             }

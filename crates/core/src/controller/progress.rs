@@ -263,7 +263,7 @@ impl Controller {
         }
         let Some(runner) = &self.runner else { return };
         super::notices::delivered(runner, &mut self.told, world, out);
-        if runner.holds_up_the_rest() {
+        if runner.holds_up_the_rest(world.now.mono) {
             self.replan("what had to come first is done");
         }
         let Some(runner) = &self.runner else { return };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_model::cib::{FencingLevel, SetKind};
+use quorate_model::cib::{FencingLevel, Node, SetKind};
 use quorate_model::pattern::Pattern;
 
 use super::{Device, all};
@@ -25,7 +25,9 @@ pub enum NoLevels {
     )]
     Pattern(String),
     /// What its topology says cannot be done.
-    #[error("each of its fencing levels has a device that is stopped or not configured")]
+    #[error(
+        "each of its fencing levels has a device that is stopped, not configured, or for other nodes"
+    )]
     Devices,
 }
 
@@ -37,6 +39,12 @@ pub(super) fn levels(
     let devices = all(&state.configuration);
     let topology = topology(state, target)?;
     if topology.is_empty() {
+        // One device alone is no more than what the node has anyway, which may be better.
+        let general = ready(for_all(state), &devices, target).unwrap_or_default();
+        let is_able = |device: &Device| device.can_fence(target);
+        if general.iter().any(|level| level.len() > 1) && general.iter().flatten().all(is_able) {
+            return Ok(general);
+        }
         let able = devices
             .into_iter()
             .filter(|device| device.can_fence(target));
@@ -49,6 +57,35 @@ pub(super) fn levels(
         let each = ready.into_iter().map(|device| vec![device]);
         return some(each.collect(), without);
     }
+    ready(topology, &devices, target)
+}
+
+/// A topology that names no target is written out for the nodes that have a `node` line. It is meant for those that have joined without one,
+/// too: each of their outlets alone would pass for a fencing otherwise.
+fn for_all(state: &ClusterState) -> Vec<&FencingLevel> {
+    let of_line = |line: &Node| -> Vec<&FencingLevel> {
+        let all = state.configuration.fencing_levels.iter();
+        all.filter(|level| level.target.as_ref() == Some(&line.uname))
+            .collect()
+    };
+    let mut each = state.configuration.nodes.iter().map(of_line);
+    let first = each.next().unwrap_or_default();
+    let is_alike = |other: &Vec<&FencingLevel>| {
+        let (one, other) = (first.iter(), other.iter());
+        one.map(|it| &it.devices).eq(other.map(|it| &it.devices))
+    };
+    match each.all(|other| is_alike(&other)) {
+        true => first,
+        false => Vec::new(),
+    }
+}
+
+/// Of a node's topology the levels that can be gone through.
+fn ready(
+    topology: Vec<&FencingLevel>,
+    devices: &[Device],
+    target: &NodeName,
+) -> Result<Vec<Vec<Device>>, NoLevels> {
     // What is said in two places of one level is one level all the same.
     let mut levels: BTreeMap<u32, Vec<&str>> = BTreeMap::new();
     for level in topology {
@@ -59,7 +96,10 @@ pub(super) fn levels(
     // Without one of its devices a level proves nothing: the machine may live on its other power supply.
     let ready = |id: &str| {
         let mut ready = devices.iter().filter(|device| !device.is_stopped);
-        ready.find(|device| device.id == id).cloned()
+        // It would switch another machine off, and read that as off.
+        ready
+            .find(|device| device.id == id && !device.is_for_others(target))
+            .cloned()
     };
     let members = |ids: Vec<&str>| ids.into_iter().map(&ready).collect::<Option<Vec<Device>>>();
     let mut levels: Vec<Vec<Device>> = levels.into_values().filter_map(members).collect();

@@ -127,6 +127,12 @@ impl Engine {
             if frame.raft_id < self.roster.next_raft_id {
                 return Standing::Refused(Refusal::Removed);
             }
+            // Who was removed is connected until it has heard that, and may give itself any number. It is not told so: it may have joined
+            // again, which the log has yet to tell this node.
+            let is_it = |it: &Founder| it.name == *from && it.raft_id.0 == frame.raft_id;
+            if self.roster.has_left(from) && !self.first_contacts.iter().any(is_it) {
+                return Standing::Unknown;
+            }
             // A member that this node does not know yet: the log will tell.
             return Standing::Peer;
         };
@@ -470,7 +476,7 @@ impl Engine {
             || self
                 .first_contacts
                 .iter()
-                .any(|contact| contact.name == *from);
+                .any(|contact| contact.name == *from && !self.roster.may_know(contact.raft_id));
         if !is_known {
             return;
         }

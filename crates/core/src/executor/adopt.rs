@@ -19,7 +19,7 @@ impl Executor {
             if let Some(id) = key.strip_prefix("device/") {
                 self.registered.insert(id.to_owned());
             }
-            if self.running.adopt(key, value) {
+            if self.running.adopt(key, value) || self.alone.adopt(key, value) {
                 continue;
             }
             let Ok(order) = minicbor::decode::<Order>(value) else {

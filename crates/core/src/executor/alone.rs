@@ -5,7 +5,7 @@
 //! begun any more.
 
 use super::Executor;
-use crate::event::{AgentResult, LogLevel};
+use crate::event::{AgentResult, Effect, LogLevel};
 use crate::ids::Now;
 use crate::message::{Order, OrderKind};
 use crate::orders::is_local;
@@ -19,6 +19,19 @@ pub(super) struct Alone {
     is_untold: bool,
     /// Transitions before this one were planned without that knowledge.
     known_from: u64,
+}
+
+/// Under this name `known_from` is remembered on this boot: a leader goes on sending an order when the daemon is started anew.
+const KEY: &str = "known-from";
+
+impl Alone {
+    /// Takes a record of an earlier session back; whether it was this one.
+    pub(super) fn adopt(&mut self, key: &str, value: &[u8]) -> bool {
+        if key == KEY {
+            self.known_from = value.try_into().map_or(0, u64::from_be_bytes);
+        }
+        key == KEY
+    }
 }
 
 impl Executor {
@@ -70,12 +83,17 @@ impl Executor {
         self.answer_again(&order.name, now, out);
     }
 
-    /// The log has taken results in; `next` is the first transition that was planned after that.
-    pub(super) fn leaders_know(&mut self, next: u64) {
-        if self.alone.is_untold && self.is_told() {
-            self.alone.is_untold = false;
-            self.alone.known_from = next;
+    /// The log has taken results in; `next` is the first transition that was planned after that. Gives what is to be remembered of it.
+    pub(super) fn leaders_know(&mut self, next: u64) -> Option<Effect> {
+        if !self.alone.is_untold || !self.is_told() {
+            return None;
         }
+        self.alone.is_untold = false;
+        self.alone.known_from = next;
+        Some(Effect::Remember {
+            key: KEY.to_owned(),
+            value: Some(next.to_be_bytes().to_vec()),
+        })
     }
 
     /// The log has all that this node has stopped by itself.

@@ -217,6 +217,7 @@ impl Executor {
             return;
         }
         self.notes_what_it_stopped();
+        let first = out.effects.len();
         while let Some(report) = self.pending.front() {
             if report.number > upto {
                 break;
@@ -232,7 +233,10 @@ impl Executor {
             // Those that did not fit go at once.
             self.resend_at = Millis(0);
         }
-        self.leaders_know(next);
+        if let Some(known) = self.leaders_know(next) {
+            // Before the orders are forgotten, by which the next session would know of the stops.
+            out.effects.insert(first, known);
+        }
     }
 
     /// Something that this node stops by itself, for want of a quorum, is under way. Nothing runs on top of a fence device, whose stop may wait

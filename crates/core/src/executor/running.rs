@@ -34,7 +34,9 @@ impl Running {
             return false;
         };
         if let Ok(call) = minicbor::decode(value) {
-            self.calls.insert(resource.to_owned(), call);
+            let resource = resource.to_owned();
+            self.calls
+                .insert(resource.clone(), AgentCall { resource, ..call });
         }
         true
     }
@@ -54,6 +56,11 @@ impl Running {
             self.remember(&call);
         }
         call
+    }
+
+    /// Agent and parameters of each.
+    pub(super) fn calls(&self) -> impl Iterator<Item = &AgentCall> {
+        self.calls.values()
     }
 
     /// A live migration is to bring it. What is ordered when it has arrived may be of another configuration.
@@ -202,6 +209,7 @@ impl Running {
 /// What of a call is the resource's.
 fn essence(call: &AgentCall) -> AgentCall {
     AgentCall {
+        resource: call.resource.clone(),
         class: call.class.clone(),
         provider: call.provider.clone(),
         agent: call.agent.clone(),

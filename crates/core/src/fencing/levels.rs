@@ -103,6 +103,23 @@ pub(super) fn is_from_before_a_maintenance(job: &Job, state: &ClusterState) -> b
     facts::is_in_maintenance(state) && job.waiters.iter().all(is_for_a_plan)
 }
 
+/// What is said of a fencing that began under another configuration.
+const CORRECTED: &str = "its devices were configured anew meanwhile";
+
+/// The level that it is at is none of the node's any more: the operator may have corrected an outlet's number, or added the second one. What
+/// he has only stopped ends what it has begun.
+fn is_corrected(job: &Job, state: &ClusterState) -> bool {
+    let (target, own) = (&job.request.target, &job.levels[job.level]);
+    let has = |level: &[Device], one: &Device| level.iter().any(|it| it.acts_like(one, target));
+    let is_it =
+        |level: &Vec<Device>| level.len() == own.len() && own.iter().all(|it| has(level, it));
+    job.request.action != FenceAction::On
+        && !devices::levels(state, target).iter().any(is_it)
+        && !own
+            .iter()
+            .any(|it| devices::is_out_of_service(state, &it.id))
+}
+
 impl FencingCoordinator {
     /// The device has done its part: the next one of the level, or the end.
     pub(super) fn next_in_level(
@@ -153,6 +170,9 @@ impl FencingCoordinator {
         executor: &mut Executor,
         out: &mut Outbox,
     ) -> Option<Finished> {
+        if is_corrected(self.jobs.get(target)?, context.state) {
+            return self.leave_off(target, CORRECTED, context, executor, out);
+        }
         let job = self.jobs.remove(target)?;
         // Who was only cut off from its storage runs all the same.
         let has_switched_power = job.levels[job.level].iter().any(|device| !device.unfences);
@@ -365,10 +385,11 @@ impl FencingCoordinator {
         out: &mut Outbox,
     ) -> Option<Finished> {
         let job = self.jobs.get(target)?;
-        if job.request.action == FenceAction::On || is_wanted(job) {
+        let why = if is_corrected(job, context.state) {
+            CORRECTED
+        } else if job.request.action == FenceAction::On || is_wanted(job) {
             return None;
-        }
-        let why = if job.was_silent && (context.is_reachable)(target) {
+        } else if job.was_silent && (context.is_reachable)(target) {
             "it answers again"
         } else if is_from_before_a_maintenance(job, context.state) {
             "the cluster is in maintenance"

@@ -11,15 +11,17 @@ use crate::{devices, facts};
 
 use super::Node;
 
-/// What operators had said when the log wrote this node's loss down. A daemon that starts anew comes by that entry again.
+/// What operators had said when the log wrote this node's loss down. Where a snapshot tells of the loss, what that says has to do.
 pub(super) struct GivenUp {
+    /// Tells this loss from others, Unix milliseconds.
+    lost_wall_ms: i64,
     configuration: Configuration,
     tickets: BTreeMap<String, TicketRecord>,
     attributes: BTreeMap<String, String>,
 }
 
 impl Node {
-    /// An entry about this node was applied.
+    /// An entry about this node was applied, or a snapshot.
     pub(super) fn note_own_presence(&mut self) {
         let state = &self.state;
         let Some(own) = state.node(&self.name) else {
@@ -27,9 +29,11 @@ impl Node {
         };
         let is_counted_on =
             || !facts::is_fencing_enabled(state) || devices::levels(state, &self.name).is_empty();
+        let is_known = |then: &GivenUp| then.lost_wall_ms == own.since_wall_ms;
         match own.presence {
-            Presence::Lost if self.given_up.is_none() && is_counted_on() => {
-                self.given_up = Some(GivenUp {
+            Presence::Lost if !self.given_up.as_ref().is_some_and(is_known) => {
+                self.given_up = is_counted_on().then(|| GivenUp {
+                    lost_wall_ms: own.since_wall_ms,
                     configuration: state.configuration.clone(),
                     tickets: state.tickets.clone(),
                     attributes: own.permanent.clone(),
@@ -43,13 +47,8 @@ impl Node {
     /// The state by which it decides what it leaves running without a lease.
     pub(super) fn state_to_end_by(&self) -> Cow<'_, ClusterState> {
         let mut state = Cow::Borrowed(&self.state);
-        // It may have been taken back in by entries that a snapshot has replaced.
-        let own = self.state.node(&self.name);
-        let is_given_up = own.is_some_and(|own| {
-            own.incarnation.boot == self.incarnation.boot
-                && matches!(own.presence, Presence::Lost | Presence::Expired)
-        });
-        if let Some(then) = self.given_up.as_ref().filter(|_| is_given_up) {
+        let is_this_boot = |_: &&GivenUp| self.state.boot(&self.name) == self.incarnation.boot;
+        if let Some(then) = self.given_up.as_ref().filter(is_this_boot) {
             let state = state.to_mut();
             state.configuration.clone_from(&then.configuration);
             state.tickets.clone_from(&then.tickets);

@@ -170,6 +170,7 @@ impl Node {
                     self.state = state;
                     self.recorded_in_snapshot(out);
                     self.ended_in_snapshot();
+                    self.note_own_presence();
                     self.refresh_settings();
                     self.show_soon();
                     return;

@@ -83,7 +83,7 @@ impl Node {
     pub(super) fn stop_locally(&mut self, out: &mut Outbox) {
         let now = self.now.mono;
         // Not whether it hears of a leader: one that does not hear this node gives it no lease, and has others start what it runs.
-        if self.lease() == Lease::Valid || self.held_here().is_empty() {
+        if self.lease() == Lease::Valid && !self.is_cast_out() || self.held_here().is_empty() {
             self.local.remember(None, out);
             self.local = LocalStop {
                 number: self.local.number,
@@ -116,6 +116,9 @@ impl Node {
             };
             let leader = self.leader.as_ref().filter(|leader| **leader != self.name);
             let text = match leader {
+                _ if self.is_cast_out() => {
+                    "This node was fenced and has power still: it stops what it runs, and takes nothing until it is rebooted.".to_owned()
+                }
                 _ if facts::is_in_maintenance(&self.state) => {
                     "Without quorum, and in maintenance: what runs goes on.".to_owned()
                 }
@@ -135,6 +138,14 @@ impl Node {
             self.plan_locally();
         }
         self.drive_locally(out);
+    }
+
+    /// The log has this boot as fenced by a device that reads no power state: one that cuts it off from its storage, or that has not worked.
+    /// The others start what it runs, order nothing here, and give it leases still.
+    fn is_cast_out(&self) -> bool {
+        let own = self.state.node(&self.name);
+        let certificate = own.and_then(|own| own.certificate.as_ref());
+        certificate.is_some_and(|it| it.boot == self.incarnation.boot && !it.evidence.is_off())
     }
 
     /// It holds nothing but what the operator wants left alone.
@@ -208,8 +219,14 @@ impl Node {
                 held.insert(report.resource.clone());
             }
         }
-        held.extend(self.executor.begun().map(|call| call.resource.clone()));
+        held.extend(self.unlogged_runs().map(|call| call.resource.clone()));
         held
+    }
+
+    /// What was begun here and has no history: its result is not there yet, or the log has forgotten all of this boot.
+    fn unlogged_runs(&self) -> impl Iterator<Item = &AgentCall> {
+        let forgotten = self.is_cast_out().then(|| self.executor.runs_with());
+        self.executor.begun().chain(forgotten.into_iter().flatten())
     }
 
     /// A pair whose other half is being fenced, or was left alone without fencing, goes on: losing the
@@ -258,7 +275,7 @@ impl Node {
         let wall_ms = self.now.wall_ms;
         let alone = self.state_alone();
         let mut cib = facts::cib(&alone, Quorum::Lost, wall_ms);
-        if self.is_succeeded_unfenced() {
+        if self.is_succeeded_unfenced() || self.is_cast_out() {
             cut_off::has_to_stop(&mut cib);
         }
         let mut plan = cut_off::plan(&alone, &cib, wall_ms, self.scheduler);
@@ -371,7 +388,7 @@ impl Node {
                 forget_failures(node, &report.resource);
             }
         }
-        for call in self.executor.begun() {
+        for call in self.unlogged_runs() {
             begins(node, call);
         }
         alone

@@ -252,11 +252,8 @@ impl Node {
             )));
         }
         if own.is_some_and(|own| own.is_witness) {
-            return Err(Box::new(refused(
-                "this node is a witness: alone it runs nothing, and can let nobody join",
-                "recover on a server; where none is left, or this node's configuration is newer: quorate backup FILE here, and \
-                 quorate restore FILE there (on a new one after quorate init)",
-            )));
+            let (reason, help) = crate::requests::NOT_ON_A_WITNESS;
+            return Err(Box::new(refused(reason, help)));
         }
         let mut contacts = self.contacts.iter();
         if let Some((name, _)) = contacts.find(|(name, it)| it.is_foreign && lost.contains(*name)) {

@@ -26,8 +26,8 @@ pub use edit::{EditError, Edited, GroupChange, OnExisting};
 pub use lexer::{STATEMENTS_MAX, TEXT_BYTES_MAX, WORDS_MAX, words};
 pub use print::{Detail, print, print_with};
 pub use secrets::{
-    MASK, MaskError, is_secret, is_secret_note, mask, mask_both, mask_in_place, mask_quoted,
-    mask_said, unmask,
+    MASK, MaskError, is_masked, is_secret, is_secret_note, mask, mask_both, mask_in_place,
+    mask_quoted, mask_said, unmask,
 };
 pub(crate) use secrets::{is_in_secret, is_path};
 pub use spans::Spans;

@@ -422,6 +422,12 @@ pub fn mask_both(before: &str, after: &str) -> (String, String) {
     (mask(before), masked)
 }
 
+/// Whether a mask stands in the place of a secret.
+#[must_use]
+pub fn is_masked(text: &str) -> bool {
+    secrets(text).iter().any(|it| it.value.contains(MASK))
+}
+
 /// A sentence about a text, without the secret where it quotes one (`` `passwd=tiger` is not expected here ``).
 pub fn mask_quoted(sentence: &str) -> String {
     let name_of = |(at, _): (usize, &str)| {

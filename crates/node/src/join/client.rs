@@ -22,6 +22,7 @@ use crate::files::Paths;
 use crate::link::tls;
 use crate::local::frame;
 use crate::pki::authority::{self, PkiError};
+use crate::pki::certificate::Facts;
 use crate::pki::token::Token;
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(5);
@@ -153,6 +154,15 @@ pub async fn connect(address: &str, authority: [u8; 32]) -> Result<TlsStream<Tcp
 
 async fn ask(address: &str, token: &Token, request: &JoinRequest) -> Result<JoinReply, String> {
     let mut stream = connect(address, token.authority).await?;
+    let shown = stream
+        .get_ref()
+        .1
+        .peer_certificates()
+        .and_then(<[_]>::first);
+    let shown = shown.and_then(|der| Facts::of_der(der).ok());
+    if shown.as_ref().map(Token::server_of) != Some(token.server) {
+        return Err("the node there is not the one that made the token".to_owned());
+    }
     let converse = async {
         let bytes = minicbor::to_vec(request).expect("writing to memory cannot fail");
         frame::write(&mut stream, &bytes)

@@ -1,6 +1,6 @@
 //! Accepting: one listener a link. A peer is told apart from a node that wants to join by the protocol it names.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use quorate_core::level::Level;
 use rustls::pki_types::CertificateDer;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, oneshot};
 use tokio_rustls::server::TlsStream;
 use tokio_rustls::{LazyConfigAcceptor, StartHandshake};
 
@@ -27,10 +27,28 @@ const HANDSHAKES_MAX: usize = 32;
 const STRANGERS_MAX: usize = 16;
 const BIND_PAUSE: Duration = Duration::from_millis(500);
 
+/// Handshakes with strangers, oldest first; one ends when its seat is dropped.
+#[derive(Default)]
+struct Strangers(Vec<(IpAddr, oneshot::Sender<()>)>);
+
+impl Strangers {
+    /// Where all seats are taken, the address that has most of them loses its oldest: newcomers and operators are strangers, too.
+    fn seat(&mut self, from: IpAddr, seat: oneshot::Sender<()>) {
+        self.0.retain(|(_, seat)| !seat.is_closed());
+        self.0.push((from, seat));
+        if self.0.len() > STRANGERS_MAX {
+            let seats = |ip: IpAddr| self.0.iter().filter(|(other, _)| *other == ip).count();
+            let places = (0..self.0.len()).rev();
+            let greediest = places.max_by_key(|place| seats(self.0[*place].0));
+            self.0.remove(greediest.unwrap_or(0));
+        }
+    }
+}
+
 /// Listens on a link for ever.
 pub(super) async fn listen(hub: Arc<Hub>, link: Link, address: SocketAddr) {
     let slots = Arc::new(Semaphore::new(HANDSHAKES_MAX));
-    let strangers = Arc::new(Semaphore::new(STRANGERS_MAX));
+    let mut strangers = Strangers::default();
     let mut is_first = true;
     let listener = loop {
         match TcpListener::bind(address).await {
@@ -64,20 +82,19 @@ pub(super) async fn listen(hub: Arc<Hub>, link: Link, address: SocketAddr) {
                 continue;
             }
         };
-        let strange = match hub.is_at_home(from.ip()) {
-            true => None,
-            false => match strangers.clone().try_acquire_owned() {
-                Ok(strange) => Some(strange),
-                Err(_) => {
-                    hub.stranger(Some(from), "too many strangers connect at once");
-                    continue;
-                }
-            },
-        };
+        let (seat, displaced) = oneshot::channel();
+        // A member keeps its seat itself.
+        let mut seat = Some(seat);
+        if let Some(seat) = seat.take_if(|_| !hub.is_at_home(from.ip())) {
+            strangers.seat(from.ip(), seat);
+        }
         let hub = hub.clone();
         tokio::spawn(async move {
-            let greeting = tokio::time::timeout(HANDSHAKE_LIMIT, greet(&hub, link, stream)).await;
-            drop((slot, strange));
+            let greeting = tokio::select! {
+                greeting = tokio::time::timeout(HANDSHAKE_LIMIT, greet(&hub, link, stream)) => greeting,
+                _ = displaced => Ok(Err("too many strangers connect at once".to_owned())),
+            };
+            drop((slot, seat));
             match greeting {
                 Ok(Ok(Some(peer))) => peer.await,
                 Ok(Ok(None)) => {}
@@ -186,7 +203,13 @@ async fn greet(hub: &Arc<Hub>, link: Link, stream: TcpStream) -> Result<Option<S
     hello::send(&mut stream, &own)
         .await
         .map_err(|e| tls::explain(&e))?;
-    Ok(Some(Box::pin(serve(hub.clone(), peer, stream, framing))))
+    Ok(Some(Box::pin(serve(
+        hub.clone(),
+        peer,
+        stream,
+        framing,
+        shown,
+    ))))
 }
 
 /// Serves a connection that a peer has begun.
@@ -195,6 +218,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     peer: Arc<PeerLink>,
     stream: S,
     framing: Level,
+    shown: Shown,
 ) {
     let replaced = hub.take_over(&peer);
     // Removed since it was greeted, or known by another address: nobody would end this connection, and nothing is sent over it.
@@ -208,6 +232,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             hub.disconnected(&peer, epoch, &end);
             dial::look(&hub, &peer).await;
         }
+        end = shown.distrusted(&hub, peer.link) => hub.disconnected(&peer, epoch, &end),
         // A newer connection of the same peer: this one is a leftover.
         () = replaced.notified() => {}
     }
@@ -216,6 +241,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
 #[cfg(test)]
 mod tests {
     use quorate_core::event::{Part, Peer};
+    use rustls::pki_types::pem::PemObject;
 
     use super::super::HubOptions;
     use super::super::hub::LinkEvents;
@@ -253,6 +279,8 @@ mod tests {
             speaks: Level::CURRENT,
         };
         let tls = TlsHolder::new(TlsConfigs::new(&identity).unwrap());
+        let own = CertificateDer::from_pem_slice(identity.certificate_pem.as_bytes()).unwrap();
+        let shown = Shown::read(Some(&[own]), &tls.get()).unwrap();
         let hub = Hub::start(options, tls, Arc::new(Silent));
         let at = |address: &str| Peer {
             name: "b".into(),
@@ -268,7 +296,7 @@ mod tests {
             let (near, _far) = tokio::io::duplex(64);
             tokio::select! {
                 biased;
-                () = serve(hub.clone(), greeted, near, Level::CURRENT) => {}
+                () = serve(hub.clone(), greeted, near, Level::CURRENT, shown.clone()) => {}
                 () = std::future::ready(()) => panic!("it is served"),
             }
         }

@@ -57,13 +57,17 @@ pub(super) async fn keep(hub: Arc<Hub>, peer: Arc<PeerLink>, turn: Turn) {
         }
         let attempt = tokio::time::timeout(HANDSHAKE_LIMIT, dial(&hub, &peer)).await;
         match attempt {
-            Ok(Ok((stream, framing))) => {
+            Ok(Ok((stream, framing, shown))) => {
                 pause_ms = PAUSE_MS_MIN;
                 // Both may dial at once after an outage; two connections would take the pieces of one message in turns.
                 let replaced = hub.take_over(&peer);
                 let epoch = hub.connected(&peer);
                 tokio::select! {
                     end = connection::run(stream, &peer, framing, hub.events()) => {
+                        hub.disconnected(&peer, epoch, &end);
+                        patience = None;
+                    }
+                    end = shown.distrusted(&hub, peer.link) => {
                         hub.disconnected(&peer, epoch, &end);
                         patience = None;
                     }
@@ -107,7 +111,7 @@ pub(super) async fn look(hub: &Hub, peer: &PeerLink) {
     }
 }
 
-async fn dial(hub: &Hub, peer: &PeerLink) -> Result<(TlsStream<TcpStream>, Level), String> {
+async fn dial(hub: &Hub, peer: &PeerLink) -> Result<(TlsStream<TcpStream>, Level, Shown), String> {
     let stream = connect(hub, peer).await.map_err(|e| e.to_string())?;
     connection::prepare(&stream, hub.options().detection_ms).map_err(|e| e.to_string())?;
     let configs = hub.tls().get();
@@ -137,7 +141,7 @@ async fn dial(hub: &Hub, peer: &PeerLink) -> Result<(TlsStream<TcpStream>, Level
     {
         Hello::Welcome {
             version, oldest, ..
-        } => hello::common(speaks, version, oldest).map(|framing| (stream, framing)),
+        } => hello::common(speaks, version, oldest).map(|framing| (stream, framing, shown)),
         Hello::Refused { reason } => Err(format!("{REFUSES}{reason}")),
     }
 }

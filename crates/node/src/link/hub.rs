@@ -400,7 +400,7 @@ impl Hub {
             .cloned()
     }
 
-    /// Whether a peer has this address.
+    /// Whether another member has this address.
     pub(super) fn is_at_home(&self, ip: IpAddr) -> bool {
         let is_it = |address: &String| {
             address
@@ -410,7 +410,7 @@ impl Hub {
         let peers = self.lock_peers();
         peers
             .values()
-            .any(|entry| entry.peer.addresses.iter().any(is_it))
+            .any(|entry| entry.peer.part != Part::Removed && entry.peer.addresses.iter().any(is_it))
     }
 
     /// The part of who shows that, if it is a member as it is now, or this node itself. Who was removed has none, though it is

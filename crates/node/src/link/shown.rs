@@ -1,8 +1,12 @@
 //! Whose the certificates of a handshake are.
 
-use quorate_core::event::Peer;
+use std::io;
+use std::time::Duration;
+
+use quorate_core::event::{Link, Peer};
 use rustls::pki_types::CertificateDer;
 
+use super::hub::Hub;
 use super::tls::TlsConfigs;
 use crate::pki::certificate::Facts;
 
@@ -14,6 +18,8 @@ pub(super) struct Shown {
     /// Of others for the same name and key. A host whose clock is days behind, or was days ahead when it got its certificate, shows
     /// that one beside one that is valid by its present clock.
     others: Vec<Facts>,
+    /// The certificate that `facts` are of.
+    certificate: CertificateDer<'static>,
 }
 
 impl Shown {
@@ -28,7 +34,22 @@ impl Shown {
             (is_own && configs.admits(der, other.made_s)).then_some(other)
         };
         let others = others.iter().filter_map(own).collect();
-        Some(Self { facts, others })
+        let certificate = first.clone().into_owned();
+        Some(Self {
+            facts,
+            others,
+            certificate,
+        })
+    }
+
+    /// Waits until its authority is trusted no more, and says so. Whoever has a certificate of the new one is back at once, and each link
+    /// has its turn so that nobody is missed meanwhile.
+    pub(super) async fn distrusted(&self, hub: &Hub, link: Link) -> io::Error {
+        let is_stranger = |now: &TlsConfigs| !now.admits(&self.certificate, self.facts.made_s);
+        hub.tls().until(is_stranger).await;
+        let turn_ms = u64::from(link.0) * hub.options().detection_ms;
+        tokio::time::sleep(Duration::from_millis(turn_ms)).await;
+        io::Error::other("it was made under an authority that has been replaced")
     }
 
     /// Whether the peer was admitted with one of them, or has got one since. By the second: that is what certificates say.

@@ -1,6 +1,6 @@
 //! TLS for links and for joining: TLS 1.3 only, both sides show a certificate of the cluster's own authority.
 
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use rustls::client::{Resumption, WebPkiServerVerifier};
@@ -9,6 +9,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::{AlertDescription, CertificateError, ClientConfig, RootCertStore, ServerConfig};
+use tokio::sync::watch;
 
 use super::issuer::{Replaced, Telling};
 use crate::files::{self, FileError, Paths};
@@ -242,27 +243,30 @@ impl TlsConfigs {
 
 /// The configurations in use; a renewed certificate replaces them for new connections.
 #[derive(Debug)]
-pub struct TlsHolder(RwLock<Arc<TlsConfigs>>);
+pub struct TlsHolder(watch::Sender<Arc<TlsConfigs>>);
 
 impl TlsHolder {
     /// With the first ones.
     #[must_use]
     pub fn new(configs: TlsConfigs) -> Self {
-        Self(RwLock::new(Arc::new(configs)))
+        Self(watch::Sender::new(Arc::new(configs)))
     }
 
     /// Those to use now.
     #[must_use]
     pub fn get(&self) -> Arc<TlsConfigs> {
-        self.0
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.0.borrow().clone()
     }
 
     /// Others from now on.
     pub fn replace(&self, configs: TlsConfigs) {
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(configs);
+        self.0.send_replace(Arc::new(configs));
+    }
+
+    /// Waits until those in use are such.
+    pub(super) async fn until(&self, are_such: impl Fn(&TlsConfigs) -> bool) {
+        // The sender is here.
+        let _ = self.0.subscribe().wait_for(|now| are_such(now)).await;
     }
 }
 

@@ -12,6 +12,16 @@ pub async fn read<R: AsyncRead + Unpin>(
     reader: &mut R,
     bytes_max: usize,
 ) -> std::io::Result<Option<Vec<u8>>> {
+    let frame = read_keeping(reader, bytes_max, bytes_max).await?;
+    Ok(frame.map(|(bytes, _)| bytes))
+}
+
+/// The same, of which no more than `kept_max` bytes are kept; with its whole length.
+pub async fn read_keeping<R: AsyncRead + Unpin>(
+    reader: &mut R,
+    kept_max: usize,
+    bytes_max: usize,
+) -> std::io::Result<Option<(Vec<u8>, usize)>> {
     let length = match reader.read_u32().await {
         Ok(length) => length as usize,
         Err(e) if e.kind() == std::io::ErrorKind::UnexpectedEof => return Ok(None),
@@ -25,11 +35,18 @@ pub async fn read<R: AsyncRead + Unpin>(
     }
     let mut bytes = Vec::new();
     // Grows with what really arrives: an announced length alone costs nothing.
-    reader.take(length as u64).read_to_end(&mut bytes).await?;
-    if bytes.len() < length {
+    let mut frame = reader.take(length as u64);
+    (&mut frame)
+        .take(kept_max as u64)
+        .read_to_end(&mut bytes)
+        .await?;
+    if length > kept_max {
+        tokio::io::copy(&mut frame, &mut tokio::io::sink()).await?;
+    }
+    if frame.limit() > 0 {
         return Err(std::io::ErrorKind::UnexpectedEof.into());
     }
-    Ok(Some(bytes))
+    Ok(Some((bytes, length)))
 }
 
 /// Writes one.

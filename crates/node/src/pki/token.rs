@@ -1,10 +1,12 @@
 //! Join tokens: what an administrator carries from one node to the next.
 //!
-//! A token works once, until it expires, at any server of the cluster. The replicated log holds the hash of its
+//! A token works once, until it expires, at the server that made it. The replicated log holds the hash of its
 //! secret, so that reading a node's disk gives nobody a token.
 
 use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
 use minicbor::{Decode, Encode};
+
+use super::certificate::Facts;
 
 /// First characters of every token of this version.
 const PREFIX: &str = "quorate1-";
@@ -14,7 +16,7 @@ const TEXT_MAX: usize = 1024;
 /// A token.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Token {
-    /// Addresses of servers, to be tried in turn.
+    /// Addresses of that server, to be tried in turn.
     #[n(0)]
     pub addresses: Vec<String>,
     /// SHA-256 of the authority's certificate.
@@ -26,6 +28,9 @@ pub struct Token {
     /// What proves it.
     #[cbor(n(3), with = "minicbor::bytes")]
     pub secret: [u8; 16],
+    /// Tells that server from other nodes, whose certificates are the authority's as well: the first half of its key's SHA-256.
+    #[cbor(n(4), with = "minicbor::bytes")]
+    pub server: [u8; 16],
 }
 
 /// Why a token was not accepted.
@@ -42,6 +47,12 @@ pub enum TokenError {
 }
 
 impl Token {
+    /// What stands for the owner of this certificate in `server`.
+    #[must_use]
+    pub fn server_of(certificate: &Facts) -> [u8; 16] {
+        std::array::from_fn(|place| certificate.key[place])
+    }
+
     /// What the log knows of it.
     #[must_use]
     pub fn hash(&self) -> String {
@@ -108,13 +119,13 @@ mod tests {
 
         #[test]
         fn what_is_written_is_read(secret: [u8; 16], authority: [u8; 32], expires_s: i64) {
-            let token = Token { addresses: vec!["10.0.0.1:5407".into()], authority, expires_s, secret };
+            let token = Token { addresses: vec!["10.0.0.1:5407".into()], authority, expires_s, secret, server: [5; 16] };
             prop_assert_eq!(Token::parse(&token.to_text()).unwrap(), token);
         }
 
         #[test]
         fn a_mistyped_token_is_noticed(at in 0usize..100, secret: [u8; 16]) {
-            let token = Token { addresses: vec!["10.0.0.1:5407".into()], authority: [3; 32], expires_s: 9, secret };
+            let token = Token { addresses: vec!["10.0.0.1:5407".into()], authority: [3; 32], expires_s: 9, secret, server: [5; 16] };
             let mut text = token.to_text().into_bytes();
             let at = at % text.len();
             text[at] = if text[at] == b'A' { b'B' } else { b'A' };

@@ -52,15 +52,19 @@ async fn converse(
 ) -> std::io::Result<()> {
     let mut rights = Rights::of(stream, operator, clients, hub);
     loop {
-        let asked =
-            tokio::time::timeout(IDLE_LIMIT, frame::read(stream, frame::REQUEST_BYTES_MAX)).await;
-        let Ok(Some(bytes)) = asked.map_err(|_| std::io::ErrorKind::TimedOut)? else {
+        let kept_max = operator.role.request_bytes_max();
+        let asked = frame::read_keeping(stream, kept_max, frame::REQUEST_BYTES_MAX);
+        let asked = tokio::time::timeout(IDLE_LIMIT, asked).await;
+        let Ok(Some((bytes, length))) = asked.map_err(|_| std::io::ErrorKind::TimedOut)? else {
             return Ok(());
         };
-        if bytes.len() > operator.role.request_bytes_max() {
+        // Whatever it is: nonsense, sent now and then, would keep his seat for ever.
+        if let Some((reason, help)) = rights.ended().await {
+            return respond(stream, refused(&reason, help)).await;
+        }
+        if length > kept_max {
             let reason = format!(
-                "{} bytes are too many for a request of the role `{}`",
-                bytes.len(),
+                "{length} bytes are too many for a request of the role `{}`",
                 operator.role.as_str()
             );
             let help = "to change the configuration, the role `configure` is needed";
@@ -75,9 +79,6 @@ async fn converse(
             respond(stream, refused(reason, help)).await?;
             continue;
         };
-        if let Some((reason, help)) = rights.ended().await {
-            return respond(stream, refused(&reason, help)).await;
-        }
         let request = match operator.authorize(request) {
             Ok(request) => request,
             Err((reason, help)) => {

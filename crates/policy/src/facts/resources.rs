@@ -368,6 +368,7 @@ impl<'c> World<'c> {
         let ix = self.rscs.len();
         if in_clone
             && !unique
+            && matches!(rsc.kind, Kind::Primitive)
             && let Some(p) = parent
         {
             let outer = self.uber(p);

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use quorate_core::state::ClusterState;
-use quorate_model::crm::MASK;
+use quorate_model::crm;
 use serde_json::json;
 
 use crate::configure::{Current, backups, write_private};
@@ -77,7 +77,7 @@ fn can_be_restored(state: &ClusterState, is_remote: bool) -> Result<()> {
             "make the backup on another node, or wait until this one has caught up (quorate status)",
         ));
     }
-    if is_remote && state.document.text.contains(MASK) {
+    if is_remote && crm::is_masked(&state.document.text) {
         return Err(Error::new(
             "this certificate is shown no passwords, and a backup without them cannot be restored",
             "use one of the role `configure`, or make the backup on a node; to keep the rest: quorate show",
@@ -113,8 +113,10 @@ mod tests {
         let mut state = ClusterState::default();
         assert!(can_be_restored(&state, false).is_err());
         state.members.insert("n1".into(), Default::default());
+        state.document.text =
+            "# ************\nprimitive f stonith:fence_ipmilan params password=tiger".to_owned();
         assert!(can_be_restored(&state, true).is_ok());
-        state.document.text = format!("primitive f stonith:fence_ipmilan params password={MASK}");
+        state.document.text = crm::mask(&state.document.text);
         assert!(can_be_restored(&state, true).is_err());
     }
 

@@ -47,9 +47,13 @@ pub fn run(mut args: Args, context: &Context) -> Result {
 /// Runs one command, or those on standard input.
 pub fn configure(words: &[String], force: bool, context: &Context) -> Result {
     let current = Current::fetch(context)?;
+    let held = current.state.holders.keys();
     let mut session = Session {
         text: current.text.clone(),
         notes: Vec::new(),
+        running: held
+            .map(|id| id.split(':').next().unwrap_or(id).to_owned())
+            .collect(),
         force,
         name: "configure".to_owned(),
         part: String::new(),
@@ -96,6 +100,8 @@ pub fn configure(words: &[String], force: bool, context: &Context) -> Result {
 struct Session {
     text: String,
     notes: Vec<String>,
+    /// The primitives that may be running.
+    running: Vec<String>,
     force: bool,
     name: String,
     /// The statements that were given, where they are not the whole text.
@@ -137,6 +143,16 @@ impl Session {
                 )
             }
             "rename" => match rest.as_slice() {
+                [old, _] if !self.force && self.running.iter().any(|id| id == old) => {
+                    Err(Error::new(
+                        format!(
+                            "`{old}` may be running: under its new name it would be started without waiting for its stop"
+                        ),
+                        format!(
+                            "stop it first (quorate stop {old}), and start it again afterwards"
+                        ),
+                    ))
+                }
                 [old, new] => self.edited(
                     self.document()
                         .rename(old, new)
@@ -349,6 +365,7 @@ mod tests {
     /// What `quorate configure WORDS` makes of a text with a fence device.
     fn after(words: &[&str]) -> String {
         let mut session = Session {
+            running: Vec::new(),
             text: DEVICE.to_owned(),
             notes: Vec::new(),
             force: false,

@@ -34,6 +34,12 @@ pub fn run(args: Args, context: &Context) -> Result {
             "take a node that is gone for good out with: quorate remove NODE",
         ));
     }
+    // Before anybody powers a server off for it.
+    let own = state.members.get(&NodeName::from(local.name.as_str()));
+    if own.is_some_and(|own| own.is_witness) {
+        let (reason, help) = quorate_core::requests::NOT_ON_A_WITNESS;
+        return Err(Error::new(reason, help));
+    }
     let named = |name: &String| {
         let member = member_named(&state, name).cloned();
         member.unwrap_or_else(|| NodeName::from(name.as_str()))

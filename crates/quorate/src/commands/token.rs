@@ -4,6 +4,8 @@ use quorate_core::admin::{Request, Response};
 use quorate_node::clock;
 use quorate_node::config::NodeConfig;
 use quorate_node::files;
+use quorate_node::link::tls::Identity;
+use quorate_node::pki::certificate::Facts;
 use quorate_node::pki::token::Token;
 use quorate_node::pki::{authority, random};
 
@@ -52,7 +54,10 @@ pub fn run(args: Args, context: &Context) -> Result {
     let certificate = files::read(&paths.ca_certificate())
         .map_err(|e| failed(&e))?
         .ok_or_else(|| Error::new("the authority's certificate is missing on this node", ""))?;
+    let own = Identity::load(&paths).map_err(|e| failed(&e))?;
+    let own = Facts::of_pem(&own.certificate_pem).map_err(|e| failed(&e))?;
     let token = Token {
+        server: Token::server_of(&own),
         addresses: config.links.clone(),
         authority: authority::fingerprint(&certificate).map_err(|e| failed(&e))?,
         expires_s: clock::wall_s() + i64::from(expires) * 60,

@@ -276,7 +276,9 @@ impl World<'_> {
     /// All machines but one are destroyed; the operator has that one go on alone, and others take the lost ones' names.
     pub(crate) fn only_one_is_left(&mut self, survivor: Host) {
         let is_there = self.is_alive(survivor) && !self.racks[survivor.0].joins;
-        if !is_there || self.racks[survivor.0].is_disk_foreign {
+        // What a witness has goes into a new cluster, by a backup.
+        let is_witness = self.scenario.shape.is_witness(survivor);
+        if !is_there || is_witness || self.racks[survivor.0].is_disk_foreign {
             return;
         }
         self.situation("all machines but one were lost for good");

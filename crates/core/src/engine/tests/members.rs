@@ -2,8 +2,11 @@
 
 use super::*;
 use crate::engine::tests::cluster::{Answer, names};
-use crate::engine::{EngineInput, MemberChange, MemberRole};
+use crate::engine::{Engine, EngineInput, MemberChange, MemberRole};
+use crate::event::Link;
 use crate::ids::{NodeName, Tag};
+use crate::level::Level;
+use crate::wire::{Body, Forward, Frame};
 
 /// Two that agree on each other: the leader and the other one.
 fn pair(seed: u64) -> (Cluster, NodeName, NodeName) {
@@ -280,4 +283,35 @@ fn who_removed_its_peer_and_starts_again_leads_alone() {
             c.engine(&left.0).roster.departing.is_empty()
         });
     }
+}
+
+/// Its machine was stolen, and it never acknowledges its removal: its certificate still opens a link.
+#[test]
+fn who_was_removed_gets_nothing_into_the_log_under_a_number_of_its_own_making() {
+    let mut cluster = Cluster::started(5, 77);
+    let leader = cluster.wait_leader();
+    let thief = names(5).into_iter().find(|name| *name != leader).unwrap();
+    let engine = cluster.engine(&thief.0);
+    let (lineage, life) = (engine.lineage, engine.life);
+    cluster.stop(&thief);
+    cluster.run(3_000);
+    let name = thief.clone();
+    cluster.change(&MemberChange::Remove {
+        name,
+        is_off: false,
+    });
+    let frame = Frame {
+        lineage,
+        raft_id: 1_000_000,
+        incarnation: life.incarnation,
+        start: life.start,
+        body: Body::Forward(Forward {
+            tag: Tag(1),
+            payload: b"as root".to_vec(),
+            level: Level::CURRENT,
+        }),
+    };
+    cluster.step(&leader, Engine::frame(thief, Link(0), frame.encode()));
+    cluster.run(3_000);
+    assert!(!cluster.has_state(&leader, b"as root"));
 }

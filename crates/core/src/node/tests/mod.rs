@@ -10,6 +10,7 @@ mod early_finds;
 pub mod fake;
 mod fencing;
 mod finds;
+mod instances;
 mod leases;
 mod maintenance;
 mod members;

@@ -142,3 +142,85 @@ fn nobody_counts_on_a_watchdog_because_the_device_was_stopped() {
     assert!(cluster.active_on("n2").is_empty());
     assert_eq!(presence(&cluster, "n1"), Presence::Lost);
 }
+
+/// Its board has a fixed address: another machine went off, and was read as off.
+#[test]
+fn a_level_is_not_gone_through_whose_device_is_for_another_node() {
+    let mut cluster = with("fencing_topology pattern:n.* st2 ipmi\n");
+    cluster.cut("n1");
+    cluster.run(20_000);
+    let told = cluster.trace.join("\n");
+    assert!(!told.contains("st2 off"), "{told}");
+    assert_eq!(cluster.active_on("n2"), ["db"], "{told}");
+}
+
+/// n1 has joined and has no `node` line. It lived on the right outlet when it counted as off.
+#[test]
+fn a_topology_without_a_target_is_for_those_without_a_line_too() {
+    let mut cluster = with("node n2\nnode w\nfencing_topology left,right\n");
+    cluster.dead_bmcs.insert("right".to_owned());
+    cluster.cut("n1");
+    cluster.run(20_000);
+    assert_eq!(presence(&cluster, "n1"), Presence::Lost);
+}
+
+/// The operator remembers the second outlet while the first one is being switched off.
+#[test]
+fn a_fencing_does_not_count_whose_level_was_corrected_meanwhile() {
+    let mut cluster = with("fencing_topology n1: left\n");
+    cluster.slow.insert("left off".to_owned(), 5_000);
+    cluster.dead_bmcs.insert("right".to_owned());
+    cluster.cut("n1");
+    cluster.run(3_000);
+    let text = cluster
+        .state()
+        .document
+        .text
+        .replace("n1: left", "n1: left,right");
+    super::unfenced::applies(&mut cluster, &text);
+    cluster.run(20_000);
+    assert_eq!(presence(&cluster, "n1"), Presence::Lost);
+}
+
+/// Each confirmation made the other one trusted again.
+#[test]
+fn two_devices_that_lie_are_not_asked_in_turns_for_ever() {
+    let mut cluster = with("fencing_topology n1: left right\n");
+    cluster
+        .lying_bmcs
+        .extend(["left", "right"].map(str::to_owned));
+    // The lies would have it started twice.
+    cluster.ask("n2", stop("db"));
+    cluster.run(1_000);
+    super::finds::silent(&mut cluster, "n1");
+    for _ in 0..6 {
+        cluster.run(20_000);
+        if presence(&cluster, "n1") == Presence::Fenced {
+            let (target, boot) = ("n1".into(), cluster.incarnation("n1").boot);
+            cluster.inject("n2", EngineOutput::FencingDisproved { target, boot });
+        }
+    }
+    let told = cluster.trace.join("\n");
+    assert_eq!(told.matches("n1 is fenced").count(), 2, "{told}");
+}
+
+/// It had a lease all the time, and kept its address beside the one that the others had started.
+#[test]
+fn who_is_fenced_and_has_power_still_stops_what_it_runs() {
+    let text = "\
+primitive db ocf:heartbeat:mysql op monitor interval=10s
+primitive gate stonith:fence_scsi meta provides=unfencing
+location only db -inf: n2
+property no-quorum-policy=ignore
+";
+    let mut cluster = Cluster::new(&["n1", "n2", "w"], text);
+    cluster.elect_node("n2");
+    cluster.run(3_000);
+    assert_eq!(cluster.active_on("n1"), ["db"]);
+    cluster.lying_bmcs.insert("gate".to_owned());
+    super::finds::silent(&mut cluster, "n1");
+    cluster.run(20_000);
+    let told = cluster.trace.join("\n");
+    assert_eq!(presence(&cluster, "n1"), Presence::Fenced, "{told}");
+    assert!(cluster.active_on("n1").is_empty(), "{told}");
+}

@@ -1,0 +1,62 @@
+//! What runs becomes part of something else.
+
+use super::unfenced::{applies, maintenance};
+use super::*;
+use crate::admin::{OnErrors, Switch};
+
+fn running(text: &str) -> Cluster {
+    let mut cluster = Cluster::new(&["n1", "n2"], &unfenced(text));
+    cluster.run(3_000);
+    cluster
+}
+
+fn unfenced(text: &str) -> String {
+    format!("{text}\n{NO_DEVICES}\nproperty stonith-enabled=false\n")
+}
+
+fn cloned(meta: &str) -> String {
+    format!("primitive db ocf:sim:Database op monitor interval=10s\nclone dbs db meta {meta}")
+}
+
+/// It was to be looked at, and no plan had an instance of that number to look for.
+#[test]
+fn an_instance_that_became_one_too_many_in_a_maintenance_is_stopped() {
+    let mut cluster = running(&cloned("globally-unique=true clone-max=2 clone-node-max=1"));
+    assert_eq!(cluster.active_on("n2"), ["db:1"]);
+    maintenance(&mut cluster, Switch::On);
+    let text = cluster
+        .state()
+        .document
+        .text
+        .replace("clone-max=2", "clone-max=1");
+    applies(&mut cluster, &text);
+    maintenance(&mut cluster, Switch::Off);
+    cluster.run(5_000);
+    let told = cluster.trace.join("\n");
+    assert!(cluster.active_on("n2").is_empty(), "{told}");
+}
+
+/// `db:0` was stopped as `db`, again and again, and ran on.
+#[test]
+fn running_instances_keep_their_names() {
+    let mut cluster = running(&cloned("globally-unique=true"));
+    let request = Request::Apply {
+        text: unfenced(&cloned("globally-unique=false")),
+        based_on: None,
+        errors: OnErrors::Refuse,
+        who: String::new(),
+    };
+    let reply = cluster.ask("n1", request);
+    let says_why =
+        matches!(&reply, Some(Response::Refused { help, .. }) if help.contains("stop db"));
+    assert!(says_why, "{reply:?}");
+}
+
+#[test]
+fn a_primitive_is_stopped_whose_name_a_cloned_group_has_taken() {
+    let mut cluster = running("primitive old ocf:sim:Database");
+    let text = "primitive web ocf:sim:Process\ngroup old web\nclone all old";
+    applies(&mut cluster, &unfenced(text));
+    cluster.run(5_000);
+    assert_eq!(cluster.active_on("n1"), ["web"]);
+}
