@@ -115,6 +115,11 @@ impl Consensus {
                 node.mut_store()
                     .set_configuration(&expected.voters, &expected.learners);
                 limit_inflight(node);
+                // It was elected with its own removal in its log. The library would lead on, and panic at the next commit.
+                let raft = &mut node.raft;
+                if raft.state == raft::StateRole::Leader && raft.prs().get(raft.id).is_none() {
+                    raft.become_follower(raft.term, raft::INVALID_ID);
+                }
             }
             // The library refuses only to remove the last voter, on every node alike.
             Err(_) if expected.voters.is_empty() => {}

@@ -146,6 +146,46 @@ fn only_the_same_entry_is_known_to_be_committed() {
     }
 }
 
+/// Seed 1798261264024: it had its own removal in its log, was elected, and committed that. The next acknowledgement ended the daemon.
+#[test]
+fn a_leader_that_has_committed_its_own_removal_leads_no_more() {
+    let (mut consensus, mut saved) = member();
+    let raft = &mut consensus.node.as_mut().unwrap().raft;
+    raft.become_candidate();
+    raft.become_leader();
+    let term = raft.term;
+    let mut all_acknowledge = |consensus: &mut Consensus, index| {
+        run(consensus, &mut saved);
+        for from in [2, 3] {
+            let answer = RaftMessage {
+                kind: Kind::AppendResponse,
+                ..append(term, index, 0, &[], 0)
+            };
+            consensus.step(answer.to_library(from)).unwrap();
+            run(consensus, &mut saved);
+        }
+    };
+    let first = consensus.log().last() + 1;
+    all_acknowledge(&mut consensus, first);
+    assert!(consensus.propose_change(&own_removal()));
+    assert!(consensus.propose(vec![1]));
+    all_acknowledge(&mut consensus, first + 1);
+    all_acknowledge(&mut consensus, first + 2);
+    assert!(!consensus.role().leads);
+}
+
+fn own_removal() -> Change {
+    Change {
+        kind: ChangeKind::Remove,
+        raft_id: 1,
+        name: "n1".into(),
+        addresses: vec![],
+        promote: false,
+        certificate: None,
+        origin: crate::wire::entry::Origin::default(),
+    }
+}
+
 /// To count other votes than the rest does would give two leaders: it ends here, in a shipped program, too.
 #[test]
 fn a_change_that_the_library_does_not_make_ends_it() {
@@ -169,16 +209,7 @@ fn a_change_that_the_library_does_not_make_ends_it() {
     let node = consensus.node.as_mut().unwrap();
     node.mut_store().set_configuration(&[1, 2], &[]);
     let applied = consensus.applied();
-    let change = Change {
-        kind: ChangeKind::Remove,
-        raft_id: 1,
-        name: "n1".into(),
-        addresses: vec![],
-        promote: false,
-        certificate: None,
-        origin: crate::wire::entry::Origin::default(),
-    };
-    assert!(consensus.propose_change(&change));
+    assert!(consensus.propose_change(&own_removal()));
     let mut broken = Vec::new();
     let mut out = Vec::new();
     consensus.pump(&mut out);
