@@ -608,6 +608,14 @@ impl Executor {
         self.run(call, Purpose::Device { id, term, by }, out);
     }
 
+    /// Whether a fence device is switching that node off here, for whomever.
+    #[must_use]
+    pub fn is_ending(&self, node: &NodeName) -> bool {
+        self.runs
+            .values()
+            .any(|run| run.ends.as_ref() == Some(node))
+    }
+
     /// Ends what fence devices are doing to a node here. Their coordinators hear that it failed.
     pub fn spare(&self, node: &NodeName, out: &mut Outbox) {
         for (run, known) in &self.runs {

@@ -25,7 +25,7 @@ use crate::outbox::{Outbox, To};
 use crate::state::{ClusterState, Evidence, FenceOutcome, FenceRecord};
 use begun::Notes;
 use power_on::PowerOn;
-pub use power_on::{LeftOff, stays_off, was_to_stay_off};
+pub use power_on::{LeftOff, stays_off, was_ordered_off, was_to_stay_off};
 use record::{doing, failed_outcome, finish, note_error};
 
 /// What a node says in place of a device whose target answers it. The asking may have been held back, and the silence that it was for
@@ -571,7 +571,7 @@ impl FencingCoordinator {
         out: &mut Outbox,
     ) -> Vec<Finished> {
         let mut finished = Vec::new();
-        self.settle_begun(context, out);
+        self.settle_begun(context, |target| executor.is_ending(target), out);
         self.power_on_due(context, executor, out);
         self.ask_again(context, out);
         let targets: Vec<NodeName> = self.jobs.keys().cloned().collect();

@@ -315,6 +315,7 @@ pub(super) fn fence_request(
         (_, "off" | "poweroff") => FenceAction::Off,
         // Whoever doubts that it is off has that made sure, and no more.
         _ if was_to_stay_off(world.state, target) => FenceAction::Off,
+        _ if crate::fencing::was_ordered_off(world.state, target) => FenceAction::Off,
         _ => FenceAction::Reboot,
     };
     // The policy knows only that it is gone; who recorded the loss knows more.

@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 
 use super::{
-    Context, FencingCoordinator, Finished, Job, LATE_MS, LOOK_MS, LeftOff, Phase, Waiter, stays_off,
+    Context, FencingCoordinator, Finished, Job, LATE_MS, LOOK_MS, LeftOff, Phase, Waiter,
+    stays_off, was_to_stay_off,
 };
 use crate::admin::FenceAction;
 use crate::devices;
@@ -79,6 +80,8 @@ struct Left {
     /// When it is powered on, if it does not answer until then.
     next: Millis,
     is_told: bool,
+    /// The log had the end of that boot while a device was still at it here: that may end the next one.
+    is_overtaken: bool,
 }
 
 /// What is on disk of it.
@@ -103,6 +106,7 @@ impl Notes {
             begun: begun.clone(),
             next: now.plus(LISTEN_MS),
             is_told: false,
+            is_overtaken: false,
         });
         Self {
             left: left.collect(),
@@ -142,14 +146,9 @@ impl Notes {
 
 /// One of two votes, or the only one: whoever is left has no leader that would look after it.
 fn is_of_pair(state: &ClusterState, node: &NodeName) -> bool {
-    votes_among(state, node, 2)
-}
-
-/// It is one of so many voters, or of fewer.
-fn votes_among(state: &ClusterState, node: &NodeName, voters: usize) -> bool {
     let votes = |member: &&Member| member.role == MemberRole::Voter;
     let is_voter = state.members.get(node).as_ref().is_some_and(votes);
-    is_voter && state.members.values().filter(votes).count() <= voters
+    is_voter && state.members.values().filter(votes).count() <= 2
 }
 
 /// Only a leader's plans want it, and this node leads no more, or may have stood still and have a successor. That one has seen to it, and the
@@ -226,11 +225,10 @@ impl FencingCoordinator {
         self.run(target, action, context, executor, out);
     }
 
-    /// Another node has this one switch a machine off; of a pair that may be its own, and then nobody else is left.
+    /// Another node has this one switch a machine off; of a pair that may be its own, and then nobody else is left. Nor does anybody else
+    /// know of a slow device that acts when its leader is gone, and the next one has fenced the machine and powered it on.
     pub fn runs_for(&mut self, call: &AgentCall, boot: Boot, context: &Context<'_>) {
-        let target = call.target.as_deref().map(NodeName::from);
-        // A third one may be removed before a slow device has acted.
-        let Some(target) = target.filter(|target| votes_among(context.state, target, 3)) else {
+        let Some(target) = call.target.as_deref().map(NodeName::from) else {
             return;
         };
         let begun = Begun {
@@ -254,6 +252,7 @@ impl FencingCoordinator {
                 begun,
                 next,
                 is_told: false,
+                is_overtaken: false,
             }),
         }
     }
@@ -360,9 +359,33 @@ impl FencingCoordinator {
         over
     }
 
+    /// A device has ended a power-off that another fencing had overtaken.
+    fn power_on_after(&mut self, begun: &Begun, context: &Context<'_>, out: &mut Outbox) {
+        let target = &begun.target;
+        if was_to_stay_off(context.state, target) {
+            return;
+        }
+        let text = format!(
+            "{target} may have been switched off once more by a slow device, after it was fenced: it is powered on."
+        );
+        out.log(LogLevel::Warn, text);
+        let off = LeftOff {
+            target: target.clone(),
+            boot: begun.boot,
+            devices: devices::rebooting(context.state, &begun.devices),
+            wait_ms: 0,
+        };
+        self.switch_on(&off, context.now.mono);
+    }
+
     /// Sees to what an earlier life of this daemon has begun. Who leads knows by the log whom to fence and to power on: only where
-    /// nobody does is a silent machine powered on from here.
-    pub(super) fn settle_begun(&mut self, context: &Context<'_>, out: &mut Outbox) {
+    /// nobody does is a silent machine powered on from here. `is_ending` tells whether a device is switching a machine off on this node.
+    pub(super) fn settle_begun(
+        &mut self,
+        context: &Context<'_>,
+        is_ending: impl Fn(&NodeName) -> bool,
+        out: &mut Outbox,
+    ) {
         let (state, now) = (context.state, context.now);
         if self.notes.left.is_empty() {
             return;
@@ -372,7 +395,16 @@ impl FencingCoordinator {
             let begun = &left.begun;
             let target = &begun.target;
             let is_old = now.wall_ms.abs_diff(begun.wall_ms) > KNOWN_FOR_MS;
-            if is_old || !state.members.contains_key(target) || is_logged(begun, state) {
+            if is_old || !state.members.contains_key(target) {
+                continue;
+            }
+            if left.is_overtaken || is_logged(begun, state) {
+                if is_ending(target) || left.is_overtaken && is_held {
+                    (left.is_overtaken, left.next) = (true, now.mono.plus(LISTEN_MS));
+                    self.notes.left.push(left);
+                } else if left.is_overtaken {
+                    self.power_on_after(begun, context, out);
+                }
                 continue;
             }
             if left.next > now.mono {
@@ -509,7 +541,7 @@ mod tests {
                     wall_ms: 10_000,
                 },
             };
-            fencing.settle_begun(&context, &mut Outbox::default());
+            fencing.settle_begun(&context, |_| false, &mut Outbox::default());
             fencing.note(&context);
         }
         !fencing.power_ons.is_empty()

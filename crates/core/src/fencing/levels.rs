@@ -135,8 +135,10 @@ impl FencingCoordinator {
             job.used.push(device);
         }
         if job.reread.is_none() && job.device + 1 < job.levels[job.level].len() {
-            // It runs on the other outlet.
-            if has_its_like(job)
+            // It runs on the other outlet; or nobody wants the rest any more.
+            let is_unwanted =
+                !job.waiters.is_empty() && is_from_before_a_maintenance(job, context.state);
+            if (has_its_like(job) || is_unwanted || is_corrected(job, context.state))
                 && let Some(over) = self.spare(target, context, executor, out)
             {
                 return Some(over);

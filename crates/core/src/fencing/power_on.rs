@@ -24,6 +24,8 @@ pub(super) struct PowerOn {
     device: Device,
     tries: u32,
     run: u64,
+    /// The other node that was asked for that run.
+    runner: Option<NodeName>,
     /// The next attempt, where the last one failed.
     pub(super) again: Option<Millis>,
     /// The run that is switching it off still: before that has ended nothing is gained.
@@ -54,6 +56,7 @@ impl PowerOn {
             device: device.clone(),
             tries: 0,
             run: 0,
+            runner: None,
             again: Some(at),
             after: None,
             is_late: false,
@@ -95,6 +98,17 @@ pub fn was_to_stay_off(state: &ClusterState, target: &NodeName) -> bool {
         boot,
         last.map_or(i64::MIN, FenceRecord::began_wall_ms),
     )
+}
+
+/// The last that a device has confirmed of the machine's present boot was an operator's order that it be off. He wants that also where the
+/// device has lied.
+pub fn was_ordered_off(state: &ClusterState, target: &NodeName) -> bool {
+    let is_done = |record: &&FenceRecord| {
+        let is_it = record.target == *target && record.boot == state.boot(target);
+        is_it && matches!(record.outcome, FenceOutcome::Confirmed(_))
+    };
+    let last = state.fencing.iter().rev().find(is_done);
+    last.is_some_and(|last| last.is_ordered && last.action == "off")
 }
 
 impl FencingCoordinator {
@@ -245,6 +259,17 @@ impl FencingCoordinator {
         executor: &mut Executor,
         out: &mut Outbox,
     ) {
+        for on in &mut self.power_ons {
+            // No answer will come from there.
+            if on
+                .runner
+                .take_if(|it| !(context.is_reachable)(it))
+                .is_some()
+                && on.run != 0
+            {
+                on.again = Some(context.now.mono);
+            }
+        }
         let is_due = |on: &PowerOn| on.again.is_some_and(|at| at <= context.now.mono);
         // Whoever is being fenced again is not powered on in between. A slow command of the fencing before may outlast this one, too.
         let jobs = &self.jobs;
@@ -304,6 +329,7 @@ impl FencingCoordinator {
             // Not all of them may have access to the device.
             let turn = (on.tries - 1) as usize % runners.len();
             let runner = runners.swap_remove(turn);
+            on.runner = Some(runner.clone()).filter(|runner| runner != context.own);
             if runner == *context.own {
                 executor.run_device(id, term, Coordinator::Own, call, out);
             } else {
