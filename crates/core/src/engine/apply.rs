@@ -119,6 +119,10 @@ impl Engine {
 
     fn apply_change(&mut self, index: u64, change: &Change) {
         self.roster.change(change);
+        if change.kind == ChangeKind::Remove {
+            // It may have told of itself under another number. Where that is true the others tell it again.
+            self.first_contacts.retain(|it| it.name != change.name);
+        }
         // The two of a pair have to agree on each other anew (R2).
         self.proposed.pair = None;
         self.members_changed();

@@ -119,10 +119,12 @@ impl Engine {
                     term: entry.term,
                     data,
                 }),
-                Content::Change(change) => engine.carry_out(Out::Changed {
-                    index: entry.index,
-                    change,
-                }),
+                Content::Change(change) => {
+                    // One that was begun at an earlier entry has got the library's voters, which are those of the log's end.
+                    engine.snapshot = None;
+                    let index = entry.index;
+                    engine.carry_out(Out::Changed { index, change });
+                }
             }
         }
         engine.ask_after_a_boot();

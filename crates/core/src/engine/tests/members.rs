@@ -4,8 +4,9 @@ use super::*;
 use crate::engine::tests::cluster::{Answer, names};
 use crate::engine::{Engine, EngineInput, MemberChange, MemberRole};
 use crate::event::Link;
-use crate::ids::{NodeName, Tag};
+use crate::ids::{NodeName, RaftId, Tag};
 use crate::level::Level;
+use crate::start::Founder;
 use crate::wire::{Body, Forward, Frame};
 
 /// Two that agree on each other: the leader and the other one.
@@ -295,6 +296,16 @@ fn who_was_removed_gets_nothing_into_the_log_under_a_number_of_its_own_making() 
     let (lineage, life) = (engine.lineage, engine.life);
     cluster.stop(&thief);
     cluster.run(3_000);
+    // While it was a member it has said that it leads under that number.
+    let engine = cluster.nodes.get_mut(&leader).unwrap().engine.as_mut();
+    engine.expect("it leads").first_contacts.push(Founder {
+        name: thief.clone(),
+        raft_id: RaftId(1_000_000),
+        addresses: Vec::new(),
+        fingerprint: String::new(),
+        is_witness: false,
+        is_remote: false,
+    });
     let name = thief.clone();
     cluster.change(&MemberChange::Remove {
         name,

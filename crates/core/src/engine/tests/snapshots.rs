@@ -220,3 +220,37 @@ fn a_state_that_is_too_large_for_a_snapshot_is_rarely_written_down() {
     assert!((1..=2).contains(&asked), "{asked}");
     assert!(cluster.nodes[&only].errors > 0);
 }
+
+/// A daemon that starts goes through its log once more, and the library has the voters of its end by then. Whoever got that snapshot went
+/// through sets of voters that there had never been.
+#[test]
+fn a_snapshot_has_the_voters_of_its_own_entry() {
+    let mut cluster = Cluster::started(3, 64);
+    let leader = cluster.wait_leader();
+    let follower = names(3).into_iter().find(|name| *name != leader).unwrap();
+    let engine = cluster.nodes.get_mut(&follower).unwrap().engine.as_mut();
+    engine.expect("it is on").log_entries_max = usize::MAX / 2;
+    for number in 0..2_000_u32 {
+        cluster.propose(&leader, &number.to_be_bytes());
+    }
+    cluster.run(5_000);
+    cluster.change(&MemberChange::AddLearner {
+        name: "n4".into(),
+        addresses: vec!["n4:1".into(), "n4:2".into()],
+        promote: false,
+    });
+    cluster.run(1_000);
+    cluster.stop(&follower);
+    cluster.power_on(&follower);
+    for _ in 0..1_000 {
+        cluster.run(1);
+        let snapshot = cluster
+            .engine(&follower.0)
+            .consensus
+            .log()
+            .snapshot_record();
+        let content = crate::engine::begin::decode_content(&snapshot.content).unwrap();
+        assert_eq!(snapshot.learners, content.roster.learners());
+    }
+    assert!(cluster.engine(&follower.0).consensus.log().snapshot_index() > 2_000);
+}
