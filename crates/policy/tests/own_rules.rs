@@ -442,3 +442,21 @@ fn nothing_starts_on_top_of_what_has_failed_and_is_left_alone() {
         );
     }
 }
+
+/// Seed 1798263064305: the last member of a group died on a node in maintenance.
+#[test]
+fn nor_on_top_of_a_group_of_which_that_is_a_member() {
+    let text = "node b attributes maintenance=on\nprimitive vip ocf:x:D\nprimitive db ocf:x:D\ngroup all vip db\n\
+                primitive app ocf:x:D\norder o Mandatory: all app\n";
+    for (last, rc, starts) in [("failed", 1, 0), ("failed", 7, 0), ("start", 0, 1)] {
+        let here = ["vip", "db", "app"].map(|id| (id, "monitor", 7, ""));
+        let there = [
+            ("vip", "start", 0, ""),
+            ("db", last, rc, ""),
+            ("app", "monitor", 7, ""),
+        ];
+        let plan = plan(text, &[("a", &here), ("b", &there)]);
+        let planned = places(&plan, ActionKind::Start, "app", "a").len();
+        assert_eq!(planned, starts, "{last} {rc}: {}", show(&plan));
+    }
+}

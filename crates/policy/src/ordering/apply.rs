@@ -1,6 +1,6 @@
 //! From constraints to relations between actions.
 
-use crate::action::{Task, flag};
+use crate::action::{Action, Task, flag};
 use crate::relation::{OrderCon, Side, rel};
 use crate::score::INF;
 use crate::world::{ActIx, Role, RscIx, World};
@@ -44,14 +44,18 @@ impl World<'_> {
                 .before
                 .iter()
                 .filter(|(_, flags)| flags & rel::UNRUNNABLE_BLOCKS != 0);
-            let starts = needs
-                .map(|(first, _)| &self.actions[*first])
-                .filter(|first| first.task == Task::Start);
+            // What comes after a group waits for the point at which all its members run.
+            let members = |first: &Action| match (first.task, first.rsc) {
+                (Task::Start, Some(r)) => vec![r],
+                (Task::Started, Some(r)) if self.is_group(r) => self.rscs[r].children.clone(),
+                _ => Vec::new(),
+            };
+            let mut needed = needs.flat_map(|(first, _)| members(&self.actions[*first]));
             let is_broken = |r: &RscIx| {
                 let rsc = &self.rscs[*r];
                 self.is_primitive(*r) && rsc.failed && !rsc.managed && Some(*r) != action.rsc
             };
-            if let Some(broken) = starts.filter_map(|first| first.rsc).find(is_broken) {
+            if let Some(broken) = needed.find(is_broken) {
                 let reason = format!("{} has failed, and is left alone", self.rscs[broken].id);
                 self.block(a, &reason);
             }
