@@ -78,9 +78,16 @@ pub fn numbering<'c>(configuration: &'c Configuration, id: &str) -> Option<&'c C
 pub fn is_surplus(state: &ClusterState, instance: &str) -> bool {
     let surplus = || {
         let (id, place) = instance.split_once(':')?;
-        let most = number(numbering(&state.configuration, id)?, "clone-max");
-        let servers = || state.members.values().filter(|it| !it.is_witness).count();
-        Some(place.parse::<usize>().ok()? >= most.unwrap_or_else(servers))
+        let clone = numbering(&state.configuration, id)?;
+        let by_default = || {
+            let nodes = state.members.keys();
+            let nodes = nodes.filter(|name| crate::facts::takes_part(state, name));
+            nodes
+                .count()
+                .saturating_mul(number(clone, "clone-node-max").unwrap_or(1))
+        };
+        let most = number(clone, "clone-max").unwrap_or_else(by_default);
+        Some(place.parse::<usize>().ok()? >= most)
     };
     surplus() == Some(true)
 }

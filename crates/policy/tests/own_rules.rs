@@ -460,3 +460,20 @@ fn nor_on_top_of_a_group_of_which_that_is_a_member() {
         assert_eq!(planned, starts, "{last} {rc}: {}", show(&plan));
     }
 }
+
+/// Seed 1798263066355.
+#[test]
+fn nor_is_anything_promoted_on_top_of_it() {
+    let text = "node b attributes maintenance=on\nprimitive vip ocf:x:D\nprimitive db ocf:x:D\nclone dbs db meta promotable=true\n\
+                order o Mandatory: vip:start dbs:promote\n";
+    for (last, rc, promotions) in [("failed", 7, 0), ("start", 0, 1)] {
+        let here = [("vip", "monitor", 7, ""), ("db", "start", 0, "")];
+        let there = [("vip", last, rc, ""), ("db", "monitor", 7, "")];
+        let plan = plan(text, &[("a", &here), ("b", &there)]);
+        let planned = plan
+            .actions
+            .iter()
+            .filter(|it| it.kind == ActionKind::Promote);
+        assert_eq!(planned.count(), promotions, "{last}: {}", show(&plan));
+    }
+}

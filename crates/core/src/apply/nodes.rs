@@ -396,6 +396,10 @@ pub(super) fn fencing(state: &mut ClusterState, mut record: FenceRecord) -> Vec<
                     status.since_wall_ms = record.wall_ms;
                     status.reason.clone_from(&record.reason);
                     status.fence_failures = 0;
+                    // Its devices may power it on again then. By another device's word two that lie would be asked in turns for ever.
+                    if *evidence == Evidence::Operator {
+                        status.distrusted.clear();
+                    }
                     forget_life(state, &target);
                 }
             }

@@ -39,11 +39,16 @@ pub(super) fn levels(
     let devices = all(&state.configuration);
     let topology = topology(state, target)?;
     if topology.is_empty() {
+        let general = for_all(state);
+        let is_able = |id: &String| {
+            devices
+                .iter()
+                .any(|it| it.id == *id && it.can_fence(target))
+        };
         // One device alone is no more than what the node has anyway, which may be better.
-        let general = ready(for_all(state), &devices, target).unwrap_or_default();
-        let is_able = |device: &Device| device.can_fence(target);
-        if general.iter().any(|level| level.len() > 1) && general.iter().flatten().all(is_able) {
-            return Ok(general);
+        let has_several = general.iter().any(|level| level.devices.len() > 1);
+        if has_several && general.iter().flat_map(|level| &level.devices).all(is_able) {
+            return ready(general, &devices, target);
         }
         let able = devices
             .into_iter()
@@ -69,15 +74,14 @@ fn for_all(state: &ClusterState) -> Vec<&FencingLevel> {
             .collect()
     };
     let mut each = state.configuration.nodes.iter().map(of_line);
-    let first = each.next().unwrap_or_default();
-    let is_alike = |other: &Vec<&FencingLevel>| {
-        let (one, other) = (first.iter(), other.iter());
-        one.map(|it| &it.devices).eq(other.map(|it| &it.devices))
-    };
-    match each.all(|other| is_alike(&other)) {
-        true => first,
-        false => Vec::new(),
+    let mut shared = each.next().unwrap_or_default();
+    for other in each {
+        // What a node has for itself comes after them.
+        let pairs = shared.iter().zip(other);
+        let alike = pairs.take_while(|(one, other)| one.devices == other.devices);
+        shared.truncate(alike.count());
     }
+    shared
 }
 
 /// Of a node's topology the levels that can be gone through.

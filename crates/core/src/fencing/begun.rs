@@ -239,6 +239,10 @@ impl FencingCoordinator {
             applied: context.state.applied,
             stays_off: false,
         };
+        if is_logged(&begun, context.state) {
+            // A device has lied about that boot, and this is the next level: nothing has overtaken it.
+            return self.notes.left.retain(|left| !left.begun.is_like(&begun));
+        }
         let next = context.now.mono.plus(AGAIN_MS);
         let mut left = self.notes.left.iter_mut();
         match left.find(|left| left.begun.is_like(&begun)) {

@@ -108,7 +108,11 @@ pub fn was_ordered_off(state: &ClusterState, target: &NodeName) -> bool {
         is_it && matches!(record.outcome, FenceOutcome::Confirmed(_))
     };
     let last = state.fencing.iter().rev().find(is_done);
-    last.is_some_and(|last| last.is_ordered && last.action == "off")
+    // Who says that it is off gives no order.
+    let is_order =
+        |last: &&FenceRecord| last.outcome != FenceOutcome::Confirmed(Evidence::Operator);
+    last.filter(is_order)
+        .is_some_and(|last| last.is_ordered && last.action == "off")
 }
 
 impl FencingCoordinator {

@@ -32,12 +32,12 @@ impl World<'_> {
         }
     }
 
-    /// Nothing starts on top of what has failed and is not recovered, since it is left alone: it counts as active, and may be anything.
+    /// Nothing starts, or is promoted, on top of what has failed and is not recovered, since it is left alone: it counts as active, and may be anything.
     fn block_behind_failures(&mut self) {
         for a in 0..self.actions.len() {
             let action = &self.actions[a];
-            if action.task != Task::Start || !action.is(flag::RUNNABLE) || action.is(flag::OPTIONAL)
-            {
+            let begins = matches!(action.task, Task::Start | Task::Promote);
+            if !begins || !action.is(flag::RUNNABLE) || action.is(flag::OPTIONAL) {
                 continue;
             }
             let needs = action
@@ -57,7 +57,16 @@ impl World<'_> {
             };
             if let Some(broken) = needed.find(is_broken) {
                 let reason = format!("{} has failed, and is left alone", self.rscs[broken].id);
+                let (task, clone) = (action.task, action.rsc.filter(|r| self.is_clone(*r)));
                 self.block(a, &reason);
+                // A clone's instances do not wait for a point that cannot be reached.
+                for own in 0..clone.map_or(0, |_| self.actions.len()) {
+                    let action = &self.actions[own];
+                    let is_due = action.is(flag::RUNNABLE) && !action.is(flag::OPTIONAL);
+                    if is_due && action.task == task && action.rsc.map(|r| self.uber(r)) == clone {
+                        self.block(own, &reason);
+                    }
+                }
             }
         }
     }

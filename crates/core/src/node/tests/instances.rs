@@ -60,3 +60,14 @@ fn a_primitive_is_stopped_whose_name_a_cloned_group_has_taken() {
     cluster.run(5_000);
     assert_eq!(cluster.active_on("n1"), ["web"]);
 }
+
+#[test]
+fn without_a_clone_max_each_node_has_room_for_its_share() {
+    let cluster = running(&cloned("clone-node-max=2"));
+    let is_surplus = |id| crate::orders::is_surplus(cluster.state(), id);
+    assert_eq!(
+        cluster.active_on("n1").len() + cluster.active_on("n2").len(),
+        4
+    );
+    assert!(!is_surplus("db:3") && is_surplus("db:4"));
+}

@@ -157,11 +157,22 @@ fn a_level_is_not_gone_through_whose_device_is_for_another_node() {
 /// n1 has joined and has no `node` line. It lived on the right outlet when it counted as off.
 #[test]
 fn a_topology_without_a_target_is_for_those_without_a_line_too() {
-    let mut cluster = with("node n2\nnode w\nfencing_topology left,right\n");
-    cluster.dead_bmcs.insert("right".to_owned());
-    cluster.cut("n1");
-    cluster.run(20_000);
-    assert_eq!(presence(&cluster, "n1"), Presence::Lost);
+    for (more, is_stopped) in [("", false), ("", true), (" n2: st2", false)] {
+        let mut cluster = with(&format!(
+            "node n2\nnode w\nfencing_topology left,right{more}\n"
+        ));
+        cluster.dead_bmcs.insert("right".to_owned());
+        if is_stopped {
+            cluster.ask("n2", stop("right"));
+        }
+        cluster.cut("n1");
+        cluster.run(20_000);
+        assert_eq!(
+            presence(&cluster, "n1"),
+            Presence::Lost,
+            "{more} {is_stopped}"
+        );
+    }
 }
 
 /// The operator remembers the second outlet while the first one is being switched off.
