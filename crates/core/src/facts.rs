@@ -24,8 +24,8 @@ use crate::state::{ClusterState, NodeStatus, OpRecord, Presence, ResourceRecord}
 
 pub(crate) use alone::base;
 pub use alone::{
-    cannot_look, is_blind, is_left_alone, is_promoted, left_alone, left_running, resting_nodes,
-    runs_on, tells_promoted, what_is_left_running,
+    cannot_look, is_blind, is_left_alone, is_promoted, is_resting, left_alone, left_running,
+    resting_nodes, runs_on, tells_promoted, what_is_left_running,
 };
 pub use unknown::{probes_all, to_probe};
 pub use witness::takes_part;

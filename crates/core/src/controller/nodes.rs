@@ -88,6 +88,9 @@ impl Controller {
 
     /// Asks those that answer for their inventory, writes down who is lost.
     pub(super) fn care_for_nodes(&mut self, world: &World<'_>, out: &mut Outbox) {
+        // Who was removed tells of no end any more.
+        self.foreign
+            .retain(|name, _| world.state.members.contains_key(name));
         let now = world.now.mono;
         for (name, member) in &world.state.members {
             if member.raft_id.0 == 0 {
@@ -406,6 +409,16 @@ fn unfenced_ms(detection_ms: u64, stop_ms: u64) -> u64 {
 fn staying(world: &World<'_>, name: &NodeName) -> Vec<String> {
     if facts::is_fencing_enabled(world.state) || world.state.held_by(name).next().is_none() {
         return Vec::new();
+    }
+    // It takes a daemon to stop something. One whose drain took too long has ended for good.
+    let status = world.state.node(name);
+    let was_leaving = status.is_some_and(|it| it.transient.contains_key("shutdown"));
+    let is_gone = world
+        .contacts
+        .get(name)
+        .is_some_and(|it| it.refused.is_some());
+    if was_leaving || is_gone {
+        return world.state.held_by(name).map(str::to_owned).collect();
     }
     let wait_ms = unfenced_ms(world.detection_ms, stop_time(world, name));
     let now = world.now.wall_ms;

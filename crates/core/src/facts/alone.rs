@@ -13,6 +13,13 @@ use super::{is_fencing_enabled, set_meta};
 /// Whether the operator wants a resource left alone: it stays when its node leaves, or loses the others.
 #[must_use]
 pub fn is_left_alone(state: &ClusterState, node: &NodeName, id: &str) -> bool {
+    let own = || crate::view::meta_sets(&state.configuration, base(id));
+    is_resting(state, node) || say_so(&state.configuration, &own())
+}
+
+/// Whether the node is in maintenance, by itself or with the whole cluster.
+#[must_use]
+pub fn is_resting(state: &ClusterState, node: &NodeName) -> bool {
     let set_at_run_time = state
         .node(node)
         .and_then(|status| status.permanent.get("maintenance"));
@@ -22,11 +29,7 @@ pub fn is_left_alone(state: &ClusterState, node: &NodeName, id: &str) -> bool {
         Some(value) => document::is_true(value),
         None => configured.is_some_and(rests),
     };
-    if rests || super::is_in_maintenance(state) {
-        return true;
-    }
-    let own = crate::view::meta_sets(&state.configuration, base(id));
-    say_so(&state.configuration, &own)
+    rests || super::is_in_maintenance(state)
 }
 
 /// Whether a node's statement has it in maintenance.

@@ -3,6 +3,7 @@
 use crate::controller::votes;
 use crate::entry::{AttributeChange, Entry};
 use crate::event::{Effect, LogLevel};
+use crate::facts;
 use crate::ids::{Millis, NodeName};
 use crate::outbox::{Outbox, Purpose};
 use crate::state::{MemberRole, Presence};
@@ -98,6 +99,7 @@ impl Node {
         if !is_asked {
             // What it was told before it was lost and came back holds no more: things may have begun here since.
             self.executor.may_leave = false;
+            self.look_for_handiwork(out);
             out.propose(
                 Purpose::Record,
                 Entry::Attributes {
@@ -122,6 +124,23 @@ impl Node {
                     wall_ms,
                 },
             );
+        }
+    }
+
+    /// What is left alone an operator may have started here by hand. Nobody looks for it when this node has left, nor fences that: so it is
+    /// looked for now, and what is found is held.
+    fn look_for_handiwork(&self, out: &mut Outbox) {
+        let ids = match facts::is_resting(&self.state, &self.name) {
+            true => vec![None],
+            false => {
+                let alone = facts::left_alone(&self.state.configuration).into_iter();
+                alone.map(|id| Some(id.to_owned())).collect()
+            }
+        };
+        if !ids.is_empty() && facts::takes_part(&self.state, &self.name) {
+            let what = ids.into_iter().map(|id| (self.name.clone(), id)).collect();
+            let (who, wall_ms) = (String::new(), self.now.wall_ms);
+            out.propose(Purpose::Record, Entry::Forget { what, who, wall_ms });
         }
     }
 

@@ -86,6 +86,14 @@ pub(super) fn removable(world: &World<'_>, node: &NodeName) -> Result<(), Box<Re
             help,
         ));
     }
+    if is_online && facts::is_in_maintenance(world.state) && facts::takes_part(world.state, node) {
+        return Err(refusal(
+            format!(
+                "the cluster is in maintenance: nobody knows what was started on {node} by hand"
+            ),
+            "end the maintenance first; or stop its daemon (systemctl stop quorate), which looks",
+        ));
+    }
     Ok(())
 }
 

@@ -73,6 +73,8 @@ pub fn check_unused(paths: &Paths) -> Result<(), InitError> {
     files::remove(&unfinished)?;
     // `quorate leave` does that, too; others wipe by hand.
     boot::forget(paths)?;
+    // An operator may have vouched that the boot of this number is over: it would never get a lease.
+    files::remove(&paths.boot())?;
     files::make_private_dir(&paths.state)?;
     files::make_dir(&paths.config)?;
     Ok(())

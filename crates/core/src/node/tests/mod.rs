@@ -12,6 +12,7 @@ mod fencing;
 mod finds;
 mod instances;
 mod leases;
+mod leaving;
 mod maintenance;
 mod members;
 mod migrations;
