@@ -42,11 +42,8 @@ impl Alerts {
             let variables = variables.to_vec();
             tokio::spawn(async move {
                 let mut command = Command::new(&program);
-                command
-                    .envs(variables)
-                    .stdin(std::process::Stdio::null())
-                    .kill_on_drop(true);
-                match tokio::time::timeout(LIMIT, command.status()).await {
+                command.envs(variables).stdin(std::process::Stdio::null());
+                match tokio::time::timeout(LIMIT, crate::program::status(command, slot)).await {
                     Ok(Ok(status)) if status.success() => {}
                     Ok(Ok(status)) => {
                         tracing::warn!("The alert program {program} failed: {status}.");
@@ -59,7 +56,6 @@ impl Alerts {
                         );
                     }
                 }
-                drop(slot);
             });
         }
     }

@@ -1,6 +1,7 @@
 //! Assembles the daemon: settings, identity, store, links, agents, socket; then runs the core until it ends.
 
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -165,7 +166,8 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
         notice.clone(),
         hub.clone(),
     ));
-    spawn_signals(&work, events.clone(), &config, paths)?;
+    let is_stopping = Arc::new(AtomicBool::new(false));
+    spawn_signals(&work, events.clone(), is_stopping.clone(), &config, paths)?;
     let (batches, writer) = storage::spawn(store, events.clone())
         .map_err(DaemonError::system("a thread for the store"))?;
     let planning = Planning::start(&events).map_err(DaemonError::system("a thread for plans"))?;
@@ -209,9 +211,11 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
         watchdog,
     };
     let ending = run_core(start, found, inbox, waiting, &config, &mut shell)?;
-    if ending.is_clean {
-        std::mem::take(&mut shell.watchdog).disarm();
+    let mut watchdog = Some(std::mem::take(&mut shell.watchdog));
+    if let Some(watchdog) = watchdog.take_if(|_| ending.is_clean) {
+        watchdog.disarm();
     }
+    let watchdog = watchdog.filter(|_| is_stopping.load(Ordering::Relaxed));
     // The queue's end lets the thread finish what it has.
     shell.store_gathered();
     drop(shell);
@@ -219,7 +223,21 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
         tracing::error!("The disk does not end a write: the daemon ends without it.");
     }
     work.shutdown_background();
+    if let Some(watchdog) = watchdog {
+        await_reset(&watchdog);
+    }
     Ok(ending)
+}
+
+/// After a drain that took too long others count on a reset. A host that shuts down would open the device as soon as it is free, and give it
+/// ten minutes (`RebootWatchdogSec`): so it is kept, and not fed.
+fn await_reset(watchdog: &Watchdog) {
+    if let Some(promise_ms) = watchdog.promise_ms() {
+        tracing::error!(
+            "Resources run on, and others count on this host's watchdog: it resets the host now."
+        );
+        std::thread::sleep(Duration::from_millis(promise_ms));
+    }
 }
 
 /// The cluster's detection time, as far as this node's log knows it. It is wanted before the node begins, and only where the time of a
@@ -399,6 +417,7 @@ fn next_settings(running: &NodeConfig, paths: &Paths) -> Result<NodeConfig, Conf
 fn spawn_signals(
     work: &Runtime,
     events: Sender<Event>,
+    is_stopping: Arc<AtomicBool>,
     config: &NodeConfig,
     paths: &Paths,
 ) -> Result<(), DaemonError> {
@@ -440,6 +459,7 @@ fn spawn_signals(
             "The daemon is asked to stop: it drains this node first (at most {} s).",
             limit.as_secs()
         );
+        is_stopping.store(true, Ordering::Relaxed);
         let _ = events.send(Event::Shutdown);
         tokio::select! {
             () = tokio::time::sleep(limit) => {}

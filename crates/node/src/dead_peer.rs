@@ -28,9 +28,8 @@ pub(crate) fn hang_up(node: String, links: Vec<String>) {
                 .args(["-H", "-K", "-t", "-n", "dst", &as_filter(address)])
                 .stdin(Stdio::null())
                 .stdout(Stdio::null())
-                .stderr(Stdio::null())
-                .kill_on_drop(true);
-            match tokio::time::timeout(LIMIT, command.status()).await {
+                .stderr(Stdio::null());
+            match tokio::time::timeout(LIMIT, crate::program::status(command, ())).await {
                 Ok(Ok(status)) if status.success() => {
                     tracing::info!("Ended the connections to {address}: {node} is confirmed dead.");
                 }

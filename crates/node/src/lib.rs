@@ -20,6 +20,7 @@ mod patience;
 pub mod pki;
 mod planning;
 pub mod priority;
+mod program;
 pub mod remote;
 pub mod renewal;
 mod reserve;

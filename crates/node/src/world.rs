@@ -153,6 +153,8 @@ impl World for Shell {
 
     fn flush(&mut self) -> Option<Ending> {
         self.hub.flush();
+        // On a quiet node nothing else would write a monitor's record when there is room again. That there is none was said.
+        let _ = self.memory.catch_up();
         if !self.store_gathered() {
             return Some(Ending {
                 reason: "the store's thread has ended".into(),
