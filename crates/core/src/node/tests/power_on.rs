@@ -356,13 +356,17 @@ fn an_order_to_power_on_counts_for_more_than_an_off_that_had_ended_before_it() {
 /// Seed 1798262568110: the next leader had fenced it anew and powered it on when the first leader's command took effect.
 #[test]
 fn what_a_slow_device_switches_off_after_another_fencing_is_powered_on() {
-    let mut cluster = super::fencing::with("location runs-there ipmi inf: w\n");
+    let mut cluster = super::fencing::with("");
+    // n2 runs the device for both leaders.
+    cluster.elect_node("w");
     cluster.run(1_000);
     cluster.slow.insert("ipmi off".to_owned(), 30_000);
     cluster.cut("n1");
     cluster.run(3_000);
     cluster.slow.clear();
-    cluster.elect_node("w");
+    cluster.elect_node("n2");
+    // Else it would hear of the end of its own command.
+    cluster.restart_daemon("w");
     cluster.run(60_000);
     let told = cluster.trace.join("\n");
     assert_eq!(told.matches("ipmi off").count(), 2, "{told}");

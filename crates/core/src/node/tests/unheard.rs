@@ -112,13 +112,19 @@ fn a_shorter_timeout_holds_for_nobody_who_has_not_heard_of_it() {
 
 #[test]
 fn nor_does_it_feed_its_watchdog() {
-    let mut cluster = Cluster::new(&["n1", "n2", "n3"], &format!("{GROUP}{NO_DEVICES}\n"));
+    let text = format!("{NO_DEVICES}\nprimitive db ocf:sim:Database op monitor interval=10s\n");
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
     cluster.run(3_000);
     cluster.elect_node("n2");
     cluster.run(1_000);
     is_lost(&mut cluster, "n1");
-    cluster.run(100);
     maintenance(&mut cluster, Switch::On);
+    cluster.run(800);
+    assert!(
+        cluster.fed_until["n1"] < cluster.now,
+        "{}",
+        cluster.trace.join("\n")
+    );
     cluster.run(30_000);
     assert!(cluster.active_on("n1").is_empty());
 }
