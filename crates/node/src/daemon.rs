@@ -211,11 +211,11 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
         watchdog,
     };
     let ending = run_core(start, found, inbox, waiting, &config, &mut shell)?;
-    let mut watchdog = Some(std::mem::take(&mut shell.watchdog));
-    if let Some(watchdog) = watchdog.take_if(|_| ending.is_clean) {
-        watchdog.disarm();
+    if ending.is_clean {
+        std::mem::take(&mut shell.watchdog).disarm();
     }
-    let watchdog = watchdog.filter(|_| is_stopping.load(Ordering::Relaxed));
+    let is_stopping = is_stopping.load(Ordering::Relaxed);
+    let watchdog = is_stopping.then(|| std::mem::take(&mut shell.watchdog));
     // The queue's end lets the thread finish what it has.
     shell.store_gathered();
     drop(shell);

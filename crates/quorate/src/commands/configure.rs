@@ -362,9 +362,8 @@ mod tests {
 
     const DEVICE: &str = "primitive f stonith:fence_ipmilan params ip=10.0.0.1 passwd=old\n";
 
-    /// What `quorate configure WORDS` makes of a text with a fence device.
-    fn after(words: &[&str]) -> String {
-        let mut session = Session {
+    fn session() -> Session {
+        Session {
             running: Vec::new(),
             text: DEVICE.to_owned(),
             notes: Vec::new(),
@@ -373,7 +372,25 @@ mod tests {
             part: String::new(),
             has_answered: false,
             context: Context::of_tool(),
-        };
+        }
+    }
+
+    #[test]
+    fn what_may_be_running_is_renamed_by_force_only() {
+        for force in [false, true] {
+            let mut session = Session {
+                running: vec!["f".to_owned()],
+                force,
+                ..session()
+            };
+            let renamed = session.run("rename f g", &crm::words("rename f g"));
+            assert_eq!(renamed.is_ok(), force);
+        }
+    }
+
+    /// What `quorate configure WORDS` makes of a text with a fence device.
+    fn after(words: &[&str]) -> String {
+        let mut session = session();
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
         let quoted: Vec<String> = words.iter().map(|word| requote(word)).collect();
         session.run(&quoted.join(" "), &words).unwrap();
