@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 
 use crate::devices;
 use crate::entry::{AttributeChange, Entry, Intent};
-use crate::ids::{Incarnation, Lineage, LogIndex, NodeName, Term};
+use crate::ids::{Incarnation, Lineage, LogIndex, NodeName, Term, base};
 use crate::level::Level;
 use crate::running::ask_for_restart;
 use crate::start::Genesis;
@@ -513,6 +513,7 @@ fn forget(
                         == Some(resource)
                 };
                 status.transient.retain(|name, _| !belongs(name));
+                nodes::look_for_handiwork(state, node, resource);
             }
         }
     }
@@ -545,7 +546,7 @@ pub fn is_failure_attribute(name: &str) -> bool {
 /// also when it is taken back already: the failure itself is forgotten with it, and may not have been over then.
 #[must_use]
 pub fn failures_of(status: &NodeStatus, resource: &str) -> BTreeSet<String> {
-    let base = resource.split(':').next().unwrap_or(resource);
+    let base = base(resource);
     let is_its = |name: &&String| {
         let owner = name
             .trim_start_matches("fail-count-")

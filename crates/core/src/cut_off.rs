@@ -7,8 +7,8 @@ use quorate_model::cib::{Cib, Primitive};
 use quorate_policy::Options;
 use quorate_policy::plan::{ActionKind, Plan};
 
-use crate::facts::{self, Quorum, base};
-use crate::ids::NodeName;
+use crate::facts::{self, Quorum};
+use crate::ids::{NodeName, base};
 use crate::orders;
 use crate::planner::Scheduler;
 use crate::state::{ClusterState, Presence, ResourceRecord};

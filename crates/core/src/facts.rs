@@ -18,11 +18,10 @@ use quorate_model::status::{
 use quorate_model::text::{Interner, Text};
 
 use crate::document;
-use crate::ids::NodeName;
+use crate::ids::{NodeName, base};
 use crate::shared::Shared;
 use crate::state::{ClusterState, NodeStatus, OpRecord, Presence, ResourceRecord};
 
-pub(crate) use alone::base;
 pub use alone::{
     cannot_look, is_blind, is_left_alone, is_promoted, is_resting, left_alone, left_running,
     resting_nodes, runs_on, tells_promoted, what_is_left_running,
@@ -198,7 +197,7 @@ pub fn cib_for_plan(
             continue;
         }
         for resource in node.resources.keys().filter(|id| is_open(name, id)) {
-            let base = resource.split(':').next().unwrap_or(resource);
+            let base = base(resource);
             let is_configured = state.configuration.primitives().any(|own| own.id == base)
                 && !crate::orders::is_surplus(state, resource);
             let Some(status) = settled.to_mut().nodes.get_mut(name) else {

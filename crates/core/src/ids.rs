@@ -2,6 +2,12 @@
 
 use std::fmt;
 
+/// The primitive that an instance is of: its name without the number (`web:1` is of `web`).
+#[must_use]
+pub fn base(instance: &str) -> &str {
+    instance.split_once(':').map_or(instance, |(base, _)| base)
+}
+
 macro_rules! number {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*

@@ -10,7 +10,7 @@ use crate::document;
 use crate::entry::{FailureWeight, Intent};
 use crate::event::AgentCall;
 use crate::facts;
-use crate::ids::{Lineage, NodeName, Session, Term};
+use crate::ids::{Lineage, NodeName, Session, Term, base};
 use crate::message::{Order, OrderKind};
 use crate::runner::runs_on;
 use crate::state::ClusterState;
@@ -243,6 +243,12 @@ fn order_kind(kind: ActionKind) -> Option<OrderKind> {
     })
 }
 
+/// The primitive that the action is for, whichever instance of it.
+#[must_use]
+pub fn primitive_of(action: &Action) -> Option<&str> {
+    Some(base(&action.resource.as_ref()?.id))
+}
+
 /// The value of a `CRM_meta_` variable of the action.
 #[must_use]
 pub fn meta_of<'a>(action: &'a Action, name: &str) -> Option<&'a str> {
@@ -311,13 +317,12 @@ pub fn intent(
         }
         _ => return None,
     };
-    let base = resource.id.split(':').next().unwrap_or(&resource.id);
     Some(Intent {
         action: name.to_owned(),
         resource: resource.id.clone(),
         boot: state.boot(&node),
         node,
-        is_exclusive: !anonymous.contains(base),
+        is_exclusive: !anonymous.contains(base(&resource.id)),
         source,
         is_source_done: action.kind == ActionKind::MigrateFrom,
         may_be_promoted: action.kind == ActionKind::Promote,

@@ -7,7 +7,7 @@ use quorate_model::{diag, xml};
 
 use crate::admin::Switch;
 use crate::document::{self, value};
-use crate::ids::NodeName;
+use crate::ids::{NodeName, base};
 use crate::state::{ClusterState, Presence, ResourceRecord};
 use crate::view;
 
@@ -282,7 +282,7 @@ pub fn to_restart(
             continue;
         }
         let own = status.resources.iter().filter(|(id, record)| {
-            let base = id.split(':').next().unwrap_or(id);
+            let base = base(id);
             leaves.iter().any(|leaf| leaf == base) && runs(state, name, id, record)
         });
         found.extend(own.map(|(id, _)| (name.clone(), id.clone())));

@@ -5,7 +5,7 @@ use quorate_model::cib::{
 };
 
 use crate::document;
-use crate::ids::NodeName;
+use crate::ids::{NodeName, base};
 use crate::state::ClusterState;
 
 /// What `INFINITY` counts.
@@ -22,7 +22,7 @@ pub fn of_node(state: &ClusterState, node: &NodeName) -> u64 {
 }
 
 fn priority(configuration: &Configuration, held: &str) -> u64 {
-    let id = held.split(':').next().unwrap_or(held);
+    let id = base(held);
     let sets = configuration
         .resources
         .iter()

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::owed;
-use crate::ids::NodeName;
+use crate::ids::{NodeName, base};
 use crate::shared::Shared;
 use crate::state::{ClusterState, Presence, ResourceRecord};
 use crate::{facts, orders};
@@ -17,7 +16,7 @@ pub(super) struct Configured {
 
 impl Configured {
     pub(super) fn has(&self, instance: &str) -> bool {
-        self.primitives.contains(owed::base(instance)) && !self.surplus.contains(instance)
+        self.primitives.contains(base(instance)) && !self.surplus.contains(instance)
     }
 }
 

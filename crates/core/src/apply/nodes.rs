@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::{Change, histories, owed, unheard, void};
 use crate::devices::{self, Device};
 use crate::facts;
-use crate::ids::{Boot, Incarnation, LogIndex, NodeName};
+use crate::ids::{Boot, Incarnation, LogIndex, NodeName, base};
 use crate::shared::Shared;
 use crate::state::{
     Certificate, ClusterState, Evidence, FENCING_HISTORY_MAX, FenceOutcome, FenceRecord, Holder,
@@ -129,6 +129,20 @@ pub(super) fn look_for_all(state: &mut ClusterState, node: &NodeName) {
             let known = status.resources.entry(own.id.clone());
             known.or_insert_with(|| nothing.clone());
         }
+    }
+}
+
+/// The same for one resource, where that is left alone: an operator may have started it there.
+pub(super) fn look_for_handiwork(state: &mut ClusterState, node: &NodeName, id: &str) {
+    if facts::probes_all(state)
+        || !facts::left_alone(&state.configuration).contains(base(id))
+        || state.held_by(node).any(|held| held == id)
+    {
+        return;
+    }
+    if let Some(status) = state.nodes.get_mut(node) {
+        let known = status.resources.entry(id.to_owned());
+        known.or_insert_with(|| ResourceRecord::default().into());
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use crate::document;
 use crate::entry::Report;
-use crate::ids::NodeName;
+use crate::ids::{NodeName, base};
 use crate::state::{ClusterState, OwedNotice};
 use crate::view::meta_sets;
 
@@ -80,11 +80,6 @@ pub(crate) fn is_awaited(state: &ClusterState, notice: &OwedNotice) -> bool {
     let is_one = |instance: &str| base(instance) == base(&notice.resource);
     let mut others = state.nodes.keys().filter(|name| **name != notice.node);
     others.any(|name| !notice.heard.contains(name) && state.held_by(name).any(is_one))
-}
-
-/// Without the number: instances of an anonymous clone get other numbers from plan to plan.
-pub(crate) fn base(instance: &str) -> &str {
-    instance.split(':').next().unwrap_or(instance)
 }
 
 /// Whether the instance belongs to a clone whose instances are told of each other.

@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate_model::cib::{Cib, Configuration, Constraint};
 
-use super::owed;
-use crate::ids::{LogIndex, NodeName};
+use crate::ids::{LogIndex, NodeName, base};
 use crate::state::{
     ClusterState, DETECTIONS_MAX, EarlierDetection, MANAGED_SINCE_MAX, NodeStatus, Presence,
 };
@@ -192,7 +191,7 @@ pub(super) fn left_alone(
         .is_some_and(|status| matches!(status.presence, Presence::Left | Presence::Expired));
     let rests_still = has_ended || is_unheard(state.rested_at);
     let is_left_alone = |id: &&str| {
-        let managed_since = state.managed_since.get(owed::base(id));
+        let managed_since = state.managed_since.get(base(id));
         rests_still
             || managed_since.is_some_and(|entry| is_unheard(*entry))
             || facts::is_left_alone(state, node, id)

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use quorate_policy::plan::{Action, ActionKind, Plan};
 
-use crate::apply::owed::{base, is_awaited};
+use crate::apply::owed::is_awaited;
 use crate::entry::Entry;
-use crate::ids::NodeName;
+use crate::ids::{NodeName, base};
 use crate::orders::meta_of;
 use crate::outbox::{Outbox, Purpose};
 use crate::runner::{Runner, Step};

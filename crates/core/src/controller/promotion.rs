@@ -8,25 +8,19 @@ use std::collections::BTreeSet;
 
 use quorate_policy::plan::{Action, ActionId, ActionKind, Plan};
 
-use crate::orders::meta_of;
-
-/// The resource without its instance's number.
-fn base(action: &Action) -> Option<&str> {
-    let id = &action.resource.as_ref()?.id;
-    id.split(':').next()
-}
+use crate::orders::{meta_of, primitive_of};
 
 /// Takes the starts out that a possible promotion would wait for, with all that waits for them.
 pub(super) fn promote_first(mut plan: Plan) -> Plan {
     let of_kind = |kind: ActionKind| -> BTreeSet<(&str, &str)> {
         let all = plan.actions.iter().filter(|action| action.kind == kind);
-        all.filter_map(|action| Some((base(action)?, action.node.as_deref()?)))
+        all.filter_map(|action| Some((primitive_of(action)?, action.node.as_deref()?)))
             .collect()
     };
     let starts = of_kind(ActionKind::Start);
     let promotes = of_kind(ActionKind::Promote);
     let first: BTreeSet<&str> = promotes.difference(&starts).map(|(id, _)| *id).collect();
-    let is_first = |action: &Action| base(action).is_some_and(|id| first.contains(id));
+    let is_first = |action: &Action| primitive_of(action).is_some_and(|id| first.contains(id));
     let late: Vec<bool> = plan
         .actions
         .iter()
@@ -41,7 +35,7 @@ pub(super) fn promote_first(mut plan: Plan) -> Plan {
         return plan;
     }
     let starts_late = |action: &Action| {
-        let place = base(action).zip(action.node.as_deref());
+        let place = primitive_of(action).zip(action.node.as_deref());
         is_first(action) && place.is_some_and(|place| starts.contains(&place))
     };
     let promoting: Vec<bool> = plan
@@ -292,7 +286,7 @@ pub(super) mod tests {
         let left: Vec<_> = promote_first(plan).actions;
         let left: Vec<_> = left
             .iter()
-            .map(|left| (left.kind, left.node.as_deref(), base(left)))
+            .map(|left| (left.kind, left.node.as_deref(), primitive_of(left)))
             .collect();
         let expected = [
             (ActionKind::Promote, Some("n1"), Some("db")),
@@ -315,7 +309,10 @@ pub(super) mod tests {
             ..Plan::default()
         };
         let left: Vec<_> = promote_first(plan).actions;
-        let left: Vec<_> = left.iter().map(|left| (left.kind, base(left))).collect();
+        let left: Vec<_> = left
+            .iter()
+            .map(|left| (left.kind, primitive_of(left)))
+            .collect();
         let expected = [
             (ActionKind::Promote, Some("db")),
             (ActionKind::Start, Some("address")),

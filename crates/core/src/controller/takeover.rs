@@ -17,7 +17,7 @@ use crate::entry::{FailureWeight, Report};
 use crate::event::{AgentResult, Outcome};
 use crate::facts;
 use crate::ids::{NodeName, Session, Term};
-use crate::orders::meta_of;
+use crate::orders::{meta_of, primitive_of};
 use crate::runner::{Runner, Step, runs_on};
 use crate::state::ClusterState;
 use crate::world::World;
@@ -89,7 +89,8 @@ pub(super) fn keep_starts(
     for id in running {
         let old = runner.action(*id);
         let has = |plan: &Plan| plan.actions.iter().position(|new| is_same(old, new));
-        let is_told = |new: &Action| new.kind == ActionKind::Notify && base(new) == base(old);
+        let is_told =
+            |new: &Action| new.kind == ActionKind::Notify && primitive_of(new) == primitive_of(old);
         let is_cut = old.kind == ActionKind::Start && has(plan).is_none();
         if !is_cut || whole.actions.iter().any(is_told) {
             continue;
@@ -155,7 +156,7 @@ pub(super) fn find(
         // the resource itself before that would come after it.
         let concerns_it = |id: &ActionId| {
             let new = &plan.actions[id.0 as usize];
-            let is_told = new.kind == ActionKind::Notify && base(new) == base(old);
+            let is_told = new.kind == ActionKind::Notify && primitive_of(new) == primitive_of(old);
             is_told || new.resource == old.resource && new.node == old.node
         };
         if before.iter().any(concerns_it) {
@@ -327,11 +328,6 @@ fn heard(runner: &Runner, new: &Action) -> Option<ActionId> {
             && subject(old).is_some_and(|nodes| Some(nodes) == subject(new))
     };
     runner.ids().find(is_it)
-}
-
-/// The resource without its instance's number.
-fn base(action: &Action) -> Option<&str> {
-    action.resource.as_ref()?.id.split(':').next()
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quorate_model::cib::{AttributeSet, Configuration, Node, Primitive};
 
 use crate::document;
-use crate::ids::NodeName;
+use crate::ids::{NodeName, base};
 use crate::state::{ClusterState, NodeStatus, OpRecord, Presence, ResourceRecord};
 
 use super::{is_fencing_enabled, set_meta};
@@ -125,11 +125,6 @@ pub fn left_running(state: &ClusterState) -> Vec<(&NodeName, &str)> {
         });
     }
     held
-}
-
-/// A resource without the number of its instance.
-pub(crate) fn base(id: &str) -> &str {
-    id.split(':').next().unwrap_or(id)
 }
 
 /// Whether the history says that an instance is promoted there: the last entry that tells its role counts.

@@ -3,7 +3,7 @@
 use quorate_policy::ToProbe;
 
 use crate::document;
-use crate::ids::NodeName;
+use crate::ids::{NodeName, base};
 use crate::state::{ClusterState, NodeStatus, Presence, ResourceRecord};
 
 /// Whether the cluster looks for whatever it does not know of a node (`enable-startup-probes`).
@@ -79,7 +79,7 @@ pub(super) fn forgotten_on_lost(state: &ClusterState) -> Vec<(&NodeName, &str, R
         }) {
             // What was about to arrive by a live migration runs where it came from.
             let is_arriving = state.holders[id][name].source.is_some();
-            let base = super::base(id);
+            let base = base(id);
             let own = state.configuration.primitives().find(|own| own.id == base);
             found.extend(own.filter(|_| !is_arriving).map(|own| {
                 let record = ResourceRecord {

@@ -4,7 +4,7 @@ use crate::controller::votes;
 use crate::entry::{AttributeChange, Entry};
 use crate::event::{Effect, LogLevel};
 use crate::facts;
-use crate::ids::{Millis, NodeName};
+use crate::ids::{Millis, NodeName, base};
 use crate::outbox::{Outbox, Purpose};
 use crate::state::{MemberRole, Presence};
 
@@ -133,8 +133,15 @@ impl Node {
         let ids = match facts::is_resting(&self.state, &self.name) {
             true => vec![None],
             false => {
-                let alone = facts::left_alone(&self.state.configuration).into_iter();
-                alone.map(|id| Some(id.to_owned())).collect()
+                let mut alone = facts::left_alone(&self.state.configuration);
+                // Those of a `globally-unique` clone are known by their numbers.
+                let own = self.state.node(&self.name).into_iter();
+                let known = own.flat_map(|own| own.resources.keys());
+                let instances = known.chain(self.state.holders.keys()).map(String::as_str);
+                let instances: Vec<&str> =
+                    instances.filter(|id| alone.contains(base(id))).collect();
+                alone.extend(instances);
+                alone.into_iter().map(|id| Some(id.to_owned())).collect()
             }
         };
         if !ids.is_empty() && facts::takes_part(&self.state, &self.name) {

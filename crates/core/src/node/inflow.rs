@@ -517,6 +517,8 @@ impl Node {
             ContactState::Lost { since } => {
                 contact.is_up = false;
                 contact.lost_since = since;
+                // One link may have been refused long ago, while another one answered.
+                contact.refused.take_if(|at| *at < since);
                 contact.applied = applied;
                 contact.writing_ms = writing_ms;
                 contact.noticed = now;

@@ -3,7 +3,7 @@
 use super::{known_resource, member};
 use crate::admin::Response;
 use crate::entry::Entry;
-use crate::ids::NodeName;
+use crate::ids::{NodeName, base};
 use crate::state::NodeStatus;
 use crate::world::World;
 
@@ -46,7 +46,7 @@ pub(super) fn cleanup(
             continue;
         };
         for (id, record) in &status.resources {
-            let base = id.split(':').next().unwrap_or(id);
+            let base = base(id);
             let is_meant = match &leaves {
                 Some(leaves) => leaves.iter().any(|leaf| leaf == base),
                 None => {

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use super::refusal;
 use crate::admin::Response;
+use crate::ids::base;
 use crate::state::ClusterState;
-use crate::{document, facts, orders};
+use crate::{document, orders};
 
 /// Refuses a configuration that gives running instances numbers, or takes them away: each would be started under its new name without a
 /// word of the old one, which may be promoted.
@@ -19,7 +20,7 @@ pub(super) fn stay(state: &ClusterState, text: &str) -> Result<(), Box<Response>
         let [before, after] = [&state.configuration, &next].map(|it| orders::numbering(it, id));
         before.is_some() != after.is_some()
     };
-    let held = state.holders.keys().map(|instance| facts::base(instance));
+    let held = state.holders.keys().map(|instance| base(instance));
     match held.filter(|id| staying.contains(id)).find(is_renamed) {
         Some(id) => Err(refusal(
             format!(

@@ -7,7 +7,9 @@ use crate::facts;
 use crate::fencing::{FenceRequest, Waiter};
 use crate::ids::NodeName;
 use crate::outbox::Outbox;
-use crate::state::{Evidence, FenceOutcome, FenceRecord, Member, MemberRole, Presence};
+use crate::state::{
+    ClusterState, Evidence, FenceOutcome, FenceRecord, Member, MemberRole, Presence,
+};
 use crate::world::World;
 
 pub(super) fn confirm(
@@ -86,15 +88,26 @@ pub(super) fn removable(world: &World<'_>, node: &NodeName) -> Result<(), Box<Re
             help,
         ));
     }
-    if is_online && facts::is_in_maintenance(world.state) && facts::takes_part(world.state, node) {
-        return Err(refusal(
-            format!(
-                "the cluster is in maintenance: nobody knows what was started on {node} by hand"
-            ),
-            "end the maintenance first; or stop its daemon (systemctl stop quorate), which looks",
-        ));
+    let is_unwatched = is_online && facts::takes_part(world.state, node);
+    match left_to_hands(world.state, node).filter(|_| is_unwatched) {
+        Some(why) => Err(refusal(
+            format!("{why}: nobody knows what was started on {node} by hand"),
+            "end that first; or stop its daemon (systemctl stop quorate), which looks",
+        )),
+        None => Ok(()),
     }
-    Ok(())
+}
+
+/// Why an operator may have started something there that the log knows nothing of.
+fn left_to_hands(state: &ClusterState, node: &NodeName) -> Option<String> {
+    if facts::is_in_maintenance(state) {
+        return Some("the cluster is in maintenance".to_owned());
+    }
+    if facts::is_resting(state, node) {
+        return Some(format!("{node} is in maintenance"));
+    }
+    let alone = facts::left_alone(&state.configuration);
+    alone.first().map(|id| format!("{id} is not managed"))
 }
 
 pub(super) fn fence(

@@ -311,12 +311,14 @@ proptest! {
 }
 
 /// A message's length bounds what it takes once it is decoded: of nothing that a list may hold the smallest is so much larger in memory
-/// than in the message.
+/// than in the message. Lists grow by doubling.
 #[test]
 fn what_is_decoded_takes_a_bounded_multiple_of_its_length() {
-    const TIMES_MAX: usize = 40;
+    const TIMES_MAX: usize = 100;
+    /// The first node of a set of names, which has room for eleven.
+    const SET: usize = 11 * size_of::<String>() + 16;
     fn times<T: minicbor::Encode<()>>(smallest: &T) -> usize {
-        size_of::<T>() / encode(smallest).len()
+        2 * size_of::<T>() / encode(smallest).len()
     }
     let entry = LogEntry {
         index: 0,
@@ -335,7 +337,14 @@ fn what_is_decoded_takes_a_bounded_multiple_of_its_length() {
         failure: crate::entry::FailureWeight::None,
         migration: Vec::new(),
     };
+    let notice = crate::state::OwedNotice {
+        operation: String::new(),
+        resource: String::new(),
+        node: "".into(),
+        heard: ["".into()].into(),
+    };
     let all = [
+        times(&notice) + SET / encode(&notice).len(),
         times(&String::new()),
         times(&(String::new(), String::new())),
         times(&entry),

@@ -1,5 +1,6 @@
 //! `quorate configure ...`: statements one at a time, with the words of `crm configure`.
 
+use quorate_core::ids::base;
 use std::io::Read;
 use std::path::Path;
 
@@ -51,9 +52,7 @@ pub fn configure(words: &[String], force: bool, context: &Context) -> Result {
     let mut session = Session {
         text: current.text.clone(),
         notes: Vec::new(),
-        running: held
-            .map(|id| id.split(':').next().unwrap_or(id).to_owned())
-            .collect(),
+        running: held.map(|id| base(id).to_owned()).collect(),
         force,
         name: "configure".to_owned(),
         part: String::new(),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_core::apply::without_failures;
 use quorate_core::facts::{Quorum, cib, member_named};
-use quorate_core::ids::NodeName;
+use quorate_core::ids::{NodeName, base};
 use quorate_core::state::ClusterState;
 use quorate_model::cib::{Configuration, Primitive, SetKind};
 use quorate_model::times;
@@ -83,10 +83,10 @@ impl Impact {
             .collect();
         let wanted = |plan: &Plan| -> BTreeSet<String> {
             let placed = plan.placements.iter().filter(|p| p.next.is_some());
-            placed.map(|p| base_name(&p.resource).to_owned()).collect()
+            placed.map(|p| base(&p.resource).to_owned()).collect()
         };
         let devices = fence_devices(&current.state.configuration);
-        let services = running.iter().map(|resource| base_name(resource));
+        let services = running.iter().map(|resource| base(resource));
         let services: BTreeSet<String> = services
             .filter(|name| !devices.contains(name))
             .map(str::to_owned)
@@ -101,7 +101,7 @@ impl Impact {
                 let is_it = action
                     .resource
                     .as_ref()
-                    .is_some_and(|resource| base_name(&resource.id) == name);
+                    .is_some_and(|resource| base(&resource.id) == name);
                 is_it
                     && matches!(
                         action.kind,
@@ -116,7 +116,7 @@ impl Impact {
         let (mut abandoned, mut stale) = (Vec::new(), Vec::new());
         for name in running
             .iter()
-            .map(|resource| base_name(resource))
+            .map(|resource| base(resource))
             .filter(|name| !touched(name))
         {
             match (old.get(name), new.get(name)) {
@@ -161,7 +161,7 @@ impl Impact {
         for (resource, actions) in by_resource {
             let on = |kind: ActionKind| actions.iter().find(|(other, _, _)| *other == kind);
             // A stop of what does not run is no event for anybody.
-            let is_running = |name: &String| name == resource || base_name(name) == resource;
+            let is_running = |name: &String| name == resource || base(name) == resource;
             let stop = on(ActionKind::Stop).filter(|_| self.running.iter().any(is_running));
             let (what, is_away) = match (stop, on(ActionKind::Start)) {
                 (Some((_, from, _)), Some((_, to, _))) if from == to => {
@@ -210,7 +210,7 @@ impl Impact {
                 Some(reason) => format!("{what} ({reason})"),
                 None => what,
             };
-            let primitive = resource.split(':').next().unwrap_or(resource);
+            let primitive = base(resource);
             let away = is_away.then(|| self.away_ms(primitive)).flatten();
             services.push((resource.to_owned(), what, away));
         }
@@ -219,9 +219,9 @@ impl Impact {
 
     /// Whether something that runs now is stopped, moved or demoted by it.
     pub fn interrupts(&self) -> bool {
-        let running: BTreeSet<&str> = self.running.iter().map(|name| base_name(name)).collect();
+        let running: BTreeSet<&str> = self.running.iter().map(|name| base(name)).collect();
         self.plan.actions.iter().any(|action| {
-            let resource = action.resource.as_ref().map(|other| base_name(&other.id));
+            let resource = action.resource.as_ref().map(|other| base(&other.id));
             matches!(action.kind, ActionKind::Stop | ActionKind::Demote)
                 && resource.is_some_and(|resource| running.contains(resource))
         })
@@ -230,18 +230,18 @@ impl Impact {
     /// Whether the instance of that resource on that node is stopped, by this change or anyway.
     pub fn stops(&self, node: &NodeName, resource: &str) -> bool {
         self.whole.actions.iter().any(|action| {
-            let other = action.resource.as_ref().map(|other| base_name(&other.id));
+            let other = action.resource.as_ref().map(|other| base(&other.id));
             action.kind == ActionKind::Stop
                 && action.node.as_deref() == Some(node.0.as_str())
-                && other == Some(base_name(resource))
+                && other == Some(base(resource))
         })
     }
 
     /// Whether an instance of the same resource gives up the promoted role.
     fn is_demoted(&self, resource: &str) -> bool {
         self.whole.actions.iter().any(|action| {
-            let other = action.resource.as_ref().map(|other| base_name(&other.id));
-            action.kind == ActionKind::Demote && other == Some(base_name(resource))
+            let other = action.resource.as_ref().map(|other| base(&other.id));
+            action.kind == ActionKind::Demote && other == Some(base(resource))
         })
     }
 
@@ -300,11 +300,6 @@ fn fence_devices(configuration: &Configuration) -> BTreeSet<&str> {
     let is_device = |primitive: &&Primitive| primitive.class.as_deref() == Some("stonith");
     let devices = configuration.primitives().filter(is_device);
     devices.map(|device| device.id.as_str()).collect()
-}
-
-/// The name of an instance's primitive.
-fn base_name(resource: &str) -> &str {
-    resource.split(':').next().unwrap_or(resource)
 }
 
 /// The parameters of every primitive by name.

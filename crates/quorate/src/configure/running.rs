@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate_core::admin::{Request, Response, Switch};
 use quorate_core::facts::{left_running, member_named};
-use quorate_core::ids::NodeName;
+use quorate_core::ids::{NodeName, base};
 use quorate_core::running::{Refusal, ask_for_restart, switched, to_restart};
 use quorate_core::state::ClusterState;
 use quorate_policy::plan::Plan;
@@ -151,8 +151,7 @@ impl Goal {
             Self::Stopped => {
                 let mut left = left_running(state).into_iter();
                 lines.all(|line| line.active.is_empty())
-                    && !left
-                        .any(|(_, id)| leaves.iter().any(|leaf| id.split(':').next() == Some(leaf)))
+                    && !left.any(|(_, id)| leaves.iter().any(|leaf| base(id) == leaf))
             }
             Self::Runs => lines.all(runs),
             Self::Anew(before) => {
@@ -182,11 +181,7 @@ fn end(
     context.note(said);
     let is_over = |state: &ClusterState, picture: &Picture, plan: &Plan| {
         let leaves = quorate_core::view::leaves(&state.configuration, resource);
-        let is_its = |id: &str| {
-            leaves
-                .iter()
-                .any(|leaf| Some(leaf.as_str()) == id.split(':').next())
-        };
+        let is_its = |id: &str| leaves.iter().any(|leaf| leaf == base(id));
         // A start may take minutes, and looks like nothing until it has ended.
         let mut due = plan
             .actions

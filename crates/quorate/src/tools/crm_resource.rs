@@ -3,7 +3,7 @@
 use quorate_core::admin::{Request, Response};
 use quorate_core::document;
 use quorate_core::facts::member_named;
-use quorate_core::ids::NodeName;
+use quorate_core::ids::{NodeName, base};
 use quorate_core::requests::NOTHING_TO_CLEAR;
 use quorate_core::running::known;
 use quorate_core::state::ClusterState;
@@ -329,7 +329,7 @@ fn raw(configuration: &Configuration) -> String {
 }
 
 fn is_of(instance: &str, resource: &str) -> bool {
-    let plain = instance.split_once(':').map_or(instance, |(name, _)| name);
+    let plain = base(instance);
     instance == resource || plain == resource
 }
 

@@ -1,7 +1,7 @@
 //! A node goes while something runs there. The harness fails on a second owner.
 
 use super::finds::{GROUP, silent};
-use super::unfenced::{elsewhere, maintenance, with};
+use super::unfenced::{applies, elsewhere, hears_no_more, is_lost, maintenance, with};
 use super::*;
 use crate::admin::Switch;
 use crate::state::Presence;
@@ -68,4 +68,43 @@ fn nobody_waits_for_an_older_leaders_action_on_a_removed_node() {
     cluster.hosts.get_mut("n1").expect("n1").active.remove("db");
     cluster.run(30_000);
     assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
+}
+
+#[test]
+fn so_is_what_was_moved_by_hand_while_it_alone_was_not_managed() {
+    let unique = "clone dbs db meta globally-unique=true clone-max=1\n";
+    let no_probes = "property enable-startup-probes=false\n";
+    for more in ["", unique, no_probes, &format!("{unique}{no_probes}")] {
+        let text = format!(
+            "primitive db ocf:sim:Database op monitor interval=10s\n{more}{NO_DEVICES}\nproperty stonith-enabled=false\n"
+        );
+        let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
+        cluster.elect_node("n2");
+        cluster.run(3_000);
+        let alone = text.replace("op monitor", "meta is-managed=false op monitor");
+        applies(&mut cluster, &alone);
+        let moved = std::mem::take(&mut cluster.hosts.get_mut("n1").expect("n1").active);
+        assert_eq!(moved.len(), 1, "{more}");
+        cluster.hosts.get_mut("n3").expect("n3").active = moved;
+        let reply = cluster.ask("n2", removal("n3"));
+        assert!(matches!(reply, Some(Response::Refused { .. })), "{reply:?}");
+        cluster.step("n3", Event::Shutdown);
+        cluster.run(10_000);
+        assert_eq!(super::fencing::presence(&cluster, "n3"), Presence::Left);
+        applies(&mut cluster, &text);
+        cluster.run(30_000);
+        assert!(cluster.active_on("n1").is_empty(), "{more}");
+    }
+}
+
+/// Without fencing: its second address came up late, and long afterwards it lost its power. Its daemon was taken to be gone under a host that lives.
+#[test]
+fn a_connection_that_was_refused_long_ago_says_nothing_of_a_loss() {
+    let mut cluster = with("");
+    cluster.step("n2", Event::NobodyListens("n1".into()));
+    cluster.run(60_000);
+    hears_no_more(&mut cluster, "n1");
+    is_lost(&mut cluster, "n1");
+    cluster.run(400_000);
+    assert!(!elsewhere(&cluster).is_empty());
 }
