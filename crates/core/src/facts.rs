@@ -134,7 +134,7 @@ fn cib_with(state: &ClusterState, quorum: Quorum, wall_ms: i64, histories: &mut 
         .constraints
         .extend(state.moves.iter().filter_map(|(id, record)| {
             let is_over = record.expires_wall_ms.is_some_and(|end| end <= wall_ms);
-            (!is_over).then(|| move_constraint(id, record))
+            (!is_over).then(|| move_constraint(&state.configuration, id, record))
         }));
     configuration.constraints.extend(witness::bans(state));
     alone::leave(&mut configuration, state);
@@ -269,10 +269,16 @@ fn has_watchdogs(state: &ClusterState) -> bool {
     seen.peek().is_some() && seen.all(|(_, node)| node.watchdog_ms.is_some())
 }
 
-fn move_constraint(id: &str, record: &crate::state::MoveRecord) -> Constraint {
+fn move_constraint(
+    configuration: &Configuration,
+    id: &str,
+    record: &crate::state::MoveRecord,
+) -> Constraint {
+    // What a clone multiplies may be there as numbered instances only, and a constraint on it would hold for nothing.
+    let clone = crate::view::clone_of(configuration, &record.resource);
     Constraint::Location(Location {
         id: id.to_owned(),
-        resource: Some(record.resource.clone()),
+        resource: Some(clone.map_or(&record.resource, |clone| &clone.id).clone()),
         node: Some(record.node.0.clone()),
         score: Some(record.score.clone()),
         ..Location::default()

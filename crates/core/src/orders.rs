@@ -17,20 +17,24 @@ use crate::state::ClusterState;
 
 const LOCAL: &str = "local.";
 
-/// Resources of which several nodes may run an instance under the same name.
+/// Resources of which several nodes may run an instance under the same name. The only instance of a clone is none of them.
 #[must_use]
 pub fn anonymous(configuration: &Configuration) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for resource in &configuration.resources {
         match resource {
-            Resource::Clone(clone) if !is_unique(clone) => match &clone.child {
-                CloneChild::Primitive(primitive) => {
-                    names.insert(primitive.id.clone());
+            Resource::Clone(clone)
+                if !is_unique(clone) && number(clone, "clone-max") != Some(1) =>
+            {
+                match &clone.child {
+                    CloneChild::Primitive(primitive) => {
+                        names.insert(primitive.id.clone());
+                    }
+                    CloneChild::Group(group) => {
+                        names.extend(group.members.iter().map(|member| member.id.clone()));
+                    }
                 }
-                CloneChild::Group(group) => {
-                    names.extend(group.members.iter().map(|member| member.id.clone()));
-                }
-            },
+            }
             Resource::Bundle(bundle) => {
                 names.extend(
                     bundle
@@ -63,14 +67,7 @@ fn number(clone: &CloneResource, name: &str) -> Option<usize> {
 /// The clone that gives each instance of this primitive a number of its own.
 #[must_use]
 pub fn numbering<'c>(configuration: &'c Configuration, id: &str) -> Option<&'c CloneResource> {
-    let has_it = |clone: &CloneResource| match &clone.child {
-        CloneChild::Primitive(primitive) => primitive.id == id,
-        CloneChild::Group(group) => group.members.iter().any(|member| member.id == id),
-    };
-    configuration.resources.iter().find_map(|it| match it {
-        Resource::Clone(clone) if has_it(clone) && is_unique(clone) => Some(clone),
-        _ => None,
-    })
+    crate::view::clone_of(configuration, id).filter(|clone| is_unique(clone))
 }
 
 /// Whether this is an instance beyond its clone's `clone-max`. No plan looks for it, as for all that is configured no more.

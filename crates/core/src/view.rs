@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use quorate_model::cib::{AttributeSet, CloneChild, Configuration, Primitive, Resource, SetKind};
+use quorate_model::cib::{
+    AttributeSet, CloneChild, CloneResource, Configuration, Primitive, Resource, SetKind,
+};
 
 /// Ids of all resources: primitives, groups, clones, bundles.
 #[must_use]
@@ -38,6 +40,21 @@ pub fn resource_ids(configuration: &Configuration) -> Vec<String> {
         }
     }
     ids
+}
+
+/// The clone that multiplies this primitive or group.
+#[must_use]
+pub fn clone_of<'c>(configuration: &'c Configuration, id: &str) -> Option<&'c CloneResource> {
+    let has_it = |clone: &CloneResource| match &clone.child {
+        CloneChild::Primitive(primitive) => primitive.id == id,
+        CloneChild::Group(group) => {
+            group.id == id || group.members.iter().any(|member| member.id == id)
+        }
+    };
+    configuration.resources.iter().find_map(|it| match it {
+        Resource::Clone(clone) if has_it(clone) => Some(clone),
+        _ => None,
+    })
 }
 
 /// The primitives of a resource (itself, the members of a group, what a clone multiplies).

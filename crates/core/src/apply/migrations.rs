@@ -13,7 +13,7 @@ use crate::ids::NodeName;
 use crate::orders::{MAY_ARRIVE, is_local};
 use crate::runner::transition_of;
 use crate::seeded::{self, Bug};
-use crate::state::ClusterState;
+use crate::state::{ClusterState, NodeStatus, OpRecord};
 
 /// A node does one thing at a time with a resource, and begins no order that a later one has overtaken: with the result of `migrate_to`, or of
 /// what a leader has ordered since, the migration is over.
@@ -48,9 +48,44 @@ pub(super) fn is_too_early(state: &ClusterState, node: &NodeName, report: &Repor
         // Who was cut off did not know whether the migration was over.
         return !seeded::has(Bug::ArrivalForgotten);
     }
-    let was_early = report.migration.iter().any(|(name, _)| name == MAY_ARRIVE);
     let is_found = report.operation == "monitor" && is_well(report);
-    !is_found && (was_early || state.sender(node, &report.resource).is_some())
+    !is_found && (was_early(report) || state.sender(node, &report.resource).is_some())
+}
+
+/// It was ordered while a migration could bring the resource yet.
+fn was_early(report: &Report) -> bool {
+    report.migration.iter().any(|(name, _)| name == MAY_ARRIVE)
+}
+
+/// What other nodes have done of a migration with this one came before this result. The scheduler tells that by the nodes' wall clocks: a failure
+/// by one that was ahead would count as the last word until that time has come, and each start would be stopped again as a second copy.
+pub(super) fn are_earlier(state: &mut ClusterState, node: &NodeName, report: &Report) {
+    let changes = matches!(
+        report.operation.as_str(),
+        "start" | "stop" | "migrate_to" | "migrate_from"
+    );
+    if !changes || is_local(&report.action) || was_early(report) {
+        return;
+    }
+    // It counts whole seconds.
+    let latest_ms = report.wall_ms.saturating_sub(1_000);
+    let is_too_late = |known: &OpRecord| {
+        known.operation.starts_with("migrate_")
+            && known.changed_wall_ms > latest_ms
+            && known.migration.iter().any(|(_, end)| *end == node.0)
+    };
+    let has_one = |status: &NodeStatus| {
+        let record = status.resources.get(&report.resource);
+        record.is_some_and(|record| record.operations.values().any(|it| is_too_late(it)))
+    };
+    let others = state.nodes.iter_mut().filter(|(name, _)| *name != node);
+    for (_, status) in others.filter(|(_, status)| has_one(status)) {
+        let record = status.resources.get_mut(&report.resource).into_iter();
+        let known = record.flat_map(|record| record.operations.values_mut());
+        for known in known.filter(|it| is_too_late(it)) {
+            known.changed_wall_ms = latest_ms;
+        }
+    }
 }
 
 fn is_well(report: &Report) -> bool {

@@ -62,6 +62,7 @@ pub(crate) fn results(
         {
             record_history(status, &nothing_left(&report));
         }
+        migrations::are_earlier(state, &node, &report);
         owed::happened(state, &node, &report);
         record_holder(state, &node, incarnation, &report);
         let is_device = report.class == "stonith" && report.operation == "start";

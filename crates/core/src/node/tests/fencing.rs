@@ -592,7 +592,7 @@ fn a_late_record_powers_on_nothing_that_was_switched_off_since() {
         by: NodeName::from("w"),
         reason: "it was lost".to_owned(),
         outcome: FenceOutcome::Confirmed(crate::state::Evidence::PowerOff),
-        wall_ms: cluster.clock().wall_ms,
+        wall_ms: cluster.clock("n1").wall_ms,
         took_ms: 10,
         is_ordered: false,
     };

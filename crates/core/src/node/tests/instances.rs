@@ -1,6 +1,6 @@
 //! What runs becomes part of something else.
 
-use super::unfenced::{applies, maintenance};
+use super::unfenced::{applies, elsewhere, hears_no_more, is_lost, maintenance};
 use super::*;
 use crate::admin::{OnErrors, Switch};
 
@@ -70,4 +70,40 @@ fn without_a_clone_max_each_node_has_room_for_its_share() {
         4
     );
     assert!(!is_surplus("db:3") && is_surplus("db:4"));
+}
+
+/// Seed 1798272921558: the operator was told that it may not run there, and it ran on.
+#[test]
+fn a_ban_holds_for_whatever_a_clone_multiplies() {
+    let unique = cloned("globally-unique=true");
+    let grouped = format!("primitive {CLONED} ocf:sim:Process\ngroup all {CLONED}\nclone each all");
+    for (text, resource) in [(&unique, "db"), (&grouped, "all"), (&grouped, CLONED)] {
+        let mut cluster = running(text);
+        let request = Request::Ban {
+            resource: resource.to_owned(),
+            node: Some("n2".into()),
+            expires_ms: None,
+            who: String::new(),
+        };
+        cluster.ask("n1", request);
+        cluster.run(5_000);
+        assert!(cluster.active_on("n2").is_empty(), "{resource} of {text}");
+    }
+}
+
+/// Seed 1798272943565: without fencing, it was left alone on a node that is lost, and then made a clone.
+#[test]
+fn the_only_instance_of_a_clone_is_as_exclusive_as_a_primitive() {
+    let alone = "primitive db ocf:sim:Database meta is-managed=false op monitor interval=10s";
+    let text = unfenced(&cloned("clone-max=1"));
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
+    cluster.elect_node("n2");
+    cluster.run(3_000);
+    applies(&mut cluster, &unfenced(alone));
+    hears_no_more(&mut cluster, "n1");
+    is_lost(&mut cluster, "n1");
+    applies(&mut cluster, &text);
+    cluster.run(400_000);
+    assert_eq!(cluster.active_on("n1"), ["db"]);
+    assert!(elsewhere(&cluster).is_empty());
 }

@@ -96,6 +96,10 @@ fn who_is_removed_in_standby_or_maintenance_joins_as_new() {
     cluster.removals = Some(BTreeMap::new());
     cluster.run(1_000);
     let reply = cluster.ask("n1", remove("n3"));
+    assert!(matches!(reply, Some(Response::Refused { .. })), "{reply:?}");
+    cluster.step("n3", Event::Shutdown);
+    cluster.run(5_000);
+    let reply = cluster.ask("n1", remove("n3"));
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     cluster.run(1_000);
     assert!(!cluster.state().members.contains_key("n3"));
@@ -263,7 +267,7 @@ fn a_late_removal_spares_the_machine_that_has_the_name_by_then() {
     let reply = cluster.ask("n1", remove("n3"));
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     let meant_nobody = passed_on(&cluster, &mut requests, remove("n3"));
-    let expires_wall_ms = cluster.clock().wall_ms + 60_000;
+    let expires_wall_ms = cluster.clock("n1").wall_ms + 60_000;
     let token = Request::Token {
         hash: "known".to_owned(),
         expires_wall_ms,
@@ -382,7 +386,7 @@ fn a_nodes_capacity_is_no_attribute() {
 fn who_shows_no_join_token_writes_nothing_into_the_log() {
     let mut cluster = Cluster::new(&["n1", "n2", "n3"], DATABASE);
     cluster.run(1_000);
-    let expires_wall_ms = cluster.clock().wall_ms + 60_000;
+    let expires_wall_ms = cluster.clock("n1").wall_ms + 60_000;
     let token = |expires_wall_ms| Request::Token {
         hash: "known".to_owned(),
         expires_wall_ms,
@@ -413,7 +417,7 @@ fn a_join_token_has_an_end_within_days() {
     const DAY_MS: i64 = 86_400_000;
     let mut cluster = Cluster::new(&["n1", "n2", "n3"], DATABASE);
     cluster.run(1_000);
-    let now = cluster.clock().wall_ms;
+    let now = cluster.clock("n1").wall_ms;
     for (expires_wall_ms, is_taken) in [(now + 7 * DAY_MS, true), (now + 8 * DAY_MS, false)] {
         let token = Request::Token {
             hash: format!("{expires_wall_ms}"),

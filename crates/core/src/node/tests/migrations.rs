@@ -220,3 +220,22 @@ fn a_target_knows_what_arrives_whatever_is_configured_by_then() {
     let parameters = first.expect("something is done there").parameters;
     assert!(parameters.contains(&("config".to_owned(), "old".to_owned())));
 }
+
+/// Seed 1798272947176: until the clocks had reached the time of that failure, each start was taken for a second copy and stopped again.
+#[test]
+fn a_migration_that_failed_by_a_clock_that_was_ahead_is_recovered_from_once() {
+    let mut cluster = at_home();
+    cluster.slow.clear();
+    cluster.ahead_ms.insert("n3".to_owned(), 1_800_000);
+    cluster
+        .scripted
+        .insert("vm migrate_to n3".to_owned(), [1].into());
+    applies(&mut cluster, &placed("n1"));
+    cluster.run(10_000);
+    cluster.ahead_ms.clear();
+    applies(&mut cluster, &placed("n3"));
+    cluster.run(20_000);
+    let told = cluster.trace.join("\n");
+    assert_eq!(cluster.active_on("n3"), ["vm"], "{told}");
+    assert_eq!(cluster.count("vm start n3"), 1, "{told}");
+}

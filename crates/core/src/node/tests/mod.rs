@@ -94,6 +94,8 @@ struct Cluster {
     scripted: BTreeMap<String, VecDeque<i32>>,
     /// Milliseconds that an action takes, where it is not 10.
     slow: BTreeMap<String, u64>,
+    /// Wall clocks that are wrong.
+    ahead_ms: BTreeMap<String, u64>,
     genesis: Genesis,
     /// Power switches that do not answer.
     dead_bmcs: BTreeSet<String>,
@@ -188,6 +190,7 @@ impl Cluster {
             replies: VecDeque::new(),
             scripted: BTreeMap::new(),
             slow: BTreeMap::new(),
+            ahead_ms: BTreeMap::new(),
             genesis,
             dead_bmcs: BTreeSet::new(),
             fed_until: BTreeMap::new(),
@@ -216,10 +219,11 @@ impl Cluster {
         cluster
     }
 
-    fn clock(&self) -> Now {
+    fn clock(&self, name: &str) -> Now {
+        let wall_ms = self.now + self.ahead_ms.get(name).unwrap_or(&0);
         Now {
             mono: Millis(self.now),
-            wall_ms: 1_700_000_000_000 + i64::try_from(self.now).expect("small"),
+            wall_ms: 1_700_000_000_000 + i64::try_from(wall_ms).expect("small"),
         }
     }
 
@@ -230,7 +234,7 @@ impl Cluster {
     }
 
     fn starts_from_genesis(&mut self, name: &str, has_lease: bool) {
-        let now = self.clock();
+        let now = self.clock(name);
         let host = self.hosts.get_mut(name).expect("known host");
         let incarnation = Incarnation {
             boot: Boot(host.boot),
@@ -395,7 +399,7 @@ impl Cluster {
     }
 
     fn step(&mut self, name: &str, event: Event) {
-        let now = self.clock();
+        let now = self.clock(name);
         let Some(node) = self.hosts.get_mut(name).and_then(|host| host.node.as_mut()) else {
             return;
         };
@@ -404,7 +408,7 @@ impl Cluster {
     }
 
     fn inject(&mut self, name: &str, output: EngineOutput) {
-        let now = self.clock();
+        let now = self.clock(name);
         let Some(node) = self.hosts.get_mut(name).and_then(|host| host.node.as_mut()) else {
             return;
         };
