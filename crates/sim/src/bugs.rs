@@ -18,6 +18,29 @@ pub struct Bite {
     pub finders: u64,
 }
 
+/// So many of all bugs must need three faults or more: those that any single fault finds say nothing of interleavings.
+pub const INTERLEAVED_MIN: usize = 10;
+
+/// How many of them do.
+pub fn interleaved(all: &[Bitten]) -> usize {
+    let found = all.iter().filter_map(|(_, bite)| *bite);
+    found.filter(|bite| bite.faults >= 3).count()
+}
+
+/// As `--json` has them; the search began with the seed `first`.
+pub fn json(all: &[Bitten], first: u64) -> serde_json::Value {
+    let one = |(name, found): &Bitten| {
+        serde_json::json!({
+            "name": name,
+            "found_after": found.map(|bite| bite.seed - first + 1),
+            "by": found.map(|bite| bite.checker),
+            "faults": found.map(|bite| bite.faults),
+            "finders": found.map(|bite| bite.finders),
+        })
+    };
+    all.iter().map(one).collect()
+}
+
 #[cfg(not(feature = "seeded-bugs"))]
 impl Sim {
     pub fn find_bugs(&self) -> Vec<Bitten> {
@@ -160,10 +183,30 @@ mod search {
                 None => println!("| {name} | NOT in {ran} | | |"),
             }
         }
-        let interleaved = |(_, bite): &&Bitten| bite.is_some_and(|bite| bite.faults >= 3);
         println!(
             "{} of them need three faults or more.",
-            all.iter().filter(interleaved).count()
+            super::interleaved(all)
         );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn scripts_read_after_how_many_seeds_each_was_found() {
+        let bite = Bite {
+            seed: 14,
+            checker: "once",
+            faults: 3,
+            finders: 1,
+        };
+        let all = [("runs-twice", Some(bite)), ("no-sync", None)];
+        let told = json(&all, 10);
+        assert_eq!(told[0]["name"], "runs-twice");
+        assert_eq!(told[0]["found_after"], 5);
+        assert!(told[1]["found_after"].is_null());
+        assert_eq!(interleaved(&all), 1);
     }
 }

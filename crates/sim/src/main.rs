@@ -23,7 +23,7 @@ use quorate_core::seeded;
 use quorate_sim::brain::Production;
 use quorate_sim::checkers::Violation;
 use quorate_sim::overheard;
-use quorate_sim::scenario::{Scenario, Shapes, rate_names};
+use quorate_sim::scenario::{Scenario, Shapes, rate_names, shares};
 use quorate_sim::shrink::shrink;
 use quorate_sim::time::{SECOND, Time, show};
 use quorate_sim::trace::Trace;
@@ -127,16 +127,25 @@ enum Task {
 
 /// The names of all rates, for the help.
 fn rates() -> String {
-    let mut text =
-        "What can go wrong, each at a rate that the seed draws (`replay` prints them):".to_owned();
+    let shares = shares().map(|(name, rate)| format!("{name}={}%", f64::from(rate.0) / 10_000.0));
+    format!(
+        "What can go wrong, each at a rate that the seed draws (`replay` prints them):{}\n\n\
+         What takes several steps or an operator's hand, each in a share of the seeds whose cluster can have it:{}",
+        in_lines(rate_names().map(str::to_owned)),
+        in_lines(shares)
+    )
+}
+
+fn in_lines(names: impl Iterator<Item = String>) -> String {
+    let mut text = String::new();
     let mut width = LINE;
-    for name in rate_names() {
+    for name in names {
         if width + name.len() + 1 > LINE {
             text += "\n ";
             width = 1;
         }
         text += " ";
-        text += name;
+        text += &name;
         width += name.len() + 1;
     }
     text
@@ -306,9 +315,17 @@ impl Sim {
         // Without the feature there are none to be found: that proves nothing either.
         let all_found =
             !self.bugs || !bugs.is_empty() && bugs.iter().all(|(_, bite)| bite.is_some());
+        let is_whole = self.bugs && self.bug.is_empty();
+        let is_deep = !is_whole || bugs::interleaved(&bugs) >= bugs::INTERLEAVED_MIN;
+        if all_found && !is_deep {
+            eprintln!(
+                "error: fewer than {} of the bugs need three faults or more: they prove too little",
+                bugs::INTERLEAVED_MIN
+            );
+        }
         let fails =
             |(_, violation, _): &(u64, Violation, Time)| !self.grave || violation.is_grave();
-        if !found.violations.iter().any(fails) && all_found {
+        if !found.violations.iter().any(fails) && all_found && is_deep {
             ExitCode::SUCCESS
         } else {
             ExitCode::FAILURE
@@ -394,13 +411,7 @@ impl Sim {
                 "simulated_hours": hours,
                 "simulated_hours_per_s": hours / seconds,
                 "situations": found.situations,
-                "seeded_bugs": bugs.iter().map(|(name, found)| serde_json::json!({
-                    "name": name,
-                    "found_after": found.as_ref().map(|bite| bite.seed - self.seeds.0 + 1),
-                    "by": found.as_ref().map(|bite| bite.checker),
-                    "faults": found.as_ref().map(|bite| bite.faults),
-                    "finders": found.as_ref().map(|bite| bite.finders),
-                })).collect::<Vec<_>>(),
+                "seeded_bugs": bugs::json(bugs, self.seeds.0),
             });
             println!("{report:#}");
             return;

@@ -11,6 +11,20 @@ use crate::truth::Host;
 /// Seeds with one of them.
 const SOME: Rate = Rate::percent(12);
 
+/// The rates of this file by the names that people read.
+pub(crate) const SHARES: &[(&str, Rate)] = &[
+    ("misfortune", SOME),
+    ("two-lineages", SOME_PAIRS),
+    ("stuck-disk", SOME_STUCK),
+    ("hung-disk", SOME_HUNG),
+    ("dead-feed", SOME_FEEDS),
+    ("left-off", SOME_LEADERS),
+    ("left-off-in-a-pair", SOME_FENCERS),
+    ("cannot-stop", SOME_UNFENCED),
+    ("disturbed-migration", SOME_MIGRATIONS),
+    ("lost-target", SOME_TARGETS),
+];
+
 /// Adds the misfortune that the seed has, if it has one; sometimes it is the only one. Gives the time at which all of it is
 /// over.
 pub fn draw(origin: &Rng, shape: &Shape, until: Time, steps: &mut Vec<Step>) -> Time {

@@ -7,7 +7,7 @@ use crate::time::{MS, SECOND, Time};
 use crate::truth::Host;
 
 /// Seeds with one of them.
-const SOME: Rate = Rate::percent(10);
+pub(crate) const SOME: Rate = Rate::percent(10);
 
 /// Adds the repair that the seed has, if it has one; gives the time at which all of it is over.
 pub fn draw(origin: &Rng, shape: &Shape, until: Time, steps: &mut Vec<Step>) -> Time {

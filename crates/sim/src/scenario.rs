@@ -10,6 +10,7 @@ mod hands;
 mod moment;
 mod operation;
 mod rates;
+mod rebuilds;
 mod slow;
 
 pub use devices::{Device, Devices, Fencing};
@@ -17,7 +18,8 @@ pub use draw::FaultRates;
 pub use fault::{BmcManner, Fault, Manner};
 pub use moment::{Moment, Trigger, Whom};
 pub use operation::{Operation, Variant};
-pub use rates::{FaultKind, KINDS, rate_names};
+pub use rates::{FaultKind, KINDS, rate_names, shares};
+pub use rebuilds::Rebuild;
 
 use crate::disk::DiskRates;
 use crate::network::NetworkRates;
@@ -53,6 +55,8 @@ pub struct Shape {
     /// A cluster of databases that runs on every server and is promoted on so many of them; each is told of the others. 0: there
     /// is none.
     pub writers: usize,
+    /// A `globally-unique` clone: each of its instances is a thing of its own, and a server may run them all.
+    pub shards: bool,
     /// Single processes beside the database's group.
     pub workers: usize,
     /// Which of them need which, beside the members of the group.
@@ -81,6 +85,9 @@ pub struct Shape {
 }
 
 impl Shape {
+    /// How many shards there are.
+    const SHARDS: usize = 3;
+
     /// All machines.
     #[must_use]
     pub fn machines(&self) -> usize {
@@ -166,6 +173,8 @@ impl Shape {
                 ..one("galera", Kind::Process)
             });
         }
+        let shards = (0..Self::SHARDS).filter(|_| self.shards);
+        all.extend(shards.map(|number| one(&format!("shard:{number}"), Kind::Process)));
         all
     }
 
@@ -217,6 +226,13 @@ impl Shape {
                 "clone galera-clone galera meta promotable=true promoted-max={most} notify=true\n"
             );
             text += &self.promotions("galera");
+        }
+        if self.shards {
+            let all = Self::SHARDS;
+            text += &self.primitive("shard", "Process", revision);
+            text += &format!(
+                "clone shard-clone shard meta globally-unique=true clone-max={all} clone-node-max={all}\n"
+            );
         }
         text += &self.constraint_statements();
         if self.fencing {
@@ -282,9 +298,11 @@ impl Shape {
                 text.replace(&format!("hostname={host} "), "hostname=nobody ")
             }
             Variant::OneCopy if self.clone => {
-                text.replace(&format!("clone-max={}", self.copies_max()), "clone-max=1")
+                let usual = format!("web meta clone-max={}", self.copies_max());
+                text.replace(&usual, "web meta clone-max=1")
             }
             Variant::OneCopy => text,
+            Variant::Rebuilt(rebuild) => rebuild.configuration(self),
             Variant::Resting(host) => text + &format!("node {host} attributes maintenance=on\n"),
         }
     }
@@ -459,6 +477,9 @@ impl Scenario {
                 Fault::Operate(Operation::Change(
                     Variant::Without(it) | Variant::Unmanaged(it) | Variant::Ruled(it),
                 )) => *it == part.resource,
+                Fault::Operate(Operation::Change(Variant::Rebuilt(Rebuild::Deleted(it)))) => {
+                    *it == part.resource
+                }
                 _ => false,
             })
         };

@@ -58,6 +58,7 @@ fn size(scenario: &Scenario) -> u64 {
         + u64::from(scenario.shape.reloads) * 50_000
         + u64::from(scenario.shape.migrates) * 50_000
         + u64::from(scenario.shape.ticket) * 50_000
+        + u64::from(scenario.shape.shards) * 50_000
         + u64::from(scenario.shape.scored_by_agents) * 50_000
         + u64::from(scenario.shape.copies > 0) * 50_000
         + u64::from(scenario.shape.short_log > 0) * 50_000
@@ -102,6 +103,7 @@ fn candidates(best: &Scenario) -> Vec<Scenario> {
     all.push(with(best, |new| new.shape.workers = 0));
     all.push(with(best, |new| new.shape.promotable = false));
     all.push(with(best, |new| new.shape.writers = 0));
+    all.push(with(best, |new| new.shape.shards = false));
     all.push(with(best, |new| new.shape.slow_plans = false));
     all.push(with(best, |new| new.shape.forgetful = false));
     all.push(with(best, |new| new.shape.reloads = false));

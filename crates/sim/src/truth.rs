@@ -83,6 +83,12 @@ pub struct Resource {
     pub notifies: bool,
 }
 
+/// The primitive that a resource is, or is an instance of: what operators call it.
+#[must_use]
+pub fn configured(resource: &str) -> &str {
+    quorate_core::ids::base(resource)
+}
+
 /// A resource, or only what of it is promoted.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Part {
@@ -236,6 +242,8 @@ pub struct Truth {
     pub quiet: bool,
     /// Nodes have fence devices: then they may wait for a second election before they stop what they run.
     pub has_devices: bool,
+    /// The operator has switched fencing off.
+    pub is_unfenced: bool,
     /// The shared disk has a gate: who has booted must be let in before it is used.
     pub has_gate: bool,
     /// Something has happened that is worse than slow.

@@ -46,6 +46,24 @@ const ALL: [(Undertaking, u64); 7] = [
     (Undertaking::LastSurvivor, 2),
 ];
 
+/// The share of the seeds that each has, by the names that people read.
+pub(crate) fn shares() -> impl Iterator<Item = (&'static str, Rate)> {
+    let sum: u64 = ALL.iter().map(|(_, weight)| weight).sum();
+    let named = ALL.into_iter().map(move |(undertaking, weight)| {
+        let name = match undertaking {
+            Undertaking::Upgrade => "upgrade",
+            Undertaking::Growth => "growth",
+            Undertaking::Retirement => "retirement",
+            Undertaking::OldDisk => "old-disk",
+            Undertaking::ForeignDisk => "foreign-disk",
+            Undertaking::Disaster => "disaster",
+            Undertaking::LastSurvivor => "last-survivor",
+        };
+        (name, Rate((u64::from(SOME.0) * weight / sum) as u32))
+    });
+    named.chain([("removal", REMOVAL)])
+}
+
 /// Adds what the seed has operators do; gives the time at which all of it is over.
 pub fn draw(origin: &Rng, shape: &mut Shape, until: Time, steps: &mut Vec<Step>) -> Time {
     let mut rng = origin.fork("undertakings");

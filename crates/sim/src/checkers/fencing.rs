@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_core::event::Outcome;
+use quorate_core::orders::is_local;
 
 use super::Checker;
 use super::steady::has_quorum;
@@ -29,6 +30,8 @@ pub struct Fencing {
     reasons: BTreeMap<(Host, Option<String>), Time>,
     /// What has failed to stop, and was not stopped since: a fencing for that may wait for its device for any time.
     unstopped: BTreeSet<(Host, String)>,
+    /// Stops that nodes run for want of a leader: none has heard yet of what failed before them.
+    own: BTreeSet<(Host, String)>,
     /// What devices were asked for since a machine has booted: when, by whom, and whether nothing was wrong with it then.
     asked: BTreeMap<(Host, Time), (Host, bool)>,
     /// When a device was asked for what it has just done.
@@ -52,6 +55,15 @@ impl Checker for Fencing {
                 self.reasons
                     .insert((*target, None), truth.now + REASON_TIME);
             }
+            Fact::RunBegins {
+                host,
+                resource,
+                action,
+                name,
+                ..
+            } if action == "stop" && is_local(name) => {
+                self.own.insert((*host, resource.clone()));
+            }
             Fact::RunEnds {
                 host,
                 resource,
@@ -59,6 +71,7 @@ impl Checker for Fencing {
                 outcome,
                 ..
             } if action == "stop" => {
+                let is_own = self.own.remove(&(*host, resource.clone()));
                 match *outcome == Outcome::Exited(0) {
                     true => self.unstopped.remove(&(*host, resource.clone())),
                     false => self.unstopped.insert((*host, resource.clone())),
@@ -68,6 +81,7 @@ impl Checker for Fencing {
                     self.reasons.insert(key, truth.now + REASON_TIME);
                 } else if let Some(until) = self.reasons.get_mut(&key)
                     && !truth.devices_may_wait
+                    && !is_own
                 {
                     // It has stopped after all; what was asked for may be on its way, or wait for its device.
                     *until = (*until).min(truth.now + ANSWER_TIME);
@@ -100,6 +114,7 @@ impl Checker for Fencing {
                 self.asked.retain(|(target, _), _| target != host);
                 self.reasons.retain(|(on, _), _| on != host);
                 self.unstopped.retain(|(on, _)| on != host);
+                self.own.retain(|(on, _)| on != host);
             }
             Fact::PowerOff {
                 host,

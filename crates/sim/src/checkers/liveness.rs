@@ -1,13 +1,13 @@
 //! Invariant 7: after the last fault healed, everything that can run runs within a bound.
 
 use super::Checker;
-use crate::truth::{Constraint, Fact, Host, Truth};
+use crate::truth::{Constraint, Fact, Host, Stage, Truth};
 
 /// Looks at the end of the quiet phase.
 #[derive(Debug, Default)]
 pub struct Liveness;
 
-/// What should run and does not, one sentence each.
+/// What should run and does not, or the other way round, one sentence each.
 #[must_use]
 pub fn missing(truth: &Truth) -> Vec<String> {
     let mut missing: Vec<String> = truth
@@ -38,6 +38,13 @@ pub fn missing(truth: &Truth) -> Vec<String> {
         })
         .collect();
     missing.extend(truth.constraints.iter().filter_map(|one| apart(truth, one)));
+    for host in truth.hosts() {
+        let active = truth.machines[host.0].stages.keys();
+        let deleted = active.filter(|name| {
+            !truth.resources.contains_key(*name) && truth.stage(host, name) != Stage::Stopped
+        });
+        missing.extend(deleted.map(|name| format!("{name} is deleted, and runs on {host}")));
+    }
     missing
 }
 
@@ -76,7 +83,6 @@ impl Checker for Liveness {
 mod tests {
     use super::super::bad_worlds::{set, world};
     use super::*;
-    use crate::truth::Stage;
 
     #[test]
     fn bites_on_what_does_not_run() {
@@ -85,6 +91,9 @@ mod tests {
             set(&mut truth, 0, resource, Stage::Running);
         }
         assert_eq!(Liveness.observe(&truth, &Fact::End), Ok(()));
+        let mut more = truth.clone();
+        set(&mut more, 1, "extra", Stage::Running);
+        assert!(Liveness.observe(&more, &Fact::End).is_err());
         set(&mut truth, 0, "db", Stage::Starting);
         assert!(Liveness.observe(&truth, &Fact::End).is_err());
     }

@@ -28,6 +28,8 @@ pub struct Order {
     lost: BTreeMap<(Host, Part), Time>,
     /// Stops and demotions under way that nobody else knows of.
     own: BTreeSet<(Host, String)>,
+    /// What a node that had lost the others has failed to stop, in a cluster without fencing: nobody can end it, nor what it needs there.
+    stranded: BTreeSet<(Host, String)>,
     /// What a monitor has denied although it is there: nobody can know better before the next one.
     denied: BTreeSet<(Host, Part)>,
     /// What its last monitor has not found well, or has failed to be reloaded.
@@ -125,6 +127,7 @@ impl Checker for Order {
                 self.denied.retain(|(on, _)| on != host);
                 self.busy.retain(|(on, _), _| on != host);
                 self.own.retain(|(on, _)| on != host);
+                self.stranded.retain(|(on, _)| on != host);
                 self.begun.retain(|_, (_, on)| on != host);
                 Ok(())
             }
@@ -140,6 +143,11 @@ impl Order {
             self.busy.remove(&key);
         }
         let is_own = self.own.remove(&key);
+        if action == "stop" && outcome == Outcome::Exited(0) {
+            self.stranded.remove(&key);
+        } else if is_own && truth.is_unfenced {
+            self.stranded.insert(key);
+        }
         let whole = (host, Part::of(resource));
         if matches!(action, "monitor" | "start" | "reload-agent") {
             match outcome {
@@ -291,7 +299,8 @@ impl Order {
             let mut judged = truth
                 .hosts()
                 .filter(|on| *on == host || !is_alone && !truth.machines[on.0].belied)
-                .filter(|on| !truth.machines[on.0].rests);
+                .filter(|on| !truth.machines[on.0].rests)
+                .filter(|on| *on == host || !self.is_stranded(truth, *on, host));
             if let Some(on) = judged.find(|on| self.is_there(truth, *on, then)) {
                 let place = match on == host {
                     true => "there".to_owned(),
@@ -303,6 +312,13 @@ impl Order {
             }
         }
         Ok(())
+    }
+
+    /// It is out of reach, and goes on with what it could not stop: the cluster leaves that alone (`docs/decisions/0066`).
+    fn is_stranded(&self, truth: &Truth, host: Host, from: Host) -> bool {
+        let apart = truth.machines[host.0].apart.get(&from);
+        apart.is_some_and(|at| truth.now - at <= LOSS_TIME)
+            && self.stranded.iter().any(|(on, _)| *on == host)
     }
 
     /// An instance of a clone that a monitor has missed, or failed on: Pacemaker (2.1.5, by `crm_simulate`) stops and starts it, and lets what is only
@@ -384,6 +400,29 @@ mod tests {
         assert!(Order::default().observe(&truth, &stop).is_err());
         truth.machines[1].rests = true;
         assert_eq!(Order::default().observe(&truth, &stop), Ok(()));
+    }
+
+    /// Seed 1798263057550.
+    #[test]
+    fn nor_is_what_a_lost_machine_could_not_stop_and_nobody_can_fence() {
+        for (is_unfenced, is_apart) in [(true, true), (true, false), (false, true)] {
+            let mut truth = world();
+            truth.is_unfenced = is_unfenced;
+            truth.machines[1]
+                .apart
+                .extend(is_apart.then_some((Host(0), truth.now)));
+            demand(&mut truth, "db", "worker", Demand::After);
+            set(&mut truth, 1, "worker", Stage::Running);
+            let mut order = Order::default();
+            for fact in [
+                begins(1, "worker", "stop", "local.1"),
+                ends(1, "worker", "stop", 1),
+            ] {
+                assert_eq!(order.observe(&truth, &fact), Ok(()));
+            }
+            let verdict = order.observe(&truth, &begins(0, "db", "stop", "1.2.1"));
+            assert_eq!(verdict.is_ok(), is_unfenced && is_apart);
+        }
     }
 
     /// Seeds 1798126209683 and 1798126163224.

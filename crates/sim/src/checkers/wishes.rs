@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Checker;
 use crate::time::{SECOND, Time};
-use crate::truth::{Fact, Host, Truth, Wish};
+use crate::truth::{Fact, Host, Truth, Wish, configured};
 
 /// What was decided before may begin so long after the operator's answer.
 const GRACE: Time = 2 * SECOND;
@@ -88,6 +88,7 @@ impl Checker for Wishes {
                 ..
             } if !truth.wishes.is_empty() => {
                 self.hears(truth);
+                let named = || configured(resource).to_owned();
                 let starts = matches!(action.as_str(), "start" | "promote" | "migrate_from");
                 let why = if matches!(action.as_str(), "monitor" | "notify") {
                     return Ok(());
@@ -95,9 +96,9 @@ impl Checker for Wishes {
                     "the cluster is in maintenance"
                 } else if starts && self.binds(*host, &Wish::Standby(*host)) {
                     "it is in standby"
-                } else if starts && self.binds(*host, &Wish::Ban(resource.clone(), *host)) {
+                } else if starts && self.binds(*host, &Wish::Ban(named(), *host)) {
                     "it is banned from there"
-                } else if starts && self.binds(*host, &Wish::Stopped(resource.clone())) {
+                } else if starts && self.binds(*host, &Wish::Stopped(named())) {
                     "it is to stay stopped"
                 } else {
                     return Ok(());

@@ -2,13 +2,13 @@
 
 use super::{
     BmcManner, Devices, Fault, FaultKind, Fencing, KINDS, Manner, Moment, Operation, Scenario,
-    Shape, Shapes, Step, Trigger, Whom, constraints, hands, slow,
+    Shape, Shapes, Step, Trigger, Whom, constraints, hands, rebuilds, slow,
 };
 use crate::disk::DiskRates;
 use crate::network::NetworkRates;
 use crate::rng::{Rate, Rng};
 use crate::time::{MS, SECOND, Time};
-use crate::truth::Host;
+use crate::truth::{Host, configured};
 use crate::{misfortunes, repairs, undertakings};
 
 /// How often each kind of fault happens: swarm testing, each seed switches most of them off.
@@ -106,6 +106,7 @@ impl Scenario {
         if writers.chance(Rate::percent(12)) && shape.servers > 1 {
             shape.writers = writers.between(2, shape.servers as u64) as usize;
         }
+        shape.shards = origin.fork("shards").chance(Rate::percent(8));
         shape.slow_plans = origin.fork("plans").chance(Rate::percent(12));
         shape.forgetful = origin.fork("forgetful").chance(Rate::percent(12));
         shape.reloads = origin.fork("reloads").chance(Rate::percent(15));
@@ -162,6 +163,7 @@ impl Scenario {
                 steps.retain(|step| step.fault.leaves_time_to_stop());
                 hands::draw_changes(&origin, &shape, faults_until, &mut steps);
                 hands::draw_commands(&origin, &shape, faults_until, &mut steps);
+                rebuilds::draw(&origin, &shape, faults_until, &mut steps);
                 let until = hands::draw_unheard(&origin, &shape, faults_until, &mut steps);
                 return misfortunes::draw_cannot_stop(&origin, &shape, until, &mut steps);
             }
@@ -182,6 +184,7 @@ impl Scenario {
             hands::draw_migrations(&origin, &shape, until, &mut steps);
             hands::draw_reloads(&origin, &shape, until, &mut steps);
             hands::draw_commands(&origin, &shape, until, &mut steps);
+            rebuilds::draw(&origin, &shape, until, &mut steps);
             let until = hands::draw_device_stopped(&origin, &shape, until, &mut steps);
             let until = hands::draw_switched_on(&origin, &shape, until, &mut steps);
             hands::draw_unheard(&origin, &shape, until, &mut steps)
@@ -244,6 +247,7 @@ fn draw_shape(rng: &mut Rng, shapes: Shapes) -> Shape {
         clone: rng.chance(Rate::percent(25)),
         promotable: false,
         writers: 0,
+        shards: false,
         workers: rng.below(3) as usize,
         constraints: Vec::new(),
         late: 0,
@@ -379,6 +383,7 @@ fn draw_fault(rng: &mut Rng, shape: &Shape, kind: FaultKind) -> Option<Fault> {
         action,
         manner,
     };
+    let named = configured(&resource).to_owned();
     let bmc = |manner| Fault::Bmc { host, manner };
     let fault = match kind {
         FaultKind::Blackout => Fault::Blackout,
@@ -444,8 +449,8 @@ fn draw_fault(rng: &mut Rng, shape: &Shape, kind: FaultKind) -> Option<Fault> {
         FaultKind::WallClock => {
             Fault::WallClock(host, rng.between(0, 7_200_000) as i64 - 3_600_000)
         }
-        FaultKind::Operator => Fault::Operate(draw_operation(rng, shape, host, resource)),
-        FaultKind::Restart => Fault::Operate(Operation::Restart(resource)),
+        FaultKind::Operator => Fault::Operate(draw_operation(rng, shape, host, named)),
+        FaultKind::Restart => Fault::Operate(Operation::Restart(named)),
     };
     Some(fault)
 }

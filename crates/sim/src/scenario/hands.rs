@@ -6,7 +6,7 @@ use super::{
 };
 use crate::rng::{Rate, Rng};
 use crate::time::{MS, SECOND, Time};
-use crate::truth::Host;
+use crate::truth::{Host, configured};
 
 /// Seeds in which operators have something else in force for a while.
 const CHANGES: Rate = Rate::percent(15);
@@ -40,6 +40,20 @@ const SWITCHED_ON: Rate = Rate::percent(5);
 
 /// Of those whose shared disk has a gate, seeds in which he does that while the gate refuses all orders.
 const SHUT_OUT: Rate = Rate::percent(50);
+
+/// These by the names that people read.
+pub(super) const SHARES: &[(&str, Rate)] = &[
+    ("changes", CHANGES),
+    ("rare-commands", COMMANDS),
+    ("resting", RESTING),
+    ("move-or-reload-fails", IN_TROUBLE),
+    ("not-installed", NOT_INSTALLED),
+    ("unheard", UNHEARD),
+    ("hands-on-power", HANDS_ON_POWER),
+    ("device-stopped", DEVICE_STOPPED),
+    ("switched-on", SWITCHED_ON),
+    ("gate-refuses", SHUT_OUT),
+];
 
 /// What operators have in force for a while: another configuration, or a maintenance.
 pub(super) fn draw_changes(origin: &Rng, shape: &Shape, until: Time, steps: &mut Vec<Step>) {
@@ -116,7 +130,7 @@ pub(super) fn draw_commands(origin: &Rng, shape: &Shape, until: Time, steps: &mu
     let resources = shape.resources();
     for _ in 0..rng.between(1, 4) {
         let host = Host(rng.below(shape.servers as u64) as usize);
-        let resource = rng.pick(&resources).name.clone();
+        let resource = configured(&rng.pick(&resources).name).to_owned();
         let operation = match rng.below(10) {
             0 => Operation::MoveFor(resource, host, rng.between(1_000, 20_000)),
             1 => Operation::MoveAway(resource),

@@ -2,6 +2,7 @@
 
 use quorate_core::level::Level;
 
+use super::Rebuild;
 use crate::rng::{Rate, Rng};
 use crate::truth::Host;
 
@@ -112,6 +113,8 @@ pub enum Variant {
     Detection(u64),
     /// This machine is in maintenance. What ends that is the command for it, not another configuration.
     Resting(Host),
+    /// What runs stands in other groups or clones.
+    Rebuilt(Rebuild),
 }
 
 impl Variant {

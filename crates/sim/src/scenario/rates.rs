@@ -1,7 +1,8 @@
 //! The rates that a seed draws, by the names that people read.
 
-use super::Scenario;
+use super::{Scenario, hands, rebuilds, slow};
 use crate::rng::Rate;
+use crate::{misfortunes, repairs, undertakings};
 
 /// Kinds of faults, each with a rate that the seed draws.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -131,6 +132,17 @@ const ALWAYS: [(&str, Place); 6] = [
 pub fn rate_names() -> impl Iterator<Item = &'static str> {
     let always = ALWAYS.into_iter().map(|(name, _)| name);
     always.chain(KINDS.into_iter().map(|(_, name)| name))
+}
+
+/// What takes several steps or an operator's hand, and the share of the seeds that have it, of those whose cluster can.
+pub fn shares() -> impl Iterator<Item = (&'static str, Rate)> {
+    let single = [
+        ("dead-board-or-worn-disk", repairs::SOME),
+        ("rebuilt", rebuilds::SOME),
+        ("only-slow", slow::SOME),
+    ];
+    let listed = [hands::SHARES, misfortunes::SHARES].concat();
+    undertakings::shares().chain(listed).chain(single)
 }
 
 impl Scenario {

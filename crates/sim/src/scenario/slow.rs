@@ -7,7 +7,7 @@ use crate::time::{MS, SECOND, Time};
 use crate::truth::Host;
 
 /// Seeds of that kind.
-const SOME: Rate = Rate::percent(4);
+pub(super) const SOME: Rate = Rate::percent(4);
 
 /// So many frames may be lost or late at most: more look like an outage.
 const FRAMES: Rate = Rate::percent(1);

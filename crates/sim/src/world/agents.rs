@@ -12,11 +12,14 @@ use crate::machine::{Held, Run};
 use crate::rng::Rate;
 use crate::scenario::{Devices, Fault, Manner, Moment};
 use crate::time::{MS, SECOND, Time};
-use crate::truth::{Fact, Gate, Host, Kind, Stage};
+use crate::truth::{Fact, Gate, Host, Kind, Stage, configured};
 
-/// The resource in the world: instances of an anonymous clone differ in nothing.
+/// The resource in the world: instances of an anonymous clone differ in nothing, shards do.
 pub(super) fn base(resource: &str) -> &str {
-    resource.split(':').next().unwrap_or(resource)
+    match configured(resource) {
+        "shard" => resource,
+        primitive => primitive,
+    }
 }
 
 /// What a run was made with: where the configuration says something else by now, the resource is started anew.

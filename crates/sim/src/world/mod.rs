@@ -214,6 +214,7 @@ impl<'m> World<'m> {
         let shape = &scenario.shape;
         let mut truth = Truth {
             all_vote_since: (shape.late == 0).then_some(0),
+            is_unfenced: shape.unfenced,
             has_devices: shape.all_have_devices(),
             constraints: scenario.demands(),
             may_rest: scenario.may_rest(),

@@ -9,7 +9,7 @@ use super::{Happening, World};
 use crate::checkers::liveness;
 use crate::scenario::{BmcManner, Fault, Operation, Step};
 use crate::time::{MS, SECOND, Time};
-use crate::truth::{Fact, Host};
+use crate::truth::{Fact, Host, configured};
 
 /// So long everything must have run before a run ends.
 const STEADY: u64 = 4 * SECOND;
@@ -176,7 +176,9 @@ impl World<'_> {
         if self.scenario.shape.ticket {
             self.request(ticket(Switch::On), true);
         }
-        let names: Vec<String> = self.truth.resources.keys().cloned().collect();
+        let names = self.truth.resources.keys();
+        let mut names: Vec<String> = names.map(|name| configured(name).to_owned()).collect();
+        names.dedup();
         for resource in names {
             self.request(
                 Request::Clear {
