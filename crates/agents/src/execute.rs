@@ -115,8 +115,8 @@ pub enum Reaping {
 }
 
 /// Finds the last exit reason in a stream of lines, wherever it stands in megabytes of others.
-#[derive(Default)]
-struct ReasonFinder {
+#[derive(Debug, Default)]
+pub struct ReasonFinder {
     line: Vec<u8>,
     found: Option<String>,
 }
@@ -124,7 +124,8 @@ struct ReasonFinder {
 impl ReasonFinder {
     const LINE_BYTES_MAX: usize = 1024;
 
-    fn push(&mut self, bytes: &[u8]) {
+    /// Takes more of the stream.
+    pub fn push(&mut self, bytes: &[u8]) {
         for byte in bytes {
             if *byte == b'\n' {
                 self.end_line();
@@ -142,7 +143,9 @@ impl ReasonFinder {
         self.line.clear();
     }
 
-    fn finish(mut self) -> Option<String> {
+    /// The stream has ended.
+    #[must_use]
+    pub fn finish(mut self) -> Option<String> {
         self.end_line();
         self.found
     }

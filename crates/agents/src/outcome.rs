@@ -1,9 +1,11 @@
 //! From how a program ended to what the core is told, in words an operator understands.
 
 use quorate_core::event::{AgentCall, AgentResult, Outcome};
-use quorate_model::crm::mask_said;
+use quorate_model::crm::{mask_said, mask_values};
 
+use crate::digest;
 use crate::execute::{Ended, Finished};
+use crate::metadata::Description;
 use crate::{lsb, ocf};
 
 /// Length of an exit reason.
@@ -171,6 +173,18 @@ pub fn of(call: &AgentCall, finished: &Finished) -> AgentResult {
         output,
         took_ms: finished.took_ms,
         digests: None,
+    }
+}
+
+/// Completes a result by what the agent says of itself: its digests, and that some parameters are `private`, whatever their names.
+pub(crate) fn complete(result: &mut AgentResult, call: &AgentCall, agent: Option<&Description>) {
+    let Some(agent) = agent else { return };
+    result.digests = Some(digest::of_call(call, agent));
+    let is_private = |name: &str| agent.parameter(name).is_some_and(|one| one.is_private);
+    let private = call.parameters.iter().filter(|(name, _)| is_private(name));
+    let values: Vec<&str> = private.map(|(_, value)| value.as_str()).collect();
+    for said in [&mut result.exit_reason, &mut result.output] {
+        *said = mask_values(said, values.clone());
     }
 }
 

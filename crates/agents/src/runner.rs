@@ -19,13 +19,13 @@ use tokio::sync::{Notify, mpsc};
 use crate::execute::{Ended, Finished, Invocation};
 use crate::journal::{self, Entry, RESULTS_KEPT_MAX, RunDirectory};
 use crate::metadata::{Description, Question};
+use crate::outcome;
 use crate::prepare::{Prepared, depends_on_agent};
 use crate::processes::{self, ProcessId};
 use crate::supervisors::Supervisors;
 use crate::surroundings::Surroundings;
 use crate::systemd::{self, Systemd};
 use crate::watch::Watcher;
-use crate::{digest, outcome};
 use reading::Hanging;
 
 mod found;
@@ -206,7 +206,7 @@ impl Runner {
             if let Some(asked) = asked {
                 agent = asked.answer(Duration::from_secs(1)).await;
             }
-            result.digests = agent.map(|agent| digest::of_call(&call, &agent));
+            outcome::complete(&mut result, &call, agent.as_deref());
         }
         if is_urgent {
             // For the next time; nobody awaits it.

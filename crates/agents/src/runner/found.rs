@@ -8,9 +8,9 @@ use quorate_core::ids::RunId;
 use super::{Active, Runner, end_of, forget, given_up, lock, wait_for_exit};
 use crate::execute::Finished;
 use crate::journal::{Entry, RunDirectory};
+use crate::outcome;
 use crate::prepare::Prepared;
 use crate::processes::ProcessId;
-use crate::{digest, outcome};
 
 impl Runner {
     /// What earlier sessions of the daemon began in this boot: with a result, or still going on. For every run without a
@@ -98,7 +98,7 @@ impl Runner {
             .describe(&entry.call)
             .answer(Duration::from_secs(1))
             .await;
-        result.digests = agent.map(|agent| digest::of_call(&entry.call, &agent));
+        outcome::complete(&mut result, &entry.call, agent.as_deref());
         self.watch_after(&entry.call, &result, left);
         self.keep(directory, &entry.call, &result);
         result

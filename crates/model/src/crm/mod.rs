@@ -27,7 +27,7 @@ pub use lexer::{STATEMENTS_MAX, TEXT_BYTES_MAX, WORDS_MAX, words};
 pub use print::{Detail, print, print_with};
 pub use secrets::{
     MASK, MaskError, is_masked, is_secret, is_secret_note, mask, mask_both, mask_in_place,
-    mask_quoted, mask_said, unmask,
+    mask_quoted, mask_said, mask_values, unmask,
 };
 pub(crate) use secrets::{is_in_secret, is_path};
 pub use spans::Spans;

@@ -182,6 +182,12 @@ pub fn mask_said(said: &str, parameters: &[(String, String)]) -> String {
             secrets.extend(parts.map(|(_, span)| &value[span.start..span.end]));
         }
     }
+    mask_values(said, secrets)
+}
+
+/// What a program said, without these values.
+#[must_use]
+pub fn mask_values(said: &str, mut secrets: Vec<&str>) -> String {
     secrets.retain(|secret| secret.len() >= SAID_CHARACTERS_MIN && !is_path(secret));
     // One may be a part of another.
     secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
