@@ -230,9 +230,11 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
 }
 
 /// After a drain that took too long others count on a reset. A host that shuts down would open the device as soon as it is free, and give it
-/// ten minutes (`RebootWatchdogSec`): so it is kept, and not fed.
+/// ten minutes (`RebootWatchdogSec`): so it is kept, and not fed. But the next daemon of a restart takes it over, and goes on with what runs.
 fn await_reset(watchdog: &Watchdog) {
-    if let Some(promise_ms) = watchdog.promise_ms() {
+    if let Some(promise_ms) = watchdog.promise_ms()
+        && !crate::program::is_unit_restarted()
+    {
         tracing::error!(
             "Resources run on, and others count on this host's watchdog: it resets the host now."
         );
@@ -312,7 +314,7 @@ fn member(paths: &Paths) -> Result<Member, DaemonError> {
     let path = paths.identity();
     let damaged = || DaemonError::Identity(path.display().to_string());
     let bytes = std::fs::read(&path).map_err(|_| damaged())?;
-    minicbor::decode(&bytes).map_err(|_| damaged())
+    crate::identity::decode(&bytes).ok_or_else(damaged)
 }
 
 /// All links on one thread of their own, which goes before others: what they do is short. It ends with the process.

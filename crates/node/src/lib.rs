@@ -12,6 +12,7 @@ pub mod daemon;
 mod dead_peer;
 pub mod driver;
 pub mod files;
+mod identity;
 pub mod join;
 pub mod link;
 pub mod local;

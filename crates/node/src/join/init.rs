@@ -159,7 +159,7 @@ const STEPS: [Step; 7] = [
         Ok(())
     },
     |paths, _, identity, _| {
-        let encoded = minicbor::to_vec(identity).expect("writing to memory cannot fail");
+        let encoded = crate::identity::encode(identity);
         files::write(&paths.identity(), &encoded, 0o600)?;
         Ok(())
     },
