@@ -218,15 +218,27 @@ impl Runner {
             ));
         }
         result.exit_reason = outcome::bounded(&result.exit_reason);
-        let begins = matches!(call.action.as_str(), "start" | "promote" | "migrate_from");
-        if begins && result.outcome == Outcome::TimedOut && call.class != "systemd" {
-            let unended = left.iter().copied().chain(directory.supervisor());
-            let unended = unended.filter(|process| !process.is_gone()).collect();
-            lock(&self.inner.unended).insert(call.resource.clone(), unended);
-        }
+        self.note_unended(&directory, &call, &result, &left);
         self.watch_after(&call, &result, left);
         self.keep(directory, &call, &result);
         result
+    }
+
+    /// Notes what is left of a start that has timed out, for `may_start_yet`.
+    fn note_unended(
+        &self,
+        directory: &RunDirectory,
+        call: &AgentCall,
+        result: &AgentResult,
+        left: &[ProcessId],
+    ) {
+        let begins = matches!(call.action.as_str(), "start" | "promote" | "migrate_from");
+        if begins && result.outcome == Outcome::TimedOut && call.class != "systemd" {
+            let left = left.iter().copied().chain(directory.supervisor());
+            let mut unended = lock(&self.inner.unended);
+            let known = unended.entry(call.resource.clone()).or_default();
+            known.extend(left.filter(|process| !process.is_gone()));
+        }
     }
 
     /// A stop waits for what is left of a start. A `mount` that waits in the kernel for its disk has mounted nothing yet: the stop would

@@ -9,8 +9,9 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use common::Bench;
+use quorate_agents::execute::{Ended, Finished};
 use quorate_agents::journal::{self, RunDirectory};
-use quorate_agents::{Runner, Surroundings};
+use quorate_agents::{Runner, Surroundings, outcome, processes};
 use quorate_core::event::{AgentCall, Outcome};
 use quorate_core::ids::RunId;
 
@@ -246,6 +247,52 @@ async fn a_restarted_daemon_begins_no_start_by_itself() {
         let result = again.finish_found(found.run).await;
         assert_eq!(result.outcome, expected, "{action}");
         assert_eq!(bench.path(action).exists(), action == "stop", "{action}");
+    }
+}
+
+/// A `mount` that waits in the kernel takes effect when its disk is back, whichever daemon has ordered the stop. No test can make a process that
+/// does not die: the journal says so of one that nobody has signalled.
+#[tokio::test]
+async fn what_is_left_of_an_earlier_daemons_start_keeps_a_stop_from_succeeding() {
+    for was_told in [true, false] {
+        let bench = Bench::new("unended");
+        bench.agent("fine", "#!/bin/sh\n");
+        let mut call = bench.call("fine", "start", 60_000);
+        call.name = "5.17.3".into();
+        let mut mount = Command::new("sleep").arg("600").spawn().expect("a process");
+        let stat = processes::stat(mount.id().cast_signed()).expect("it is there");
+        let finished = Finished {
+            ended: Ended::TimedOut,
+            stdout: String::new(),
+            output: String::new(),
+            exit_reason: None,
+            took_ms: 60_000,
+            left: vec![stat.id],
+            unkillable: 1,
+        };
+        let run = RunDirectory::begin(&bench.path("runs"), "1", &call).expect("a journal");
+        let jobs = quorate_agents::programs(&bench.surroundings, &call).expect("an agent");
+        run.put_job(&jobs[0]).expect("a journal");
+        run.take_job().expect("its supervisor takes it");
+        run.put_finished(&finished).expect("a journal");
+        if was_told {
+            run.put_result(&outcome::of(&call, &finished))
+                .expect("a journal");
+        }
+
+        let again = bench.second_session();
+        let found = again.inventory().await;
+        if !was_told {
+            again.finish_found(found[0].run).await;
+        }
+        let stop = again.run(RunId(1), bench.call("fine", "stop", 200)).await;
+        mount.kill().expect("it is ours");
+        mount.wait().expect("it ends");
+        assert!(stop.exit_reason.contains("still hangs"), "{stop:?}");
+        let stop = again
+            .run(RunId(2), bench.call("fine", "stop", 60_000))
+            .await;
+        assert_eq!(stop.outcome, Outcome::Exited(0));
     }
 }
 

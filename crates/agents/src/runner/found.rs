@@ -27,7 +27,9 @@ impl Runner {
                 continue;
             }
             // One whose program has ended meanwhile is to be finished, too: its digests are missing, and nobody watches its service.
-            if entry.result.is_some() {
+            if let Some(result) = &entry.result {
+                let left = entry.finished.as_ref().map_or(&[][..], |it| &it.left);
+                self.note_unended(&entry.directory, &entry.call, result, left);
                 lock(&self.inner.kept).push(entry.directory.clone());
                 lock(&self.inner.found).remove(&run);
             }
@@ -99,6 +101,7 @@ impl Runner {
             .answer(Duration::from_secs(1))
             .await;
         outcome::complete(&mut result, &entry.call, agent.as_deref());
+        self.note_unended(&directory, &entry.call, &result, &left);
         self.watch_after(&entry.call, &result, left);
         self.keep(directory, &entry.call, &result);
         result
