@@ -144,6 +144,8 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             wall_ms,
         } => {
             let mut matters = !what.is_empty();
+            let may_end_rest = changes.iter().any(|change| change.name == "maintenance");
+            let to_hands = may_end_rest.then(|| nodes::LeftToHands::of(state));
             for change in changes {
                 let ends_rest = change.name == "maintenance"
                     && !change
@@ -155,6 +157,9 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
                 if is_news && ends_rest {
                     state.rested_at = index;
                 }
+            }
+            if let Some(to_hands) = to_hands {
+                to_hands.look_at_what_is_back(state);
             }
             note(state, index, who, what, wall_ms);
             vec![if matters {
@@ -353,6 +358,7 @@ fn configure(
         state.nodes[*name].watchdog_ms.is_some() && !devices::levels(state, name).is_empty()
     };
     let guarded: Vec<NodeName> = state.nodes.keys().filter(is_guarded).cloned().collect();
+    let to_hands = nodes::LeftToHands::of(state);
     let before = std::mem::replace(&mut state.configuration, crate::document::derive(&text));
     unheard::ended(state, index, &before);
     unheard::timeouts_end(state, index, before, wall_ms);
@@ -367,6 +373,8 @@ fn configure(
         // Hands have been at work meanwhile.
         look_anew(state);
         state.rested_at = index;
+    } else {
+        to_hands.look_at_what_is_back(state);
     }
     // Where nothing runs yet, nobody goes on with anything: most clusters without fencing begin so.
     let has_run = !state.holders.is_empty();

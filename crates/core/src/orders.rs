@@ -23,9 +23,7 @@ pub fn anonymous(configuration: &Configuration) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for resource in &configuration.resources {
         match resource {
-            Resource::Clone(clone)
-                if !is_unique(clone) && number(clone, "clone-max") != Some(1) =>
-            {
+            Resource::Clone(clone) if !is_unique(clone) && !is_single(clone) => {
                 match &clone.child {
                     CloneChild::Primitive(primitive) => {
                         names.insert(primitive.id.clone());
@@ -53,6 +51,14 @@ fn is_unique(clone: &CloneResource) -> bool {
     // More than one instance a node makes sense only where they can be told apart.
     let are_several = || number(clone, "clone-node-max").is_some_and(|most| most > 1);
     meta(clone, "globally-unique").map_or_else(are_several, document::is_true)
+}
+
+/// It has one instance at most, whichever of its rules hold.
+fn is_single(clone: &CloneResource) -> bool {
+    let sets = clone.sets.iter().filter(|set| set.kind == SetKind::Meta);
+    let said =
+        sets.filter_map(|set| Some((set.rule.is_none(), document::value(set, "clone-max")?)));
+    said.clone().all(|(_, most)| most == "1") && said.into_iter().any(|(is_always, _)| is_always)
 }
 
 fn meta<'c>(clone: &'c CloneResource, name: &str) -> Option<&'c str> {

@@ -60,11 +60,12 @@ fn was_early(report: &Report) -> bool {
 /// What other nodes have done of a migration with this one came before this result. The scheduler tells that by the nodes' wall clocks: a failure
 /// by one that was ahead would count as the last word until that time has come, and each start would be stopped again as a second copy.
 pub(super) fn are_earlier(state: &mut ClusterState, node: &NodeName, report: &Report) {
-    let changes = matches!(
-        report.operation.as_str(),
-        "start" | "stop" | "migrate_to" | "migrate_from"
-    );
-    if !changes || is_local(&report.action) || was_early(report) {
+    let is_compared = match report.operation.as_str() {
+        "start" | "stop" | "migrate_to" | "migrate_from" => true,
+        "monitor" => report.interval_ms == 0 && report.result.outcome == Outcome::Exited(7),
+        _ => false,
+    };
+    if !is_compared || is_local(&report.action) || was_early(report) {
         return;
     }
     // It counts whole seconds.

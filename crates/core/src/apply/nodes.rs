@@ -68,13 +68,50 @@ fn waiting_for(state: &ClusterState, node: &NodeName) -> BTreeMap<String, Shared
 /// What runs on the nodes that are there is looked at before anything is decided. What was known stays until then: what is no
 /// longer configured is looked at by nobody, and has to be stopped, as all has to be where the quorum is lost first.
 pub(super) fn look_anew(state: &mut ClusterState) {
+    look_anew_at(state, online(state));
+}
+
+fn online(state: &ClusterState) -> Vec<NodeName> {
     let is_there = |status: &NodeStatus| status.presence == Presence::Online;
     let nodes = state.nodes.iter().filter(|(_, status)| is_there(status));
-    let names: Vec<NodeName> = nodes.map(|(name, _)| name.clone()).collect();
-    look_anew_at(state, names);
+    nodes.map(|(name, _)| name.clone()).collect()
+}
+
+/// What is left to an operator's hands, beside a maintenance of the whole cluster.
+pub(super) struct LeftToHands {
+    nodes: Vec<NodeName>,
+    primitives: BTreeSet<String>,
+}
+
+impl LeftToHands {
+    pub(super) fn of(state: &ClusterState) -> Self {
+        let mut nodes = online(state);
+        nodes.retain(|node| facts::is_resting(state, node));
+        let alone = facts::left_alone(&state.configuration).into_iter();
+        let primitives = alone.map(str::to_owned).collect();
+        Self { nodes, primitives }
+    }
+
+    /// What of it is the cluster's again is looked at anew: he may have started it where the log knows nothing of it, and it would be started a
+    /// second time.
+    pub(super) fn look_at_what_is_back(mut self, state: &mut ClusterState) {
+        self.nodes.retain(|node| !facts::is_resting(state, node));
+        look_anew_at(state, self.nodes);
+        let still = facts::left_alone(&state.configuration);
+        self.primitives.retain(|id| !still.contains(id.as_str()));
+        if !self.primitives.is_empty() {
+            look_anew_for(state, online(state), |id| {
+                self.primitives.contains(base(id))
+            });
+        }
+    }
 }
 
 fn look_anew_at(state: &mut ClusterState, nodes: Vec<NodeName>) {
+    look_anew_for(state, nodes, |_| true);
+}
+
+fn look_anew_for(state: &mut ClusterState, nodes: Vec<NodeName>, is_meant: impl Fn(&str) -> bool) {
     let configured = histories::configured(state);
     for node in nodes {
         let mut kept = waiting_for(state, &node);
@@ -82,7 +119,7 @@ fn look_anew_at(state: &mut ClusterState, nodes: Vec<NodeName>) {
         for (id, mut record) in std::mem::take(&mut status.resources) {
             let holders = state.holders.get_mut(&id);
             let holder = holders.and_then(|nodes| nodes.get_mut(&node));
-            if configured.has(&id) && record.class != "stonith" {
+            if is_meant(&id) && configured.has(&id) && record.class != "stonith" {
                 let Some(holder) = holder else { continue };
                 // No plan goes by it before it was looked at.
                 holder.is_open = true;

@@ -26,6 +26,18 @@ use super::{
 /// Bytes of orders that are sent at once: messages have a limit, and what is longer arrives nowhere.
 const BATCH_BYTES_MAX: usize = 1 << 20;
 
+/// By so much the time of a failure may lie before the moment at which the leader hears of it, milliseconds.
+const FAILURE_AGE_MS_MAX: i64 = 1_000;
+
+/// Plans judge a failure's age by the leader's clock. One that was dated by a clock that is behind would have expired (`failure-timeout`) when the
+/// first plan sees it, and nothing would be restarted, moved or fenced for it.
+fn date_failure(report: &mut Report, now_wall_ms: i64) {
+    if is_failure(report.result.outcome, report.expected_rc) {
+        let earliest = now_wall_ms.saturating_sub(FAILURE_AGE_MS_MAX);
+        report.wall_ms = report.wall_ms.clamp(earliest, now_wall_ms);
+    }
+}
+
 impl Controller {
     pub(super) fn intents_stand(&mut self, names: &[String], world: &World<'_>, out: &mut Outbox) {
         let Some(runner) = &mut self.runner else {
@@ -119,7 +131,8 @@ impl Controller {
         out: &mut Outbox,
     ) {
         let mut fresh = Vec::new();
-        for report in reports {
+        for mut report in reports {
+            date_failure(&mut report, world.now.wall_ms);
             self.has_ended(&report.action);
             if let Some(foreign) = self.foreign.get_mut(node) {
                 foreign.remove(&report.action);

@@ -92,7 +92,9 @@ pub(super) fn removable(world: &World<'_>, node: &NodeName) -> Result<(), Box<Re
     match left_to_hands(world.state, node).filter(|_| is_unwatched) {
         Some(why) => Err(refusal(
             format!("{why}: nobody knows what was started on {node} by hand"),
-            "end that first; or stop its daemon (systemctl stop quorate), which looks",
+            format!(
+                "end that first; or stop its daemon (systemctl stop quorate), which looks, and then, on another server: quorate remove {node}"
+            ),
         )),
         None => Ok(()),
     }

@@ -145,7 +145,7 @@ impl Order {
         let is_own = self.own.remove(&key);
         if action == "stop" && outcome == Outcome::Exited(0) {
             self.stranded.remove(&key);
-        } else if is_own && truth.is_unfenced {
+        } else if is_own && truth.is_unfenced && outcome != Outcome::Exited(0) {
             self.stranded.insert(key);
         }
         let whole = (host, Part::of(resource));
@@ -300,7 +300,7 @@ impl Order {
                 .hosts()
                 .filter(|on| *on == host || !is_alone && !truth.machines[on.0].belied)
                 .filter(|on| !truth.machines[on.0].rests)
-                .filter(|on| *on == host || !self.is_stranded(truth, *on, host));
+                .filter(|on| *on == host || !self.is_stranded(truth, (*on, then), host));
             if let Some(on) = judged.find(|on| self.is_there(truth, *on, then)) {
                 let place = match on == host {
                     true => "there".to_owned(),
@@ -315,10 +315,13 @@ impl Order {
     }
 
     /// It is out of reach, and goes on with what it could not stop: the cluster leaves that alone (`docs/decisions/0066`).
-    fn is_stranded(&self, truth: &Truth, host: Host, from: Host) -> bool {
+    fn is_stranded(&self, truth: &Truth, (host, part): (Host, &Part), from: Host) -> bool {
         let apart = truth.machines[host.0].apart.get(&from);
         apart.is_some_and(|at| truth.now - at <= LOSS_TIME)
-            && self.stranded.iter().any(|(on, _)| *on == host)
+            && self
+                .stranded
+                .iter()
+                .any(|(on, it)| *on == host && needs(truth, it, &part.resource))
     }
 
     /// An instance of a clone that a monitor has missed, or failed on: Pacemaker (2.1.5, by `crm_simulate`) stops and starts it, and lets what is only
@@ -344,6 +347,16 @@ impl Order {
             || busy.is_some_and(|busy| busy == begins)
             || is_active(truth, host, part) && !self.denied.contains(&key)
     }
+}
+
+/// It is the other one, or comes after that.
+fn needs(truth: &Truth, resource: &str, other: &str) -> bool {
+    let mut own = truth
+        .constraints
+        .iter()
+        .filter(|one| one.then.resource == resource);
+    resource == other
+        || own.any(|one| one.demand.is_ordered() && needs(truth, &one.first.resource, other))
 }
 
 /// Something of it is there.

@@ -107,3 +107,15 @@ fn the_only_instance_of_a_clone_is_as_exclusive_as_a_primitive() {
     assert_eq!(cluster.active_on("n1"), ["db"]);
     assert!(elsewhere(&cluster).is_empty());
 }
+
+#[test]
+fn a_clone_that_has_one_instance_at_other_times_has_its_several_now() {
+    let cluster = running(&format!(
+        "primitive {CLONED} ocf:sim:Process\n\
+         clone each {CLONED} meta 9: rule date lt 2001-01-01 clone-max=1 meta 1: clone-max=2"
+    ));
+    assert_eq!(
+        [cluster.active_on("n1"), cluster.active_on("n2")],
+        [[CLONED]; 2]
+    );
+}

@@ -108,3 +108,25 @@ fn a_connection_that_was_refused_long_ago_says_nothing_of_a_loss() {
     cluster.run(400_000);
     assert!(!elsewhere(&cluster).is_empty());
 }
+
+/// Its monitor had missed it where it was, and nobody had looked where it is.
+#[test]
+fn what_was_moved_by_hand_is_found_when_it_is_the_clusters_again() {
+    let text = format!("primitive db ocf:sim:Database op monitor interval=10s\n{NO_DEVICES}\n");
+    let alone = text.replace("op monitor", "meta is-managed=false op monitor");
+    let rests =
+        format!("{text}node n1 attributes maintenance=on\nnode n3 attributes maintenance=on\n");
+    for meanwhile in [alone, rests] {
+        let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
+        cluster.elect_node("n2");
+        cluster.run(3_000);
+        applies(&mut cluster, &meanwhile);
+        let moved = std::mem::take(&mut cluster.hosts.get_mut("n1").expect("n1").active);
+        cluster.hosts.get_mut("n3").expect("n3").active = moved;
+        cluster.run(15_000);
+        applies(&mut cluster, &text);
+        cluster.run(30_000);
+        let active = ["n1", "n2", "n3"].map(|node| cluster.active_on(node));
+        assert_eq!(active.concat(), ["db"], "{meanwhile}");
+    }
+}

@@ -239,3 +239,27 @@ fn a_migration_that_failed_by_a_clock_that_was_ahead_is_recovered_from_once() {
     assert_eq!(cluster.active_on("n3"), ["vm"], "{told}");
     assert_eq!(cluster.count("vm start n3"), 1, "{told}");
 }
+
+/// Its target was fenced, and never stopped anything. When that was back its look seemed older than the failure.
+#[test]
+fn so_is_one_whose_target_comes_back_with_a_clock_that_is_behind() {
+    let mut cluster = at_home();
+    for node in ["n2", "n3"] {
+        cluster.ahead_ms.insert(node.to_owned(), 1_800_000);
+    }
+    cluster
+        .scripted
+        .insert("vm migrate_to n3".to_owned(), [1].into());
+    applies(&mut cluster, &placed("n1"));
+    cluster.cut("n1");
+    cluster.run(10_000);
+    applies(&mut cluster, &placed("n3"));
+    confirms(&mut cluster, "n1");
+    cluster.run(10_000);
+    let stops = cluster.count("vm stop n3");
+    cluster.power_on("n1");
+    cluster.run(10_000);
+    let told = cluster.trace.join("\n");
+    assert_eq!(cluster.active_on("n3"), ["vm"], "{told}");
+    assert_eq!(cluster.count("vm stop n3"), stops, "{told}");
+}

@@ -4,6 +4,7 @@ mod attempts;
 mod backlog;
 mod begun;
 mod cases;
+mod clocks;
 mod conformance;
 mod cut_off;
 mod early_finds;
