@@ -179,13 +179,16 @@ impl Host {
             host: self.name.clone(),
         })?;
         let cgroup = self.cgroup()?;
+        // A shell waits for it, and not nsenter: that stops itself when its child is stopped, as all processes are for a moment in a
+        // shutdown. Outside of the host nobody lets it go on, and the host cannot end before its child was waited for.
         let mut command = command(["sh", "-c"]);
         command
             .arg(
                 "mkdir -p \"$1/exec\" && echo $$ >\"$1/exec/cgroup.procs\" || exit 125\n\
                  [ -z \"$2\" ] || echo $$ >\"$2/cgroup.procs\"\n\
                  init=$3; shift 3\n\
-                 exec nsenter --target \"$init\" --all -- env -i HOME=/root LANG=C.UTF-8 TERM=\"${TERM:-dumb}\" \
+                 exec nsenter --target \"$init\" --all --no-fork -- /bin/sh -c '\"$@\"; exit' exec \
+                 env -i HOME=/root LANG=C.UTF-8 TERM=\"${TERM:-dumb}\" \
                  PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \"$@\"",
             )
             .arg("exec")

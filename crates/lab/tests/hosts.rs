@@ -115,6 +115,9 @@ fn bmcs_can_lie_and_links_can_be_cut() {
     n1.run(["ping", "-c1", "-W1", "n2-link1"]).unwrap_err();
     lab.heal().unwrap();
     n1.run(["ping", "-c1", "-W1", "n2-link1"]).unwrap();
+    // A shutdown stops all processes and lets them go on: a command that meets with that ends all the same.
+    n2.shell("while sleep 0.1; do kill -CONT $$ || exit; done 2>/dev/null & kill -STOP $$")
+        .unwrap();
     // An orderly reboot is a new life of the same host.
     let boot = n2.run(["cat", "/proc/sys/kernel/random/boot_id"]).unwrap();
     n2.run(["systemctl", "reboot"]).unwrap();
