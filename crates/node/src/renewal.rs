@@ -270,6 +270,15 @@ mod tests {
     }
 
     #[test]
+    fn another_nodes_state_is_refused_with_the_way_out() {
+        let (_dir, paths) = node(30, true);
+        let refused = load(&paths, "n2", &CertificateNotice::default());
+        let said = refused.map(drop).unwrap_err().to_string();
+        assert!(said.contains("is that of `n1`"), "{said}");
+        assert!(said.contains("remove `n2`"), "{said}");
+    }
+
+    #[test]
     fn a_server_renews_in_time_and_a_witness_warns_in_time() {
         let notice = CertificateNotice::default();
         let (_dir, server) = node(30, true);

@@ -46,7 +46,9 @@ pub enum TlsError {
     Unfit(String),
     /// Another node's.
     #[error(
-        "the certificate in the state directory is that of `{found}`, but node.toml names this node `{wanted}`"
+        "the certificate in the state directory is that of `{found}`, but node.toml names this node `{wanted}`: if this host \
+         is `{found}`, correct node.toml; if it has a copy of that one's disk, remove `{wanted}` (`quorate remove` on another \
+         node), wipe it (`quorate leave --wipe`) and let it join again"
     )]
     OtherName {
         /// In the certificate.
