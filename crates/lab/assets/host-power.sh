@@ -4,6 +4,7 @@
 #   host-power HOST get|check KEY...         power state, one "KEY:VALUE" a line
 #   host-power HOST set KEY VALUE...         power 0|1, reset 1, shutdown 1
 #   host-power HOST slow STILL BETWEEN       (by itself) lets the host's own disk stand still, again and again; seconds
+#   host-power HOST hang                     (by itself) lets the host's own disk end no write until it loses its power
 #   host-power HOST break                    lets the host's own disk fail every write until it boots again
 #   host-power HOST boot|live                (by itself) from power on to power off; from boot to reboot
 #
@@ -173,14 +174,25 @@ live() {
 	wait $nspawn
 }
 
+# Where the host's own disk is mounted, as long as it has power.
+own_mount() { echo "/proc/$(cat "$dir/supervisor.pid" 2>/dev/null || echo none)/root$dir/disk"; }
+
+# Freezes the file system that descriptor 8 is on, if that is the host's own disk. Between two boots nothing is mounted there, and the
+# bare directory is on the machine's.
+freeze_own() {
+	device=$(stat -L -c %d /proc/self/fd/8) || return
+	device=$((device >> 8 & 0xfff)):$((device & 0xff | device >> 12 & 0xfff00))
+	[ "$(cat "/sys/dev/block/$device/loop/backing_file" 2>/dev/null)" = "$DISK" ] && fsfreeze --freeze /proc/self/fd/8
+}
+
 # A disk that takes nothing for $1 seconds, and goes on for $2, again and again as long as it is wanted. Whoever was killed in a pause would leave a file
 # system for which its writers wait for ever: this runs in no cgroup of the lab, and holds the mount only for a pause.
 slow() {
 	while [ -e "$dir/slow" ]; do
-		mount=/proc/$(cat "$dir/supervisor.pid" 2>/dev/null || echo none)/root$dir/disk
+		mount=$(own_mount)
 		if [ -d "$mount" ]; then
 			{
-				if fsfreeze --freeze /proc/self/fd/8; then
+				if freeze_own; then
 					sleep "$1"
 					fsfreeze --unfreeze /proc/self/fd/8
 				fi
@@ -188,6 +200,19 @@ slow() {
 		fi
 		sleep "$2"
 	done
+}
+
+# The same without an end. Who waits for a frozen file system cannot be killed, so it is let go as soon as the supervisor is dead, who writes
+# nothing there: by a power cut, which has stopped the disk before, or since the lab is taken down.
+hang() {
+	mount=$(own_mount)
+	{
+		freeze_own || return
+		echo hangs
+		exec >/dev/null 2>&1
+		while [ -e "$dir/slow" ] && [ -d "$mount" ]; do sleep 0.05; done
+		fsfreeze --unfreeze /proc/self/fd/8
+	} 8<"$mount"
 }
 
 # How the BMC behaves. The lab's own hand at the switch (QUORATE_LAB_SWITCH) is always obeyed.
@@ -234,6 +259,12 @@ slow)
 	trap "" HUP INT TERM
 	trap 'rm -f "$dir/slow.there"' EXIT
 	slow "$@" ;;
+hang)
+	# Whoever asked may be gone before he is told.
+	trap "" HUP INT TERM PIPE
+	trap 'rm -f "$dir/slow.there"' EXIT
+	exec 2>&1
+	hang ;;
 break) stop_disks "$DISK" ;;
 get) log "get $*"; for key; do get "$key"; done ;;
 check) ;;

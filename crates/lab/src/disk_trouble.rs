@@ -1,4 +1,4 @@
-//! A host's own disk in trouble: full, broken, or so slow that every write waits.
+//! A host's own disk in trouble: full, broken, hung, or so slow that every write waits.
 
 use std::fs;
 use std::path::PathBuf;
@@ -80,7 +80,26 @@ impl Host {
             .map(drop)
     }
 
-    /// Ends that, and waits until nothing stands still any more.
+    /// Its own disk ends no write any more, until it loses its power. The shared disk is as before.
+    pub fn hang_disk(&self) -> Result<(), LabError> {
+        for mark in self.slow_marks() {
+            fs::write(&mark, "").io("cannot write", &mark)?;
+        }
+        // Its output ends when the disk hangs; how it ends itself nobody hears.
+        let said = run(command(["setsid", "--fork"])
+            .arg(self.layout().power_program())
+            .args([self.name(), "hang"]))?;
+        if said.trim() == "hangs" {
+            return Ok(());
+        }
+        Err(LabError::Command {
+            command: format!("let the disk of {} hang", self.name()),
+            status: "it does not".to_owned(),
+            output: said,
+        })
+    }
+
+    /// Ends either, and waits until nothing stands still any more.
     pub fn fast_disk(&self) -> Result<(), LabError> {
         let [wanted, there] = self.slow_marks();
         let _ = fs::remove_file(wanted);

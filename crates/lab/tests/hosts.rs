@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use quorate_lab::{BmcMode, Host, Lab, LabOptions, Link, Stalls, Wear};
+use quorate_lab::{BmcMode, Host, Lab, LabOptions, Link, Stalls, Wear, state_dir};
 
 /// Labs need root; anywhere else these tests say loudly that they proved nothing.
 fn lab(name: &str, hosts: &[&str]) -> Option<Lab> {
@@ -170,7 +170,7 @@ fn cables_can_be_bad_in_one_direction() {
 }
 
 #[test]
-fn disks_can_be_full_or_slow() {
+fn disks_can_be_full_slow_or_hung() {
     let Some(lab) = lab("test-disks", &["n1"]) else {
         return;
     };
@@ -194,4 +194,21 @@ fn disks_can_be_full_or_slow() {
     host.wait_ready().unwrap();
     lab.heal().unwrap();
     host.shell(write).unwrap();
+
+    // Who waits for a hung disk cannot be killed. A power cut ends him all the same, and so does the lab's end.
+    let stuck_writer = || {
+        host.hang_disk().unwrap();
+        host.shell(
+            "touch /var/lib/never >/dev/null 2>&1 &
+             until grep -q '^State:.D' /proc/$!/status; do [ -e /proc/$! ] || exit 1; done",
+        )
+        .unwrap();
+    };
+    stuck_writer();
+    host.power_reset().unwrap();
+    host.wait_ready().unwrap();
+    host.run(["test", "!", "-e", "/var/lib/never"]).unwrap();
+    host.shell(write).unwrap();
+    stuck_writer();
+    Lab::down(&state_dir(), lab.name()).unwrap();
 }
