@@ -246,11 +246,16 @@ impl Host {
 
     /// Writes a file inside the host, as root, readable by all.
     pub fn write(&self, path: &str, text: &str) -> Result<(), LabError> {
+        let path = self.path(path)?;
+        fs::write(&path, text).io("cannot write", path)
+    }
+
+    /// Where the machine finds a file of the host, during this boot.
+    pub(crate) fn path(&self, inside: &str) -> Result<PathBuf, LabError> {
         let init = self.init().ok_or_else(|| LabError::PoweredOff {
             host: self.name.clone(),
         })?;
-        let path = format!("/proc/{init}/root{path}");
-        fs::write(Path::new(&path), text).io("cannot write", path)
+        Ok(format!("/proc/{init}/root{inside}").into())
     }
 
     /// Whether it has that IPv4 address now.

@@ -7,6 +7,7 @@ use crate::cable::Wear;
 use crate::demo::cluster::{Cluster, wait_settled};
 use crate::demo::fault::{Expectation, Fault, at_once};
 use crate::demo::scenario::QUIET_LONG;
+use crate::demo::{drift, noticed};
 use crate::disk_trouble::Stalls;
 use crate::error::LabError;
 use crate::host::Host;
@@ -21,6 +22,8 @@ pub enum Mishap {
     BmcSilent,
     /// The active server stands still, and its BMC says that it was switched off, but leaves it alone.
     BmcLies,
+    /// The passive server stands still, and its BMC says that it was switched off, reads back "off", and leaves it alone.
+    BmcLiesFully,
     /// The active server loses its power, and its BMC takes its time.
     BmcSlow,
     /// The active server loses its power, and its BMC answers every command with an error.
@@ -41,6 +44,8 @@ pub enum Mishap {
     SlowDisk,
     /// The disk of the active server's daemon stands still again and again, for longer than the detection time.
     StallingDisk,
+    /// The disk of the active server's daemon ends no write any more, until the next boot.
+    HungDisk,
     /// The disk of the active server's daemon is full.
     FullDisk,
     /// The disk of the active server's daemon takes no writes any more, until the next boot.
@@ -71,12 +76,16 @@ pub enum Mishap {
     StandbyReplaced,
     /// The witness comes back with an earlier state of its disk, and is replaced.
     OldDisk,
+    /// The passive server comes back with a copy of the active one's state, and is replaced.
+    ForeignDisk,
     /// One host after the other gets another version of the program, as from its package.
     Upgrade,
     /// The servers do not hear each other, the witness hears both.
     ServersApart(Missed),
     /// The clock of the active server's daemon is an hour ahead, for a while.
     WrongClock,
+    /// The clock of the active server's daemon runs fast and the others' slow, and the other way round, for a while.
+    DriftingClock,
     /// All hosts lose their power at once, for a while.
     Blackout,
     /// The witness and the passive server are lost for good, and an operator has the active one go on alone.
@@ -151,9 +160,10 @@ impl From<Fault> for Mishap {
 
 impl Mishap {
     /// Those that are not among the demo's.
-    const OWN: [Self; 32] = [
+    const OWN: [Self; 36] = [
         Self::BmcSilent,
         Self::BmcLies,
+        Self::BmcLiesFully,
         Self::BmcSlow,
         Self::BmcRefuses,
         Self::BmcLate,
@@ -164,6 +174,7 @@ impl Mishap {
         Self::BadLinks,
         Self::SlowDisk,
         Self::StallingDisk,
+        Self::HungDisk,
         Self::FullDisk,
         Self::BrokenDisk,
         Self::BusyHost,
@@ -179,10 +190,12 @@ impl Mishap {
         Self::WitnessReplaced,
         Self::StandbyReplaced,
         Self::OldDisk,
+        Self::ForeignDisk,
         Self::Upgrade,
         // Who leads is known when it comes: `where_led`.
         Self::ServersApart(Missed::Nobody),
         Self::WrongClock,
+        Self::DriftingClock,
         Self::Blackout,
         Self::Disaster,
     ];
@@ -199,6 +212,7 @@ impl Mishap {
             Self::Demo(fault) => fault.name(),
             Self::BmcSilent => "bmc-silent",
             Self::BmcLies => "bmc-lies",
+            Self::BmcLiesFully => "bmc-lies-fully",
             Self::BmcSlow => "bmc-slow",
             Self::BmcRefuses => "bmc-refuses",
             Self::BmcLate => "bmc-late",
@@ -209,6 +223,7 @@ impl Mishap {
             Self::BadLinks => "bad-links",
             Self::SlowDisk => "slow-disk",
             Self::StallingDisk => "stalling-disk",
+            Self::HungDisk => "hung-disk",
             Self::FullDisk => "full-disk",
             Self::BrokenDisk => "broken-disk",
             Self::BusyHost => "busy-host",
@@ -224,9 +239,11 @@ impl Mishap {
             Self::WitnessReplaced => "witness-replaced",
             Self::StandbyReplaced => "standby-replaced",
             Self::OldDisk => "old-disk",
+            Self::ForeignDisk => "foreign-disk",
             Self::Upgrade => "upgrade",
             Self::ServersApart(_) => "servers-apart",
             Self::WrongClock => "wrong-clock",
+            Self::DriftingClock => "drifting-clock",
             Self::Blackout => "blackout",
             Self::Disaster => "disaster",
         }
@@ -245,6 +262,7 @@ impl Mishap {
             Self::Demo(fault) => fault.title(),
             Self::BmcSilent => "power loss of the active server, its BMC silent",
             Self::BmcLies => "the active host frozen, its BMC lying",
+            Self::BmcLiesFully => "the standby frozen, its BMC lying that it is off",
             Self::BmcSlow => "power loss of the active server, its BMC slow",
             Self::BmcRefuses => "power loss of the active server, its BMC refusing",
             Self::BmcLate => "the active host frozen, its BMC saying no and acting later",
@@ -257,6 +275,7 @@ impl Mishap {
             Self::BadLinks => "bad heartbeat links",
             Self::SlowDisk => "slow disk under the active server's daemon",
             Self::StallingDisk => "stalls of seconds of the disk under the active server's daemon",
+            Self::HungDisk => "hung disk under the active server's daemon",
             Self::FullDisk => "full disk under the active server's daemon",
             Self::BrokenDisk => "broken disk under the active server's daemon",
             Self::BusyHost => "busy processors on the active server",
@@ -274,9 +293,11 @@ impl Mishap {
             Self::WitnessReplaced => "the witness is removed and joins as a new one",
             Self::StandbyReplaced => "the standby is removed and joins as a new one",
             Self::OldDisk => "the witness comes back with an earlier state of its disk",
+            Self::ForeignDisk => "the standby comes back with the active server's state",
             Self::Upgrade => "one host after the other gets another version",
             Self::ServersApart(_) => "the servers do not hear each other, the witness hears both",
             Self::WrongClock => "the clock of the active server's daemon an hour ahead",
+            Self::DriftingClock => "the daemons' clocks drift apart by 2 %",
             Self::Blackout => "power loss of all hosts at once",
             Self::Disaster => "the witness and the standby are lost for good, `quorate recover`",
         }
@@ -305,6 +326,7 @@ impl Mishap {
             | Self::BmcRefuses
             | Self::BmcLate
             | Self::BmcOutOfReach
+            | Self::HungDisk
             | Self::BrokenDisk
             | Self::FailedStart
             | Self::FailedStop
@@ -320,6 +342,9 @@ impl Mishap {
             | Self::OldDisk
             | Self::Upgrade
             | Self::WrongClock
+            | Self::DriftingClock
+            | Self::ForeignDisk
+            | Self::BmcLiesFully
             | Self::ServersApart(Missed::Nobody | Missed::Passive) => Expectation::Stays,
             // A daemon with a full disk goes on as long as its files need not grow.
             Self::DeafHost
@@ -368,6 +393,8 @@ impl Mishap {
             | Self::OldDisk
             | Self::Upgrade
             | Self::WrongClock
+            | Self::DriftingClock
+            | Self::ForeignDisk
             | Self::Disaster => Some(false),
             Self::BmcSilent
             | Self::BmcLies
@@ -375,6 +402,8 @@ impl Mishap {
             | Self::BmcOutOfReach
             | Self::DeafHost
             | Self::MuteHost
+            | Self::BmcLiesFully
+            | Self::HungDisk
             | Self::BrokenDisk
             | Self::FailedStop
             | Self::HangingStop => Some(true),
@@ -391,6 +420,8 @@ impl Mishap {
                 | Self::WitnessReplaced
                 | Self::StandbyReplaced
                 | Self::OldDisk
+                // Of two the vote itself rests on the device, and both may go on.
+                | Self::BmcLiesFully
                 | Self::BmcOutOfReach
                 | Self::ServersApart(_)
                 | Self::Disaster
@@ -408,6 +439,7 @@ impl Mishap {
                 | Self::BusyHost
                 | Self::CrashLoop
                 | Self::WrongClock
+                | Self::DriftingClock
         )
     }
 
@@ -440,6 +472,7 @@ impl Mishap {
                 let right = ["timeout", CLOCK_MAX_S, "sh", "-c", RIGHT_CLOCK];
                 active.run(right).map(drop)
             }
+            Self::DriftingClock => drift::end(cluster),
             _ => Ok(()),
         }
     }
@@ -461,6 +494,7 @@ impl Mishap {
                 active.set_bmc_mode(BmcMode::Stuck)?;
                 active.freeze()
             }
+            Self::BmcLiesFully => noticed::outlive_fencing(active, passive),
             Self::BmcSlow => {
                 active.set_bmc_mode(BmcMode::Slow)?;
                 active.power_off()
@@ -500,6 +534,7 @@ impl Mishap {
                 active.slow_disk(Stalls::LONG)?;
                 cluster.reconfigure(active)
             }
+            Self::HungDisk => noticed::hang_disk(cluster, active, passive),
             Self::FullDisk => {
                 active.fill_disk()?;
                 cluster.reconfigure(active)
@@ -510,6 +545,10 @@ impl Mishap {
             }
             Self::WrongClock => {
                 active.run(["timeout", CLOCK_MAX_S, "sh", "-c", WRONG_CLOCK])?;
+                cluster.reconfigure(active)
+            }
+            Self::DriftingClock => {
+                drift::begin(cluster, active)?;
                 cluster.reconfigure(active)
             }
             Self::Blackout => {
@@ -530,6 +569,7 @@ impl Mishap {
                 witness.run(["timeout", REFUSAL_MAX_S, "sh", "-c", EARLIER_DISK])?;
                 cluster.replace(witness)
             }
+            Self::ForeignDisk => noticed::foreign_disk(cluster, active, passive),
             Self::Upgrade => cluster.upgrade(),
             // It ends by itself when it was looked at for long enough.
             Self::BusyHost => active

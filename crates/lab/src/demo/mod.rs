@@ -2,11 +2,13 @@
 
 mod cluster;
 mod configuration;
+mod drift;
 mod fault;
 mod galera;
 mod journal;
 mod meanwhile;
 mod mishap;
+mod noticed;
 mod operator;
 mod peer;
 mod rabbitmq;

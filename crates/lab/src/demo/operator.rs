@@ -7,8 +7,8 @@ use crate::demo::cluster::{Cluster, Quorate};
 use crate::error::LabError;
 use crate::host::Host;
 
-/// How long he tries to get a word in.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// How long he tries to get a word in. A pair decides nothing for a minute when a disk hangs.
+const PATIENCE: Duration = Duration::from_secs(120);
 /// Seconds after which he asks another machine.
 const ANSWER_MAX_S: &str = "15";
 /// What he changes where nothing shall move, as the demo's configuration has it.
