@@ -216,6 +216,15 @@ impl RunDirectory {
         read(&self.0.join("finished"))
     }
 
+    /// Whether something of it is there still that no signal could end.
+    #[must_use]
+    pub fn hangs(&self) -> bool {
+        match self.finished() {
+            Some(end) => end.unkillable > 0 && end.left.iter().any(|left| !left.is_gone()),
+            None => self.is_supervised(),
+        }
+    }
+
     /// Makes room for another program of the same run.
     pub fn clear_finished(&self) {
         // Neither is there before the first program.

@@ -241,11 +241,12 @@ impl Runner {
         }
     }
 
-    /// A stop waits for what is left of a start. A `mount` that waits in the kernel for its disk has mounted nothing yet: the stop would
-    /// find all well, and the file system would be mounted here when the disk is back, and elsewhere. Gives the stop's result if that is
+    /// A stop or a probe waits for what is left of a start. A `mount` that waits in the kernel for its disk has mounted nothing yet: either would
+    /// find nothing, and the file system would be mounted here when the disk is back, and elsewhere. Gives the call's result if that is
     /// not to be run.
     async fn may_start_yet(&self, call: &AgentCall) -> Option<AgentResult> {
-        if call.action != "stop" || call.class == "stonith" {
+        let is_probe = call.action == "monitor" && call.interval_ms == 0;
+        if call.action != "stop" && !is_probe || call.class == "stonith" {
             return None;
         }
         let unended = lock(&self.inner.unended).get(&call.resource)?.clone();
@@ -531,8 +532,11 @@ impl Runner {
         }
         let mut kept = lock(&self.inner.kept);
         kept.push(directory);
-        if kept.len() > RESULTS_KEPT_MAX {
-            forget(kept.remove(0));
+        // The next daemon has to know of what may take effect yet.
+        if kept.len() > RESULTS_KEPT_MAX
+            && let Some(oldest) = kept.iter().position(|run| !run.hangs())
+        {
+            forget(kept.remove(oldest));
         }
     }
 }

@@ -286,9 +286,16 @@ async fn what_is_left_of_an_earlier_daemons_start_keeps_a_stop_from_succeeding()
             again.finish_found(found[0].run).await;
         }
         let stop = again.run(RunId(1), bench.call("fine", "stop", 200)).await;
+        let probe = again
+            .run(RunId(3), bench.call("fine", "monitor", 200))
+            .await;
+        let is_kept = run.hangs();
         mount.kill().expect("it is ours");
         mount.wait().expect("it ends");
-        assert!(stop.exit_reason.contains("still hangs"), "{stop:?}");
+        for result in [stop, probe] {
+            assert!(result.exit_reason.contains("still hangs"), "{result:?}");
+        }
+        assert!(is_kept && !run.hangs());
         let stop = again
             .run(RunId(2), bench.call("fine", "stop", 60_000))
             .await;
