@@ -3,6 +3,7 @@
 use quorate_core::admin::{FenceAction, Lifetime, Request, Switch};
 use quorate_core::ids::NodeName;
 
+use super::last_change::LastChange;
 use super::{Happening, World};
 use crate::time::{SECOND, Time};
 use crate::truth::{Host, Wish};
@@ -47,6 +48,10 @@ impl World<'_> {
     /// An operator was told that what he had asked for is done.
     pub(super) fn is_granted(&mut self, request: &Request) {
         let now = self.now();
+        if matches!(request, Request::Apply { .. }) {
+            // What runs is to have the parameters of this one.
+            self.last_change = LastChange::default();
+        }
         if let Request::Maintenance {
             node: None, switch, ..
         } = request
