@@ -30,7 +30,7 @@ use crate::state::{
 };
 use members::{admit, keep, retire};
 use nodes::{
-    Joined, Loss, device_is_back, devices_changed, fencing, look_anew, look_for_all, node_expired,
+    Joined, Loss, device_is_back, devices_changed, fencing, look_anew, look_for, node_expired,
     node_left, node_lost, node_up,
 };
 pub(crate) use nodes::{failing, make_room};
@@ -511,7 +511,7 @@ fn forget(
                 status
                     .transient
                     .retain(|name, _| !is_failure_attribute(name));
-                look_for_all(state, node);
+                look_for(state, node, |_| true);
             }
             Some(resource) => {
                 let belongs = |name: &str| {

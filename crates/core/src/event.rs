@@ -9,6 +9,11 @@ use crate::planner::{PlanId, PlanRequest};
 use crate::store::Batch;
 use quorate_policy::plan::Plan;
 
+/// What an agent says of a resource that is stopped (OCF resource agent API, `OCF_NOT_RUNNING`).
+pub const NOT_RUNNING: i32 = 7;
+/// And of one that is promoted (`OCF_RUNNING_PROMOTED`).
+pub const PROMOTED: i32 = 8;
+
 /// Number of a link (network) between nodes: 0 or 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Link(pub u8);

@@ -16,7 +16,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::entry::Report;
-use crate::event::{AgentCall, AgentResult, Effect, LogLevel, Outcome};
+use crate::event::{AgentCall, AgentResult, Effect, LogLevel, NOT_RUNNING, Outcome, PROMOTED};
 use crate::ids::{Incarnation, Millis, NodeName, Now, RunId, Term};
 use crate::message::{Message, NodeInventory, Order, OrderKind};
 use crate::outbox::{Outbox, To};
@@ -28,8 +28,6 @@ const RESEND_MS: u64 = 500;
 const KEPT_MAX: usize = 512;
 /// Results of fence devices kept for repeated askings.
 const DEVICES_DONE_MAX: usize = 64;
-/// What the monitor of a promoted instance gives.
-const PROMOTED: i32 = 8;
 /// How long an order waits for the lease.
 const LEASE_WAIT_MS: u64 = 250;
 /// Orders that wait for one resource.
@@ -647,6 +645,12 @@ impl Executor {
             }
             Purpose::Order(mut order) => {
                 self.running.found(&mut order);
+                if order.kind == OrderKind::Look && result.outcome == Outcome::Exited(NOT_RUNNING) {
+                    // No stop will end them, and they would report the death of what was moved away by hand.
+                    self.cancel_all(&known.resource, out, |monitor| {
+                        monitor.expected_rc != NOT_RUNNING
+                    });
+                }
                 if order.call.action == "notify" {
                     self.let_notifications_pass(&known.resource, now);
                 }

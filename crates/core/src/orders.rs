@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use quorate_model::cib::{Cib, CloneChild, CloneResource, Configuration, Resource, SetKind};
+use quorate_model::cib::{
+    Cib, CloneChild, CloneResource, Configuration, Primitive, Resource, SetKind,
+};
 use quorate_policy::Options;
 use quorate_policy::plan::{Action, ActionKind, Plan};
 
@@ -14,6 +16,7 @@ use crate::ids::{Lineage, NodeName, Session, Term, base};
 use crate::message::{Order, OrderKind};
 use crate::runner::runs_on;
 use crate::state::ClusterState;
+use crate::view;
 
 const LOCAL: &str = "local.";
 
@@ -23,7 +26,7 @@ pub fn anonymous(configuration: &Configuration) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for resource in &configuration.resources {
         match resource {
-            Resource::Clone(clone) if !is_unique(clone) && !is_single(clone) => {
+            Resource::Clone(clone) if !is_unique(configuration, clone) && !is_single(clone) => {
                 match &clone.child {
                     CloneChild::Primitive(primitive) => {
                         names.insert(primitive.id.clone());
@@ -47,10 +50,19 @@ pub fn anonymous(configuration: &Configuration) -> BTreeSet<String> {
     names
 }
 
-fn is_unique(clone: &CloneResource) -> bool {
+/// As the scheduler has it (`quorate_policy`, `facts/clone.rs`).
+fn is_unique(configuration: &Configuration, clone: &CloneResource) -> bool {
+    // Init scripts cannot tell instances apart.
+    let is_script = |own: &Primitive| own.class.as_deref() == Some("lsb");
+    let has_script = match &clone.child {
+        CloneChild::Primitive(primitive) => is_script(primitive),
+        CloneChild::Group(group) => group.members.iter().any(is_script),
+    };
     // More than one instance a node makes sense only where they can be told apart.
-    let are_several = || number(clone, "clone-node-max").is_some_and(|most| most > 1);
-    meta(clone, "globally-unique").map_or_else(are_several, document::is_true)
+    let are_several =
+        || number(configuration, clone, "clone-node-max").is_some_and(|most| most > 1);
+    !has_script
+        && meta(configuration, clone, "globally-unique").map_or_else(are_several, document::is_true)
 }
 
 /// It has one instance at most, whichever of its rules hold.
@@ -61,19 +73,24 @@ fn is_single(clone: &CloneResource) -> bool {
     said.clone().all(|(_, most)| most == "1") && said.into_iter().any(|(is_always, _)| is_always)
 }
 
-fn meta<'c>(clone: &'c CloneResource, name: &str) -> Option<&'c str> {
-    let mut sets = clone.sets.iter().filter(|set| set.kind == SetKind::Meta);
+fn meta<'c>(
+    configuration: &'c Configuration,
+    clone: &'c CloneResource,
+    name: &str,
+) -> Option<&'c str> {
+    let own = clone.sets.iter().filter(|set| set.kind == SetKind::Meta);
+    let mut sets = own.chain(view::defaults(configuration));
     sets.find_map(|set| document::value(set, name))
 }
 
-fn number(clone: &CloneResource, name: &str) -> Option<usize> {
-    meta(clone, name)?.parse().ok()
+fn number(configuration: &Configuration, clone: &CloneResource, name: &str) -> Option<usize> {
+    meta(configuration, clone, name)?.parse().ok()
 }
 
 /// The clone that gives each instance of this primitive a number of its own.
 #[must_use]
 pub fn numbering<'c>(configuration: &'c Configuration, id: &str) -> Option<&'c CloneResource> {
-    crate::view::clone_of(configuration, id).filter(|clone| is_unique(clone))
+    view::clone_of(configuration, id).filter(|clone| is_unique(configuration, clone))
 }
 
 /// Whether this is an instance beyond its clone's `clone-max`. No plan looks for it, as for all that is configured no more.
@@ -87,9 +104,9 @@ pub fn is_surplus(state: &ClusterState, instance: &str) -> bool {
             let nodes = nodes.filter(|name| crate::facts::takes_part(state, name));
             nodes
                 .count()
-                .saturating_mul(number(clone, "clone-node-max").unwrap_or(1))
+                .saturating_mul(number(&state.configuration, clone, "clone-node-max").unwrap_or(1))
         };
-        let most = number(clone, "clone-max").unwrap_or_else(by_default);
+        let most = number(&state.configuration, clone, "clone-max").unwrap_or_else(by_default);
         Some(place.parse::<usize>().ok()? >= most)
     };
     surplus() == Some(true)

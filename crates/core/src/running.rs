@@ -94,6 +94,11 @@ impl<'a> Part<'a> {
     fn role(&self) -> Option<&'a str> {
         role_in(self.sets)
     }
+
+    /// That counts less than its own, and more than that of what it is part of.
+    fn role_of_template(&self, configuration: &'a Configuration) -> Option<&'a str> {
+        role_in(&view::template(configuration, self.template)?.sets)
+    }
 }
 
 /// The role that these sets want, whatever the time.
@@ -174,7 +179,7 @@ pub fn switched(text: &str, resource: &str, switch: Switch) -> Result<Switched, 
         return Err((format!("there is no resource {resource}"), String::new()));
     };
     let (words, notes) = match switch {
-        Switch::Off => words_to_stop(&parts, own),
+        Switch::Off => words_to_stop(document.configuration(), &parts, own),
         Switch::On => words_to_start(document.configuration(), &parts, own)?,
     };
     let words: Vec<(String, Option<&str>)> = words
@@ -207,14 +212,28 @@ fn read(text: &str) -> Result<Document, Refusal> {
 /// New words about roles (`None`: the old one is taken out), and remarks.
 type Words<'a> = (Vec<(&'a str, Option<&'static str>)>, Vec<String>);
 
-fn words_to_stop<'a>(parts: &[Part<'a>], own: &Part<'a>) -> Words<'a> {
+fn words_to_stop<'a>(
+    configuration: &'a Configuration,
+    parts: &[Part<'a>],
+    own: &Part<'a>,
+) -> Words<'a> {
     let (mut words, mut notes) = (Vec::new(), Vec::new());
     if !is_stopped(own.role()) {
         words.push((own.id, Some(STOPPED)));
     }
     // What a member says of itself counts more than what its group says.
     for part in parts.iter().filter(|part| part.wholes.contains(&own.id)) {
-        if let Some(role) = part.role().filter(|role| !is_stopped(Some(role))) {
+        let runs = |role: &&str| !is_stopped(Some(role));
+        if is_stopped(part.role()) {
+            continue;
+        }
+        if let Some(role) = part.role_of_template(configuration).filter(runs) {
+            words.push((part.id, Some(STOPPED)));
+            notes.push(format!(
+                "{0} is stopped by itself, since its template says target-role={role}; it needs a start of its own: quorate start {0}",
+                part.id
+            ));
+        } else if let Some(role) = part.role() {
             words.push((part.id, None));
             notes.push(format!(
                 "target-role={role} of {} is taken out: it would go on running",
@@ -226,7 +245,7 @@ fn words_to_stop<'a>(parts: &[Part<'a>], own: &Part<'a>) -> Words<'a> {
 }
 
 fn words_to_start<'a>(
-    configuration: &Configuration,
+    configuration: &'a Configuration,
     parts: &[Part<'a>],
     own: &Part<'a>,
 ) -> Result<Words<'a>, Refusal> {
@@ -237,13 +256,8 @@ fn words_to_start<'a>(
             format!("start all of it: quorate start {whole}"),
         ));
     }
-    let is_template = |resource: &&Resource| matches!(resource, Resource::Template(template) if Some(template.id.as_str()) == own.template);
-    let template = configuration.resources.iter().find(is_template);
-    let of_template = template.and_then(|template| match template {
-        Resource::Template(template) => role_in(&template.sets),
-        _ => None,
-    });
-    let elsewhere = of_template
+    let elsewhere = own
+        .role_of_template(configuration)
         .or_else(|| own.wholes.iter().find_map(|whole| role_of(whole)))
         .or_else(|| role_in(&configuration.resource_defaults));
     let is_silent = own.role().is_none() || is_stopped(own.role());
@@ -255,7 +269,8 @@ fn words_to_start<'a>(
         words.push((own.id, None));
     }
     let inside = parts.iter().filter(|part| part.wholes.contains(&own.id));
-    let stopped = inside.filter(|part| is_stopped(part.role()));
+    let stopped = inside
+        .filter(|part| is_stopped(part.role().or_else(|| part.role_of_template(configuration))));
     let notes = stopped.map(|part| {
         format!(
             "{0} was stopped by itself and stays so: quorate start {0}",
@@ -370,6 +385,21 @@ clone w web
             text.contains("group all fs db \\\n\tmeta target-role=Stopped\n"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn nor_does_that_of_its_template() {
+        let text = "rsc_template t Dummy meta target-role=Started\nprimitive db @t\ngroup all db\n";
+        let stopped = off(text, "all").text.unwrap();
+        let configuration = crate::document::derive(&stopped);
+        assert!(
+            parts(&configuration)
+                .iter()
+                .all(|part| is_stopped(part.role())),
+            "{stopped}"
+        );
+        let started = on(&text.replace("Started", "Stopped"), "all");
+        assert!(started.notes[0].contains("quorate start db"), "{started:?}");
     }
 
     #[test]

@@ -130,6 +130,20 @@ pub fn all_meta_sets(
     })
 }
 
+/// The defaults of resources that count whatever the time, the node and the agent. Of those with a rule only the scheduler knows.
+pub(crate) fn defaults(configuration: &Configuration) -> impl Iterator<Item = &AttributeSet> {
+    let sets = configuration.resource_defaults.iter();
+    sets.filter(|set| set.rule.is_none())
+}
+
+/// The template that a primitive is made of, if any.
+pub(crate) fn template<'c>(
+    configuration: &'c Configuration,
+    id: Option<&str>,
+) -> Option<&'c Primitive> {
+    templates(configuration).get(id?).copied()
+}
+
 fn templates(configuration: &Configuration) -> BTreeMap<&str, &Primitive> {
     let resources = configuration.resources.iter();
     let templates = resources.filter_map(|resource| match resource {

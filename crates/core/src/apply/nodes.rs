@@ -96,9 +96,12 @@ impl LeftToHands {
     /// second time.
     pub(super) fn look_at_what_is_back(mut self, state: &mut ClusterState) {
         self.nodes.retain(|node| !facts::is_resting(state, node));
-        look_anew_at(state, self.nodes);
         let still = facts::left_alone(&state.configuration);
         self.primitives.retain(|id| !still.contains(id.as_str()));
+        // What was on such a node may have been moved to any other.
+        let held = self.nodes.iter().flat_map(|node| state.held_by(node));
+        self.primitives.extend(held.map(|id| base(id).to_owned()));
+        look_anew_at(state, self.nodes);
         if !self.primitives.is_empty() {
             look_anew_for(state, online(state), |id| {
                 self.primitives.contains(base(id))
@@ -129,7 +132,7 @@ fn look_anew_for(state: &mut ClusterState, nodes: Vec<NodeName>, is_meant: impl 
             kept.insert(id, record);
         }
         status.resources = kept;
-        look_for_all(state, &node);
+        look_for(state, &node, &is_meant);
     }
 }
 
@@ -152,7 +155,7 @@ pub(super) fn doubt(state: &mut ClusterState, node: &NodeName, resource: Option<
 
 /// Where the configuration has nothing looked for that is not known, an empty record has a resource looked for (`facts::to_probe`). What the
 /// node may be running is looked for without one.
-pub(super) fn look_for_all(state: &mut ClusterState, node: &NodeName) {
+pub(super) fn look_for(state: &mut ClusterState, node: &NodeName, is_meant: impl Fn(&str) -> bool) {
     if facts::probes_all(state) {
         return;
     }
@@ -162,7 +165,7 @@ pub(super) fn look_for_all(state: &mut ClusterState, node: &NodeName) {
     };
     let nothing = Shared::from(ResourceRecord::default());
     for own in state.configuration.primitives() {
-        if own.class.as_deref() != Some("stonith") && !held.contains(&own.id) {
+        if own.class.as_deref() != Some("stonith") && !held.contains(&own.id) && is_meant(&own.id) {
             let known = status.resources.entry(own.id.clone());
             known.or_insert_with(|| nothing.clone());
         }

@@ -5,7 +5,7 @@ use quorate_model::status::CANCELLED;
 use super::nodes::device_is_back;
 use super::{Change, migrations, owed, void};
 use crate::entry::{FailureWeight, Report};
-use crate::event::Outcome;
+use crate::event::{Outcome, PROMOTED};
 use crate::facts;
 use crate::ids::{Incarnation, NodeName, Term};
 use crate::shared::Shared;
@@ -106,9 +106,6 @@ pub fn rc_and_status(outcome: Outcome) -> (i32, i32) {
         Outcome::Lost => (193, -1),
     }
 }
-
-/// What an agent answers that has found a promoted instance.
-const PROMOTED: i32 = 8;
 
 /// Whether a call ended otherwise than was expected of it.
 pub(crate) fn is_failure(outcome: Outcome, expected_rc: i32) -> bool {

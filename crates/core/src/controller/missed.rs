@@ -7,6 +7,7 @@
 use quorate_model::services;
 use quorate_policy::plan::{Action, ActionKind};
 
+use crate::event::NOT_RUNNING;
 use crate::facts;
 use crate::ids::Millis;
 use crate::orders::meta_of;
@@ -16,8 +17,6 @@ use crate::world::World;
 const SUSPECT_MS_MAX: u64 = 30_000;
 /// And so long the others need to agree on it and to go on. Clients wait for that, and a server that starts takes processor time from it.
 const AGREED_MS: u64 = 2_000;
-/// What a monitor says of a process that is gone.
-const NOT_RUNNING: i32 = 7;
 
 /// A start that is held back.
 pub(super) struct Hold {

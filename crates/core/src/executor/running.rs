@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::event::{AgentCall, AgentResult, Effect, Outcome};
+use crate::event::{AgentCall, AgentResult, Effect, NOT_RUNNING, Outcome};
 use crate::message::{Order, OrderKind};
 use crate::outbox::Outbox;
 
@@ -218,8 +218,6 @@ fn essence(call: &AgentCall) -> AgentCall {
     }
 }
 
-/// What an agent says of a resource that is not there.
-const NOT_RUNNING: i32 = 7;
 /// What it says of one that is there, in whichever role and state.
 const FOUND: [i32; 5] = [0, 8, 9, 190, 191];
 

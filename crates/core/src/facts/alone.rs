@@ -50,7 +50,10 @@ pub fn resting_nodes(configuration: &Configuration) -> BTreeSet<&str> {
 /// Whether these meta attributes, or else the defaults, have a primitive left alone.
 fn say_so(configuration: &Configuration, own: &[&AttributeSet]) -> bool {
     let said = |name| {
-        let mut sets = own.iter().copied().chain(&configuration.resource_defaults);
+        let mut sets = own
+            .iter()
+            .copied()
+            .chain(crate::view::defaults(configuration));
         sets.find_map(|set| document::value(set, name))
     };
     said("maintenance").is_some_and(document::is_true)

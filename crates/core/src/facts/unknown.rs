@@ -2,9 +2,9 @@
 
 use quorate_policy::ToProbe;
 
-use crate::document;
 use crate::ids::{NodeName, base};
 use crate::state::{ClusterState, NodeStatus, Presence, ResourceRecord};
+use crate::{document, view};
 
 /// Whether the cluster looks for whatever it does not know of a node (`enable-startup-probes`).
 #[must_use]
@@ -82,6 +82,8 @@ pub(super) fn forgotten_on_lost(state: &ClusterState) -> Vec<(&NodeName, &str, R
             let base = base(id);
             let own = state.configuration.primitives().find(|own| own.id == base);
             found.extend(own.filter(|_| !is_arriving).map(|own| {
+                let own =
+                    view::template(&state.configuration, own.template.as_deref()).unwrap_or(own);
                 let record = ResourceRecord {
                     class: own.class.clone().unwrap_or_default(),
                     provider: own.provider.clone(),

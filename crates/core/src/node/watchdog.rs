@@ -29,7 +29,10 @@ impl Node {
         }
         let now = self.now.mono;
         let promises_nothing = self.promises_nothing();
-        if promises_nothing && !self.is_watchdog_free && self.timing.watchdog_ms.is_some() {
+        // The log forgets a promise also when it takes the node's life for ended.
+        let is_short =
+            self.timing.watchdog_ms != self.timing.promised_ms(self.settings.detection_ms);
+        if promises_nothing && !self.is_watchdog_free && is_short {
             out.log(LogLevel::Warn, self.too_short());
         }
         self.is_watchdog_free = promises_nothing;

@@ -51,7 +51,7 @@ pub(super) fn cleanup(
                 Some(leaves) => leaves.iter().any(|leaf| leaf == base),
                 None => {
                     let failure = format!("{id}_last_failure_0");
-                    record.operations.contains_key(&failure) || has_failures(status, base)
+                    record.operations.contains_key(&failure) || has_failures(status, id)
                 }
             };
             let place = (node.clone(), Some(id.clone()));

@@ -8,7 +8,7 @@ use super::{known_resource, member, refusal};
 use crate::admin::Response;
 use crate::entry::Entry;
 use crate::facts;
-use crate::ids::NodeName;
+use crate::ids::{NodeName, base};
 use crate::state::MoveRecord;
 use crate::world::World;
 
@@ -41,8 +41,14 @@ pub(super) fn moves(
         None => {
             let leaves = crate::view::leaves(&world.state.configuration, resource);
             let held = |leaf: &String| {
-                let nodes = world.state.holders_of(leaf).map(|(node, _)| node);
-                nodes.map(|node| (node, leaf.clone())).collect::<Vec<_>>()
+                let instances = world
+                    .state
+                    .holders
+                    .iter()
+                    .filter(|(id, _)| base(id) == leaf);
+                let places =
+                    instances.flat_map(|(id, nodes)| nodes.keys().map(|node| (node, id.clone())));
+                places.collect::<Vec<_>>()
             };
             let held: Vec<(&NodeName, String)> = leaves.iter().flat_map(held).collect();
             // Of a clone the promoted instance is the service.

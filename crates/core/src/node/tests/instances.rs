@@ -119,3 +119,50 @@ fn a_clone_that_has_one_instance_at_other_times_has_its_several_now() {
         [[CLONED]; 2]
     );
 }
+
+#[test]
+fn instances_have_numbers_where_the_scheduler_gives_them_some() {
+    let by_default = format!(
+        "{}\nrsc_defaults globally-unique=true",
+        cloned("clone-max=2")
+    );
+    let script =
+        format!("primitive {CLONED} lsb:web\nclone each {CLONED} meta globally-unique=true");
+    for (text, id) in [(by_default, "db"), (script, CLONED)] {
+        let cluster = running(&text);
+        let active = cluster.active_on("n2");
+        let is_numbered = crate::orders::numbering(&cluster.state().configuration, id).is_some();
+        assert_eq!(active.len(), 1, "{text}");
+        assert_eq!(active[0].contains(':'), is_numbered, "{text}");
+    }
+}
+
+/// Its failure had gone from the history with a maintenance, and its count kept it down.
+#[test]
+fn a_cleanup_of_all_forgets_the_failures_of_numbered_instances() {
+    let mut cluster = Cluster::new(
+        &["n1", "n2"],
+        &unfenced(&cloned("globally-unique=true clone-max=1")),
+    );
+    for node in ["n1", "n2"] {
+        cluster
+            .scripted
+            .insert(format!("db:0 start {node}"), [1].into());
+    }
+    cluster.run(5_000);
+    maintenance(&mut cluster, Switch::On);
+    maintenance(&mut cluster, Switch::Off);
+    cluster.run(5_000);
+    assert!(cluster.active_on("n1").is_empty());
+    let (resource, node, who) = (None, None, String::new());
+    cluster.ask(
+        "n1",
+        Request::Cleanup {
+            resource,
+            node,
+            who,
+        },
+    );
+    cluster.run(5_000);
+    assert_eq!(cluster.active_on("n1"), ["db:0"]);
+}

@@ -130,3 +130,41 @@ fn what_was_moved_by_hand_is_found_when_it_is_the_clusters_again() {
         assert_eq!(active.concat(), ["db"], "{meanwhile}");
     }
 }
+
+/// One node's maintenance is ended after the other one's.
+#[test]
+fn what_was_moved_away_from_a_node_in_maintenance_is_found_where_it_is() {
+    let mut cluster = led_by_n2();
+    applies(
+        &mut cluster,
+        &format!("{GROUP}node n1 attributes maintenance=on\n"),
+    );
+    let moved = std::mem::take(&mut cluster.hosts.get_mut("n1").expect("n1").active);
+    cluster.hosts.get_mut("n3").expect("n3").active = moved;
+    applies(&mut cluster, GROUP);
+    cluster.run(30_000);
+    let active = ["n1", "n2", "n3"].map(|node| cluster.active_on(node));
+    assert_eq!(active.concat(), ["address", "db", "fs"]);
+}
+
+/// It had not looked since, and found it dead when it was running well elsewhere.
+#[test]
+fn the_monitor_of_what_was_moved_by_hand_ends() {
+    let text = format!(
+        "primitive db ocf:sim:Database meta resource-stickiness=1 op monitor interval=60s\n{NO_DEVICES}\n"
+    );
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
+    cluster.elect_node("n2");
+    cluster.run(3_000);
+    applies(&mut cluster, &text.replace("meta", "meta is-managed=false"));
+    let moved = std::mem::take(&mut cluster.hosts.get_mut("n1").expect("n1").active);
+    cluster.hosts.get_mut("n3").expect("n3").active = moved;
+    applies(&mut cluster, &text);
+    cluster.run(130_000);
+    assert_eq!(
+        cluster.count("db stop n3"),
+        0,
+        "{}",
+        cluster.trace.join("\n")
+    );
+}

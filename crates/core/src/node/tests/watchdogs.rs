@@ -181,3 +181,16 @@ fn whoever_does_not_know_that_its_device_is_gone_is_not_recovered_from() {
         "{told}"
     );
 }
+
+#[test]
+fn who_was_given_up_is_not_told_that_its_watchdog_is_too_short() {
+    let mut cluster = with("property stonith-enabled=false\n");
+    cluster.elect_node("n2");
+    super::unfenced::is_lost(&mut cluster, "n1");
+    cluster.run(400_000);
+    assert_eq!(
+        cluster.state().nodes[&NodeName::from("n1")].watchdog_ms,
+        None
+    );
+    assert!(!cluster.trace.join("\n").contains("`watchdog_s`"));
+}
