@@ -100,14 +100,37 @@ impl LeftToHands {
         self.primitives.retain(|id| !still.contains(id.as_str()));
         // What was on such a node may have been moved to any other.
         let held = self.nodes.iter().flat_map(|node| state.held_by(node));
-        self.primitives.extend(held.map(|id| base(id).to_owned()));
+        let moved: BTreeSet<String> = held.map(|id| base(id).to_owned()).collect();
         look_anew_at(state, self.nodes);
-        if !self.primitives.is_empty() {
-            look_anew_for(state, online(state), |id| {
-                self.primitives.contains(base(id))
+        if self.primitives.is_empty() && moved.is_empty() {
+            return;
+        }
+        for node in online(state) {
+            let held: BTreeSet<String> = state.held_by(&node).map(str::to_owned).collect();
+            let is_resting = facts::is_resting(state, &node);
+            let failed = failed_on(state, &node);
+            look_anew_for(state, vec![node], |id| {
+                let is_back = self.primitives.contains(base(id));
+                match held.contains(id) {
+                    // What was watched all along is known; in a maintenance its monitors have to stay in the history until they are ended.
+                    true => is_back && !is_resting,
+                    // A failure has its consequences until an operator cleans it up (`on-fail=standby`).
+                    false => (is_back || moved.contains(base(id))) && !failed.contains(id),
+                }
             });
         }
     }
+}
+
+/// The resources whose history on that node has a failure.
+fn failed_on(state: &ClusterState, node: &NodeName) -> BTreeSet<String> {
+    let records = state.node(node).into_iter().flat_map(|it| &it.resources);
+    let failed = records.filter(|(id, record)| {
+        let failure = record.operations.get(&format!("{id}_last_failure_0"));
+        // A probe that has found it running is kept in that place, too.
+        failure.is_some_and(|it| it.operation != "monitor" || it.interval_ms > 0)
+    });
+    failed.map(|(id, _)| id.clone()).collect()
 }
 
 fn look_anew_at(state: &mut ClusterState, nodes: Vec<NodeName>) {

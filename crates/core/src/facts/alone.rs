@@ -47,13 +47,11 @@ pub fn resting_nodes(configuration: &Configuration) -> BTreeSet<&str> {
     nodes.map(|node| node.uname.as_str()).collect()
 }
 
-/// Whether these meta attributes, or else the defaults, have a primitive left alone.
+/// Whether these meta attributes, or else the defaults, have a primitive left alone. A default with a rule counts as if that held: then nothing is
+/// recovered that may be running, and no watchdog resets a host in a maintenance window.
 fn say_so(configuration: &Configuration, own: &[&AttributeSet]) -> bool {
     let said = |name| {
-        let mut sets = own
-            .iter()
-            .copied()
-            .chain(crate::view::defaults(configuration));
+        let mut sets = own.iter().copied().chain(&configuration.resource_defaults);
         sets.find_map(|set| document::value(set, name))
     };
     said("maintenance").is_some_and(document::is_true)

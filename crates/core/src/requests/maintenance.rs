@@ -80,7 +80,7 @@ fn left_alone(state: &ClusterState, id: &str) -> Option<&'static str> {
         let own = crate::view::meta_sets(&state.configuration, id);
         let mut sets = own
             .into_iter()
-            .chain(crate::view::defaults(&state.configuration));
+            .chain(&state.configuration.resource_defaults);
         sets.find_map(|set| document::value(set, name))
     };
     if said("maintenance").is_some_and(document::is_true) {

@@ -168,3 +168,23 @@ fn the_monitor_of_what_was_moved_by_hand_ends() {
         cluster.trace.join("\n")
     );
 }
+
+#[test]
+fn the_end_of_one_nodes_maintenance_forgives_nothing_on_another() {
+    let text = format!(
+        "primitive db ocf:sim:Database op monitor interval=10s on-fail=standby\nlocation l db 100: n1\n{NO_DEVICES}\n"
+    );
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
+    cluster.elect_node("n2");
+    cluster.run(3_000);
+    cluster.hosts.get_mut("n1").expect("n1").active.clear();
+    cluster.run(15_000);
+    assert_eq!(cluster.active_on("n2"), ["db"]);
+    applies(
+        &mut cluster,
+        &format!("{text}node n2 attributes maintenance=on\n"),
+    );
+    applies(&mut cluster, &text);
+    cluster.run(15_000);
+    assert_eq!(cluster.active_on("n2"), ["db"]);
+}

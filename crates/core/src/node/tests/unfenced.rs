@@ -523,13 +523,3 @@ fn a_lost_node_may_go_by_its_own_detection_time() {
     cluster.run(100);
     assert_eq!(cluster.state().nodes[&node].detection_ms, DETECTION_MS);
 }
-
-/// All counted as left alone, and nothing was recovered without an operator's word.
-#[test]
-fn a_default_whose_rule_does_not_hold_leaves_nothing_alone() {
-    let mut cluster = with("\nrsc_defaults rule date lt 2001-01-01 is-managed=false");
-    hears_no_more(&mut cluster, "n1");
-    is_lost(&mut cluster, "n1");
-    cluster.run(400_000);
-    assert_eq!(elsewhere(&cluster), ALL);
-}
