@@ -68,7 +68,8 @@ impl World<'_> {
         let is_survived = match self.truth.machines.len() {
             0 | 1 => false,
             2 => self.scenario.shape.fencing && is_last,
-            _ => true,
+            // Where not all have a vote and nobody leads, the others may be waiting for this very one (R2).
+            _ => self.truth.all_vote_since.is_some() || now - self.clients.led_at < WELL_FOR,
         };
         others_are_well && is_survived && !self.racks[host.0].joins
     }

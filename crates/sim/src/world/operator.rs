@@ -56,6 +56,8 @@ pub(crate) struct Clients {
     pub(super) orders: Vec<(Time, Request)>,
     /// Who led when a node was last asked.
     pub(super) leader: Option<Host>,
+    /// When that was.
+    pub(super) led_at: Time,
     /// An operator has a survivor go on alone, and has not heard that it does.
     pub(super) recovers: bool,
     /// An operator has asked for a maintenance of the cluster, and has not heard that it is over.
@@ -258,6 +260,7 @@ impl World<'_> {
     fn state_shown(&mut self, host: Host, state: &[u8], digest: u64, leads: bool) {
         if leads {
             self.clients.leader = Some(host);
+            self.clients.led_at = self.now();
             self.votes_are_shown(state);
         }
         // A survivor may go on under a new lineage already, and be heard to do so in a moment: its log is another one then.
