@@ -236,8 +236,9 @@ impl RunDirectory {
     /// Keeps what the daemon made of it.
     pub fn put_result(&self, result: &AgentResult) -> io::Result<()> {
         write_whole(&self.0.join("result"), &encoded(result))?;
-        // What it was made of is not needed twice; a supervisor that hangs is to be found by who clears the journal.
-        if !self.is_supervised() {
+        // What it was made of is not needed twice; a supervisor that hangs is to be found by who clears the journal, and what
+        // would not die by the next daemon.
+        if !self.is_supervised() && !self.hangs() {
             self.clear_finished();
         }
         Ok(())

@@ -256,7 +256,7 @@ async fn a_restarted_daemon_begins_no_start_by_itself() {
 async fn what_is_left_of_an_earlier_daemons_start_keeps_a_stop_from_succeeding() {
     for was_told in [true, false] {
         let bench = Bench::new("unended");
-        bench.agent("fine", "#!/bin/sh\n");
+        bench.agent("fine", "#!/bin/sh\nexit 0\n");
         let mut call = bench.call("fine", "start", 60_000);
         call.name = "5.17.3".into();
         let mut mount = Command::new("sleep").arg("600").spawn().expect("a process");
