@@ -57,13 +57,13 @@ impl World<'_> {
             };
             if let Some(broken) = needed.find(is_broken) {
                 let reason = format!("{} has failed, and is left alone", self.rscs[broken].id);
-                let (task, clone) = (action.task, action.rsc.filter(|r| self.is_clone(*r)));
+                let (task, whole) = (action.task, action.rsc.filter(|r| !self.is_primitive(*r)));
                 self.block(a, &reason);
-                // A clone's instances do not wait for a point that cannot be reached.
-                for own in 0..clone.map_or(0, |_| self.actions.len()) {
+                // A clone's instances and a group's members do not wait for a point that cannot be reached.
+                for own in 0..whole.map_or(0, |_| self.actions.len()) {
                     let action = &self.actions[own];
                     let is_due = action.is(flag::RUNNABLE) && !action.is(flag::OPTIONAL);
-                    if is_due && action.task == task && action.rsc.map(|r| self.uber(r)) == clone {
+                    if is_due && action.task == task && action.rsc.map(|r| self.uber(r)) == whole {
                         self.block(own, &reason);
                     }
                 }
