@@ -482,14 +482,14 @@ fn nor_is_anything_promoted_on_top_of_it() {
 #[test]
 fn nor_on_top_of_what_has_left_and_runs_nowhere() {
     let sent = r#"migrate_source="b" migrate_target="a" last-rc-change="5""#;
-    for needy in ["app", "all"] {
+    for (needy, known) in [("app", 0..2), ("all", 0..2), ("all", 1..2)] {
         let text = format!(
             "node b attributes maintenance=on\nprimitive guest ocf:x:D meta allow-migrate=true\n\
              primitive app ocf:x:D\ngroup all app\norder o Mandatory: guest {needy}\n"
         );
         let here = ["guest", "app"].map(|id| (id, "monitor", 7, r#"last-rc-change="9""#));
         let there = [("guest", "migrate_to", 0, sent), ("app", "monitor", 7, "")];
-        let plan = plan(&text, &[("a", &here), ("b", &there)]);
+        let plan = plan(&text, &[("a", &here[known]), ("b", &there)]);
         let planned = places(&plan, ActionKind::Start, "app", "a");
         assert!(planned.is_empty(), "{needy}: {}", show(&plan));
     }

@@ -188,6 +188,9 @@ impl<'c> World<'c> {
             return;
         }
         if target_up.is_some() && self.unknown_on(r, target) {
+            // It has left, and nothing is done about that where it is left alone: what needs it waits until it is found.
+            let is_left_alone = self.nodes[n].maintenance || !self.rscs[r].managed;
+            self.rscs[r].failed |= self.own_rules && is_left_alone;
             return;
         }
         if let Some(t) = on_target {
