@@ -1,4 +1,4 @@
-//! A node goes while something runs there. The harness fails on a second owner.
+//! A node goes while something runs there, or an operator has moved something by hand. The harness fails on a second owner.
 
 use super::finds::{GROUP, silent};
 use super::unfenced::{applies, elsewhere, hears_no_more, is_lost, maintenance, with};
@@ -22,12 +22,25 @@ fn led_by_n2() -> Cluster {
     cluster
 }
 
+/// Three nodes with this configuration; n2 leads.
+fn running(text: &str) -> Cluster {
+    let mut cluster = Cluster::new(&["n1", "n2", "n3"], text);
+    cluster.elect_node("n2");
+    cluster.run(3_000);
+    cluster
+}
+
+/// An operator moves all that runs on n1 to n3.
+fn moves_by_hand(cluster: &mut Cluster) {
+    let moved = std::mem::take(&mut cluster.hosts.get_mut("n1").expect("n1").active);
+    cluster.hosts.get_mut("n3").expect("n3").active = moved;
+}
+
 #[test]
 fn what_was_moved_by_hand_in_a_maintenance_is_found_before_its_node_leaves() {
     let mut cluster = led_by_n2();
     maintenance(&mut cluster, Switch::On);
-    let moved = std::mem::take(&mut cluster.hosts.get_mut("n1").expect("n1").active);
-    cluster.hosts.get_mut("n3").expect("n3").active = moved;
+    moves_by_hand(&mut cluster);
     let reply = cluster.ask("n2", removal("n3"));
     assert!(matches!(reply, Some(Response::Refused { .. })), "{reply:?}");
     cluster.step("n3", Event::Shutdown);
@@ -78,14 +91,11 @@ fn so_is_what_was_moved_by_hand_while_it_alone_was_not_managed() {
         let text = format!(
             "primitive db ocf:sim:Database op monitor interval=10s\n{more}{NO_DEVICES}\nproperty stonith-enabled=false\n"
         );
-        let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
-        cluster.elect_node("n2");
-        cluster.run(3_000);
+        let mut cluster = running(&text);
         let alone = text.replace("op monitor", "meta is-managed=false op monitor");
         applies(&mut cluster, &alone);
-        let moved = std::mem::take(&mut cluster.hosts.get_mut("n1").expect("n1").active);
-        assert_eq!(moved.len(), 1, "{more}");
-        cluster.hosts.get_mut("n3").expect("n3").active = moved;
+        assert_eq!(cluster.active_on("n1").len(), 1, "{more}");
+        moves_by_hand(&mut cluster);
         let reply = cluster.ask("n2", removal("n3"));
         assert!(matches!(reply, Some(Response::Refused { .. })), "{reply:?}");
         cluster.step("n3", Event::Shutdown);
@@ -117,12 +127,9 @@ fn what_was_moved_by_hand_is_found_when_it_is_the_clusters_again() {
     let rests =
         format!("{text}node n1 attributes maintenance=on\nnode n3 attributes maintenance=on\n");
     for meanwhile in [alone, rests] {
-        let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
-        cluster.elect_node("n2");
-        cluster.run(3_000);
+        let mut cluster = running(&text);
         applies(&mut cluster, &meanwhile);
-        let moved = std::mem::take(&mut cluster.hosts.get_mut("n1").expect("n1").active);
-        cluster.hosts.get_mut("n3").expect("n3").active = moved;
+        moves_by_hand(&mut cluster);
         cluster.run(15_000);
         applies(&mut cluster, &text);
         cluster.run(30_000);
@@ -139,8 +146,7 @@ fn what_was_moved_away_from_a_node_in_maintenance_is_found_where_it_is() {
         &mut cluster,
         &format!("{GROUP}node n1 attributes maintenance=on\n"),
     );
-    let moved = std::mem::take(&mut cluster.hosts.get_mut("n1").expect("n1").active);
-    cluster.hosts.get_mut("n3").expect("n3").active = moved;
+    moves_by_hand(&mut cluster);
     applies(&mut cluster, GROUP);
     cluster.run(30_000);
     let active = ["n1", "n2", "n3"].map(|node| cluster.active_on(node));
@@ -153,12 +159,9 @@ fn the_monitor_of_what_was_moved_by_hand_ends() {
     let text = format!(
         "primitive db ocf:sim:Database meta resource-stickiness=1 op monitor interval=60s\n{NO_DEVICES}\n"
     );
-    let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
-    cluster.elect_node("n2");
-    cluster.run(3_000);
+    let mut cluster = running(&text);
     applies(&mut cluster, &text.replace("meta", "meta is-managed=false"));
-    let moved = std::mem::take(&mut cluster.hosts.get_mut("n1").expect("n1").active);
-    cluster.hosts.get_mut("n3").expect("n3").active = moved;
+    moves_by_hand(&mut cluster);
     applies(&mut cluster, &text);
     cluster.run(130_000);
     assert_eq!(
@@ -174,9 +177,7 @@ fn the_end_of_one_nodes_maintenance_forgives_nothing_on_another() {
     let text = format!(
         "primitive db ocf:sim:Database op monitor interval=10s on-fail=standby\nlocation l db 100: n1\n{NO_DEVICES}\n"
     );
-    let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
-    cluster.elect_node("n2");
-    cluster.run(3_000);
+    let mut cluster = running(&text);
     cluster.hosts.get_mut("n1").expect("n1").active.clear();
     cluster.run(15_000);
     assert_eq!(cluster.active_on("n2"), ["db"]);
