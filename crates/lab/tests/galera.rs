@@ -4,7 +4,7 @@ mod common;
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::process::Stdio;
+use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use quorate_lab::demo::{Cluster, GaleraFault, GaleraScenario, Quorate};
@@ -29,7 +29,7 @@ const AGENT: &str = concat!(
 
 /// A state transfer that lasts until somebody writes into the pipe.
 const TRANSFER: &str = "#!/bin/sh
-[ \"$2\" = donor ] || echo ready nowhere
+if [ \"$2\" = donor ]; then : >/run/mysqld/giving; else echo ready nowhere; fi
 read -r _ </run/transfer
 exit 1
 ";
@@ -152,33 +152,62 @@ fn a_donor_does_not_serve(lab: &Lab) {
         Timers::Example.options()
     );
     // The arbitrator has the usual port. What it would keep is never there: the transfer comes to nothing.
-    let mut joiner = third
-        .command([
-            "mariadbd",
-            "--no-defaults",
-            "--user=mysql",
-            "--datadir=/var/lib/mysql",
-            "--log-error=/var/log/mysql/third.log",
-            "--binlog-format=ROW",
-            "--innodb-autoinc-lock-mode=2",
-            "--wsrep-on=ON",
-            "--wsrep-provider=/usr/lib/galera/libgalera_smm.so",
-            "--wsrep-cluster-name=galera",
-            "--wsrep-cluster-address=gcomm://controller01,controller02",
-            &format!("--wsrep-node-address={address}"),
-            &provider,
-            "--wsrep-sst-method=held",
-            &format!("--wsrep-sst-donor={}", donor.name()),
-        ])
-        .unwrap()
-        .stdin(Stdio::null())
-        .spawn()
-        .unwrap();
+    let join = || {
+        third
+            .command([
+                "mariadbd",
+                "--no-defaults",
+                "--user=mysql",
+                "--datadir=/var/lib/mysql",
+                "--log-error=/var/log/mysql/third.log",
+                "--binlog-format=ROW",
+                "--innodb-autoinc-lock-mode=2",
+                "--wsrep-on=ON",
+                "--wsrep-provider=/usr/lib/galera/libgalera_smm.so",
+                "--wsrep-cluster-name=galera",
+                "--wsrep-cluster-address=gcomm://controller01,controller02",
+                &format!("--wsrep-node-address={address}"),
+                &provider,
+                "--wsrep-sst-method=held",
+                &format!("--wsrep-sst-donor={}", donor.name()),
+            ])
+            .unwrap()
+            .stdin(Stdio::null())
+            .spawn()
+            .unwrap()
+    };
+    let mut joiner = is_given_to(donor, third, &join);
     answers(lab, donor, "HTTP/1.1 503", "Galera node is a donor");
     answers(lab, other, "HTTP/1.1 200", "synced");
     third.run(["pkill", "-KILL", "-x", "mariadbd"]).unwrap();
     joiner.wait().unwrap();
     donor.shell("echo >/run/transfer").unwrap();
+}
+
+/// Starts a joiner, and returns it when the donor gives. Galera ends one that is not let in in time, which says nothing of the health check.
+fn is_given_to(donor: &Host, third: &Host, join: &dyn Fn() -> Child) -> Child {
+    let log = || {
+        third
+            .run(["tail", "-n", "60", "/var/log/mysql/third.log"])
+            .unwrap_or_default()
+    };
+    let deadline = Instant::now() + Duration::from_secs(90);
+    let mut joiner = join();
+    while donor.run(["test", "-e", "/run/mysqld/giving"]).is_err() {
+        assert!(Instant::now() < deadline, "no transfer began:\n{}", log());
+        if let Some(status) = joiner.try_wait().unwrap() {
+            eprintln!(
+                "the joiner ended before its transfer ({status}):\n{}",
+                log()
+            );
+            third
+                .shell("rm -f /var/lib/mysql/gvwstate.dat /var/lib/mysql/grastate.dat")
+                .unwrap();
+            joiner = join();
+        }
+        std::thread::sleep(Duration::from_millis(200));
+    }
+    joiner
 }
 
 /// Once a cluster manager runs the database, no step of the procedure touches it.
