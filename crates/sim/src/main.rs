@@ -127,7 +127,8 @@ enum Task {
 
 /// The names of all rates, for the help.
 fn rates() -> String {
-    let shares = shares().map(|(name, rate)| format!("{name}={}%", f64::from(rate.0) / 10_000.0));
+    let shares = shares()
+        .map(|(name, rate)| format!("{name}={}%", f64::from((rate.0 + 500) / 1_000) / 10.0));
     format!(
         "What can go wrong, each at a rate that the seed draws (`replay` prints them):{}\n\n\
          What takes several steps or an operator's hand, each in a share of the seeds whose cluster can have it:{}",

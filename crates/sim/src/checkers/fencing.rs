@@ -283,6 +283,26 @@ mod tests {
         }
     }
 
+    /// Seed 1798272921695: the leader knew of the failure, and not yet of the stop that the node had run by itself.
+    #[test]
+    fn a_stop_of_which_no_leader_has_heard_takes_no_reason_away() {
+        let mut truth = world();
+        truth.now = 100 * SECOND;
+        let mut fencing = Fencing::default();
+        fencing
+            .observe(&truth, &ends(1, "db", "stop", 1))
+            .expect("noted");
+        fencing.own.insert((Host(1), "db".to_owned()));
+        fencing
+            .observe(&truth, &ends(1, "db", "stop", 0))
+            .expect("noted");
+        for (later, is_wrong) in [(ANSWER_TIME + 1, false), (REASON_TIME, true)] {
+            truth.now += later;
+            assert_eq!(fencing.observe(&truth, &ask()), Ok(()));
+            assert_eq!(goes_off(&mut fencing, &truth, truth.now).is_err(), is_wrong);
+        }
+    }
+
     #[test]
     fn bites_on_a_loop() {
         let mut truth = world();
