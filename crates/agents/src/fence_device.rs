@@ -1,6 +1,7 @@
 //! The parameters that tell the cluster how to use a fence device (`pcmk_*`), as Pacemaker understands them.
 
 use quorate_core::devices::pairs;
+use quorate_model::times::milliseconds;
 
 use crate::metadata::Description;
 
@@ -8,19 +9,6 @@ use crate::metadata::Description;
 #[derive(Debug, Clone, Copy)]
 pub struct Device<'a> {
     parameters: &'a [(String, String)],
-}
-
-/// How it is found out whether a device can fence a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum HostCheck {
-    /// `pcmk_host_list` and `pcmk_host_map` name them.
-    StaticList,
-    /// The agent's `list` names them.
-    DynamicList,
-    /// The agent's `status` of the node tells.
-    Status,
-    /// Any node.
-    None,
 }
 
 impl<'a> Device<'a> {
@@ -123,72 +111,6 @@ impl<'a> Device<'a> {
             (None, None) => vec!["plug".to_owned(), "port".to_owned()],
         }
     }
-
-    /// How it is found out which nodes it can fence.
-    #[must_use]
-    pub fn host_check(&self, agent: Option<&Description>) -> HostCheck {
-        match self.value("pcmk_host_check") {
-            Some("static-list") => HostCheck::StaticList,
-            Some("dynamic-list") => HostCheck::DynamicList,
-            Some("status") => HostCheck::Status,
-            Some("none") => HostCheck::None,
-            _ if self.value("pcmk_host_list").is_some()
-                || self.value("pcmk_host_map").is_some() =>
-            {
-                HostCheck::StaticList
-            }
-            _ if agent.is_none_or(|agent| agent.has_action("list")) => HostCheck::DynamicList,
-            _ if agent.is_some_and(|agent| agent.has_action("status")) => HostCheck::Status,
-            _ => HostCheck::None,
-        }
-    }
-
-    /// The nodes that `pcmk_host_list` and `pcmk_host_map` name.
-    #[must_use]
-    pub fn hosts(&self) -> Vec<String> {
-        let listed = self.value("pcmk_host_list").unwrap_or_default();
-        let mut hosts: Vec<String> = listed
-            .split([' ', '\t', ',', ';'])
-            .filter(|host| !host.is_empty())
-            .map(str::to_owned)
-            .collect();
-        for (host, _) in pairs(self.value("pcmk_host_map").unwrap_or_default()) {
-            if !hosts.contains(&host) {
-                hosts.push(host);
-            }
-        }
-        hosts
-    }
-}
-
-/// The nodes in the output of a device's `list` (or `gethosts`).
-#[must_use]
-pub fn hosts_of_list(output: &str) -> Vec<String> {
-    output
-        .lines()
-        // `plug,alias` and `plug,alias,state` of fence-agents; bare names of plugins.
-        .flat_map(|line| line.split(',').take(2).flat_map(str::split_whitespace))
-        .map(|host| host.trim_matches('\'').to_owned())
-        .filter(|host| !host.is_empty())
-        .collect()
-}
-
-/// A time as configured: `20`, `20s`, `500ms`, `2min`, `1h`, `PT30S`.
-fn milliseconds(text: &str) -> Option<u64> {
-    let text = text.trim();
-    let digits = text
-        .find(|char: char| !char.is_ascii_digit())
-        .unwrap_or(text.len());
-    let number: u64 = text[..digits].parse().ok()?;
-    let factor = match text[digits..].trim() {
-        "" | "s" | "sec" => 1000,
-        "ms" | "msec" => 1,
-        "us" | "usec" => return Some(number / 1000),
-        "m" | "min" => 60_000,
-        "h" | "hr" => 3_600_000,
-        _ => return None,
-    };
-    number.checked_mul(factor)
 }
 
 #[cfg(test)]
@@ -213,8 +135,6 @@ mod tests {
         assert_eq!(device.plug("N1"), "1");
         assert_eq!(device.plug("n3"), "x y");
         assert_eq!(device.plug("n9"), "n9");
-        assert_eq!(device.hosts(), ["n1", "n4", "n2", "n3"]);
-        assert_eq!(device.host_check(None), HostCheck::StaticList);
     }
 
     #[test]
@@ -240,18 +160,12 @@ mod tests {
         assert_eq!((device.attempts("status"), device.attempts("off")), (5, 1));
     }
 
-    #[test]
-    fn hosts_that_agents_list() {
-        assert_eq!(hosts_of_list("1,n1\n2,n2\n"), ["1", "n1", "2", "n2"]);
-        assert_eq!(hosts_of_list("n1 n2\nn3\n"), ["n1", "n2", "n3"]);
-    }
-
     proptest! {
         #[test]
         fn a_map_of_any_text_is_survived(text in ".{0,200}", target in "[a-z0-9]{1,8}") {
             let given = parameters(&[("pcmk_host_map", &text), ("pcmk_delay_base", &text)]);
             let device = Device::new(&given);
-            let _ = (device.plug(&target), device.hosts(), device.delay_ms(&target));
+            let _ = (device.plug(&target), device.delay_ms(&target));
         }
     }
 }
