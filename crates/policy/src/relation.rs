@@ -143,7 +143,8 @@ impl crate::world::World<'_> {
         }
     }
 
-    fn contains(&self, outer: RscIx, inner: RscIx) -> bool {
+    /// Whether `inner` is a part of `outer`, at any depth.
+    pub(crate) fn contains(&self, outer: RscIx, inner: RscIx) -> bool {
         let mut at = self.rscs[inner].parent;
         while let Some(p) = at {
             if p == outer {

@@ -461,6 +461,21 @@ fn nor_on_top_of_a_group_of_which_that_is_a_member() {
     }
 }
 
+/// Each instance waits for the one on its node: the point at which that instance of the group begins was blocked, and its members were not.
+#[test]
+fn nor_is_an_instance_of_an_interleaved_group_started_on_top_of_it() {
+    let text = "primitive base ocf:x:D op monitor interval=4s on-fail=block\nclone bases base\n\
+                primitive one ocf:x:D\nprimitive two ocf:x:D\ngroup both one two\nclone all both meta interleave=true\n\
+                order o Mandatory: bases all\n";
+    for (last, rc, starts) in [("failed", 1, 0), ("start", 0, 1)] {
+        let with = |base| [base, ("one", "monitor", 7, ""), ("two", "monitor", 7, "")];
+        let (here, there) = (with(("base", last, rc, "")), with(("base", "start", 0, "")));
+        let plan = plan(text, &[("a", &here), ("b", &there)]);
+        let on = |node| places(&plan, ActionKind::Start, "one", node).len();
+        assert_eq!((on("a"), on("b")), (starts, 1), "{}", show(&plan));
+    }
+}
+
 /// Seed 1798263066355.
 #[test]
 fn nor_is_anything_promoted_on_top_of_it() {

@@ -63,7 +63,8 @@ impl World<'_> {
                 for own in 0..whole.map_or(0, |_| self.actions.len()) {
                     let action = &self.actions[own];
                     let is_due = action.is(flag::RUNNABLE) && !action.is(flag::OPTIONAL);
-                    if is_due && action.task == task && action.rsc.map(|r| self.uber(r)) == whole {
+                    let is_part = |(whole, part)| self.contains(whole, part);
+                    if is_due && action.task == task && whole.zip(action.rsc).is_some_and(is_part) {
                         self.block(own, &reason);
                     }
                 }
