@@ -3,6 +3,7 @@
 //! An entry that does not fit the state (another revision, an older term, another boot) changes nothing but
 //! the index; that is decided here, by the log's order, and nowhere else.
 
+mod hands;
 mod histories;
 mod members;
 mod migrations;
@@ -145,7 +146,7 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
         } => {
             let mut matters = !what.is_empty();
             let may_end_rest = changes.iter().any(|change| change.name == "maintenance");
-            let to_hands = may_end_rest.then(|| nodes::LeftToHands::of(state));
+            let to_hands = may_end_rest.then(|| hands::LeftToHands::of(state));
             for change in changes {
                 let ends_rest = change.name == "maintenance"
                     && !change
@@ -358,7 +359,7 @@ fn configure(
         state.nodes[*name].watchdog_ms.is_some() && !devices::levels(state, name).is_empty()
     };
     let guarded: Vec<NodeName> = state.nodes.keys().filter(is_guarded).cloned().collect();
-    let to_hands = nodes::LeftToHands::of(state);
+    let to_hands = hands::LeftToHands::of(state);
     let before = std::mem::replace(&mut state.configuration, crate::document::derive(&text));
     unheard::ended(state, index, &before);
     unheard::timeouts_end(state, index, before, wall_ms);

@@ -7,6 +7,7 @@ pub use topology::attribute_of;
 use quorate_model::cib::{
     AttributeSet, CloneChild, Configuration, Constraint, Primitive, Resource, SetKind,
 };
+use quorate_model::fence_agents::{TARGETS, unfit};
 
 use crate::document;
 use crate::event::AgentCall;
@@ -117,11 +118,14 @@ impl Device {
         if self.mapped(target).is_some() {
             return true;
         }
-        if let Some(list) = self
-            .own("pcmk_host_list")
-            .or_else(|| find(&self.parameters, "hostlist"))
-        {
-            return list.split([',', ';', ' ', '\t', '\n']).any(is_it);
+        let blanks = [',', ';', ' ', '\t', '\n'];
+        if let Some(list) = self.own("pcmk_host_list") {
+            return list.split(blanks).any(is_it);
+        }
+        if let Some(list) = find(&self.parameters, "hostlist") {
+            // `external/libvirt` takes a node's domain after a colon.
+            let mut names = list.split(blanks).filter_map(|it| it.split(':').next());
+            return names.any(is_it);
         }
         if self.own("pcmk_host_map").is_some() {
             return false;
@@ -274,17 +278,26 @@ fn device(
         .agent
         .clone()
         .or_else(|| template.and_then(|template| template.agent.clone()))?;
-    let mut all: Vec<(String, String)> = Vec::new();
-    let sets = primitive
-        .sets
-        .iter()
-        .chain(template.into_iter().flat_map(|template| &template.sets));
-    for set in sets.filter(|set| set.kind == SetKind::Instance && set.rule.is_none()) {
-        add_pairs(&mut all, set);
-    }
-    let (own, parameters) = all
+    let said = |kind| {
+        let of_template = template.into_iter().flat_map(|template| &template.sets);
+        configuration.in_order(of_template.chain(&primitive.sets), kind)
+    };
+    let (plain, ruled): (Vec<_>, Vec<_>) = said(SetKind::Instance)
+        .into_iter()
+        .partition(|set| set.rule.is_none());
+    let (mut own, parameters): (Vec<_>, Vec<_>) = first_values(configuration, &plain)
         .into_iter()
         .partition(|(name, _)| name.starts_with("pcmk_"));
+    let value = |name: &str| find(&own, name).or_else(|| find(&parameters, name));
+    let by_rule = first_values(configuration, &ruled);
+    // Without the rule's word on whose it is, it would count as everybody's.
+    let is_unknown_whose = TARGETS.iter().any(|name| find(&by_rule, name).is_some())
+        && TARGETS.iter().all(|name| value(name).is_none());
+    // Both are refused by `check` and `apply`, but for those who insist.
+    if is_unknown_whose || unfit(&agent, value).is_some_and(|it| it.would_lie) {
+        own = vec![("pcmk_host_list".to_owned(), String::new())];
+    }
+    let meta = first_values(configuration, &said(SetKind::Meta));
     // What is said closest to it counts.
     let of_template = template.map(|template| template.sets.as_slice());
     let mut sets = std::iter::once(primitive.sets.as_slice())
@@ -296,29 +309,20 @@ fn device(
         agent,
         parameters,
         own,
-        unfences: provides_unfencing(primitive, template),
+        unfences: find(&meta, "provides") == Some("unfencing"),
         is_stopped: is_stopped(sets.find_map(role_in)),
     })
 }
 
-fn provides_unfencing(primitive: &Primitive, template: Option<&Primitive>) -> bool {
-    primitive
-        .sets
-        .iter()
-        .chain(template.into_iter().flat_map(|template| &template.sets))
-        .filter(|set| set.kind == SetKind::Meta)
-        .flat_map(|set| &set.pairs)
-        .find(|pair| pair.name == "provides")
-        .is_some_and(|pair| pair.value.as_deref() == Some("unfencing"))
-}
-
-fn add_pairs(all: &mut Vec<(String, String)>, set: &AttributeSet) {
-    for pair in &set.pairs {
-        let Some(value) = &pair.value else { continue };
-        if find(all, &pair.name).is_none() {
-            all.push((pair.name.clone(), value.clone()));
+/// Each name with the first value that these sets have for it.
+fn first_values(configuration: &Configuration, sets: &[&AttributeSet]) -> Vec<(String, String)> {
+    let mut all: Vec<(String, String)> = Vec::new();
+    for said in sets.iter().flat_map(|set| configuration.settings(set)) {
+        if find(&all, said.name).is_none() {
+            all.push((said.name.to_owned(), said.value.to_owned()));
         }
     }
+    all
 }
 
 /// The levels to be tried for a target, in order: all devices of one level must succeed. Without a
@@ -391,7 +395,6 @@ pub fn unfencing(state: &ClusterState, target: &NodeName) -> Vec<Device> {
 pub fn timeout_ms(state: &ClusterState) -> u64 {
     state
         .option("stonith-timeout")
-        .or_else(|| state.option("fencing-timeout"))
         .and_then(document::milliseconds)
         .unwrap_or(TIMEOUT_MS)
 }
@@ -401,7 +404,6 @@ pub fn timeout_ms(state: &ClusterState) -> u64 {
 pub fn retries(state: &ClusterState) -> Retries {
     let attempts = state
         .option("stonith-max-attempts")
-        .or_else(|| state.option("fencing-max-attempts"))
         .map(|text| text.trim().trim_start_matches('+'))
         .and_then(|text| match text.eq_ignore_ascii_case("infinity") {
             true => Some(u32::MAX),
@@ -499,6 +501,36 @@ mod tests {
         assert_eq!(find(&call.parameters, "port"), Some("2,3"));
         assert_eq!(device.delay(&"n1".into()), (5_000, 2_000));
         assert_eq!(device.delay(&"n2".into()), (0, 7_000));
+    }
+
+    /// Its monitor had all parameters. A fencing had none, and took n1's board for everybody's.
+    #[test]
+    fn parameters_count_as_they_do_for_its_monitor() {
+        let shared =
+            "primitive other stonith:fence_apc params $id=common $own:pcmk_host_list=n1 ip=a\n";
+        for (parameters, can_fence) in [
+            ("$id-ref=common", [true, false]),
+            ("@own", [true, false]),
+            ("missing_as_off=1", [false, false]),
+            ("missing_as_off=1 pcmk_host_list=n1", [true, false]),
+            ("hostlist=\"n1:vm1,n3:n2\"", [true, false]),
+            (
+                "1: pcmk_host_list=n2 params 9: pcmk_host_list=n1",
+                [true, false],
+            ),
+            ("rule date gt 2001-01-01 pcmk_host_list=n1", [false, false]),
+        ] {
+            let device = device(&format!("{parameters}\n{shared}"));
+            let found = ["n1", "n2"].map(|node| device.can_fence(&node.into()));
+            assert_eq!(found, can_fence, "{parameters}");
+        }
+    }
+
+    /// Its `off` had run out of time, its `status` read the message on the disk, and that counted as a machine without power.
+    #[test]
+    fn a_poison_pill_is_not_taken_for_a_power_state() {
+        let text = "primitive st stonith:fence_sbd params devices=/dev/a pcmk_host_map=n1:n1\n";
+        assert!(all(&document::derive(text))[0].is_for_others(&"n1".into()));
     }
 
     #[test]

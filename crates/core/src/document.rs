@@ -1,6 +1,7 @@
 //! The operator's document: crm text (or CIB XML) and the configuration derived from it.
 
 use quorate_model::cib::{AttributeSet, Configuration};
+pub use quorate_model::times::milliseconds;
 
 /// The longest configuration, in bytes.
 pub const TEXT_BYTES_MAX: usize = 2 << 20;
@@ -26,14 +27,10 @@ pub fn as_crm(text: &str) -> String {
     text.to_owned()
 }
 
-/// A cluster option: the first set without a rule that has it.
+/// A cluster option under any of its names, as it is while no rule holds.
 #[must_use]
 pub fn option<'a>(configuration: &'a Configuration, name: &str) -> Option<&'a str> {
-    configuration
-        .options
-        .iter()
-        .filter(|set| set.rule.is_none())
-        .find_map(|set| value(set, name))
+    configuration.option(name).map(|said| said.value)
 }
 
 /// The value of a name in one set.
@@ -45,22 +42,6 @@ pub fn value<'a>(set: &'a AttributeSet, name: &str) -> Option<&'a str> {
         .and_then(|pair| pair.value.as_deref())
 }
 
-/// A time as configurations write it, in milliseconds: `5`, `5s`, `500ms`, `2min`, `1h`.
-#[must_use]
-pub fn milliseconds(text: &str) -> Option<u64> {
-    let text = text.trim();
-    let digits = text.len() - text.trim_start_matches(|c: char| c.is_ascii_digit()).len();
-    let number: u64 = text[..digits].parse().ok()?;
-    let factor = match text[digits..].trim() {
-        "" | "s" | "sec" => 1_000,
-        "ms" | "msec" => 1,
-        "m" | "min" => 60_000,
-        "h" | "hr" => 3_600_000,
-        _ => return None,
-    };
-    number.checked_mul(factor)
-}
-
 /// A truth value as configurations write it.
 #[must_use]
 pub fn is_true(text: &str) -> bool {
@@ -69,3 +50,6 @@ pub fn is_true(text: &str) -> bool {
         "true" | "on" | "yes" | "y" | "1"
     )
 }
+
+#[cfg(test)]
+mod tests;

@@ -327,6 +327,7 @@ impl Executor {
             OrderKind::Leave => {
                 self.may_leave = true;
             }
+            // Taken above: it needs no lease.
             OrderKind::Expect => {}
             OrderKind::Cancel => self.end_monitor(&order, now, out),
             OrderKind::Recurring => self.begin_recurring(order, now, out),

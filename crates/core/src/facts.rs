@@ -12,6 +12,7 @@ use quorate_model::cib::{
     Primitive, Resource, Rule, SetKind,
 };
 use quorate_model::remote;
+use quorate_model::sets::names_of;
 use quorate_model::status::{
     HistoryExtra, NodeState, OperationHistory, RESTART_FOR, ResourceHistory, Status, TicketState,
 };
@@ -23,8 +24,9 @@ use crate::shared::Shared;
 use crate::state::{ClusterState, NodeStatus, OpRecord, Presence, ResourceRecord};
 
 pub use alone::{
-    cannot_look, is_blind, is_left_alone, is_promoted, is_resting, left_alone, left_running,
-    resting_nodes, runs_on, tells_promoted, what_is_left_running,
+    Rules, cannot_look, is_blind, is_left_alone, is_promoted, is_resting, left_alone,
+    left_alone_where, left_running, resting_nodes, runs_on, tells_promoted, unwatched,
+    what_is_left_running, why_left_alone,
 };
 pub use unknown::{probes_all, to_probe};
 pub use witness::takes_part;
@@ -129,6 +131,15 @@ fn cib_with(state: &ClusterState, quorum: Quorum, wall_ms: i64, histories: &mut 
     let mut configuration = state.configuration.clone();
     // Refused by `check` and `apply`, but for those who insist: nothing could be decided beside them.
     remote::leave_out(&mut configuration);
+    // The same: a plan must fence where the core waits for that, and only there.
+    for set in configuration
+        .options
+        .iter_mut()
+        .filter(|set| set.rule.is_some())
+    {
+        set.pairs
+            .retain(|pair| names_of("fencing-enabled").all(|name| name != pair.name));
+    }
     configuration.nodes = nodes(state);
     configuration
         .constraints
@@ -297,6 +308,8 @@ fn nodes(state: &ClusterState) -> Vec<Node> {
                 continue;
             }
             node.uname.clone_from(&name.0);
+            // Pacemaker reached it through a connection; here it has joined by itself.
+            node.kind.take_if(|kind| kind == "remote");
             if node.id.is_empty() {
                 node.id.clone_from(&name.0);
             }
@@ -358,14 +371,17 @@ fn overlay(node: &mut Node, status: Option<&NodeStatus>) {
         .map(|(name, value)| (name.clone(), value.clone()));
     for (name, value) in permanent.chain(leaving) {
         let (name, value) = (&name, &value);
-        let pair = node
-            .sets
-            .iter_mut()
-            .filter(|set| set.kind == SetKind::Instance && set.rule.is_none())
-            .flat_map(|set| set.pairs.iter_mut())
-            .find(|pair| pair.name == *name);
-        if let Some(pair) = pair {
+        let sets = node.sets.iter_mut();
+        let sets = sets.filter(|set| set.kind == SetKind::Instance && set.rule.is_none());
+        let mut is_written = false;
+        for pair in sets
+            .flat_map(|set| &mut set.pairs)
+            .filter(|pair| pair.name == *name)
+        {
             pair.value = Some(value.clone());
+            is_written = true;
+        }
+        if is_written {
             continue;
         }
         let id = format!("nodes-{}", node.id);
@@ -561,7 +577,6 @@ pub fn recheck_ms(state: &ClusterState) -> u64 {
 pub fn is_fencing_enabled(state: &ClusterState) -> bool {
     state
         .option("stonith-enabled")
-        .or_else(|| state.option("fencing-enabled"))
         .is_none_or(document::is_true)
 }
 

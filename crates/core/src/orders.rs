@@ -2,9 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_model::cib::{
-    Cib, CloneChild, CloneResource, Configuration, Primitive, Resource, SetKind,
-};
+use quorate_model::cib::{Cib, CloneChild, CloneResource, Configuration, Primitive, Resource};
 use quorate_policy::Options;
 use quorate_policy::plan::{Action, ActionKind, Plan};
 
@@ -26,7 +24,9 @@ pub fn anonymous(configuration: &Configuration) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for resource in &configuration.resources {
         match resource {
-            Resource::Clone(clone) if !is_unique(configuration, clone) && !is_single(clone) => {
+            Resource::Clone(clone)
+                if !is_unique(configuration, clone) && !is_single(configuration, clone) =>
+            {
                 match &clone.child {
                     CloneChild::Primitive(primitive) => {
                         names.insert(primitive.id.clone());
@@ -66,11 +66,16 @@ fn is_unique(configuration: &Configuration, clone: &CloneResource) -> bool {
 }
 
 /// It has one instance at most, whichever of its rules hold.
-fn is_single(clone: &CloneResource) -> bool {
-    let sets = clone.sets.iter().filter(|set| set.kind == SetKind::Meta);
-    let said =
-        sets.filter_map(|set| Some((set.rule.is_none(), document::value(set, "clone-max")?)));
-    said.clone().all(|(_, most)| most == "1") && said.into_iter().any(|(is_always, _)| is_always)
+fn is_single(configuration: &Configuration, clone: &CloneResource) -> bool {
+    let own = view::strongest_first(configuration, &clone.sets);
+    for set in own.into_iter().chain(view::all_defaults(configuration)) {
+        match document::value(set, "clone-max").map(quorate_policy::score::parse) {
+            Some(1) if set.rule.is_none() => return true,
+            Some(1) | None => {}
+            Some(_) => return false,
+        }
+    }
+    false
 }
 
 fn meta<'c>(
@@ -78,8 +83,8 @@ fn meta<'c>(
     clone: &'c CloneResource,
     name: &str,
 ) -> Option<&'c str> {
-    let own = clone.sets.iter().filter(|set| set.kind == SetKind::Meta);
-    let mut sets = own.chain(view::defaults(configuration));
+    let own = view::strongest_first(configuration, &clone.sets);
+    let mut sets = own.into_iter().chain(view::defaults(configuration));
     sets.find_map(|set| document::value(set, name))
 }
 

@@ -328,6 +328,7 @@ impl Requests {
                     ));
                 }
                 if let Some(value) = &value {
+                    maintenance::lasts(&node, (&name, value), lifetime)?;
                     room::for_attribute(world.state, &node, &name, value)?;
                 }
                 let shown = match &value {

@@ -103,10 +103,10 @@ impl<'a> Part<'a> {
 
 /// The role that these sets want, whatever the time.
 pub(crate) fn role_in(sets: &[AttributeSet]) -> Option<&str> {
-    let plain = sets.iter().filter(|set| set.rule.is_none());
-    plain
-        .filter(|set| set.kind == SetKind::Meta)
-        .find_map(|set| value(set, ROLE))
+    let is_plain = |set: &&AttributeSet| set.rule.is_none() && set.kind == SetKind::Meta;
+    let mut plain: Vec<&AttributeSet> = sets.iter().filter(is_plain).collect();
+    quorate_model::sets::strongest_first(&mut plain);
+    plain.into_iter().find_map(|set| value(set, ROLE))
 }
 
 pub(crate) fn is_stopped(role: Option<&str>) -> bool {

@@ -493,6 +493,11 @@ pub struct ResourceRecord {
     /// Who asked for it to be stopped and started again, until that is done.
     #[n(4)]
     pub restart_for: Option<String>,
+    /// An operator may have started it here since: it is probed before it starts anywhere. Other such records are forgotten for that;
+    /// this one has a failure, whose consequences are to last.
+    #[n(5)]
+    #[cbor(default)]
+    pub is_outdated: bool,
 }
 
 /// The latest result of one operation; field names as in `quorate_model::status::OperationHistory`.

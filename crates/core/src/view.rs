@@ -57,6 +57,17 @@ pub fn clone_of<'c>(configuration: &'c Configuration, id: &str) -> Option<&'c Cl
     })
 }
 
+/// Whether these are one resource, or parts of the same group, clone or bundle: where one of them is, the other one has to be.
+#[must_use]
+pub fn go_together(configuration: &Configuration, one: &str, other: &str) -> bool {
+    let whole = |id: &str| {
+        let leaf = leaves(configuration, id).into_iter().next()?;
+        let mut resources = configuration.resources.iter();
+        resources.position(|it| it.primitives().iter().any(|member| member.id == leaf))
+    };
+    whole(one).is_some_and(|it| Some(it) == whole(other))
+}
+
 /// The primitives of a resource (itself, the members of a group, what a clone multiplies).
 #[must_use]
 pub fn leaves(configuration: &Configuration, id: &str) -> Vec<String> {
@@ -114,7 +125,7 @@ pub fn meta_sets<'a>(configuration: &'a Configuration, id: &str) -> Vec<&'a Attr
         Some((resource, members.find(|member| member.id == id)?))
     });
     found.map_or_else(Vec::new, |(resource, member)| {
-        sets_of(resource, member, &templates)
+        sets_of(configuration, resource, member, &templates)
     })
 }
 
@@ -125,15 +136,29 @@ pub fn all_meta_sets(
     let templates = templates(configuration);
     configuration.resources.iter().flat_map(move |resource| {
         let members = resource.primitives().iter();
-        let with_sets = members.map(|member| (member, sets_of(resource, member, &templates)));
+        let with_sets =
+            members.map(|member| (member, sets_of(configuration, resource, member, &templates)));
         with_sets.collect::<Vec<_>>()
     })
 }
 
 /// The defaults of resources that count whatever the time, the node and the agent. Of those with a rule only the scheduler knows.
 pub(crate) fn defaults(configuration: &Configuration) -> impl Iterator<Item = &AttributeSet> {
-    let sets = configuration.resource_defaults.iter();
+    let sets = all_defaults(configuration).into_iter();
     sets.filter(|set| set.rule.is_none())
+}
+
+/// The meta attribute sets among those of one element, in the order in which the scheduler asks them.
+pub(crate) fn strongest_first<'c>(
+    configuration: &'c Configuration,
+    sets: impl IntoIterator<Item = &'c AttributeSet>,
+) -> Vec<&'c AttributeSet> {
+    configuration.in_order(sets, SetKind::Meta)
+}
+
+/// The defaults of resources, with or without a rule, in that order.
+pub(crate) fn all_defaults(configuration: &Configuration) -> Vec<&AttributeSet> {
+    strongest_first(configuration, &configuration.resource_defaults)
 }
 
 /// The template that a primitive is made of, if any.
@@ -159,39 +184,43 @@ pub(crate) fn ruled_meta_sets(configuration: &Configuration) -> Vec<&AttributeSe
     let mut sets = Vec::new();
     for resource in &configuration.resources {
         let members = resource.primitives().iter();
-        sets.extend(members.flat_map(|member| any_sets_of(resource, member, &templates)));
+        sets.extend(
+            members.flat_map(|member| any_sets_of(configuration, resource, member, &templates)),
+        );
     }
-    sets.retain(|set| set.kind == SetKind::Meta && set.rule.is_some());
+    sets.retain(|set| set.rule.is_some());
     sets
 }
 
 fn sets_of<'a>(
+    configuration: &'a Configuration,
     resource: &'a Resource,
     member: &'a Primitive,
     templates: &BTreeMap<&str, &'a Primitive>,
 ) -> Vec<&'a AttributeSet> {
-    let mut sets = any_sets_of(resource, member, templates);
-    sets.retain(|set| set.kind == SetKind::Meta && set.rule.is_none());
+    let mut sets = any_sets_of(configuration, resource, member, templates);
+    sets.retain(|set| set.rule.is_none());
     sets
 }
 
 fn any_sets_of<'a>(
+    configuration: &'a Configuration,
     resource: &'a Resource,
     member: &'a Primitive,
     templates: &BTreeMap<&str, &'a Primitive>,
 ) -> Vec<&'a AttributeSet> {
     let template = member.template.as_deref().and_then(|id| templates.get(id));
-    let mut sets: Vec<&AttributeSet> = member.sets.iter().collect();
-    sets.extend(template.into_iter().flat_map(|template| &template.sets));
+    let of_template = template.into_iter().flat_map(|template| &template.sets);
+    let mut sets = strongest_first(configuration, of_template.chain(&member.sets));
     match resource {
-        Resource::Group(group) => sets.extend(&group.sets),
+        Resource::Group(group) => sets.extend(strongest_first(configuration, &group.sets)),
         Resource::Clone(clone) => {
             if let CloneChild::Group(group) = &clone.child {
-                sets.extend(&group.sets);
+                sets.extend(strongest_first(configuration, &group.sets));
             }
-            sets.extend(&clone.sets);
+            sets.extend(strongest_first(configuration, &clone.sets));
         }
-        Resource::Bundle(bundle) => sets.extend(&bundle.sets),
+        Resource::Bundle(bundle) => sets.extend(strongest_first(configuration, &bundle.sets)),
         Resource::Primitive(_) | Resource::Template(_) => {}
     }
     sets

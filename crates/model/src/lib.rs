@@ -7,12 +7,15 @@
 pub mod cib;
 pub mod crm;
 pub mod diag;
+pub mod fence_agents;
 pub mod lint;
 pub mod metadata;
 pub mod options;
 pub mod pattern;
 pub mod remote;
+pub mod score;
 pub mod services;
+pub mod sets;
 pub mod status;
 pub mod text;
 pub mod times;

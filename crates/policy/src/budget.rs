@@ -280,28 +280,18 @@ impl<'a> Timers<'a> {
     }
 
     fn option_ms(&self, name: &str, default: u64) -> u64 {
-        value(&self.configuration.options, None, name)
-            .and_then(milliseconds)
+        let said = self.configuration.option(name);
+        said.and_then(|it| milliseconds(it.value))
             .unwrap_or(default)
     }
 
     fn fencing_is_on(&self) -> bool {
-        ["fencing-enabled", "stonith-enabled"]
-            .iter()
-            .find_map(|name| value(&self.configuration.options, None, name))
-            .is_none_or(|text| {
-                !matches!(
-                    text.to_lowercase().as_str(),
-                    "false" | "no" | "off" | "n" | "0"
-                )
-            })
+        let said = self.configuration.option("fencing-enabled");
+        said.and_then(|it| crate::score::parse_bool(it.value)) != Some(false)
     }
 
     fn fencing_ms(&self) -> u64 {
-        let whole = value(&self.configuration.options, None, "fencing-timeout")
-            .or_else(|| value(&self.configuration.options, None, "stonith-timeout"))
-            .and_then(milliseconds)
-            .unwrap_or(FENCING_TIMEOUT_MS);
+        let whole = self.option_ms("fencing-timeout", FENCING_TIMEOUT_MS);
         // A device may have a timeout of its own, which replaces the cluster's.
         self.primitives
             .values()

@@ -51,7 +51,7 @@ pub(crate) fn gather_noting<'c>(
     nvset::collect(
         &sets,
         SetKind::Cluster,
-        Some("cib-bootstrap-options"),
+        Some(quorate_model::sets::BOOTSTRAP),
         &facts,
         &index,
         &mut options,

@@ -88,6 +88,8 @@ pub struct ToProbe {
     pub resource: String,
     /// It may be running there: not only `enable-startup-probes` but `resource-discovery`, too, counts for nothing.
     pub may_run: bool,
+    /// It is probed although its history there tells something: that has a failure, whose consequences are to last.
+    pub is_outdated: bool,
 }
 
 /// Something that happened to an instance of a clone with notifications, and that not all others were told of: the

@@ -1,8 +1,8 @@
 //! Attribute sets: which pairs count, given rules, scores and references.
 
 use crate::rule::{Facts, holds};
-use crate::score::parse;
-use quorate_model::cib::{AttributeSet, Cib, CloneChild, Pair, Primitive, Resource, SetKind};
+use quorate_model::cib::{AttributeSet, Cib, Pair, SetKind};
+use quorate_model::sets::strongest_first;
 use std::collections::BTreeMap;
 
 /// Sets that others refer to, by id.
@@ -21,8 +21,7 @@ pub fn collect<'c>(
         return;
     }
     let mut list: Vec<&AttributeSet> = Vec::new();
-    // Among equals the later one wins, so that what a primitive says beats its template.
-    for set in sets.iter().rev().filter(|s| s.kind == kind) {
+    for set in sets.iter().filter(|s| s.kind == kind) {
         let set = match &set.id_ref {
             Some(id) => match index.get(id.as_str()) {
                 Some(found) => found,
@@ -32,11 +31,8 @@ pub fn collect<'c>(
         };
         list.push(set);
     }
-    let rank = |s: &AttributeSet| {
-        let special = first.is_some_and(|f| s.id == f);
-        (!special, -s.score.as_deref().map_or(0, parse))
-    };
-    list.sort_by_key(|s| rank(s));
+    strongest_first(&mut list);
+    list.sort_by_key(|set| first != Some(set.id.as_str()));
     for set in list {
         if let Some(rule) = &set.rule
             && !holds(rule, facts)
@@ -74,17 +70,7 @@ fn resolve<'a>(pair: &'a Pair, index: &SetIndex<'a>) -> (&'a str, Option<&'a str
 
 /// All sets by id; empty unless some set or pair refers to another.
 pub fn index(cib: &Cib) -> SetIndex<'_> {
-    let mut all: Vec<&AttributeSet> = Vec::new();
-    let c = &cib.configuration;
-    all.extend(&c.options);
-    all.extend(&c.resource_defaults);
-    all.extend(&c.operation_defaults);
-    for node in &c.nodes {
-        all.extend(&node.sets);
-    }
-    for resource in &c.resources {
-        resource_sets(resource, &mut all);
-    }
+    let all: Vec<&AttributeSet> = cib.configuration.sets().collect();
     let refers = all
         .iter()
         .any(|s| s.id_ref.is_some() || s.pairs.iter().any(|p| p.id_ref.is_some()));
@@ -95,41 +81,4 @@ pub fn index(cib: &Cib) -> SetIndex<'_> {
         .filter(|s| s.id_ref.is_none())
         .map(|s| (s.id.as_str(), s))
         .collect()
-}
-
-fn primitive_sets<'c>(p: &'c Primitive, all: &mut Vec<&'c AttributeSet>) {
-    all.extend(&p.sets);
-    for op in &p.operations.list {
-        all.extend(&op.sets);
-    }
-}
-
-fn resource_sets<'c>(resource: &'c Resource, all: &mut Vec<&'c AttributeSet>) {
-    match resource {
-        Resource::Primitive(p) | Resource::Template(p) => primitive_sets(p, all),
-        Resource::Group(g) => {
-            all.extend(&g.sets);
-            for m in &g.members {
-                primitive_sets(m, all);
-            }
-        }
-        Resource::Clone(c) => {
-            all.extend(&c.sets);
-            match &c.child {
-                CloneChild::Primitive(p) => primitive_sets(p, all),
-                CloneChild::Group(g) => {
-                    all.extend(&g.sets);
-                    for m in &g.members {
-                        primitive_sets(m, all);
-                    }
-                }
-            }
-        }
-        Resource::Bundle(b) => {
-            all.extend(&b.sets);
-            if let Some(p) = &b.primitive {
-                primitive_sets(p, all);
-            }
-        }
-    }
 }

@@ -165,8 +165,8 @@ pub struct World<'c> {
     pub given_up: Vec<RscIx>,
     /// By resource at the top: whether others wait for it or go along with it. Empty without `own_rules`.
     pub leaned_on: Vec<bool>,
-    /// By node and name: what is probed although the configuration keeps the cluster from it, and whether it may be running there.
-    pub to_probe: BTreeMap<NodeIx, BTreeMap<String, bool>>,
+    /// By node and name: what is probed although the configuration, or a history, keeps the cluster from it.
+    pub to_probe: BTreeMap<NodeIx, BTreeMap<String, crate::ToProbe>>,
     /// Actions that are carried out, in graph order.
     pub graph: Vec<ActIx>,
     /// What each of them waits for, in the order of its making.
@@ -180,7 +180,7 @@ impl<'c> World<'c> {
         for wanted in &options.to_probe {
             if let Some(n) = self.find_node(&wanted.node) {
                 let names = self.to_probe.entry(n).or_default();
-                names.insert(wanted.resource.clone(), wanted.may_run);
+                names.insert(wanted.resource.clone(), wanted.clone());
             }
         }
     }

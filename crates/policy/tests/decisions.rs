@@ -278,6 +278,7 @@ fn probes(more: &str, to_probe: &[(&str, &str, bool)]) -> Vec<String> {
         node: node.to_owned(),
         resource: resource.to_owned(),
         may_run,
+        is_outdated: false,
     });
     let options = Options {
         now: 1_000_000,

@@ -71,73 +71,21 @@ pub(super) fn look_anew(state: &mut ClusterState) {
     look_anew_at(state, online(state));
 }
 
-fn online(state: &ClusterState) -> Vec<NodeName> {
+pub(super) fn online(state: &ClusterState) -> Vec<NodeName> {
     let is_there = |status: &NodeStatus| status.presence == Presence::Online;
     let nodes = state.nodes.iter().filter(|(_, status)| is_there(status));
     nodes.map(|(name, _)| name.clone()).collect()
 }
 
-/// What is left to an operator's hands, beside a maintenance of the whole cluster.
-pub(super) struct LeftToHands {
-    nodes: Vec<NodeName>,
-    primitives: BTreeSet<String>,
-}
-
-impl LeftToHands {
-    pub(super) fn of(state: &ClusterState) -> Self {
-        let mut nodes = online(state);
-        nodes.retain(|node| facts::is_resting(state, node));
-        let alone = facts::left_alone(&state.configuration).into_iter();
-        let primitives = alone.map(str::to_owned).collect();
-        Self { nodes, primitives }
-    }
-
-    /// What of it is the cluster's again is looked at anew: he may have started it where the log knows nothing of it, and it would be started a
-    /// second time.
-    pub(super) fn look_at_what_is_back(mut self, state: &mut ClusterState) {
-        self.nodes.retain(|node| !facts::is_resting(state, node));
-        let still = facts::left_alone(&state.configuration);
-        self.primitives.retain(|id| !still.contains(id.as_str()));
-        // What was on such a node may have been moved to any other.
-        let held = self.nodes.iter().flat_map(|node| state.held_by(node));
-        let moved: BTreeSet<String> = held.map(|id| base(id).to_owned()).collect();
-        look_anew_at(state, self.nodes);
-        if self.primitives.is_empty() && moved.is_empty() {
-            return;
-        }
-        for node in online(state) {
-            let held: BTreeSet<String> = state.held_by(&node).map(str::to_owned).collect();
-            let is_resting = facts::is_resting(state, &node);
-            let failed = failed_on(state, &node);
-            look_anew_for(state, vec![node], |id| {
-                let is_back = self.primitives.contains(base(id));
-                match held.contains(id) {
-                    // What was watched all along is known; in a maintenance its monitors have to stay in the history until they are ended.
-                    true => is_back && !is_resting,
-                    // A failure has its consequences until an operator cleans it up (`on-fail=standby`).
-                    false => (is_back || moved.contains(base(id))) && !failed.contains(id),
-                }
-            });
-        }
-    }
-}
-
-/// The resources whose history on that node has a failure.
-fn failed_on(state: &ClusterState, node: &NodeName) -> BTreeSet<String> {
-    let records = state.node(node).into_iter().flat_map(|it| &it.resources);
-    let failed = records.filter(|(id, record)| {
-        let failure = record.operations.get(&format!("{id}_last_failure_0"));
-        // A probe that has found it running is kept in that place, too.
-        failure.is_some_and(|it| it.operation != "monitor" || it.interval_ms > 0)
-    });
-    failed.map(|(id, _)| id.clone()).collect()
-}
-
-fn look_anew_at(state: &mut ClusterState, nodes: Vec<NodeName>) {
+pub(super) fn look_anew_at(state: &mut ClusterState, nodes: Vec<NodeName>) {
     look_anew_for(state, nodes, |_| true);
 }
 
-fn look_anew_for(state: &mut ClusterState, nodes: Vec<NodeName>, is_meant: impl Fn(&str) -> bool) {
+pub(super) fn look_anew_for(
+    state: &mut ClusterState,
+    nodes: Vec<NodeName>,
+    is_meant: impl Fn(&str) -> bool,
+) {
     let configured = histories::configured(state);
     for node in nodes {
         let mut kept = waiting_for(state, &node);

@@ -9,7 +9,7 @@ use crate::document;
 use crate::entry::Report;
 use crate::ids::{NodeName, base};
 use crate::state::{ClusterState, OwedNotice};
-use crate::view::meta_sets;
+use crate::view::{all_defaults, meta_sets};
 
 use super::rc_and_status;
 
@@ -86,7 +86,7 @@ pub(crate) fn is_awaited(state: &ClusterState, notice: &OwedNotice) -> bool {
 fn notifies(state: &ClusterState, instance: &str) -> bool {
     let said = meta_sets(&state.configuration, base(instance))
         .into_iter()
-        .chain(&state.configuration.resource_defaults)
+        .chain(all_defaults(&state.configuration))
         .find_map(|set| document::value(set, "notify"));
     said.is_some_and(document::is_true)
 }

@@ -159,6 +159,12 @@ pub(crate) fn record_history(status: &mut NodeStatus, report: &Report) {
             .insert(format!("last-failure-{name}"), when);
     }
     let resource = status.resources.entry(report.resource.clone()).or_default();
+    let is_absent =
+        report.operation == "monitor" && report.interval_ms == 0 && (rc, op_status) == (7, 0);
+    if std::mem::take(&mut resource.is_outdated) && is_absent && !has_failed {
+        // It is as the history says. In the place of its stop this would take the failure's consequences away.
+        return;
+    }
     resource.class.clone_from(&report.class);
     resource.provider.clone_from(&report.provider);
     resource.agent.clone_from(&report.agent);
@@ -222,7 +228,7 @@ pub(crate) fn record_history(status: &mut NodeStatus, report: &Report) {
             !is_over || *key == failure
         });
     }
-    if report.operation == "monitor" && report.interval_ms == 0 && (rc, op_status) == (7, 0) {
+    if is_absent {
         // No stop will follow here, which would take it away: the migration would count as broken off wherever the resource runs.
         let departure = format!("{id}_migrate_to_0");
         if resource.operations.contains_key(&departure)

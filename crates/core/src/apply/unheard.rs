@@ -18,10 +18,8 @@ pub(super) fn ended(state: &mut ClusterState, index: LogIndex, before: &Configur
     }
     rests_end(state, index, before);
     if !facts::is_fencing_enabled(state) {
-        let keeps_orphans = ["stop-removed-resources", "stop-orphan-resources"]
-            .into_iter()
-            .filter_map(|name| document::option(before, name))
-            .any(|value| !document::is_true(value));
+        let keeps_orphans = document::option(before, "stop-removed-resources")
+            .is_some_and(|value| !document::is_true(value));
         let is_revoked = |id| !state.tickets.get(id).is_some_and(|it| it.granted);
         let had_reason =
             keeps_orphans || may_rest_by_rule(before) || freezing(before).any(is_revoked);

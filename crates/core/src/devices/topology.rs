@@ -168,7 +168,8 @@ pub fn attribute_of<'a>(state: &'a ClusterState, node: &NodeName, name: &str) ->
     let mut lines = state.configuration.nodes.iter();
     let line = lines.find(|line| line.uname.eq_ignore_ascii_case(&node.0));
     let sets = line.into_iter().flat_map(|line| &line.sets);
-    let mut sets = sets.filter(|set| set.kind == SetKind::Instance && set.rule.is_none());
+    let sets = state.configuration.in_order(sets, SetKind::Instance);
+    let mut sets = sets.into_iter().filter(|set| set.rule.is_none());
     set.map(String::as_str)
         .or_else(|| sets.find_map(|set| document::value(set, name)))
 }

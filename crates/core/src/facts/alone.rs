@@ -4,18 +4,30 @@ use std::collections::BTreeSet;
 
 use quorate_model::cib::{AttributeSet, Configuration, Node, Primitive};
 
-use crate::document;
 use crate::ids::{NodeName, base};
 use crate::state::{ClusterState, NodeStatus, OpRecord, Presence, ResourceRecord};
+use crate::{document, view};
 
 use super::{is_fencing_enabled, set_meta};
 
 /// Whether the operator wants a resource left alone: it stays when its node leaves, or loses the others.
 #[must_use]
 pub fn is_left_alone(state: &ClusterState, node: &NodeName, id: &str) -> bool {
-    let own = || crate::view::meta_sets(&state.configuration, base(id));
-    is_resting(state, node) || say_so(&state.configuration, &own())
+    is_resting(state, node) || why_left_alone(&state.configuration, base(id)).is_some()
 }
+
+/// The primitives that are in a maintenance of their own: their monitors are ended.
+#[must_use]
+pub fn unwatched(configuration: &Configuration) -> BTreeSet<&str> {
+    let primitives = view::all_meta_sets(configuration);
+    let resting =
+        primitives.filter(|(_, own)| say_so(configuration, own, Rules::Hold) == Some(MAINTENANCE));
+    resting
+        .map(|(primitive, _)| primitive.id.as_str())
+        .collect()
+}
+
+const MAINTENANCE: &str = "maintenance=true";
 
 /// Whether the node is in maintenance, by itself or with the whole cluster.
 #[must_use]
@@ -47,21 +59,57 @@ pub fn resting_nodes(configuration: &Configuration) -> BTreeSet<&str> {
     nodes.map(|node| node.uname.as_str()).collect()
 }
 
-/// Whether these meta attributes, or else the defaults, have a primitive left alone. A default with a rule counts as if that held: then nothing is
-/// recovered that may be running, and no watchdog resets a host in a maintenance window.
-fn say_so(configuration: &Configuration, own: &[&AttributeSet]) -> bool {
-    let said = |name| {
-        let mut sets = own.iter().copied().chain(&configuration.resource_defaults);
-        sets.find_map(|set| document::value(set, name))
-    };
-    said("maintenance").is_some_and(document::is_true)
-        || said("is-managed").is_some_and(|value| !document::is_true(value))
+/// What is assumed of defaults with a rule, which only the scheduler can judge, where they have something left alone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Rules {
+    /// Then nothing is recovered that may be running, and no watchdog resets a host in a maintenance window.
+    Hold,
+    /// What is left alone then is so at all times.
+    DoNotHold,
 }
 
-/// The primitives that are left alone by their own settings or by the defaults.
+/// What of these meta attributes, or else of the defaults, has a primitive left alone.
+fn say_so(
+    configuration: &Configuration,
+    own: &[&AttributeSet],
+    rules: Rules,
+) -> Option<&'static str> {
+    let defaults = view::all_defaults(configuration);
+    let says = |name, truth| {
+        let said = own.iter().chain(&defaults).find_map(|set| {
+            let is_so = document::is_true(document::value(set, name)?) == truth;
+            // At other times than those of a rule that says the opposite, weaker sets count.
+            (set.rule.is_none() || is_so && rules == Rules::Hold).then_some(is_so)
+        });
+        said == Some(true)
+    };
+    if says("maintenance", true) {
+        return Some(MAINTENANCE);
+    }
+    says("is-managed", false).then_some("is-managed=false")
+}
+
+/// What a primitive's own settings, or the defaults, say against its management.
+#[must_use]
+pub fn why_left_alone(configuration: &Configuration, id: &str) -> Option<&'static str> {
+    say_so(
+        configuration,
+        &view::meta_sets(configuration, id),
+        Rules::Hold,
+    )
+}
+
+/// The primitives that are left alone by their own settings or by the defaults, at least at times.
+#[must_use]
 pub fn left_alone(configuration: &Configuration) -> BTreeSet<&str> {
-    let primitives = crate::view::all_meta_sets(configuration);
-    let alone = primitives.filter(|(_, own)| say_so(configuration, own));
+    left_alone_where(configuration, Rules::Hold)
+}
+
+/// The primitives that are left alone under this assumption.
+#[must_use]
+pub fn left_alone_where(configuration: &Configuration, rules: Rules) -> BTreeSet<&str> {
+    let primitives = view::all_meta_sets(configuration);
+    let alone = primitives.filter(|(_, own)| say_so(configuration, own, rules).is_some());
     alone.map(|(primitive, _)| primitive.id.as_str()).collect()
 }
 

@@ -31,6 +31,7 @@ pub fn to_probe(state: &ClusterState, under_way: &[(NodeName, String)]) -> Vec<T
         node: node.0.clone(),
         resource: resource.to_owned(),
         may_run,
+        is_outdated: false,
     };
     let mut found = Vec::new();
     for (resource, nodes) in &state.holders {
@@ -43,6 +44,17 @@ pub fn to_probe(state: &ClusterState, under_way: &[(NodeName, String)]) -> Vec<T
                 found.push(wanted(node, resource, true));
             }
         }
+    }
+    for (node, status) in state.nodes.iter().filter(|(node, _)| is_there(node)) {
+        let outdated = status.resources.iter().filter(|(_, it)| it.is_outdated);
+        found.extend(outdated.map(|(resource, _)| ToProbe {
+            is_outdated: true,
+            ..wanted(
+                node,
+                resource,
+                state.held_by(node).any(|held| held == resource),
+            )
+        }));
     }
     if probes_all(state) {
         return found;

@@ -10,7 +10,6 @@ use crate::entry::Entry;
 use crate::facts;
 use crate::ids::NodeName;
 use crate::running;
-use crate::state::ClusterState;
 use crate::world::World;
 
 /// What the operator is told, and the entry; none where it is so already.
@@ -58,6 +57,21 @@ fn of_cluster(world: &World<'_>, switch: Switch, who: String) -> Proposal {
     Ok((told, Some(entry)))
 }
 
+/// Refuses a node's maintenance that would end by itself with its boot: nobody would look then at what was moved away by hand.
+pub(super) fn lasts(
+    node: &NodeName,
+    (attribute, value): (&str, &str),
+    lifetime: Lifetime,
+) -> Result<(), Box<Response>> {
+    if attribute == "maintenance" && document::is_true(value) && lifetime == Lifetime::Reboot {
+        return Err(refusal(
+            "a maintenance lasts until it is ended, not until the next boot",
+            format!("quorate maintenance on {node}, and later: quorate maintenance off {node}"),
+        ));
+    }
+    Ok(())
+}
+
 /// Nodes and resources that the end of the cluster's maintenance leaves alone.
 fn still_resting(world: &World<'_>) -> Vec<String> {
     let is_on = |value: Option<&str>| value.is_some_and(document::is_true);
@@ -68,26 +82,10 @@ fn still_resting(world: &World<'_>) -> Vec<String> {
     let nodes = state.members.keys().filter(rests);
     let nodes = nodes.map(|node| format!("node {node} (quorate maintenance off {node})"));
     let resources = state.configuration.primitives().filter_map(|primitive| {
-        let why = left_alone(state, &primitive.id)?;
+        let why = facts::why_left_alone(&state.configuration, &primitive.id)?;
         Some(format!("{} ({why})", primitive.id))
     });
     nodes.chain(resources).collect()
-}
-
-/// What a resource's own settings, or the defaults, say against its management.
-fn left_alone(state: &ClusterState, id: &str) -> Option<&'static str> {
-    let said = |name: &str| {
-        let own = crate::view::meta_sets(&state.configuration, id);
-        let mut sets = own
-            .into_iter()
-            .chain(&state.configuration.resource_defaults);
-        sets.find_map(|set| document::value(set, name))
-    };
-    if said("maintenance").is_some_and(document::is_true) {
-        return Some("maintenance=true");
-    }
-    let is_managed = said("is-managed").is_none_or(document::is_true);
-    (!is_managed).then_some("is-managed=false")
 }
 
 fn of_node(world: &World<'_>, node: &NodeName, switch: Switch, who: String) -> Proposal {

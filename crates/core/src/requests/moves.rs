@@ -10,6 +10,7 @@ use crate::entry::Entry;
 use crate::facts;
 use crate::ids::{NodeName, base};
 use crate::state::MoveRecord;
+use crate::view;
 use crate::world::World;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,7 +40,7 @@ pub(super) fn moves(
     let (kind, node) = match node {
         Some(node) => (kind, member(world, &node)?),
         None => {
-            let leaves = crate::view::leaves(&world.state.configuration, resource);
+            let leaves = view::leaves(&world.state.configuration, resource);
             let held = |leaf: &String| {
                 let instances = world
                     .state
@@ -105,6 +106,13 @@ pub(super) fn moves(
         if world.state.moves.contains_key(&ban) {
             changes.push((ban, None));
         }
+        let is_against = |other: &MoveRecord| (other.node == node) == is_ban(other);
+        if let Some(other) = of_relatives(world, resource).find(|other| is_against(other)) {
+            return Err(refusal(
+                format!("{}, and {resource} goes with it", in_words(other)),
+                format!("take that back first: quorate clear {}", other.resource),
+            ));
+        }
     }
     Ok((
         text,
@@ -114,6 +122,33 @@ pub(super) fn moves(
             wall_ms,
         },
     ))
+}
+
+fn is_ban(record: &MoveRecord) -> bool {
+    record.score.starts_with('-')
+}
+
+fn in_words(record: &MoveRecord) -> String {
+    let how = if is_ban(record) {
+        "banned from"
+    } else {
+        "moved to"
+    };
+    format!("{} is {how} {}", record.resource, record.node)
+}
+
+/// The moves and bans in force that were asked for under the name of the group or clone around it, or of another part of that.
+fn of_relatives<'w>(
+    world: &'w World<'_>,
+    resource: &'w str,
+) -> impl Iterator<Item = &'w MoveRecord> {
+    world.state.moves.values().filter(move |other| {
+        other.resource != resource
+            && other
+                .expires_wall_ms
+                .is_none_or(|at| at > world.now.wall_ms)
+            && view::go_together(&world.state.configuration, resource, &other.resource)
+    })
 }
 
 /// How a refusal ends where there is nothing to take back.
@@ -134,14 +169,23 @@ pub(super) fn clear(
         })
         .map(|(id, _)| (id.clone(), None))
         .collect();
+    let is_meant = |other: &&MoveRecord| node.is_none_or(|node| other.node == *node);
+    let stays = of_relatives(world, resource).find(is_meant).map(|other| {
+        let (what, name) = (in_words(other), &other.resource);
+        format!("{what}, and {resource} goes with it: quorate clear {name}")
+    });
     if changes.is_empty() {
+        let elsewhere = "see the active moves and bans with: quorate status";
         return Err(refusal(
             format!("{resource} {NOTHING_TO_CLEAR}"),
-            "see the active moves and bans with: quorate status",
+            stays.as_deref().unwrap_or(elsewhere),
         ));
     }
     let wall_ms = world.now.wall_ms;
-    let text = format!("{resource} runs where the configuration wants it");
+    let text = match stays {
+        Some(stays) => format!("that is taken back, but {stays}"),
+        None => format!("{resource} runs where the configuration wants it"),
+    };
     Ok((
         text,
         Entry::Moves {

@@ -5,7 +5,7 @@ use super::assemble::name_space;
 use super::document::read_statements;
 use super::print::pair_text;
 use super::statement::{Body, Statement, Verb};
-use crate::cib::{AttributeSet, Constraint, Pair, ResourceSet};
+use crate::cib::{AttributeSet, Constraint, ResourceSet};
 use crate::diag::{Fix, Severity, Span, nearest};
 
 /// A changed text, and what changed along with what was asked for.
@@ -81,6 +81,11 @@ impl Document {
             let text = &statements[statement.span.start..statement.span.end];
             let (document, _) = super::parse(&edited.text);
             edited.text = document.define_one(statement, text, existing, &mut edited.notes)?;
+            let set = options(statement).filter(|set| set.rule.is_none());
+            if let Some(set) = set.filter(|_| statement.verb == Verb::Property) {
+                let (after, _) = super::parse(&edited.text);
+                edited.notes.extend(after.hidden_by_others(set));
+            }
         }
         Ok(edited)
     }
@@ -93,9 +98,6 @@ impl Document {
         notes: &mut Vec<String>,
     ) -> Result<String, EditError> {
         if let Some(set) = options(new) {
-            if new.verb == Verb::Property && set.rule.is_none() {
-                notes.extend(self.hidden_by_others(set));
-            }
             let is_same = |statement: &&Statement| {
                 statement.verb == new.verb && statement.id == new.id && !has_rule(statement)
             };
@@ -146,22 +148,17 @@ impl Document {
         Ok(self.with_fixes(fixes))
     }
 
-    /// Options that another set has as well: the first set that has one counts.
+    /// Those of these options for which another value counts here.
     fn hidden_by_others(&self, set: &AttributeSet) -> Vec<String> {
-        let sets = self.configuration().options.iter();
-        let earlier = sets.take_while(|known| known.id != set.id);
-        let mut notes = Vec::new();
-        for known in earlier.filter(|known| known.rule.is_none()) {
-            let is_hidden = |pair: &&Pair| {
-                let mut others = known.pairs.iter();
-                others.any(|other| other.name == pair.name && other.value != pair.value)
-            };
-            notes.extend(set.pairs.iter().filter(is_hidden).map(|pair| {
-                let (id, name) = (&known.id, &pair.name);
-                format!("{name} has no effect: the option set {id} has another value, and counts")
-            }));
-        }
-        notes
+        let configuration = self.configuration();
+        let hidden = configuration.settings(set).filter_map(|said| {
+            let counts = configuration.option(said.name)?;
+            let (name, other) = (said.name, counts.name);
+            said.differs_from(counts).then(|| {
+                format!("{name} has no effect: {other} has another value elsewhere, which counts")
+            })
+        });
+        hidden.collect()
     }
 
     /// An option set with further pairs, in the statements that make it up. Of several values the last one counts: that one is changed.

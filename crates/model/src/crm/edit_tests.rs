@@ -215,15 +215,21 @@ fn an_option_is_changed_where_it_counts() {
 
 #[test]
 fn an_option_that_another_set_decides_is_told() {
-    let text = "property older: a=1 b=1\nproperty a=1 c=1\n";
+    let text = "property older: a=1 b=1\nproperty a=1 b=1 fencing-action=off\n";
     let edited = document(text)
-        .define("property a=2 b=1 c=2", OnExisting::Refuse)
+        .define(
+            "property older: a=2 b=1 c=2 stonith-action=reboot",
+            OnExisting::Refuse,
+        )
         .expect("good");
     assert_eq!(
         edited.notes,
-        ["a has no effect: the option set older has another value, and counts"]
+        [
+            "a has no effect: a has another value elsewhere, which counts",
+            "stonith-action has no effect: fencing-action has another value elsewhere, which counts"
+        ]
     );
-    let edited = document(text).define("property older: a=2", OnExisting::Refuse);
+    let edited = document(text).define("property a=2", OnExisting::Refuse);
     assert!(edited.expect("good").notes.is_empty());
 }
 

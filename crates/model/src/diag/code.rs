@@ -80,11 +80,14 @@ codes! {
     BadValue, "bad-value", Error, "The value is not of the kind that the option takes.";
     StraySpace, "stray-space", Note, "The value begins or ends with white space, which agents pass on as it is.";
     RenamedOption, "renamed-option", Note, "The option has a newer name; both are accepted and mean the same.";
+    OverriddenOption, "overridden-option", Warning, "The option is set more than once, or under both its names, and to different values. The newer name counts first; then the set cib-bootstrap-options, the one with the highest score, and of equals the last one.";
+    RuledSetting, "ruled-setting", Error, "Rules are judged when a plan is made. Fencing, and what a node does that has lost the others, must not depend on a plan or on whose clock is right: they go by the settings that have no rule.";
     // Protection.
     BadPattern, "bad-pattern", Error, "The pattern of a constraint or of a fencing level is no extended regular expression that can be read. Such a constraint applies to nothing. Of a level nobody knows which nodes it means, so a node that has levels neither under its own name nor by an earlier target is not fenced: after a failure its resources stay blocked.";
     FencingUndecided, "fencing-undecided", Warning, "Nothing says whether failed nodes are fenced. The default is yes, but whoever reads the configuration cannot tell whether that was meant. Without fencing a node that is merely unreachable may still write to shared data.";
     FencingOff, "fencing-off", Warning, "Fencing is switched off: after a lost contact a resource may run twice, which destroys shared data. Two servers without a third voter then survive no loss: the one that is left has no quorum.";
     NoFenceDevice, "no-fence-device", Error, "Fencing is required, but no device is configured: after a failure everything of the lost node stays blocked.";
+    UnfitDevice, "unfit-device", Error, "A fencing here is an `off` whose effect is read back. With these parameters the agent cannot do that. Where it would call a machine off that runs this is an error, and the device is never asked.";
     NodeWithoutFencing, "node-without-fencing", Warning, "No fence device covers the node: when it fails its resources stay blocked.";
     FenceDeviceAtHome, "fence-device-at-home", Warning, "Nothing keeps the fence device off the node it powers off. It works (another node runs it when needed), but its monitor then tests the way from the wrong machine.";
     FenceCycle, "fence-cycle", Warning, "A power cycle is one command: the management board may report success before the power was off, and the survivor starts on a disk that the other still writes to.";

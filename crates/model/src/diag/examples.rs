@@ -88,12 +88,21 @@ impl Code {
             Code::RenamedOption => Statements(
                 "primitive a ocf:pacemaker:Stateful\nclone c a meta promotable=true master-max=1\n",
             ),
+            Code::OverriddenOption => {
+                Statements("property stonith-action=off fencing-action=reboot\n")
+            }
+            Code::RuledSetting => {
+                Statements("property night: rule date spec hours=0-5 stonith-enabled=false\n")
+            }
             Code::BadPattern => Statements(two!(
                 "primitive f stonith:fence_apc\nfencing_topology pattern:n[1-2 f\n"
             )),
             Code::FencingUndecided => Statements(two!("")),
             Code::FencingOff => Statements(two!("property stonith-enabled=false\n")),
             Code::NoFenceDevice => Statements(two!("property stonith-enabled=true\n")),
+            Code::UnfitDevice => {
+                Statements("primitive f stonith:fence_virsh params ip=10.0.0.1 missing_as_off=1\n")
+            }
             Code::NodeWithoutFencing => Statements(two!(
                 "primitive f stonith:fence_ipmilan params ip=10.0.0.1 pcmk_host_list=n1\n"
             )),

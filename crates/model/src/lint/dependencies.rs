@@ -298,7 +298,7 @@ impl Linter<'_> {
             return;
         }
         let is_opt_in = self
-            .cluster_option(&["symmetric-cluster"])
+            .cluster_option("symmetric-cluster")
             .is_some_and(|(value, _)| is_true(&value) == Some(false));
         let has_patterns = self.configuration.constraints.iter().any(|constraint| {
             matches!(constraint, Constraint::Location(c) if c.pattern.is_some() || !c.sets.is_empty())

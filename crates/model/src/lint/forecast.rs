@@ -68,7 +68,7 @@ impl Linter<'_> {
     /// Which stops fence the node, and after how long.
     fn stops_that_fence(&mut self, default: u64) {
         let is_off = self
-            .cluster_option(&["stonith-enabled", "fencing-enabled"])
+            .cluster_option("stonith-enabled")
             .is_some_and(|(value, _)| is_true(&value) == Some(false));
         // A device that is stopped is not asked, nor is a template.
         let has_device = self.views.iter().any(|view| {

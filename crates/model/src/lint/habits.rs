@@ -294,7 +294,7 @@ impl Linter<'_> {
             }
         }
         if let Some((_, id)) = self
-            .cluster_option(&["maintenance-mode"])
+            .cluster_option("maintenance-mode")
             .filter(|(value, _)| is_true(value) == Some(true))
         {
             found.push(

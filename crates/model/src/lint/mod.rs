@@ -16,6 +16,7 @@ mod orders;
 mod patterns;
 mod places;
 mod protection;
+mod settings;
 mod structure;
 mod values;
 mod view;
@@ -114,6 +115,7 @@ fn lint_at(
     linter.nodes();
     linter.values();
     linter.options();
+    linter.settings();
     linter.patterns();
     linter.protection();
     linter.operations();
@@ -313,15 +315,8 @@ impl<'a> Linter<'a> {
     }
 
     /// The value of a cluster option under any of its names, with the pair's id.
-    fn cluster_option(&self, names: &[&str]) -> Option<(String, Option<&'a str>)> {
-        let configuration = self.configuration;
-        let sets = configuration
-            .options
-            .iter()
-            .filter(|set| set.rule.is_none());
-        let pair = sets
-            .flat_map(|set| &set.pairs)
-            .find(|pair| names.contains(&pair.name.as_str()))?;
-        Some((pair.value.clone().unwrap_or_default(), pair.id.as_deref()))
+    fn cluster_option(&self, name: &str) -> Option<(String, Option<&'a str>)> {
+        let said = self.configuration.option(name)?;
+        Some((said.value.to_owned(), said.pair.id.as_deref()))
     }
 }

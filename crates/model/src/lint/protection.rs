@@ -7,12 +7,10 @@ use crate::diag::{Code, Diagnostic, Severity, Span};
 use crate::metadata::is_true;
 
 /// Both names of the option that switches fencing.
-const FENCING_ENABLED: &[&str] = &["stonith-enabled", "fencing-enabled"];
-
 impl Linter<'_> {
     pub(super) fn protection(&mut self) {
         let members = self.servers().len();
-        let fencing = self.cluster_option(FENCING_ENABLED);
+        let fencing = self.cluster_option("stonith-enabled");
         let runs_something = self
             .views
             .iter()
@@ -62,7 +60,7 @@ impl Linter<'_> {
         if members == 2 && !is_off && !has_third {
             self.quorum_of_two(fencing.is_some());
         }
-        if let Some((value, id)) = self.cluster_option(&["no-quorum-policy"])
+        if let Some((value, id)) = self.cluster_option("no-quorum-policy")
             && value == "ignore"
         {
             let span = id.and_then(|id| self.spans.get(id, ""));
@@ -84,7 +82,7 @@ impl Linter<'_> {
     fn fencing_off(&mut self, span: Option<Span>, is_pair: bool) {
         let diagnostic = if is_pair {
             // Only the confirmed fencing of the other one would stand in for its vote.
-            let policy = self.cluster_option(&["no-quorum-policy"]);
+            let policy = self.cluster_option("no-quorum-policy");
             let label = match policy.as_ref().map(|(value, _)| value.as_str()) {
                 Some("freeze" | "ignore") => {
                     "when one is lost, the other has no quorum to take over with"
@@ -135,7 +133,7 @@ impl Linter<'_> {
     }
 
     fn quorum_of_two(&mut self, fencing_is_said: bool) {
-        if self.cluster_option(&["no-quorum-policy"]).is_some() || fencing_is_said {
+        if self.cluster_option("no-quorum-policy").is_some() || fencing_is_said {
             return;
         }
         let diagnostic = Diagnostic::new(
@@ -253,6 +251,11 @@ fn targets(view: &View<'_>) -> (Vec<String>, bool) {
     for name in ["pcmk_host_list", "hostlist", "hostname", "hosts"] {
         if let Some(value) = view.parameter(name).and_then(|pair| pair.value.as_deref()) {
             let words = value.split(|c: char| c.is_whitespace() || c == ',' || c == ';');
+            // `external/libvirt` takes a node's domain after a colon.
+            let words = words.map(|word| match word.split_once(':') {
+                Some((node, _)) if name == "hostlist" => node,
+                _ => word,
+            });
             targets.extend(words.filter(|word| !word.is_empty()).map(str::to_owned));
         }
     }

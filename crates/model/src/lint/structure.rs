@@ -134,9 +134,7 @@ impl Linter<'_> {
             .resource_defaults
             .iter()
             .flat_map(|set| &set.pairs);
-        let old = self
-            .cluster_option(&["default-resource-stickiness"])
-            .is_some();
+        let old = self.cluster_option("default-resource-stickiness").is_some();
         if old
             || defaults
                 .clone()

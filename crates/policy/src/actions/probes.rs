@@ -42,7 +42,19 @@ impl World<'_> {
         let found = names.get(id);
         found
             .or_else(|| names.get(crate::facts::failcount_base(id)))
-            .copied()
+            .map(|wanted| wanted.may_run)
+    }
+
+    /// Whether the caller does not trust what its history says of it there.
+    fn is_outdated(&self, r: RscIx, n: NodeIx) -> bool {
+        let rsc = &self.rscs[r];
+        // The result has to end up in the history that is meant, or it would be asked for again and again.
+        let name = match rsc.unique {
+            true => rsc.id.as_str(),
+            false => crate::facts::failcount_base(&rsc.id),
+        };
+        let wanted = self.to_probe.get(&n).and_then(|names| names.get(name));
+        wanted.is_some_and(|wanted| wanted.is_outdated)
     }
 
     /// Whether a part of it may be running there, and has to be looked for wherever it is allowed.
@@ -137,7 +149,8 @@ impl World<'_> {
         if rsc.container.is_some() && !rsc.remote_connection {
             return false;
         }
-        if rsc.removed || self.known_by_peer(r, n) {
+        let is_known = self.is_known(r, n) || self.known_by_peer(r, n);
+        if rsc.removed || is_known && !self.is_outdated(r, n) {
             return false;
         }
         let to_probe = self.to_probe(r, n);
@@ -199,7 +212,7 @@ impl World<'_> {
     }
 
     fn probe_primitive(&mut self, r: RscIx, n: NodeIx) -> bool {
-        if self.is_known(r, n) || !self.probe_wanted(r, n) {
+        if !self.probe_wanted(r, n) {
             return false;
         }
         let probe = self.action(r, Task::Monitor, 0, Some(n), false);

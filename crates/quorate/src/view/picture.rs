@@ -213,10 +213,7 @@ impl Picture {
                 .map(|t| t.running.clone())
                 .unwrap_or_default(),
             is_maintenance: is_true(state.option("maintenance-mode")),
-            is_unprotected: state
-                .option("stonith-enabled")
-                .or_else(|| state.option("fencing-enabled"))
-                .is_some_and(|v| !quorate_core::document::is_true(v)),
+            is_unprotected: !quorate_core::facts::is_fencing_enabled(state),
             nodes,
         }
     }

@@ -95,17 +95,20 @@ fn a_ban_holds_for_whatever_a_clone_multiplies() {
 #[test]
 fn the_only_instance_of_a_clone_is_as_exclusive_as_a_primitive() {
     let alone = "primitive db ocf:sim:Database meta is-managed=false op monitor interval=10s";
-    let text = unfenced(&cloned("clone-max=1"));
-    let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
-    cluster.elect_node("n2");
-    cluster.run(3_000);
-    applies(&mut cluster, &unfenced(alone));
-    hears_no_more(&mut cluster, "n1");
-    is_lost(&mut cluster, "n1");
-    applies(&mut cluster, &text);
-    cluster.run(400_000);
-    assert_eq!(cluster.active_on("n1"), ["db"]);
-    assert!(elsewhere(&cluster).is_empty());
+    let by_default = cloned("interleave=true") + "\nrsc_defaults clone-max=1";
+    for single in [cloned("clone-max=1"), by_default] {
+        let text = unfenced(&single);
+        let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
+        cluster.elect_node("n2");
+        cluster.run(3_000);
+        applies(&mut cluster, &unfenced(alone));
+        hears_no_more(&mut cluster, "n1");
+        is_lost(&mut cluster, "n1");
+        applies(&mut cluster, &text);
+        cluster.run(400_000);
+        assert_eq!(cluster.active_on("n1"), ["db"]);
+        assert!(elsewhere(&cluster).is_empty(), "{single}");
+    }
 }
 
 #[test]
@@ -128,7 +131,8 @@ fn instances_have_numbers_where_the_scheduler_gives_them_some() {
     );
     let script =
         format!("primitive {CLONED} lsb:web\nclone each {CLONED} meta globally-unique=true");
-    for (text, id) in [(by_default, "db"), (script, CLONED)] {
+    let twice = cloned("1: globally-unique=false meta 9: globally-unique=true");
+    for (text, id) in [(by_default, "db"), (script, CLONED), (twice, "db")] {
         let cluster = running(&text);
         let active = cluster.active_on("n2");
         let is_numbered = crate::orders::numbering(&cluster.state().configuration, id).is_some();
@@ -165,4 +169,15 @@ fn a_cleanup_of_all_forgets_the_failures_of_numbered_instances() {
     );
     cluster.run(5_000);
     assert_eq!(cluster.active_on("n1"), ["db:0"]);
+}
+
+/// Both weighed the same, and on a split the standby had the primary powered off.
+#[test]
+fn a_promoted_instance_with_a_priority_outweighs_the_other_one() {
+    let cluster = running(&format!(
+        "primitive {CLONED} ocf:sim:Process\nclone all {CLONED} meta promotable=true priority=5\n\
+         location top all role=Promoted 100: n2"
+    ));
+    let weight = |node: &str| crate::weight::of_node(cluster.state(), &node.into());
+    assert!(weight("n2") > weight("n1"));
 }

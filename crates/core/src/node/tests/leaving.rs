@@ -1,6 +1,7 @@
-//! A node goes while something runs there, or an operator has moved something by hand. The harness fails on a second owner.
+//! A node goes while something runs there, also what an operator has moved there by hand. The harness fails on a second owner.
 
 use super::finds::{GROUP, silent};
+use super::handiwork::{moves_by_hand, running};
 use super::unfenced::{applies, elsewhere, hears_no_more, is_lost, maintenance, with};
 use super::*;
 use crate::admin::Switch;
@@ -20,20 +21,6 @@ fn led_by_n2() -> Cluster {
     cluster.elect_node("n2");
     cluster.run(3_000);
     cluster
-}
-
-/// Three nodes with this configuration; n2 leads.
-fn running(text: &str) -> Cluster {
-    let mut cluster = Cluster::new(&["n1", "n2", "n3"], text);
-    cluster.elect_node("n2");
-    cluster.run(3_000);
-    cluster
-}
-
-/// An operator moves all that runs on n1 to n3.
-fn moves_by_hand(cluster: &mut Cluster) {
-    let moved = std::mem::take(&mut cluster.hosts.get_mut("n1").expect("n1").active);
-    cluster.hosts.get_mut("n3").expect("n3").active = moved;
 }
 
 #[test]
@@ -117,75 +104,4 @@ fn a_connection_that_was_refused_long_ago_says_nothing_of_a_loss() {
     is_lost(&mut cluster, "n1");
     cluster.run(400_000);
     assert!(!elsewhere(&cluster).is_empty());
-}
-
-/// Its monitor had missed it where it was, and nobody had looked where it is.
-#[test]
-fn what_was_moved_by_hand_is_found_when_it_is_the_clusters_again() {
-    let text = format!("primitive db ocf:sim:Database op monitor interval=10s\n{NO_DEVICES}\n");
-    let alone = text.replace("op monitor", "meta is-managed=false op monitor");
-    let rests =
-        format!("{text}node n1 attributes maintenance=on\nnode n3 attributes maintenance=on\n");
-    for meanwhile in [alone, rests] {
-        let mut cluster = running(&text);
-        applies(&mut cluster, &meanwhile);
-        moves_by_hand(&mut cluster);
-        cluster.run(15_000);
-        applies(&mut cluster, &text);
-        cluster.run(30_000);
-        let active = ["n1", "n2", "n3"].map(|node| cluster.active_on(node));
-        assert_eq!(active.concat(), ["db"], "{meanwhile}");
-    }
-}
-
-/// One node's maintenance is ended after the other one's.
-#[test]
-fn what_was_moved_away_from_a_node_in_maintenance_is_found_where_it_is() {
-    let mut cluster = led_by_n2();
-    applies(
-        &mut cluster,
-        &format!("{GROUP}node n1 attributes maintenance=on\n"),
-    );
-    moves_by_hand(&mut cluster);
-    applies(&mut cluster, GROUP);
-    cluster.run(30_000);
-    let active = ["n1", "n2", "n3"].map(|node| cluster.active_on(node));
-    assert_eq!(active.concat(), ["address", "db", "fs"]);
-}
-
-/// It had not looked since, and found it dead when it was running well elsewhere.
-#[test]
-fn the_monitor_of_what_was_moved_by_hand_ends() {
-    let text = format!(
-        "primitive db ocf:sim:Database meta resource-stickiness=1 op monitor interval=60s\n{NO_DEVICES}\n"
-    );
-    let mut cluster = running(&text);
-    applies(&mut cluster, &text.replace("meta", "meta is-managed=false"));
-    moves_by_hand(&mut cluster);
-    applies(&mut cluster, &text);
-    cluster.run(130_000);
-    assert_eq!(
-        cluster.count("db stop n3"),
-        0,
-        "{}",
-        cluster.trace.join("\n")
-    );
-}
-
-#[test]
-fn the_end_of_one_nodes_maintenance_forgives_nothing_on_another() {
-    let text = format!(
-        "primitive db ocf:sim:Database op monitor interval=10s on-fail=standby\nlocation l db 100: n1\n{NO_DEVICES}\n"
-    );
-    let mut cluster = running(&text);
-    cluster.hosts.get_mut("n1").expect("n1").active.clear();
-    cluster.run(15_000);
-    assert_eq!(cluster.active_on("n2"), ["db"]);
-    applies(
-        &mut cluster,
-        &format!("{text}node n2 attributes maintenance=on\n"),
-    );
-    applies(&mut cluster, &text);
-    cluster.run(15_000);
-    assert_eq!(cluster.active_on("n2"), ["db"]);
 }

@@ -189,6 +189,21 @@ fn the_maintenance_that_a_nodes_statement_has_is_ended_as_well() {
     assert!(rest.ends_with("resources are looked after again"), "{rest}");
 }
 
+/// Only plans went by it: the watchdog reset a host that was left alone.
+#[test]
+fn no_maintenance_is_taken_that_ends_with_a_boot() {
+    let mut cluster = super::handiwork::running(GROUP);
+    let request = Request::Attribute {
+        node: "n1".into(),
+        name: "maintenance".to_owned(),
+        access: Access::Set("true".to_owned()),
+        lifetime: Lifetime::Reboot,
+        who: "root".to_owned(),
+    };
+    let reply = cluster.ask("n2", request);
+    assert!(matches!(reply, Some(Response::Refused { .. })), "{reply:?}");
+}
+
 /// The switch that carries the heartbeats is rebooted; one of the two had the other one powered off.
 #[test]
 fn in_a_pair_nobody_is_fenced_and_what_runs_goes_on() {

@@ -507,3 +507,12 @@ fn nobody_is_removed_while_another_one_is_being_switched_off() {
         "{reply:?}"
     );
 }
+
+/// The scheduler waited for a connection to it, and had it offline for ever.
+#[test]
+fn a_member_that_was_a_remote_node_of_pacemaker_runs_resources() {
+    let text = format!(
+        "node n3:remote\nprimitive db ocf:sim:Database\nlocation l db 100: n3\n{NO_DEVICES}\n"
+    );
+    assert_eq!(super::handiwork::running(&text).active_on("n3"), ["db"]);
+}

@@ -1,0 +1,65 @@
+//! What is known of particular fence agents (fence-agents 4.12, cluster-glue 1.0), from what they do with `off` and `status`.
+
+use crate::metadata::is_true;
+
+/// The parameters that say which nodes a device can fence. One that has none of them counts as everybody's.
+pub const TARGETS: [&str; 6] = [
+    "pcmk_host_list",
+    "pcmk_host_map",
+    "hostlist",
+    "hostname",
+    "port",
+    "plug",
+];
+
+/// Why a device cannot do its work as it is configured.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Unfit {
+    /// What would happen.
+    pub why: &'static str,
+    /// What to do instead.
+    pub help: &'static str,
+    /// It would call a machine off that runs: it is never asked.
+    pub would_lie: bool,
+}
+
+/// What is wrong with a device of this agent (`fence_sbd`, `external/ssh`) whose parameters `value` tells.
+pub fn unfit<'p>(agent: &str, value: impl Fn(&str) -> Option<&'p str>) -> Option<Unfit> {
+    let has_any = |names: &[&str]| names.iter().any(|name| value(name).is_some());
+    let missing_is_off = value("missing_as_off")
+        .and_then(is_true)
+        .unwrap_or(agent == "fence_zvmip");
+    let (why, help, would_lie) = match agent {
+        "fence_sbd" => (
+            "it reads \"off\" as soon as the message is on the disk, while the machine may run until its watchdog ends it",
+            "use a device that switches power, or let every server arm its watchdog: Quorate then needs no shared disk for that",
+            true,
+        ),
+        _ if missing_is_off && !has_any(&TARGETS) => (
+            "with `missing_as_off` it calls every machine off that it does not know, and it is not asked for its list first",
+            "name its nodes: pcmk_host_list, or pcmk_host_map",
+            true,
+        ),
+        "fence_scsi" if !has_any(&["key", "corosync_cmap_path"]) => (
+            "without `key` it asks Corosync for one, and there is none: no node would be let in, or shut out",
+            "define one device for each node, with that node's own `key` and pcmk_host_list",
+            false,
+        ),
+        "external/ssh" | "external/hetzner" if !has_any(&["pcmk_off_action"]) => (
+            "it can only reset a machine, and a fencing begins with `off`: each one would fail",
+            "use a device that switches power; or take a reset for it: pcmk_off_action=reboot pcmk_reboot_action=off",
+            false,
+        ),
+        "fence_kdump" => (
+            "it has no `status`, so its word cannot be read back: its level fails, and the next one switches the machine off during its dump",
+            "leave it out; `pcmk_delay_base` of the next device gives a dump time, and puts off every recovery by as much",
+            false,
+        ),
+        _ => return None,
+    };
+    Some(Unfit {
+        why,
+        help,
+        would_lie,
+    })
+}
