@@ -464,7 +464,7 @@ fn nor_on_top_of_a_group_of_which_that_is_a_member() {
 /// Each instance waits for the one on its node: the point at which that instance of the group begins was blocked, and its members were not.
 #[test]
 fn nor_is_an_instance_of_an_interleaved_group_started_on_top_of_it() {
-    let text = "primitive base ocf:x:D op monitor interval=4s on-fail=block\nclone bases base\n\
+    let text = "primitive base ocf:x:D meta is-managed=false\nclone bases base\n\
                 primitive one ocf:x:D\nprimitive two ocf:x:D\ngroup both one two\nclone all both meta interleave=true\n\
                 order o Mandatory: bases all\n";
     for (last, rc, starts) in [("failed", 1, 0), ("start", 0, 1)] {
