@@ -11,7 +11,8 @@ use crate::{devices, facts};
 
 use super::Node;
 
-/// What operators had said when the log wrote this node's loss down. Where a snapshot tells of the loss, what that says has to do.
+/// What operators had said when the log wrote this node's loss down. Where a snapshot tells of the loss, what that says has to do, unless it
+/// leaves alone what the others count on being stopped: then what this node had heard before it.
 pub(super) struct GivenUp {
     /// Tells this loss from others, Unix milliseconds.
     lost_wall_ms: i64,
@@ -21,27 +22,37 @@ pub(super) struct GivenUp {
 }
 
 impl Node {
-    /// An entry about this node was applied, or a snapshot.
-    pub(super) fn note_own_presence(&mut self) {
-        let state = &self.state;
-        let Some(own) = state.node(&self.name) else {
+    /// An entry about this node was applied, or a snapshot has replaced the state `before`.
+    pub(super) fn note_own_presence(&mut self, before: Option<&ClusterState>) {
+        let Some(own) = self.state.node(&self.name) else {
             return;
         };
-        let is_counted_on =
-            || !facts::is_fencing_enabled(state) || devices::levels(state, &self.name).is_empty();
-        let is_known = |then: &GivenUp| then.lost_wall_ms == own.since_wall_ms;
-        match own.presence {
-            Presence::Lost if !self.given_up.as_ref().is_some_and(is_known) => {
-                self.given_up = is_counted_on().then(|| GivenUp {
-                    lost_wall_ms: own.since_wall_ms,
-                    configuration: state.configuration.clone(),
-                    tickets: state.tickets.clone(),
-                    attributes: own.permanent.clone(),
-                });
-            }
-            Presence::Lost | Presence::Expired => {}
-            _ => self.given_up = None,
+        let is_spared = |id: &str| {
+            let is_known = own.runs_on || own.left_alone.iter().any(|alone| alone == id);
+            !is_known && facts::is_left_alone(&self.state, &self.name, id)
+        };
+        let heard = before.filter(|it| {
+            it.boot(&self.name) == self.incarnation.boot && it.held_by(&self.name).any(is_spared)
+        });
+        let is_news = match (own.presence, &self.given_up) {
+            (Presence::Lost, Some(then)) => then.lost_wall_ms != own.since_wall_ms,
+            (Presence::Lost, None) => true,
+            (Presence::Expired, then) => then.is_none() && heard.is_some(),
+            _ => return self.given_up = None,
+        };
+        if !is_news {
+            return;
         }
+        let is_counted_on = !facts::is_fencing_enabled(&self.state)
+            || devices::levels(&self.state, &self.name).is_empty();
+        let then = heard.unwrap_or(&self.state);
+        let attributes = then.node(&self.name).map(|it| it.permanent.clone());
+        self.given_up = is_counted_on.then(|| GivenUp {
+            lost_wall_ms: own.since_wall_ms,
+            configuration: then.configuration.clone(),
+            tickets: then.tickets.clone(),
+            attributes: attributes.unwrap_or_default(),
+        });
     }
 
     /// The state by which it decides what it leaves running without a lease.

@@ -167,10 +167,10 @@ impl Node {
             Restored::Genesis(genesis) => apply::genesis(&self.cluster, self.lineage, &genesis),
             Restored::State(bytes) => match ClusterState::decode_at(self.speaks, &bytes) {
                 Ok(state) => {
-                    self.state = state;
+                    let before = std::mem::replace(&mut self.state, state);
                     self.recorded_in_snapshot(out);
                     self.ended_in_snapshot();
-                    self.note_own_presence();
+                    self.note_own_presence(Some(&before));
                     self.refresh_settings();
                     self.show_soon();
                     return;
@@ -297,7 +297,7 @@ impl Node {
                     .recorded(incarnation.session, *upto, next, out);
             }
             if matches!(change, Change::Node(node) if *node == self.name) {
-                self.note_own_presence();
+                self.note_own_presence(None);
             }
             if let Change::Fencing(node) = change {
                 if let Some(record) = self.state.fencing.back()

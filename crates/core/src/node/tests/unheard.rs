@@ -54,6 +54,24 @@ fn a_maintenance_after_its_loss_keeps_no_node_from_stopping() {
     assert_eq!(elsewhere(&cluster), ALL);
 }
 
+/// It was far behind, and left running what the others took for stopped.
+#[test]
+fn nor_does_one_of_which_the_same_snapshot_tells_as_of_the_loss() {
+    let mut cluster = with("");
+    cluster.slow.insert("db stop".to_owned(), 10_000);
+    hears_no_more(&mut cluster, "n1");
+    is_lost(&mut cluster, "n1");
+    cluster.run(5_000);
+    maintenance(&mut cluster, Switch::On);
+    let (index, bytes) = (cluster.state().applied, cluster.state().encode());
+    let state = Restored::State(bytes);
+    cluster.inject("n1", EngineOutput::Restore { index, state });
+    cluster.run(400_000);
+    maintenance(&mut cluster, Switch::Off);
+    cluster.run(10_000);
+    assert_eq!(elsewhere(&cluster), ALL);
+}
+
 #[test]
 fn what_a_lost_ticket_has_frozen_stays_although_that_ends_unheard() {
     let free = format!("{GROUP}{UNFENCED}");
