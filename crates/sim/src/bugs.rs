@@ -1,5 +1,7 @@
 //! `sim --bugs`: puts bugs into the core, one at a time, and tells after how many seeds a checker finds each.
 
+#[cfg(not(feature = "seeded-bugs"))]
+use crate::Found;
 use crate::Sim;
 
 /// A seeded bug, and what found it.
@@ -43,7 +45,7 @@ pub fn json(all: &[Bitten], first: u64) -> serde_json::Value {
 
 #[cfg(not(feature = "seeded-bugs"))]
 impl Sim {
-    pub fn find_bugs(&self) -> Vec<Bitten> {
+    pub fn find_bugs(&self, _: &std::sync::Mutex<Found>) -> Vec<Bitten> {
         eprintln!("this simulator was built without the feature seeded-bugs");
         Vec::new()
     }
@@ -63,6 +65,7 @@ mod search {
     use quorate_sim::world::run;
 
     use super::{Bite, Bitten, Sim};
+    use crate::Found;
 
     impl Bite {
         fn with(self, earlier: Option<Self>) -> Self {
@@ -83,8 +86,9 @@ mod search {
     impl Sim {
         /// Puts each bug into the core and looks after how many seeds a checker finds it.
         ///
-        /// Each seed runs without any bug first: only those whose places it came by can change anything in it.
-        pub fn find_bugs(&self) -> Vec<Bitten> {
+        /// Each seed runs without any bug first: only those whose places it came by can change anything in it. Those runs count
+        /// in `plain` like any other.
+        pub fn find_bugs(&self, plain: &Mutex<Found>) -> Vec<Bitten> {
             let wanted: Vec<_> = seeded::ALL
                 .into_iter()
                 .filter(|(name, _)| self.bug.is_empty() || self.bug.iter().any(|only| only == name))
@@ -117,11 +121,13 @@ mod search {
                             return;
                         }
                         seeded::choose(None);
-                        if let Some((violation, _)) = play(seed).violation {
-                            eprintln!(
-                                "seed {seed}, without any bug: {}: {}",
-                                violation.checker, violation.what
-                            );
+                        let outcome = play(seed);
+                        let is_violated = outcome.violation.is_some();
+                        if seed >= self.seeds.1 || self.fresh.is_some() {
+                            let plain = plain.lock();
+                            plain.expect("no thread panics while it holds it").add(seed, outcome);
+                        }
+                        if is_violated {
                             continue;
                         }
                         let asked = |place: &usize| seeded::was_asked(wanted[*place].1);

@@ -297,22 +297,22 @@ impl Sim {
             drop(working);
             watch(&over, &begun_seeds);
         });
-        let found = found
-            .into_inner()
-            .expect("no thread panics while it holds it");
-        let seconds = begun.elapsed().as_secs_f64().max(0.001);
         let bugs = if self.bugs {
-            self.find_bugs()
+            self.find_bugs(&found)
         } else {
             Vec::new()
         };
+        let seconds = begun.elapsed().as_secs_f64().max(0.001);
+        let found = found
+            .into_inner()
+            .expect("no thread panics while it holds it");
         if found.seeds == 0 && !self.with.is_empty() {
             eprintln!(
                 "error: none of these seeds draws that; see what they draw with: cargo xtask sim draws"
             );
             return ExitCode::from(2);
         }
-        self.report(&found, (range.1 - range.0, seconds), &bugs);
+        self.report(&found, (found.seeds.max(range.1 - range.0), seconds), &bugs);
         // Without the feature there are none to be found: that proves nothing either.
         let all_found =
             !self.bugs || !bugs.is_empty() && bugs.iter().all(|(_, bite)| bite.is_some());
