@@ -123,11 +123,18 @@ fn fuzz(program: &Path, target: &str, seconds: u64) -> io::Result<bool> {
         "services" => vec!["examples/galera".into(), "examples/rabbitmq".into()],
         _ => vec![place("seeds")],
     };
+    // From nothing no fuzzer finds its way to a signature or a schema.
+    if let Some(missing) = seeds.iter().find(|seeds| !seeds.is_dir()) {
+        let place = missing.display();
+        return Err(io::Error::other(format!(
+            "{target} has no seeds: put a valid input into {place}"
+        )));
+    }
     fs::create_dir_all(&corpus)?;
     fs::create_dir_all(&artifacts)?;
     let status = Command::new(program)
         .arg(corpus)
-        .args(seeds.iter().filter(|seeds| seeds.is_dir()))
+        .args(&seeds)
         .arg(format!("-artifact_prefix={}/", artifacts.display()))
         .arg(format!("-max_total_time={seconds}"))
         .args(["-verbosity=0", "-print_final_stats=1"])
