@@ -69,6 +69,7 @@ impl Histories {
     /// Takes the histories back from an information base that nobody needs any more.
     pub fn keep(&mut self, state: &ClusterState, nodes: Vec<NodeState>) {
         self.nodes.clear();
+        let to_look_at = state.to_look_at();
         for node in nodes {
             let name = NodeName(node.uname);
             let Some(status) = state.nodes.get(&name) else {
@@ -79,7 +80,8 @@ impl Histories {
             let is_open = |id: &String| {
                 let nodes = state.holders.get(id);
                 let holder = nodes.and_then(|nodes| nodes.get(&name));
-                holder.is_some_and(|holder| holder.is_open) || state.needs_look(&name, id)
+                holder.is_some_and(|holder| holder.is_open)
+                    || to_look_at.contains(&(&name, id.as_str()))
             };
             let pairs = status.resources.iter().filter_map(|(id, record)| {
                 let history = written.next_if(|history| history.id == *id)?;
@@ -197,9 +199,10 @@ pub fn cib_for_plan(
     wall_ms: i64,
     earlier: &mut Histories,
 ) -> Cib {
+    let to_look_at = state.to_look_at();
     let is_open = |node: &NodeName, resource: &str| {
         let is_it = |(at, what): &(NodeName, String)| at == node && what == resource;
-        state.needs_look(node, resource) && !under_way.iter().any(is_it)
+        to_look_at.contains(&(node, resource)) && !under_way.iter().any(is_it)
     };
     let mut settled = std::borrow::Cow::Borrowed(state);
     for (name, node) in &state.nodes {

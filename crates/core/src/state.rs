@@ -112,6 +112,9 @@ pub struct ClusterState {
     #[n(24)]
     #[cbor(default)]
     pub detections: VecDeque<EarlierDetection>,
+    /// No history has a step of a live migration with a later time than this, Unix milliseconds.
+    #[n(25)]
+    pub migrated_wall_ms: Option<i64>,
     /// What could not be decoded or applied: the state is not to be acted upon any more.
     #[n(16)]
     pub broken: Option<String>,
@@ -805,21 +808,24 @@ impl ClusterState {
         (may_act && nodes.contains_key(source)).then_some(source)
     }
 
-    /// Whether nobody knows what became of it there, and a look would tell. Of a live migration that is its source first: a look there waits
-    /// for `migrate_to`, and ends the doubt also where that was never begun.
+    /// The nodes and resources of which nobody knows what became of it there, and a look would tell. Of a live migration that is its source
+    /// first: a look there waits for `migrate_to`, and ends the doubt also where that was never begun.
+    ///
+    /// All at once: whether one is a source takes a walk through all holders of the resource, and a clone has a thousand.
     #[must_use]
-    pub fn needs_look(&self, node: &NodeName, resource: &str) -> bool {
-        let mut holders = self.holders_of(resource);
-        holders.any(|(at, holder)| {
-            let sender = holder
-                .source
-                .as_ref()
-                .and_then(|_| self.sender(at, resource));
-            match sender {
-                Some(source) => source == node && self.is_online(source),
-                None => at == node && holder.is_open,
+    pub fn to_look_at(&self) -> BTreeSet<(&NodeName, &str)> {
+        let mut found = BTreeSet::new();
+        for (resource, nodes) in &self.holders {
+            for (at, holder) in nodes {
+                let source = holder.source.as_ref();
+                let place = match source.and_then(|_| self.sender(at, resource)) {
+                    Some(source) => self.is_online(source).then_some(source),
+                    None => holder.is_open.then_some(at),
+                };
+                found.extend(place.map(|node| (node, resource.as_str())));
             }
-        })
+        }
+        found
     }
 
     fn is_online(&self, node: &NodeName) -> bool {

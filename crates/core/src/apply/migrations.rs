@@ -24,8 +24,9 @@ pub(super) fn source_has_spoken(state: &mut ClusterState, node: &NodeName, repor
     let applied = state.applied;
     let holders = state.holders.get_mut(&report.resource).into_iter();
     for target in holders.flat_map(BTreeMap::values_mut) {
-        let is_after = report.action == target.action || Some(ordered) > ordered_in(&target.action);
-        if is_after && target.awaited_source(applied) == Some(node) {
+        let is_after =
+            || report.action == target.action || Some(ordered) > ordered_in(&target.action);
+        if target.awaited_source(applied) == Some(node) && is_after() {
             (target.is_source_done, target.index) = (true, applied);
         }
     }
@@ -60,6 +61,9 @@ fn was_early(report: &Report) -> bool {
 /// What other nodes have done of a migration with this one came before this result. The scheduler tells that by the nodes' wall clocks: a failure
 /// by one that was ahead would count as the last word until that time has come, and each start would be stopped again as a second copy.
 pub(super) fn are_earlier(state: &mut ClusterState, node: &NodeName, report: &Report) {
+    if report.operation.starts_with("migrate_") {
+        state.migrated_wall_ms = state.migrated_wall_ms.max(Some(report.wall_ms));
+    }
     let is_compared = match report.operation.as_str() {
         "start" | "stop" | "migrate_to" | "migrate_from" => true,
         "monitor" => report.interval_ms == 0 && report.result.outcome == Outcome::Exited(7),
@@ -70,6 +74,10 @@ pub(super) fn are_earlier(state: &mut ClusterState, node: &NodeName, report: &Re
     }
     // It counts whole seconds.
     let latest_ms = report.wall_ms.saturating_sub(1_000);
+    // Or each result would cost a walk through all nodes.
+    if state.migrated_wall_ms <= Some(latest_ms) {
+        return;
+    }
     let is_too_late = |known: &OpRecord| {
         known.operation.starts_with("migrate_")
             && known.changed_wall_ms > latest_ms

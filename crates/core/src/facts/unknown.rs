@@ -33,13 +33,15 @@ pub fn to_probe(state: &ClusterState, under_way: &[(NodeName, String)]) -> Vec<T
         may_run,
         is_outdated: false,
     };
+    let to_look_at = state.to_look_at();
     let mut found = Vec::new();
     for (resource, nodes) in &state.holders {
         for node in nodes.keys() {
             let is_under_way = under_way
                 .iter()
                 .any(|(at, what)| at == node && what == resource);
-            let is_unknown = state.needs_look(node, resource) || says_nothing(node, resource);
+            let is_unknown =
+                to_look_at.contains(&(node, resource.as_str())) || says_nothing(node, resource);
             if is_unknown && !is_under_way && is_there(node) {
                 found.push(wanted(node, resource, true));
             }
