@@ -71,6 +71,16 @@ fn the_monitor_of_what_was_moved_by_hand_ends() {
     );
 }
 
+/// A node's maintenance begins and ends; `text` is the configuration without it.
+fn rests_for_a_moment(cluster: &mut Cluster, text: &str, node: &str) {
+    applies(
+        cluster,
+        &format!("{text}node {node} attributes maintenance=on\n"),
+    );
+    applies(cluster, text);
+    cluster.run(15_000);
+}
+
 #[test]
 fn the_end_of_one_nodes_maintenance_forgives_nothing_on_another() {
     let text = format!(
@@ -80,12 +90,7 @@ fn the_end_of_one_nodes_maintenance_forgives_nothing_on_another() {
     cluster.hosts.get_mut("n1").expect("n1").active.clear();
     cluster.run(15_000);
     assert_eq!(cluster.active_on("n2"), ["db"]);
-    applies(
-        &mut cluster,
-        &format!("{text}node n2 attributes maintenance=on\n"),
-    );
-    applies(&mut cluster, &text);
-    cluster.run(15_000);
+    rests_for_a_moment(&mut cluster, &text, "n2");
     assert_eq!(cluster.active_on("n2"), ["db"]);
 }
 
@@ -97,12 +102,7 @@ fn nor_does_it_start_an_instance_that_is_blocked_on_another() {
     let mut cluster = running(&text);
     cluster.hosts.get_mut("n3").expect("n3").active.clear();
     cluster.run(15_000);
-    applies(
-        &mut cluster,
-        &format!("{text}node n1 attributes maintenance=on\n"),
-    );
-    applies(&mut cluster, &text);
-    cluster.run(15_000);
+    rests_for_a_moment(&mut cluster, &text, "n1");
     assert!(cluster.active_on("n3").is_empty());
 }
 
