@@ -16,7 +16,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::entry::Report;
-use crate::event::{AgentCall, AgentResult, Effect, LogLevel, NOT_RUNNING, Outcome, PROMOTED};
+use crate::event::{AgentCall, AgentResult, Effect, LogLevel, NOT_RUNNING, Outcome};
 use crate::ids::{Incarnation, Millis, NodeName, Now, RunId, Term};
 use crate::message::{Message, NodeInventory, Order, OrderKind};
 use crate::outbox::{Outbox, To};
@@ -404,16 +404,9 @@ impl Executor {
 
     fn enqueue(&mut self, order: Order, now: Now, out: &mut Outbox) {
         let resource = order.call.resource.clone();
-        match order.call.action.as_str() {
-            "stop" | "migrate_to" => {
-                self.cancel_all(&resource, out, |_| true);
-                self.end_left_look(&resource, out);
-            }
-            // They would find the role gone, and count that as a failure.
-            "demote" => self.cancel_all(&resource, out, |monitor| monitor.expected_rc == PROMOTED),
-            // Or the greater one. The plan may not know of a monitor that was ordered a moment ago.
-            "promote" => self.cancel_all(&resource, out, |monitor| monitor.expected_rc == 0),
-            _ => {}
+        self.interrupt_monitors_for(&order, out);
+        if matches!(order.call.action.as_str(), "stop" | "migrate_to") {
+            self.end_left_look(&resource, out);
         }
         let queue = self.queues.entry(resource.clone()).or_default();
         if queue.len() >= QUEUE_MAX {
@@ -447,6 +440,10 @@ impl Executor {
             self.next_of(resource, now, out);
             return;
         }
+        // Only now: an order that waits may never begin, and the log counts on these until it has ended.
+        self.cancel_all(resource, out, |monitor| {
+            monitors::is_ended_by(monitor, &order)
+        });
         let mut call = self.running.call_for(&mut order);
         self.running.save(out);
         if let Some(rc) = self.registration(&order, out) {

@@ -1,10 +1,10 @@
 //! What an earlier session of the daemon left behind: runs that go on, results that nobody took, runs of which
 //! nothing is known.
 
-use super::{Executor, PROMOTED, Purpose, Recurring, Run, ends, is_look, monitors};
+use super::{Executor, Purpose, Recurring, Run, ends, is_look, monitors};
 use crate::apply::undegraded;
 use crate::entry::FailureWeight;
-use crate::event::{AgentCall, AgentResult, Effect, FoundRun, Outcome};
+use crate::event::{AgentCall, AgentResult, Effect, FoundRun, Outcome, PROMOTED};
 use crate::ids::{Now, RunId, Term};
 use crate::message::{Order, OrderKind};
 use crate::outbox::Outbox;

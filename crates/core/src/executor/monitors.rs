@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::{Executor, Purpose, Recurring, encode, exited};
 use crate::apply::{is_failure, rc_and_status};
 use crate::entry::{FailureWeight, Report};
-use crate::event::{AgentResult, Effect, Outcome};
-use crate::ids::Now;
+use crate::event::{AgentResult, Effect, Outcome, PROMOTED};
+use crate::ids::{Now, RunId};
 use crate::message::{Order, OrderKind};
 use crate::orders::is_local;
 use crate::outbox::Outbox;
@@ -20,6 +20,18 @@ pub(super) const UNTOLD: (i32, i32) = (i32::MIN, 0);
 
 /// Resources whose last change is remembered at most.
 pub(super) const CHANGED_MAX: usize = 10_000;
+
+/// Whether a monitor would take the work of this order for its resource for a failure.
+pub(super) fn is_ended_by(monitor: &Order, order: &Order) -> bool {
+    match order.call.action.as_str() {
+        "stop" | "migrate_to" => true,
+        // It would find the role gone.
+        "demote" => monitor.expected_rc == PROMOTED,
+        // Or the greater one. The plan may not know of a monitor that was ordered a moment ago.
+        "promote" => monitor.expected_rc == 0,
+        _ => false,
+    }
+}
 
 impl Executor {
     /// A monitor that was ordered before the last change of its resource, and comes after it: by another link, or since it had to
@@ -155,9 +167,26 @@ impl Executor {
                 value: None,
             });
         }
-        if let Some(run) = monitor.run
-            && let Some(known) = self.runs.get_mut(&run)
-        {
+        if let Some(run) = monitor.run {
+            self.discard(run, out);
+        }
+    }
+
+    /// An order does not wait for the run of a monitor that it will end. Should it never begin, that monitor is due still.
+    pub(super) fn interrupt_monitors_for(&mut self, order: &Order, out: &mut Outbox) {
+        let run = self
+            .recurring
+            .values_mut()
+            .filter(|it| it.order.call.resource == order.call.resource)
+            .filter(|it| is_ended_by(&it.order, order))
+            .find_map(|it| it.run.take());
+        if let Some(run) = run {
+            self.discard(run, out);
+        }
+    }
+
+    fn discard(&mut self, run: RunId, out: &mut Outbox) {
+        if let Some(known) = self.runs.get_mut(&run) {
             known.purpose = Purpose::Discarded;
             out.effect(Effect::KillAgent(run));
         }

@@ -123,6 +123,8 @@ fn a_change_of_the_role_ends_the_monitor_of_the_other_one() {
             executor.order(monitor, Lease::Valid, NOW, &mut out);
         }
         executor.order(order("3.2.1", change), Lease::Valid, NOW, &mut out);
+        let (look, _) = runs(&out).remove(0);
+        executor.done(look, result(Outcome::Exited(8)), NOW, &mut out);
         let monitors: Vec<&String> = executor.recurring.keys().collect();
         assert_eq!(monitors, [left]);
     }

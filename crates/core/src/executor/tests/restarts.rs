@@ -81,6 +81,55 @@ fn a_monitor_that_was_ended_is_told_of_after_a_restart() {
     assert!(!left.any(|key| key.contains("3.2.1")), "{remembered:?}");
 }
 
+/// Seed 1798291658858: the daemon ended while the stop waited for a run, the next plan had no stop, and nobody watched the database again.
+#[test]
+fn a_monitor_outlasts_a_stop_that_never_began() {
+    let monitor = Order {
+        kind: OrderKind::Recurring,
+        key: "db_monitor_3000".to_owned(),
+        ..order("3.1.1", "monitor")
+    };
+    for waits in [true, false] {
+        let mut remembered = BTreeMap::new();
+        let mut executor = restarted(&[]);
+        ended(&mut executor, monitor.clone(), 0, &mut remembered);
+        let mut out = Outbox::default();
+        if waits {
+            executor.order(order("3.2.1", "reload"), Lease::Valid, NOW, &mut out);
+        }
+        executor.order(order("3.2.2", "stop"), Lease::Valid, NOW, &mut out);
+        remember(&out, &mut remembered);
+        let next = restarted_with(remembered);
+        assert_eq!(next.monitored_resources().count(), usize::from(waits));
+    }
+}
+
+#[test]
+fn a_monitor_goes_on_when_a_promotion_that_waited_for_it_has_no_lease() {
+    let monitor = Order {
+        kind: OrderKind::Recurring,
+        key: "db_monitor_3000".to_owned(),
+        ..order("3.1.1", "monitor")
+    };
+    let mut executor = restarted(&[]);
+    let mut out = Outbox::default();
+    executor.order(monitor, Lease::Valid, NOW, &mut out);
+    let (run, _) = runs(&out).remove(0);
+    let promote = Order {
+        kind: OrderKind::Begin,
+        ..order("3.2.1", "promote")
+    };
+    executor.order(promote, Lease::Valid, NOW, &mut out);
+    let kills = |effect: &Effect| matches!(effect, Effect::KillAgent(it) if *it == run);
+    assert!(out.effects.iter().any(kills));
+    executor.set_lease(Lease::Expired);
+    let mut out = Outbox::default();
+    executor.done(run, result(Outcome::Exited(1)), NOW, &mut out);
+    let actions: Vec<String> = runs(&out).into_iter().map(|(_, it)| it).collect();
+    assert_eq!(actions, ["monitor"]);
+    assert!(executor.is_reported(), "how a killed run ends is no news");
+}
+
 #[test]
 fn what_the_log_has_already_is_no_news_after_a_restart() {
     let mut executor = restarted(&[order("3.1.2", "stop")]);
