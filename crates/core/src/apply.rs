@@ -361,6 +361,7 @@ fn configure(
     let guarded: Vec<NodeName> = state.nodes.keys().filter(is_guarded).cloned().collect();
     let to_hands = hands::LeftToHands::of(state);
     let before = std::mem::replace(&mut state.configuration, crate::document::derive(&text));
+    histories::name_orphans(state, &before);
     unheard::ended(state, index, &before);
     unheard::timeouts_end(state, index, before, wall_ms);
     for name in guarded {

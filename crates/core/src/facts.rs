@@ -28,6 +28,7 @@ pub use alone::{
     left_alone_where, left_running, resting_nodes, runs_on, tells_promoted, unwatched,
     what_is_left_running, why_left_alone,
 };
+pub(crate) use unknown::record_of;
 pub use unknown::{probes_all, to_probe};
 pub use witness::takes_part;
 

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use quorate_model::cib::Configuration;
+
 use crate::ids::{NodeName, base};
 use crate::shared::Shared;
 use crate::state::{ClusterState, Presence, ResourceRecord};
@@ -67,6 +69,31 @@ pub(super) fn forget(
     let known = status.resources.get_mut(id);
     if known.is_some_and(|record| !stays(id, record)) {
         status.resources.remove(id);
+    }
+}
+
+/// What is held, had its history forgotten, and is configured no more before anybody has looked: only the configuration `before` still names
+/// its agent. With that it counts as running, and is stopped (`facts::cib_for_plan`).
+pub(super) fn name_orphans(state: &mut ClusterState, before: &Configuration) {
+    let configured = configured(state);
+    let orphans = state
+        .holders
+        .iter_mut()
+        .filter(|(id, _)| !configured.has(id));
+    for (id, nodes) in orphans {
+        for (node, holder) in nodes {
+            let status = state.nodes.get_mut(node);
+            let Some(status) = status.filter(|it| it.presence == Presence::Online) else {
+                continue;
+            };
+            let known = status.resources.get(id);
+            if known.is_none_or(|it| it.agent.is_empty())
+                && let Some(record) = facts::record_of(before, id)
+            {
+                status.resources.insert(id.clone(), record.into());
+                holder.is_open = true;
+            }
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! What has to be looked at because the cluster itself does not go by what it knew.
 
+use quorate_model::cib::Configuration;
 use quorate_policy::ToProbe;
 
 use crate::ids::{NodeName, base};
@@ -93,20 +94,22 @@ pub(super) fn forgotten_on_lost(state: &ClusterState) -> Vec<(&NodeName, &str, R
         }) {
             // What was about to arrive by a live migration runs where it came from.
             let is_arriving = state.holders[id][name].source.is_some();
-            let base = base(id);
-            let own = state.configuration.primitives().find(|own| own.id == base);
-            found.extend(own.filter(|_| !is_arriving).map(|own| {
-                let own =
-                    view::template(&state.configuration, own.template.as_deref()).unwrap_or(own);
-                let record = ResourceRecord {
-                    class: own.class.clone().unwrap_or_default(),
-                    provider: own.provider.clone(),
-                    agent: own.agent.clone().unwrap_or_default(),
-                    ..ResourceRecord::default()
-                };
-                (name, id, record)
-            }));
+            let record = record_of(&state.configuration, id).filter(|_| !is_arriving);
+            found.extend(record.map(|record| (name, id, record)));
         }
     }
     found
+}
+
+/// A record without a history that names this instance's agent.
+pub(crate) fn record_of(configuration: &Configuration, id: &str) -> Option<ResourceRecord> {
+    let base = base(id);
+    let own = configuration.primitives().find(|own| own.id == base)?;
+    let own = view::template(configuration, own.template.as_deref()).unwrap_or(own);
+    Some(ResourceRecord {
+        class: own.class.clone().unwrap_or_default(),
+        provider: own.provider.clone(),
+        agent: own.agent.clone().unwrap_or_default(),
+        ..ResourceRecord::default()
+    })
 }
