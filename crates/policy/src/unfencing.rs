@@ -72,7 +72,9 @@ impl World<'_> {
     pub(crate) fn device_changed(&mut self, device: RscIx, n: NodeIx, why: &str) {
         let node = &self.nodes[n];
         let ready = node.online && !node.unclean && !node.shutdown;
-        if self.have_unfencing && self.rscs[device].fence_device && ready {
+        // Pacemaker does so for any device: a board's new address would restart all that runs where that board is watched from.
+        let is_meant = || !self.own_rules || self.unfencing_devices().contains(&device);
+        if self.have_unfencing && self.rscs[device].fence_device && ready && is_meant() {
             self.fence_op(n, Some("on"), false, Some(why), false);
         }
     }
@@ -135,6 +137,31 @@ mod tests {
     #[test]
     fn a_new_password_alone_unfences_nothing() {
         assert!(!plan("fence_san", "new").contains("Fencing alpha (on)"));
+    }
+
+    /// Simulator seed 1798291659973.
+    #[test]
+    fn by_own_rules_a_change_of_a_device_that_lets_nobody_in_unfences_nothing() {
+        let board = r#"<primitive id="board" class="stonith" type="fence_new"/></resources>"#;
+        let ran = r#"<lrm_resource id="board" class="stonith" type="fence_old">
+<lrm_rsc_op id="board_last_0" operation="start" operation_key="board_start_0" call-id="7" rc-code="0"
+ op-status="0" interval="0" transition-key="1:1:0:a" transition-magic="0:0;1:1:0:a"/></lrm_resource></lrm_resources>"#;
+        let text = cluster("fence_san", "old")
+            .replace("</resources>", board)
+            .replace("</lrm_resources>", ran);
+        let cib = quorate_model::xml::read::read(&text).expect("a valid CIB");
+        for own_rules in [false, true] {
+            let options = crate::Options {
+                now: 1_700_000_600,
+                own_rules,
+                ..crate::Options::default()
+            };
+            let actions = crate::schedule(&cib, &options).actions;
+            let unfences = actions
+                .iter()
+                .any(|it| it.kind == crate::plan::ActionKind::Unfence);
+            assert_eq!(unfences, !own_rules);
+        }
     }
 
     #[test]
