@@ -14,6 +14,8 @@ const ON_ITS_WAY: Time = 15 * SECOND;
 /// A machine has power so long after an operator was told so, after the last device that was asked about it has answered, and after
 /// the last fault that befell another machine.
 const POWER_TIME: Time = 8 * SECOND;
+/// So long a leader waits for a node that it has never met, before it has that rebooted (`dc-deadtime`).
+const DEAD_TIME: Time = 20 * SECOND;
 
 impl World<'_> {
     /// Somebody asks for something. What it may take back does not count from now on: nobody knows when it is done.
@@ -97,10 +99,23 @@ impl World<'_> {
         self.refresh_disturbed();
         let others = self.truth.hosts().filter(|other| *other != host);
         // Who loses its power while it has a device switch this one on leaves that to the others, or to its own return.
-        let disturbed = others.map(|other| self.truth.machines[other.0].disturbed);
+        let disturbed: Vec<Time> = others
+            .map(|other| self.truth.machines[other.0].disturbed)
+            .collect();
         let rack = &self.racks[host.0];
         // "Is being powered off, and is powered on after that": with a slow device that takes longer.
-        let due = rack.devices_until.max(disturbed.max().unwrap_or(0)) + POWER_TIME;
+        let mut due = disturbed
+            .iter()
+            .copied()
+            .fold(rack.devices_until, Time::max)
+            + POWER_TIME;
+        // Seed 1798299893497: it may be that no daemon is left that has met it.
+        if rack
+            .fenced
+            .is_some_and(|off| disturbed.iter().all(|at| *at > off))
+        {
+            due += DEAD_TIME;
+        }
         if due > self.now() {
             return self.queue.push(due, Happening::HasPower { host, powers });
         }
