@@ -26,6 +26,8 @@ pub(super) enum After {
     Seized,
     /// The caller wants to know.
     Note,
+    /// A next start applies the log up to this entry.
+    Kept(u64),
 }
 
 #[derive(Debug)]
@@ -91,7 +93,28 @@ impl Consensus {
                 }
             }
             After::Note => out.push(Out::Noted(id)),
+            After::Kept(index) => self.unkept.retain(|other| *other > index),
         }
+    }
+
+    /// A next start must apply this entry too, which has just been applied: the commit index does not wait for the next write.
+    pub fn keep(&mut self, index: u64, out: &mut Vec<Out>) {
+        if let Some(node) = self.node.as_ref().filter(|_| self.is_commit_unsaved) {
+            let operations = vec![saved::put_hard(node.store().hard_state())];
+            self.is_commit_unsaved = false;
+            self.batch(operations, Vec::new(), out);
+        }
+        if let Some(last) = self.batches.back_mut() {
+            last.work.push(After::Kept(index));
+            self.unkept.push(index);
+        }
+    }
+
+    /// The last entry that others may count on as applied here: none that is to be kept and is not yet.
+    #[must_use]
+    pub fn applied_for_others(&self) -> u64 {
+        let unkept = self.unkept.first();
+        unkept.map_or(self.applied, |index| index.saturating_sub(1))
     }
 
     fn change_is_durable(&mut self, id: BatchId, out: &mut Vec<Out>) {

@@ -109,6 +109,8 @@ pub struct Consensus {
     durable_term: u64,
     /// The commit index in memory is newer than the one on disk.
     is_commit_unsaved: bool,
+    /// Applied entries that a next start must apply too, and would not yet; in order.
+    unkept: Vec<u64>,
     /// R6: the only voter waits for the others' word before it leads.
     is_held_back: bool,
     rng: Rng,
@@ -216,6 +218,7 @@ impl Consensus {
             configuration_batch: None,
             durable_term,
             is_commit_unsaved: false,
+            unkept: Vec::new(),
             is_held_back: false,
             rng,
             jitter,

@@ -169,6 +169,9 @@ pub enum EngineInput {
         /// Its content.
         value: Vec<u8>,
     },
+    /// Others will count on this node's going by that entry, which it has just applied, also when its daemon starts anew and reaches nobody.
+    /// They hear that it is applied only when that is sure.
+    Keep(LogIndex),
     /// Timers or weights changed.
     Settings(Settings),
     /// Where this node listens, `host:port` for each link: its settings may have changed since the log was told.

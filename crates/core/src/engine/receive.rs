@@ -234,6 +234,7 @@ impl Engine {
             .filter(|_| !self.contacts.is_lost(from))
             // Whose power was read as off has been given up, and what it held runs elsewhere: it must begin nothing more.
             .filter(|_| self.ended.get(from).is_none_or(|(ended, _)| *ended != boot));
+        let applied = self.consensus.applied_for_others();
         let answer = Answer {
             nonce: probe.nonce,
             follows_term: if follows { role.term } else { 0 },
@@ -241,9 +242,9 @@ impl Engine {
             speaks: self.life.speaks,
             leader: self.leader_for(from, id, probe),
             addresses: self.moved_to().filter(|_| role.leader == id),
-            applied: self.consensus.applied(),
+            applied,
             writing_ms: self.writing_ms(),
-            applied_term: self.consensus.log().term_at(self.consensus.applied()),
+            applied_term: self.consensus.log().term_at(applied),
         };
         self.send(from, Some(link), Body::Answer(answer));
     }

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 
 use quorate_model::cib::Configuration;
 
+use crate::apply::Change;
+use crate::engine::EngineInput;
 use crate::state::{ClusterState, Presence, TicketRecord};
 use crate::{devices, facts};
 
@@ -22,6 +24,21 @@ pub(super) struct GivenUp {
 }
 
 impl Node {
+    /// Whether no device would end it, so that the others count on what it does by itself.
+    fn is_counted_on(&self) -> bool {
+        !facts::is_fencing_enabled(&self.state)
+            || devices::levels(&self.state, &self.name).is_empty()
+    }
+
+    /// An entry was applied. If that may have ended a maintenance, or anything else that spares a resource, a daemon that starts anew must
+    /// not go back behind it (`apply/unheard.rs`).
+    pub(super) fn keep_what_was_heard(&mut self, changes: &[Change]) {
+        let is_said = |change: &Change| matches!(change, Change::Configuration | Change::Status);
+        if changes.iter().any(is_said) && self.is_counted_on() {
+            self.engine_step(EngineInput::Keep(self.state.applied));
+        }
+    }
+
     /// An entry about this node was applied, or a snapshot has replaced the state `before`.
     pub(super) fn note_own_presence(&mut self, before: Option<&ClusterState>) {
         let Some(own) = self.state.node(&self.name) else {
@@ -43,11 +60,9 @@ impl Node {
         if !is_news {
             return;
         }
-        let is_counted_on = !facts::is_fencing_enabled(&self.state)
-            || devices::levels(&self.state, &self.name).is_empty();
         let then = heard.unwrap_or(&self.state);
         let attributes = then.node(&self.name).map(|it| it.permanent.clone());
-        self.given_up = is_counted_on.then(|| GivenUp {
+        self.given_up = self.is_counted_on().then(|| GivenUp {
             lost_wall_ms: own.since_wall_ms,
             configuration: then.configuration.clone(),
             tickets: then.tickets.clone(),

@@ -3,7 +3,7 @@
 use super::*;
 use crate::engine::tests::cluster::names;
 use crate::engine::{Blocked, Engine, EngineInput, EngineStart, MemberRole};
-use crate::ids::{Boot, Incarnation, Lineage, NodeName, Session};
+use crate::ids::{Boot, Incarnation, Lineage, LogIndex, NodeName, Session};
 use crate::level::Level;
 use crate::store::{Saved, StoreError};
 
@@ -268,4 +268,27 @@ fn nobody_is_forced_to_go_on_while_a_snapshot_is_being_written() {
     assert!(!force(98));
     assert!(force(99));
     assert!(cluster.has_state(&behind, &1_000_u32.to_be_bytes()));
+}
+
+/// The commit index waited for the next write: a daemon that started anew, cut off, went by a maintenance whose end it had told of.
+#[test]
+fn what_is_to_be_kept_is_told_of_only_when_a_next_start_applies_it() {
+    let mut cluster = Cluster::started(3, 930);
+    let leader = cluster.wait_leader();
+    let other = names(3).into_iter().find(|name| *name != leader).unwrap();
+    cluster.commit(&leader, b"the end of a maintenance");
+    cluster.converge();
+    let index = LogIndex(cluster.nodes[&other].applied);
+    let has_told = |cluster: &Cluster| cluster.engine(&leader.0).applied_by(&other) >= Some(index);
+    cluster.hung.insert(other.clone());
+    cluster.step(&other, EngineInput::Keep(index));
+    cluster.run(1_000);
+    assert!(!has_told(&cluster));
+    cluster.hung.clear();
+    cluster.run_until("its word", 5_000, has_told);
+    cluster.isolate(&other);
+    cluster.stop(&other);
+    cluster.start_daemon(&other);
+    cluster.run(1_000);
+    assert!(cluster.has_state(&other, b"the end of a maintenance"));
 }

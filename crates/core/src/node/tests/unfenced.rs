@@ -523,3 +523,17 @@ fn a_lost_node_may_go_by_its_own_detection_time() {
     cluster.run(100);
     assert_eq!(cluster.state().nodes[&node].detection_ms, DETECTION_MS);
 }
+
+/// Where a device would end it nobody counts on what it has heard: that is not worth a write.
+#[test]
+fn the_end_of_a_maintenance_is_kept_where_nobody_fences() {
+    let fenced = Cluster::new(&["n1", "n2", "w"], super::attempts::DATABASE);
+    for (mut cluster, is_kept) in [(with(""), true), (fenced, false)] {
+        cluster.run(1_000);
+        maintenance(&mut cluster, Switch::On);
+        maintenance(&mut cluster, Switch::Off);
+        let end = cluster.state().changes.back().expect("just made").index;
+        let kept = cluster.count(&format!("n1 keeps entry {end}."));
+        assert_eq!(kept, usize::from(is_kept));
+    }
+}
