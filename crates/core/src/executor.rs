@@ -440,13 +440,10 @@ impl Executor {
             self.next_of(resource, now, out);
             return;
         }
-        // Only now: an order that waits may never begin, and the log counts on these until it has ended.
-        self.cancel_all(resource, out, |monitor| {
-            monitors::is_ended_by(monitor, &order)
-        });
         let mut call = self.running.call_for(&mut order);
         self.running.save(out);
         if let Some(rc) = self.registration(&order, out) {
+            self.end_monitors_for(&order, out);
             self.report(&order, exited(rc), now);
             self.send_pending(now, out);
             self.next_of(resource, now, out);
@@ -466,6 +463,8 @@ impl Executor {
             // It runs a second time.
             out.effect(Effect::Remember { key, value: None });
         }
+        // No sooner: until a next session would know of the order it may never begin, and the log counts on them.
+        self.end_monitors_for(&order, out);
         self.run(call, Purpose::Order(Box::new(order)), out);
     }
 

@@ -82,8 +82,7 @@ pub(super) fn name_orphans(state: &mut ClusterState, before: &Configuration) {
         .filter(|(id, _)| !configured.has(id));
     for (id, nodes) in orphans {
         for (node, holder) in nodes {
-            let status = state.nodes.get_mut(node);
-            let Some(status) = status.filter(|it| it.presence == Presence::Online) else {
+            let Some(status) = state.nodes.get_mut(node) else {
                 continue;
             };
             let known = status.resources.get(id);

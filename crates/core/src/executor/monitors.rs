@@ -22,7 +22,7 @@ pub(super) const UNTOLD: (i32, i32) = (i32::MIN, 0);
 pub(super) const CHANGED_MAX: usize = 10_000;
 
 /// Whether a monitor would take the work of this order for its resource for a failure.
-pub(super) fn is_ended_by(monitor: &Order, order: &Order) -> bool {
+fn is_ended_by(monitor: &Order, order: &Order) -> bool {
     match order.call.action.as_str() {
         "stop" | "migrate_to" => true,
         // It would find the role gone.
@@ -183,6 +183,10 @@ impl Executor {
         if let Some(run) = run {
             self.discard(run, out);
         }
+    }
+
+    pub(super) fn end_monitors_for(&mut self, order: &Order, out: &mut Outbox) {
+        self.cancel_all(&order.call.resource, out, |it| is_ended_by(it, order));
     }
 
     fn discard(&mut self, run: RunId, out: &mut Outbox) {

@@ -123,34 +123,30 @@ fn what_is_deleted_while_it_starts_is_stopped() {
 /// Seed 1798291657354: a cleanup came just before, and nothing was left to tell that it runs.
 #[test]
 fn so_is_what_is_deleted_before_it_was_looked_at_anew() {
-    let mut state = looked_at();
-    says(&mut state, &starts());
-    state
-        .holders
-        .values_mut()
-        .flat_map(|it| it.values_mut())
-        .for_each(|it| it.is_open = false);
-    let (who, wall_ms) = (String::new, 0);
-    let what = vec![(NODE.into(), None)];
-    says(
-        &mut state,
-        &Entry::Forget {
-            what,
+    for meanwhile in [Presence::Online, Presence::Lost] {
+        let mut state = looked_at();
+        says(&mut state, &starts());
+        let holders = state.holders.values_mut().flat_map(|it| it.values_mut());
+        holders.for_each(|it| it.is_open = false);
+        let (who, wall_ms) = (String::new, 0);
+        let cleanup = Entry::Forget {
+            what: vec![(NODE.into(), None)],
             who: who(),
             wall_ms,
-        },
-    );
-    let text = "property stonith-enabled=false\n".to_owned();
-    says(
-        &mut state,
-        &Entry::Configure {
+        };
+        let text = "property stonith-enabled=false\n".to_owned();
+        let deletion = Entry::Configure {
             text,
             based_on: 1,
             who: who(),
             wall_ms,
-        },
-    );
-    assert_eq!(stops(&state), 1);
+        };
+        for (entry, then) in [(cleanup, meanwhile), (deletion, Presence::Online)] {
+            says(&mut state, &entry);
+            state.nodes.get_mut(NODE).expect("founded it").presence = then;
+        }
+        assert_eq!(stops(&state), 1, "{meanwhile:?}");
+    }
 }
 
 /// Seed 4197: what one plan had believed of it was taken over by the next.

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use quorate_model::cib::Configuration;
 
-use crate::apply::Change;
 use crate::engine::EngineInput;
 use crate::state::{ClusterState, Presence, TicketRecord};
 use crate::{devices, facts};
@@ -32,10 +31,15 @@ impl Node {
 
     /// An entry was applied. If that may have ended a maintenance, or anything else that spares a resource, a daemon that starts anew must
     /// not go back behind it (`apply/unheard.rs`).
-    pub(super) fn keep_what_was_heard(&mut self, changes: &[Change]) {
-        let is_said = |change: &Change| matches!(change, Change::Configuration | Change::Status);
-        if changes.iter().any(is_said) && self.is_counted_on() {
-            self.engine_step(EngineInput::Keep(self.state.applied));
+    pub(super) fn keep_what_was_heard(&mut self) {
+        let (state, index) = (&self.state, self.state.applied);
+        let is_said = state.changes.back().is_some_and(|it| it.index == index)
+            || state.rested_at == index
+            || state
+                .node(&self.name)
+                .is_some_and(|own| own.unblocked_at == index);
+        if is_said && self.is_counted_on() {
+            self.engine_step(EngineInput::Keep(index));
         }
     }
 

@@ -239,7 +239,7 @@ impl Node {
                 "The log holds an entry that this version does not know: it decides nothing any more; upgrade it.",
             );
         }
-        self.keep_what_was_heard(&changes);
+        self.keep_what_was_heard();
         self.spread(&changes, is_own, out);
         self.alerts(payload, out);
         let Some(Purpose::Answer { request, text }) = purpose else {

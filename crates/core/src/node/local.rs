@@ -223,10 +223,22 @@ impl Node {
         held
     }
 
-    /// What was begun here and has no history: its result is not there yet, or the log has forgotten all of this boot.
+    /// What was begun or found here and has no history: its result is not there yet; the log has forgotten all of this boot; or an earlier
+    /// session had applied more of the log than this one has yet, while others count on the stops.
     fn unlogged_runs(&self) -> impl Iterator<Item = &AgentCall> {
-        let forgotten = self.is_cast_out().then(|| self.executor.runs_with());
-        self.executor.begun().chain(forgotten.into_iter().flatten())
+        let is_cast_out = self.is_cast_out();
+        let own = self.state.node(&self.name);
+        let may_be_behind = own.is_some_and(|own| own.incarnation != self.incarnation)
+            && self.is_succeeded_unfenced();
+        let is_held = |id: &str| {
+            let nodes = self.state.holders.get(id);
+            nodes.is_some_and(|nodes| nodes.contains_key(&self.name))
+        };
+        let forgotten = self
+            .executor
+            .runs_with()
+            .filter(move |call| is_cast_out || may_be_behind && !is_held(&call.resource));
+        self.executor.begun().chain(forgotten)
     }
 
     /// A pair whose other half is being fenced, or was left alone without fencing, goes on: losing the

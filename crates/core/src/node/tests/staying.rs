@@ -126,6 +126,23 @@ fn a_daemon_that_dies_again_and_again_stops_what_it_runs_in_time() {
     assert_eq!(elsewhere(&cluster), ["address", "db", "fs"]);
 }
 
+/// The entry that tells of the find was applied by the session before, and the disk did not know yet that it is committed.
+#[test]
+fn a_restarted_daemon_stops_what_it_had_found_running() {
+    let text = format!("primitive db ocf:sim:Database meta resource-stickiness=1\n{UNFENCED}");
+    let mut cluster = super::handiwork::running(UNFENCED);
+    let n1 = cluster.hosts.get_mut("n1").expect("n1");
+    n1.active.insert("db".to_owned());
+    let known = n1.applied + 1;
+    applies(&mut cluster, &text);
+    cluster.run(1_000);
+    assert_eq!(cluster.state().held_by(&"n1".into()).count(), 1);
+    is_cut_off(&mut cluster);
+    cluster.restart_cut_off("n1", known);
+    cluster.run(400_000);
+    assert_eq!(elsewhere(&cluster), ["db"]);
+}
+
 /// What it had waited in an earlier silence does not count: it is about to get a lease.
 #[test]
 fn a_restarted_daemon_that_had_a_lease_waits_for_the_next_one() {
