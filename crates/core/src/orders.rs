@@ -67,7 +67,7 @@ fn is_unique(configuration: &Configuration, clone: &CloneResource) -> bool {
 
 /// It has one instance at most, whichever of its rules hold.
 fn is_single(configuration: &Configuration, clone: &CloneResource) -> bool {
-    let own = view::strongest_first(configuration, &clone.sets);
+    let own = view::meta_in_order(configuration, &clone.sets);
     for set in own.into_iter().chain(view::all_defaults(configuration)) {
         match document::value(set, "clone-max").map(quorate_policy::score::parse) {
             Some(1) if set.rule.is_none() => return true,
@@ -83,7 +83,7 @@ fn meta<'c>(
     clone: &'c CloneResource,
     name: &str,
 ) -> Option<&'c str> {
-    let own = view::strongest_first(configuration, &clone.sets);
+    let own = view::meta_in_order(configuration, &clone.sets);
     let mut sets = own.into_iter().chain(view::defaults(configuration));
     sets.find_map(|set| document::value(set, name))
 }

@@ -149,7 +149,7 @@ pub(crate) fn defaults(configuration: &Configuration) -> impl Iterator<Item = &A
 }
 
 /// The meta attribute sets among those of one element, in the order in which the scheduler asks them.
-pub(crate) fn strongest_first<'c>(
+pub(crate) fn meta_in_order<'c>(
     configuration: &'c Configuration,
     sets: impl IntoIterator<Item = &'c AttributeSet>,
 ) -> Vec<&'c AttributeSet> {
@@ -158,7 +158,7 @@ pub(crate) fn strongest_first<'c>(
 
 /// The defaults of resources, with or without a rule, in that order.
 pub(crate) fn all_defaults(configuration: &Configuration) -> Vec<&AttributeSet> {
-    strongest_first(configuration, &configuration.resource_defaults)
+    meta_in_order(configuration, &configuration.resource_defaults)
 }
 
 /// The template that a primitive is made of, if any.
@@ -211,16 +211,16 @@ fn any_sets_of<'a>(
 ) -> Vec<&'a AttributeSet> {
     let template = member.template.as_deref().and_then(|id| templates.get(id));
     let of_template = template.into_iter().flat_map(|template| &template.sets);
-    let mut sets = strongest_first(configuration, of_template.chain(&member.sets));
+    let mut sets = meta_in_order(configuration, of_template.chain(&member.sets));
     match resource {
-        Resource::Group(group) => sets.extend(strongest_first(configuration, &group.sets)),
+        Resource::Group(group) => sets.extend(meta_in_order(configuration, &group.sets)),
         Resource::Clone(clone) => {
             if let CloneChild::Group(group) = &clone.child {
-                sets.extend(strongest_first(configuration, &group.sets));
+                sets.extend(meta_in_order(configuration, &group.sets));
             }
-            sets.extend(strongest_first(configuration, &clone.sets));
+            sets.extend(meta_in_order(configuration, &clone.sets));
         }
-        Resource::Bundle(bundle) => sets.extend(strongest_first(configuration, &bundle.sets)),
+        Resource::Bundle(bundle) => sets.extend(meta_in_order(configuration, &bundle.sets)),
         Resource::Primitive(_) | Resource::Template(_) => {}
     }
     sets

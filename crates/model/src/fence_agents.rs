@@ -63,3 +63,30 @@ pub fn unfit<'p>(agent: &str, value: impl Fn(&str) -> Option<&'p str>) -> Option
         would_lie,
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `None`: nothing is wrong with it; else whether it would lie.
+    fn verdict(agent: &str, given: &[&str]) -> Option<bool> {
+        let value = |name: &str| given.contains(&name).then_some("1");
+        unfit(agent, value).map(|unfit| unfit.would_lie)
+    }
+
+    #[test]
+    fn a_device_is_unfit_unless_its_parameters_make_up_for_it() {
+        for (agent, would_lie, remedy) in [
+            ("fence_zvmip", true, "pcmk_host_map"),
+            ("fence_scsi", false, "key"),
+            ("external/ssh", false, "pcmk_off_action"),
+        ] {
+            assert_eq!(verdict(agent, &[]), Some(would_lie), "{agent}");
+            assert_eq!(verdict(agent, &[remedy]), None, "{agent}");
+        }
+        assert_eq!(verdict("fence_sbd", &["pcmk_host_list"]), Some(true));
+        assert_eq!(verdict("fence_kdump", &["pcmk_host_list"]), Some(false));
+        assert_eq!(verdict("fence_ipmilan", &[]), None);
+        assert_eq!(verdict("fence_ipmilan", &["missing_as_off"]), Some(true));
+    }
+}

@@ -25,7 +25,8 @@ fn what_was_moved_by_hand_is_found_when_it_is_the_clusters_again() {
     let alone = text.replace("op monitor", "meta is-managed=false op monitor");
     let rests =
         format!("{text}node n1 attributes maintenance=on\nnode n3 attributes maintenance=on\n");
-    for meanwhile in [alone, rests] {
+    let maintained = text.replace("op monitor", "meta maintenance=true op monitor");
+    for meanwhile in [alone, maintained, rests] {
         let mut cluster = running(&text);
         applies(&mut cluster, &meanwhile);
         moves_by_hand(&mut cluster);
