@@ -73,8 +73,8 @@ pub fn operations<'s>(state: &'s ClusterState, node: &NodeName) -> Vec<(&'s str,
             operations.push((resource, "migrate_to"));
         }
         // After a cleanup the node looks at it before it stops it.
-        let status = state.node(node);
-        if status.is_none_or(|status| !status.resources.contains_key(resource)) {
+        let record = state.node(node).and_then(|it| it.resources.get(resource));
+        if record.is_none_or(|record| record.operations.is_empty()) {
             operations.push((resource, "monitor"));
         }
         operations.extend([(resource, "demote"), (resource, "stop")]);

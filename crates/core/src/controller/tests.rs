@@ -259,7 +259,11 @@ fn a_lost_node_is_given_the_time_to_stop_everything() {
         let nodes = BTreeMap::from([(lost.clone(), holder)]);
         state.holders.insert(resource.to_owned(), nodes);
         let status = state.nodes.entry(lost.clone()).or_default();
-        status.resources.entry(resource.to_owned()).or_default();
+        let record = status.resources.entry(resource.to_owned()).or_default();
+        record
+            .operations
+            .entry(format!("{resource}_last_0"))
+            .or_default();
     }
     // One that was just starting starts first.
     let expected = 240_000 + 50_000 + 30_000;
@@ -269,6 +273,11 @@ fn a_lost_node_is_given_the_time_to_stop_everything() {
     // What was cleaned up is looked at before that.
     if let Some(status) = state.nodes.get_mut(&lost) {
         status.resources.remove("fs");
+    }
+    assert_eq!(stop_time(&state), expected + 30_000);
+    // Also where a record names its agent, since it was deleted after that.
+    if let Some(status) = state.nodes.get_mut(&lost) {
+        status.resources.entry("fs".to_owned()).or_default();
     }
     assert_eq!(stop_time(&state), expected + 30_000);
 }

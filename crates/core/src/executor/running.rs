@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 
 use crate::event::{AgentCall, AgentResult, Effect, NOT_RUNNING, Outcome};
+use crate::facts::cannot_look;
 use crate::message::{Order, OrderKind};
 use crate::outbox::Outbox;
 
@@ -133,6 +134,8 @@ impl Running {
             }
             // It may be running as before.
             "monitor" if is_blind(result.outcome) => {}
+            // Nor is it taken to run where it never did, as in the log.
+            "monitor" if matches!(result.outcome, Outcome::Exited(rc) if cannot_look(rc)) => {}
             "monitor" if !self.calls.contains_key(&call.resource) => self.remember(call),
             _ => {}
         }

@@ -24,7 +24,7 @@ pub(super) struct GivenUp {
 
 impl Node {
     /// Whether no device would end it, so that the others count on what it does by itself.
-    fn is_counted_on(&self) -> bool {
+    pub(super) fn is_counted_on(&self) -> bool {
         !facts::is_fencing_enabled(&self.state)
             || devices::levels(&self.state, &self.name).is_empty()
     }

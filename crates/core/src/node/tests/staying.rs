@@ -129,18 +129,36 @@ fn a_daemon_that_dies_again_and_again_stops_what_it_runs_in_time() {
 /// The entry that tells of the find was applied by the session before, and the disk did not know yet that it is committed.
 #[test]
 fn a_restarted_daemon_stops_what_it_had_found_running() {
-    let text = format!("primitive db ocf:sim:Database meta resource-stickiness=1\n{UNFENCED}");
-    let mut cluster = super::handiwork::running(UNFENCED);
-    let n1 = cluster.hosts.get_mut("n1").expect("n1");
-    n1.active.insert("db".to_owned());
-    let known = n1.applied + 1;
-    applies(&mut cluster, &text);
+    for without in [UNFENCED, NO_DEVICES] {
+        let text = format!("primitive db ocf:sim:Database meta resource-stickiness=1\n{without}");
+        let mut cluster = super::handiwork::running(without);
+        let n1 = cluster.hosts.get_mut("n1").expect("n1");
+        n1.active.insert("db".to_owned());
+        let known = n1.applied + 1;
+        applies(&mut cluster, &text);
+        cluster.run(1_000);
+        assert_eq!(cluster.state().held_by(&"n1".into()).count(), 1);
+        is_cut_off(&mut cluster);
+        cluster.restart_cut_off("n1", known);
+        cluster.run(400_000);
+        assert_eq!(elsewhere(&cluster), ["db"], "{without}");
+    }
+}
+
+/// A standby's probe misses a file that lies on the shared disk. That would have had its watchdog reset it.
+#[test]
+fn a_restarted_daemon_does_not_hold_what_it_could_not_look_for() {
+    let mut cluster = super::handiwork::running(NO_DEVICES);
+    cluster
+        .scripted
+        .insert("db monitor n1".to_owned(), [2; 9].into());
+    applies(&mut cluster, &format!("{DB}{NO_DEVICES}"));
     cluster.run(1_000);
-    assert_eq!(cluster.state().held_by(&"n1".into()).count(), 1);
+    let known = cluster.hosts["n1"].applied;
     is_cut_off(&mut cluster);
     cluster.restart_cut_off("n1", known);
-    cluster.run(400_000);
-    assert_eq!(elsewhere(&cluster), ["db"]);
+    let n1 = cluster.hosts["n1"].node.as_ref().expect("it lives");
+    assert_eq!(n1.held_here(), BTreeSet::new());
 }
 
 /// What it had waited in an earlier silence does not count: it is about to get a lease.
