@@ -1,7 +1,7 @@
 //! What an earlier session of the daemon left behind: runs that go on, results that nobody took, runs of which
 //! nothing is known.
 
-use super::{Executor, Purpose, Recurring, Run, ends, is_look, monitors};
+use super::{Executor, Purpose, Recurring, Run, ends, is_look, monitors, running};
 use crate::apply::undegraded;
 use crate::entry::FailureWeight;
 use crate::event::{AgentCall, AgentResult, Effect, FoundRun, Outcome, PROMOTED};
@@ -186,13 +186,17 @@ impl Executor {
 }
 
 /// What a look says about an action whose exit code was lost.
-pub(super) fn verdict(order: &Order, look: AgentResult) -> AgentResult {
+pub(super) fn verdict(order: &Order, mut look: AgentResult) -> AgentResult {
     let expected: &[i32] = match order.call.action.as_str() {
         "promote" => &[PROMOTED],
         // It was to leave this node.
         "migrate_to" => &[7],
-        // In whichever role it is.
-        "reload" | "reload-agent" => &[0, PROMOTED],
+        "reload" | "reload-agent" => {
+            // No look shows how far it has got with the parameters: it is reloaded once more.
+            running::doubt_digests(&mut look);
+            // In whichever role it is.
+            &[0, PROMOTED]
+        }
         "monitor" => return look,
         _ => &[0],
     };

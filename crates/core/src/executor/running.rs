@@ -122,11 +122,12 @@ impl Running {
             return;
         }
         let is_well = result.outcome == Outcome::Exited(0);
+        let is_doubted = matches!(&result.digests, Some(digests) if digests.all == OF_NOBODY);
         match call.action.as_str() {
             "stop" if is_well => self.forget(&call.resource),
             // No agent: nothing was begun.
             "start" if is_blind(result.outcome) => self.forget(&call.resource),
-            "reload" | "reload-agent" if is_well => self.remember(call),
+            "reload" | "reload-agent" if is_well && !is_doubted => self.remember(call),
             "reload" | "reload-agent" if !is_blind(result.outcome) => self.doubt(call),
             "monitor" if call.interval_ms > 0 => {}
             "monitor" if result.outcome == Outcome::Exited(NOT_RUNNING) => {
@@ -146,12 +147,8 @@ impl Running {
     pub(super) fn judge(&self, order: &Order, result: &mut AgentResult) {
         let known = self.calls.get(&order.call.resource);
         let is_doubted = known.is_some_and(|known| !known.action.is_empty());
-        if is_doubted
-            && order.kind == OrderKind::Look
-            && let Some(digests) = &mut result.digests
-        {
-            OF_NOBODY.clone_into(&mut digests.all);
-            (digests.secure, digests.secure_params) = (None, None);
+        if is_doubted && order.kind == OrderKind::Look {
+            doubt_digests(result);
         }
     }
 
@@ -218,6 +215,14 @@ fn essence(call: &AgentCall) -> AgentCall {
         agent: call.agent.clone(),
         parameters: call.parameters.clone(),
         ..AgentCall::default()
+    }
+}
+
+/// The result says no more which parameters the resource runs with.
+pub(super) fn doubt_digests(result: &mut AgentResult) {
+    if let Some(digests) = &mut result.digests {
+        OF_NOBODY.clone_into(&mut digests.all);
+        (digests.secure, digests.secure_params) = (None, None);
     }
 }
 

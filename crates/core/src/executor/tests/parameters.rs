@@ -75,6 +75,28 @@ fn after_a_failed_reload_nobody_knows_what_a_resource_runs_with() {
     }
 }
 
+/// Seed 1798306484337: it had taken over the new ones and hung, and those of before were configured once more.
+#[test]
+fn nor_after_a_reload_whose_exit_code_is_lost() {
+    let mut executor = restarted(&[at("/new", order("3.1.1", "reload-agent"))]);
+    let mut out = Outbox::default();
+    executor.resolve_left(NOW, &mut out);
+    let look = Order {
+        kind: OrderKind::Look,
+        ..at("/old", order("3.2.1", "monitor"))
+    };
+    executor.order(look, Lease::Valid, NOW, &mut out);
+    for place in 0..2 {
+        let (run, _) = runs(&out).remove(place);
+        let mut found = result(Outcome::Exited(0));
+        found.digests = Some(Digests::default());
+        executor.done(run, found, NOW, &mut out);
+        let told = &executor.pending.back().expect("a result").result;
+        assert_eq!(told.outcome, Outcome::Exited(0));
+        assert_eq!(told.digests.as_ref().expect("given").all, OF_NOBODY);
+    }
+}
+
 #[test]
 fn a_probe_looks_where_a_resource_was_started_first() {
     let look = |name: &str| Order {
