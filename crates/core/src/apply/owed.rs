@@ -20,9 +20,19 @@ const OWED_MAX: usize = 1_000;
 pub(super) fn happened(state: &mut ClusterState, node: &NodeName, report: &Report) {
     let is_told_of = ["demote", "stop", "start", "promote"].contains(&report.operation.as_str());
     let ended = rc_and_status(report.result.outcome);
-    if is_told_of && ended == (report.expected_rc, 0) && notifies(state, &report.resource) {
-        owe(state, &report.operation, &report.resource, node);
+    let resource = &report.resource;
+    let is_wanted = || notifies(state, resource) || is_of_deleted_clone(state, node, resource);
+    if is_told_of && ended == (report.expected_rc, 0) && is_wanted() {
+        owe(state, &report.operation, resource, node);
     }
+}
+
+/// Nothing says any more whether the instances on other nodes are to be told, and the clone may be configured again before they have stopped.
+fn is_of_deleted_clone(state: &ClusterState, node: &NodeName, instance: &str) -> bool {
+    let id = base(instance);
+    let mut instances = state.holders.iter().filter(|(other, _)| base(other) == id);
+    !state.configuration.primitives().any(|own| own.id == id)
+        && instances.any(|(_, nodes)| nodes.keys().any(|other| other != node))
 }
 
 /// A node's life ended with whatever it ran, but for what is `kept`.

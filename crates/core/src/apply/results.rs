@@ -543,6 +543,23 @@ mod tests {
         }
     }
 
+    /// Seed 1798306484483: the clone was configured again before it had stopped, and nobody heard of that promotion.
+    #[test]
+    fn what_happens_to_a_deleted_clone_is_owed_to_its_other_instances() {
+        let plain = "primitive db ocf:heartbeat:mysql\nclone all db\n";
+        for (text, runs_on, is_owed) in [("", "n2", true), ("", "n1", false), (plain, "n2", false)]
+        {
+            let mut state = ClusterState {
+                configuration: crate::document::derive(text),
+                ..ClusterState::default()
+            };
+            let found = report("monitor", 0, 0, "old");
+            record_holder(&mut state, &runs_on.into(), Incarnation::default(), &found);
+            owed::happened(&mut state, &"n1".into(), &report("promote", 0, 0, "old"));
+            assert_eq!(state.owed.len(), usize::from(is_owed), "{text} {runs_on}");
+        }
+    }
+
     /// Seed 1798122170273: its parameters changed while it was on its way, and it ran on with the old ones for good. Seed 5003272: a probe had
     /// found it running before. Seeds 1798226010695, 5300: its source was cleaned up, or fenced, while it was on its way.
     #[test]
