@@ -2,6 +2,14 @@
 
 use super::*;
 
+fn recurring() -> Order {
+    Order {
+        kind: OrderKind::Recurring,
+        key: "db_monitor_3000".to_owned(),
+        ..order("3.1.1", "monitor")
+    }
+}
+
 #[test]
 fn a_stop_that_hangs_across_a_restart_is_awaited_before_it_is_done_again() {
     let mut executor = restarted(&[order("3.1.1", "stop")]);
@@ -52,11 +60,7 @@ fn a_start_whose_exit_code_is_lost_is_looked_at_and_never_done_again() {
 /// A plan ends a monitor to promote what it watches, and the daemon dies before the log has it: nobody watched the instance again.
 #[test]
 fn a_monitor_that_was_ended_is_told_of_after_a_restart() {
-    let monitor = Order {
-        kind: OrderKind::Recurring,
-        key: "db_monitor_3000".to_owned(),
-        ..order("3.1.1", "monitor")
-    };
+    let monitor = recurring();
     let cancel = Order {
         kind: OrderKind::Cancel,
         name: "3.2.1".to_owned(),
@@ -84,11 +88,7 @@ fn a_monitor_that_was_ended_is_told_of_after_a_restart() {
 /// Seed 1798291658858: the daemon ended while the stop waited for a run, the next plan had no stop, and nobody watched the database again.
 #[test]
 fn a_monitor_outlasts_a_stop_that_never_began() {
-    let monitor = Order {
-        kind: OrderKind::Recurring,
-        key: "db_monitor_3000".to_owned(),
-        ..order("3.1.1", "monitor")
-    };
+    let monitor = recurring();
     for waits in [true, false] {
         let mut remembered = BTreeMap::new();
         let mut executor = restarted(&[]);
@@ -106,11 +106,7 @@ fn a_monitor_outlasts_a_stop_that_never_began() {
 
 #[test]
 fn a_monitor_goes_on_when_a_promotion_that_waited_for_it_has_no_lease() {
-    let monitor = Order {
-        kind: OrderKind::Recurring,
-        key: "db_monitor_3000".to_owned(),
-        ..order("3.1.1", "monitor")
-    };
+    let monitor = recurring();
     let mut executor = restarted(&[]);
     let mut out = Outbox::default();
     executor.order(monitor, Lease::Valid, NOW, &mut out);
