@@ -21,18 +21,26 @@ pub(super) fn happened(state: &mut ClusterState, node: &NodeName, report: &Repor
     let is_told_of = ["demote", "stop", "start", "promote"].contains(&report.operation.as_str());
     let ended = rc_and_status(report.result.outcome);
     let resource = &report.resource;
-    let is_wanted = || notifies(state, resource) || is_of_deleted_clone(state, node, resource);
-    if is_told_of && ended == (report.expected_rc, 0) && is_wanted() {
+    if is_told_of && ended == (report.expected_rc, 0) && is_wanted(state, node, resource) {
         owe(state, &report.operation, resource, node);
     }
 }
 
-/// Nothing says any more whether the instances on other nodes are to be told, and the clone may be configured again before they have stopped.
-fn is_of_deleted_clone(state: &ClusterState, node: &NodeName, instance: &str) -> bool {
+/// Whether others may want to hear what an instance does. Of a deleted clone nothing says that any more, and it may be configured again
+/// before its other instances have stopped. Such a guess leaves room for those who are known to want it, unless it makes older news void.
+fn is_wanted(state: &ClusterState, node: &NodeName, instance: &str) -> bool {
     let id = base(instance);
     let mut instances = state.holders.iter().filter(|(other, _)| base(other) == id);
-    !state.configuration.primitives().any(|own| own.id == id)
-        && instances.any(|(_, nodes)| nodes.keys().any(|other| other != node))
+    let is_its = |owed: &OwedNotice| owed.resource == instance && owed.node == *node;
+    notifies(state, instance)
+        || !is_configured(state, instance)
+            && (state.owed.len() < OWED_MAX / 2 || state.owed.iter().any(is_its))
+            && instances.any(|(_, nodes)| nodes.keys().any(|other| other != node))
+}
+
+fn is_configured(state: &ClusterState, instance: &str) -> bool {
+    let mut primitives = state.configuration.primitives();
+    primitives.any(|own| own.id == base(instance))
 }
 
 /// A node's life ended with whatever it ran, but for what is `kept`.
@@ -41,7 +49,7 @@ pub(super) fn ended(state: &mut ClusterState, node: &NodeName, kept: &BTreeSet<S
         .held_by(node)
         .filter(|resource| !kept.contains(*resource))
         .map(ToString::to_string)
-        .filter(|resource| notifies(state, resource))
+        .filter(|resource| is_wanted(state, node, resource))
         .collect();
     for resource in held {
         owe(state, "stop", &resource, node);
@@ -87,6 +95,10 @@ pub(super) fn heard(state: &mut ClusterState, notice: OwedNotice) {
 
 /// Whether a node runs an instance that has not heard of it: it is away, or was when the others were told.
 pub(crate) fn is_awaited(state: &ClusterState, notice: &OwedNotice) -> bool {
+    // Nobody would ever tell it, until `notify` is set and it is no news any more.
+    if is_configured(state, &notice.resource) && !notifies(state, &notice.resource) {
+        return false;
+    }
     let is_one = |instance: &str| base(instance) == base(&notice.resource);
     let mut others = state.nodes.keys().filter(|name| **name != notice.node);
     others.any(|name| !notice.heard.contains(name) && state.held_by(name).any(is_one))

@@ -560,6 +560,25 @@ mod tests {
         }
     }
 
+    #[test]
+    fn the_end_of_a_node_is_owed_to_a_deleted_clone_until_that_is_configured_without_notify() {
+        let plain = "primitive db ocf:heartbeat:mysql\nclone all db\n";
+        let told = "primitive db ocf:heartbeat:mysql\nclone all db meta notify=true\n";
+        for (text, is_awaited) in [("", true), (told, true), (plain, false)] {
+            let mut state = ClusterState::default();
+            for node in ["n1", "n2"] {
+                let found = report("monitor", 0, 0, "old");
+                state.nodes.insert(node.into(), NodeStatus::default());
+                record_holder(&mut state, &node.into(), Incarnation::default(), &found);
+            }
+            owed::ended(&mut state, &"n1".into(), &std::collections::BTreeSet::new());
+            let notice = state.owed.first().expect("its stop").clone();
+            state.configuration = crate::document::derive(text);
+            owed::heard(&mut state, notice);
+            assert_eq!(state.owed.len(), usize::from(is_awaited), "{text}");
+        }
+    }
+
     /// Seed 1798122170273: its parameters changed while it was on its way, and it ran on with the old ones for good. Seed 5003272: a probe had
     /// found it running before. Seeds 1798226010695, 5300: its source was cleaned up, or fenced, while it was on its way.
     #[test]
