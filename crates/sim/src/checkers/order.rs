@@ -32,7 +32,7 @@ pub struct Order {
     stranded: BTreeSet<(Host, String)>,
     /// What a monitor has denied although it is there: nobody can know better before the next one.
     denied: BTreeSet<(Host, Part)>,
-    /// What its last monitor has not found well, or has failed to be reloaded.
+    /// What a monitor has not found well, or has failed to be reloaded, since it was started: a good monitor afterwards does not undo that.
     failed: BTreeSet<(Host, Part)>,
     /// Starts, stops, promotions and demotions under way.
     busy: BTreeMap<(Host, String), String>,
@@ -149,12 +149,11 @@ impl Order {
             self.stranded.insert(key);
         }
         let whole = (host, Part::of(resource));
-        if matches!(action, "monitor" | "start" | "reload-agent") {
-            match outcome {
-                Outcome::Exited(0 | 8) => self.failed.remove(&whole),
-                _ => action != "start" && self.failed.insert(whole.clone()),
-            };
-        }
+        match (action, matches!(outcome, Outcome::Exited(0 | 8))) {
+            ("start", true) => self.failed.remove(&whole),
+            ("monitor" | "reload-agent", false) => self.failed.insert(whole.clone()),
+            _ => false,
+        };
         let Outcome::Exited(rc) = outcome else {
             return;
         };
@@ -438,7 +437,7 @@ mod tests {
         }
     }
 
-    /// Seeds 1798126209683 and 1798126163224.
+    /// Seeds 1798126209683, 1798126163224 and 1798313642109.
     #[test]
     fn an_instance_that_a_monitor_missed_is_started_anew_under_what_follows_its_clone() {
         let mut truth = world();
@@ -449,15 +448,22 @@ mod tests {
         };
         set(&mut truth, 0, "disk", Stage::Running);
         set(&mut truth, 1, "web", Stage::Running);
-        for (is_clone, code, is_wrong) in [(true, 7, false), (true, 0, true), (false, 7, true)] {
+        let cases: [(bool, &[_], bool); 4] = [
+            (true, &[("monitor", 7)], false),
+            (true, &[("monitor", 0)], true),
+            (false, &[("monitor", 7)], true),
+            (true, &[("reload-agent", 1), ("monitor", 0)], false),
+        ];
+        for (is_clone, results, is_wrong) in cases {
             let web = Resource {
                 is_clone,
                 ..web.clone()
             };
             truth.resources.insert("web".into(), web);
             let mut order = Order::default();
-            let looked = ends(1, "web", "monitor", code);
-            assert_eq!(order.observe(&truth, &looked), Ok(()));
+            for &(action, code) in results {
+                assert_eq!(order.observe(&truth, &ends(1, "web", action, code)), Ok(()));
+            }
             let stop = begins(1, "web", "stop", "1.2.1");
             assert_eq!(order.observe(&truth, &stop).is_err(), is_wrong);
         }
