@@ -116,6 +116,7 @@ pub(crate) fn gather_noting<'c>(
         owed: Vec::new(),
         own_rules,
         given_up: Vec::new(),
+        unpaired: BTreeMap::new(),
         leaned_on: Vec::new(),
         to_probe: BTreeMap::new(),
         graph: Vec::new(),

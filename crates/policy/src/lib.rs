@@ -69,6 +69,9 @@ pub struct Options {
     ///   unless something speaks for its place (a stickiness, say), and restarts the others.
     /// - What is ordered after a clone is restarted when all instances of that are stopped and others started. Pacemaker restarts it only
     ///   on nodes where one starts.
+    /// - How far a restart goes does not depend on the order in which resources are written down.
+    /// - An interleaved clone is not placed where what it is ordered after has no instance. Pacemaker places it there, and what is
+    ///   colocated with it too, and then leaves out the instance alone.
     /// - What cannot start since it is colocated with something that cannot holds up what is ordered after it.
     /// - What cannot be stopped keeps all from being stopped that it needs, also through groups and other resources.
     /// - Nothing starts on top of what has failed and is left alone. Pacemaker takes that for active.
@@ -137,14 +140,21 @@ pub(crate) fn run<'c>(cib: &'c Cib, options: &Options, log_scores: bool) -> worl
     })
 }
 
-/// What follows from the facts, gathered once more where it turns out that a live migration can only be given up.
+/// What follows from the facts, gathered once more where it turns out that a live migration can only be given up, or that an instance cannot
+/// be where it was placed.
 fn settled<'c>(options: &Options, gather: impl Fn() -> world::World<'c>) -> world::World<'c> {
-    let mut given_up = Vec::new();
+    let (mut given_up, mut unpaired) = (Vec::new(), std::collections::BTreeMap::new());
     loop {
         let mut world = gather();
         world.heed(options);
         world.given_up.clone_from(&given_up);
+        world.unpaired.clone_from(&unpaired);
         through_stages(&mut world);
+        let mut found = world.newly_unpaired(&unpaired);
+        if !found.is_empty() {
+            unpaired.append(&mut found);
+            continue;
+        }
         let more = world.hopeless_migrations();
         if more.is_empty() {
             return world;

@@ -59,6 +59,9 @@ impl World<'_> {
                 self.apply_threshold(r, n);
             }
         }
+        for (clone, n) in self.unpaired.clone().into_keys() {
+            self.ban_on(clone, n, "unpaired");
+        }
     }
 
     /// Applies one location constraint to a resource as its kind demands.

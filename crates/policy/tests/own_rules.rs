@@ -180,6 +180,38 @@ fn what_needs_a_promoted_instance_is_restarted_with_it() {
     assert!(before(&plan, promotion, starts.concat()[0]));
 }
 
+/// Simulator seed 1798309539289: the same, where the clone was asked what it does before its instance was known to be restarted.
+#[test]
+fn and_so_it_is_in_whatever_order_they_are_written_down() {
+    let statements = [
+        "primitive base ocf:x:D\n",
+        "primitive db ocf:x:D op monitor interval=4 role=Promoted\nclone dbs db meta promotable=true\n",
+        "primitive app ocf:x:D\n",
+    ];
+    let constraints = "order db-after-base Mandatory: base dbs\n\
+        order app-after-db Mandatory: dbs:promote app:start\ncolocation app-with-db inf: app dbs:Promoted\n";
+    let known = [
+        ("base", "start", 0, r#"op-digest="outdated""#),
+        ("app", "start", 0, ""),
+        ("db", "monitor", 8, ""),
+    ];
+    for order in [
+        [0, 1, 2],
+        [0, 2, 1],
+        [1, 0, 2],
+        [1, 2, 0],
+        [2, 0, 1],
+        [2, 1, 0],
+    ] {
+        let resources = order.map(|at| statements[at]).concat();
+        let plan = plan(&format!("{resources}{constraints}"), &[("a", &known)]);
+        let demotion = places(&plan, ActionKind::Demote, "db", "a")[0];
+        let stops = places(&plan, ActionKind::Stop, "app", "a");
+        let is_first = stops.iter().any(|stop| before(&plan, *stop, demotion));
+        assert!(is_first, "{resources}{}", show(&plan));
+    }
+}
+
 /// Simulator seed 1798126665177: the guest had arrived, and its storage was stopped under it.
 #[test]
 fn a_migration_that_cannot_be_ended_is_given_up_on_both_nodes() {
@@ -507,5 +539,58 @@ fn nor_on_top_of_what_has_left_and_runs_nowhere() {
         let plan = plan(&text, &[("a", &here[known]), ("b", &there)]);
         let planned = places(&plan, ActionKind::Start, "app", "a");
         assert!(planned.is_empty(), "{needy}: {}", show(&plan));
+    }
+}
+
+/// Found by `needs.rs`: the app was started anew where the instance beside it was stopped.
+#[test]
+fn what_is_colocated_with_an_interleaved_clone_leaves_with_its_instance() {
+    let both = [("base", "start", 0, ""), ("db", "start", 0, "")];
+    let with = |app| [both[0], both[1], app];
+    let plan = plan(
+        "primitive base ocf:x:D\nclone bases base\nprimitive db ocf:x:D\nclone dbs db meta interleave=true\n\
+         primitive app ocf:x:D meta resource-stickiness=100\nlocation away bases -inf: a\norder db-after-base Mandatory: bases dbs\n\
+         order app-after-db Mandatory: dbs app\ncolocation app-with-db inf: app dbs\n",
+        &[
+            ("a", &with(("app", "start", 0, ""))),
+            ("b", &with(("app", "monitor", 7, ""))),
+        ],
+    );
+    let starts = ["a", "b"].map(|node| places(&plan, ActionKind::Start, "app", node).len());
+    assert_eq!(starts, [0, 1], "{}", show(&plan));
+}
+
+#[test]
+fn what_follows_a_group_is_restarted_with_its_last_member() {
+    let plan = plan(
+        "primitive base ocf:x:D\nprimitive m1 ocf:x:D\nprimitive m2 ocf:x:D\ngroup g m1 m2\nprimitive app ocf:x:D\n\
+         order member-after-base Mandatory: base m2\norder app-after-group Mandatory: g app\n",
+        &[(
+            "a",
+            &[
+                ("base", "start", 0, r#"op-digest="outdated""#),
+                ("m1", "start", 0, ""),
+                ("m2", "start", 0, ""),
+                ("app", "start", 0, ""),
+            ],
+        )],
+    );
+    let stops = ["m1", "m2", "app"].map(|id| places(&plan, ActionKind::Stop, id, "a").len());
+    assert_eq!(stops, [0, 1, 1], "{}", show(&plan));
+}
+
+/// The database would rather be on `a`, and cannot: the app is not kept from `b` for that.
+#[test]
+fn a_chain_of_interleaved_clones_starts_where_its_first_one_can() {
+    let absent = ["base", "db", "app"].map(|id| (id, "monitor", 7, ""));
+    let plan = plan(
+        "primitive base ocf:x:D\nclone bases base\nprimitive db ocf:x:D\nclone dbs db meta interleave=true clone-max=1\n\
+         primitive app ocf:x:D\nclone apps app meta interleave=true\nlocation away bases -inf: a\nlocation rather dbs 100: a\n\
+         order db-after-base Mandatory: bases dbs\norder app-after-db Mandatory: dbs apps\n",
+        &[("a", &absent), ("b", &absent)],
+    );
+    for id in ["base", "db", "app"] {
+        let starts = ["a", "b"].map(|node| places(&plan, ActionKind::Start, id, node).len());
+        assert_eq!(starts, [0, 1], "{id}\n{}", show(&plan));
     }
 }

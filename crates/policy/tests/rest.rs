@@ -16,8 +16,16 @@ use quorate_policy::event::{Event, apply};
 use quorate_policy::{Options, decide_thoroughly, schedule};
 use std::path::Path;
 
-/// Where the two differ, in a few words.
+/// Where the two differ, in a few words, by the recorded rules or by a cluster's own.
 fn difference(cib: &Cib, options: &Options) -> Option<String> {
+    let own = Options {
+        own_rules: true,
+        ..options.clone()
+    };
+    difference_by(cib, options).or_else(|| difference_by(cib, &own))
+}
+
+fn difference_by(cib: &Cib, options: &Options) -> Option<String> {
     let (short, whole) = (schedule(cib, options), decide_thoroughly(cib, options));
     if short == whole {
         return None;

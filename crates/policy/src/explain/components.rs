@@ -238,6 +238,15 @@ impl World<'_> {
                 self.on_fail_source(r).into_iter().collect(),
                 cleanup,
             ),
+            "unpaired" => (
+                format!(
+                    "it is interleaved, and a clone that it is ordered after has no usable instance on {node}"
+                ),
+                self.meta_source(self.uber(r), "interleave")
+                    .into_iter()
+                    .collect(),
+                None,
+            ),
             "multiple-active" => (
                 "it was found active on several nodes (multiple-active=stop_only)".to_owned(),
                 meta("multiple-active"),

@@ -18,17 +18,41 @@ impl World<'_> {
             self.block_dependents(a);
         }
         self.order_probes();
-        for a in (0..self.actions.len()).rev() {
-            if !self.actions[a].rsc.is_some_and(|r| self.at_rest(r)) {
-                self.update_action(a);
-            }
-        }
+        self.update_all();
         if self.own_rules {
+            self.update_until_settled();
             self.block_behind_demotions();
             self.block_behind_failures();
         }
         if self.have_remote {
             self.disable_invalid();
+        }
+    }
+
+    fn update_all(&mut self) {
+        for a in (0..self.actions.len()).rev() {
+            if !self.actions[a].rsc.is_some_and(|r| self.at_rest(r)) {
+                self.update_action(a);
+            }
+        }
+    }
+
+    /// What a group or clone does follows from what its parts do, and is found out only when somebody asks. So a part's action that becomes
+    /// due late does not reach those that have asked before, and how far a restart goes would depend on the order of the configuration.
+    fn update_until_settled(&mut self) {
+        let verdicts = |world: &Self| -> Vec<u32> {
+            let all = 0..world.actions.len();
+            all.map(|a| world.actions[a].flags & (flag::OPTIONAL | flag::RUNNABLE))
+                .collect()
+        };
+        // Each pass gets past one more of a chain of them, and back.
+        let is_collective = |r: &&RscIx| !self.is_primitive(**r) && !self.at_rest(**r);
+        for _ in 0..2 * self.top.iter().filter(is_collective).count() {
+            let before = verdicts(self);
+            self.update_all();
+            if verdicts(self) == before {
+                return;
+            }
         }
     }
 

@@ -377,6 +377,9 @@ impl World<'_> {
         if let Some(n) = place(r) {
             return on(host(n));
         }
+        if instances.iter().all(|&i| place(i).is_none()) {
+            return None;
+        }
         self.ranked(r, None).into_iter().map(host).find_map(on)
     }
 
