@@ -255,7 +255,7 @@ impl Engine {
                 self.out = out;
                 self.notes.insert(batch, number);
             }
-            EngineInput::Keep(index) => self.consensus.keep(index.0, &mut self.out),
+            EngineInput::KeepApplied(index) => self.consensus.keep(index.0, &mut self.out),
             EngineInput::Settings(settings) => {
                 let earlier = std::mem::replace(&mut self.settings, settings).detection_ms;
                 if settings.detection_ms < earlier {

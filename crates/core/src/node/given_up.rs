@@ -39,7 +39,7 @@ impl Node {
                 .node(&self.name)
                 .is_some_and(|own| own.unblocked_at == index);
         if is_said && self.is_counted_on() {
-            self.engine_step(EngineInput::Keep(index));
+            self.engine_step(EngineInput::KeepApplied(index));
         }
     }
 

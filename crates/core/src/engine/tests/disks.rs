@@ -281,7 +281,7 @@ fn what_is_to_be_kept_is_told_of_only_when_a_next_start_applies_it() {
     let index = LogIndex(cluster.nodes[&other].applied);
     let has_told = |cluster: &Cluster| cluster.engine(&leader.0).applied_by(&other) >= Some(index);
     cluster.hung.insert(other.clone());
-    cluster.step(&other, EngineInput::Keep(index));
+    cluster.step(&other, EngineInput::KeepApplied(index));
     cluster.run(1_000);
     assert!(!has_told(&cluster));
     cluster.hung.clear();

@@ -134,7 +134,9 @@ impl Cluster {
                     host.disk.insert(key.to_owned(), value);
                     self.inject(name, EngineOutput::Noted(number));
                 }
-                EngineInput::Keep(index) => self.say(&format!("{name} keeps entry {index}.")),
+                EngineInput::KeepApplied(index) => {
+                    self.say(&format!("{name} keeps entry {index}."))
+                }
                 EngineInput::TransferLeadership { to } => self.elect_node(&to.0),
                 EngineInput::PairFenceVerdict { request, confirmed } => {
                     self.verdict = Some((request, confirmed));
