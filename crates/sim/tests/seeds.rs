@@ -32,3 +32,11 @@ fn the_same_seed_is_the_same_run_byte_for_byte() {
         assert!(one == two, "seed {seed}");
     }
 }
+
+/// Its clock read zero for seconds after it went on, so that its daemon missed nobody and the world blamed the cluster.
+#[test]
+fn a_machine_that_is_stopped_while_it_boots_has_a_clock_afterwards() {
+    let scenario = Scenario::draw(1_798_314_866_565, Shapes::Any);
+    let outcome = run(&scenario, &Production, Trace::default());
+    assert_eq!(outcome.violation, None);
+}

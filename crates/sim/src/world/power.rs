@@ -49,6 +49,8 @@ impl World<'_> {
         }
         rack.boot = Boot(mix(self.scenario.seed ^ mix(powers << 8 | host.0 as u64)) >> 1);
         rack.clock.since = self.truth.now;
+        // The new clock has not stood for longer than it is old.
+        rack.stopped_clock = rack.stopped_clock.and(Some(self.truth.now));
         rack.booted_at = self.truth.now;
         rack.tmpfs.clear();
         rack.journal.clear();
