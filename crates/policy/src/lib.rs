@@ -74,6 +74,7 @@ pub struct Options {
     ///   colocated with it too, and then leaves out the instance alone.
     /// - What cannot start since it is colocated with something that cannot holds up what is ordered after it.
     /// - What cannot be stopped keeps all from being stopped that it needs, also through groups and other resources.
+    /// - Nobody is notified of a stop that cannot be done.
     /// - Nothing starts on top of what has failed and is left alone. Pacemaker takes that for active.
     /// - What was found dead is restarted, also when its `failure-timeout` has passed before anybody could. Pacemaker takes it for active
     ///   until its monitor has failed once more.

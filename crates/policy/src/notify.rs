@@ -454,6 +454,7 @@ impl World<'_> {
             Task::Start => !lists.any("start"),
             Task::Promote => !lists.any("promote"),
             Task::Demote => !lists.any("demote"),
+            Task::Stop => self.own_rules && !lists.any("stop"),
             _ => false,
         };
         if idle {

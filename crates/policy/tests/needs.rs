@@ -10,7 +10,7 @@ use played::{Known, Need, Small, carry_out, come_to_rest, decide, ready, small_c
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-/// What an operator does to one of the resources that run, or to its node.
+/// What an operator does to a resource, or to a node.
 #[derive(Debug, Clone, Copy)]
 enum Change {
     Parameters,
@@ -63,19 +63,14 @@ fn changed(
     }
 }
 
-/// Carries out the plan after the changes, each time the action that `turns` picks of those that are ready. What was done, if a need that
-/// was met ceases to be.
+/// Carries out the plan after the changes, each time the action that `turns` picks of those that are ready. What was done, if a need
+/// is not met then.
 fn keeps_its_needs(
     small: &Small,
     changes: &[(Change, Index)],
     turns: &[usize],
 ) -> Result<(), String> {
-    // Whether it does is asked in `interrupted.rs`.
-    let Ok(mut known) = come_to_rest(&small.text, usize::MAX) else {
-        return Ok(());
-    };
-    let mut needs = small.needs.clone();
-    needs.retain(|need| is_met(need, &known));
+    let mut known = come_to_rest(&small.text, usize::MAX)?;
     let mut text = small.text.clone();
     let keys: Vec<(String, String)> = known.keys().cloned().collect();
     let mut told = String::new();
@@ -91,7 +86,7 @@ fn keeps_its_needs(
         };
         told += &carry_out(&plan.actions[at], &mut known);
         done.push(at);
-        if let Some(need) = needs.iter().find(|need| !is_met(need, &known)) {
+        if let Some(need) = small.needs.iter().find(|need| !is_met(need, &known)) {
             return Err(format!("{text}{told}and {need:?} is not met"));
         }
     }

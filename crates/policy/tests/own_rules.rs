@@ -594,3 +594,48 @@ fn a_chain_of_interleaved_clones_starts_where_its_first_one_can() {
         assert_eq!(starts, [0, 1], "{id}\n{}", show(&plan));
     }
 }
+
+#[test]
+fn an_interleaved_clone_starts_beside_the_only_instance_of_one_that_is_written_down_later() {
+    let absent = ["base", "db"].map(|id| (id, "monitor", 7, ""));
+    let plan = plan(
+        "primitive db ocf:x:D\nclone dbs db meta interleave=true\nprimitive base ocf:x:D\nclone bases base meta clone-max=1\n\
+         order db-after-base Mandatory: bases dbs\n",
+        &[("a", &absent), ("b", &absent)],
+    );
+    let starts = |id| ["a", "b"].map(|node| places(&plan, ActionKind::Start, id, node).len());
+    assert_eq!(starts("db"), starts("base"), "{}", show(&plan));
+    assert_ne!(starts("db"), [0, 0]);
+}
+
+/// Simulator seed 1798316686320: the instances were told of nothing, in one transition after the other.
+#[test]
+fn nobody_is_told_of_a_stop_that_cannot_be_done() {
+    let plan = plan(
+        "node a attributes standby=on\nprimitive db ocf:x:D\nclone dbs db meta promotable=true notify=true\nprimitive app ocf:x:D\n\
+         order app-after-db Mandatory: dbs:promote app:start\ncolocation app-with-db inf: app dbs:Promoted\n",
+        &[
+            ("a", &[("db", "promote", 0, ""), ("app", "stop", 1, "")]),
+            ("b", &[("db", "start", 0, ""), ("app", "monitor", 7, "")]),
+        ],
+    );
+    let mut kinds = plan.actions.iter().map(|action| action.kind);
+    assert!(
+        kinds.all(|kind| kind == ActionKind::Pseudo),
+        "{}",
+        show(&plan)
+    );
+}
+
+#[test]
+fn and_that_one_keeps_its_colocation_with_the_interleaved_one() {
+    let absent = ["base", "db"].map(|id| (id, "monitor", 7, ""));
+    let plan = plan(
+        "primitive db ocf:x:D\nclone dbs db meta interleave=true\nprimitive base ocf:x:D\nclone bases base meta clone-max=1\n\
+         order db-after-base Mandatory: bases dbs\ncolocation base-with-db inf: bases dbs\nlocation away dbs -inf: c\nlocation rather bases 100: c\n",
+        &[("a", &absent), ("b", &absent), ("c", &absent)],
+    );
+    let starts = |id| ["a", "b", "c"].map(|node| places(&plan, ActionKind::Start, id, node).len());
+    assert_eq!(starts("db"), starts("base"), "{}", show(&plan));
+    assert_ne!(starts("db"), [0, 0, 0]);
+}

@@ -47,7 +47,9 @@ fn cib(configuration: &Configuration, known: &Known) -> Cib {
     }
     let status = cluster.cib();
     let mut configuration = configuration.clone();
-    configuration.nodes.clone_from(&status.configuration.nodes);
+    for node in &mut configuration.nodes {
+        node.id = format!("id-{}", node.uname);
+    }
     Cib {
         configuration,
         ..status
@@ -145,7 +147,8 @@ pub struct Small {
     pub needs: Vec<Need>,
 }
 
-/// Nodes, and resources of which later ones need earlier ones, written down in any order. Without mere wishes where there are roles:
+/// Nodes, and resources of which later ones need earlier ones, written down in any order. Without mere wishes, and without keeping
+/// apart, where there are roles (see Limits in `docs/simulation.md`):
 /// what is wished of a promoted instance's place counts only while an agent wants the role, and can make an end of that.
 pub fn small_cluster() -> impl Strategy<Value = Small> {
     let kind = prop::sample::select(vec!["plain", "plain", "group", "clone", "promotable"]);
@@ -192,7 +195,7 @@ pub fn small_cluster() -> impl Strategy<Value = Small> {
         for (number, (a, b, tie)) in ties.iter().enumerate() {
             let (a, b) = (a.index(resources.len()), b.index(resources.len()));
             let (needed, other) = (a.min(b), a.max(b));
-            let is_wish = matches!(*tie, "100" | "-20");
+            let is_wish = matches!(*tie, "100" | "-20" | "-inf");
             if needed == other || is_wish && has_roles {
                 continue;
             }
