@@ -125,6 +125,7 @@ impl Checker for Order {
                 self.up.retain(|(on, _)| on != host);
                 self.gone.retain(|(on, _), _| on != host);
                 self.denied.retain(|(on, _)| on != host);
+                self.failed.retain(|(on, _)| on != host);
                 self.busy.retain(|(on, _), _| on != host);
                 self.own.retain(|(on, _)| on != host);
                 self.stranded.retain(|(on, _)| on != host);
@@ -151,6 +152,8 @@ impl Order {
         let whole = (host, Part::of(resource));
         match (action, matches!(outcome, Outcome::Exited(0 | 8))) {
             ("start", true) => self.failed.remove(&whole),
+            // What a monitor has missed is `gone`, or `denied`.
+            ("monitor", false) if outcome == Outcome::Exited(7) => false,
             ("monitor" | "reload-agent", false) => self.failed.insert(whole.clone()),
             _ => false,
         };

@@ -23,6 +23,8 @@ pub struct Wishes {
     /// What each device has begun to switch off, and whether it was asked to switch that on again. Who stops a device meanwhile does not
     /// want the machine to stay off: it reads, and switches on, until the machine is back.
     begun: BTreeMap<(String, Host), bool>,
+    /// What each device was asked to switch on before it was stopped: it may read that back.
+    asked_on: BTreeSet<(String, Host)>,
 }
 
 impl Wishes {
@@ -54,6 +56,11 @@ impl Wishes {
                 self.begun.insert(run, false);
             }
             return false;
+        }
+        if action == "on" && !is_stopped {
+            self.asked_on.insert(run.clone());
+        } else if action == "power-status" && self.asked_on.contains(&run) {
+            return true;
         }
         let begun = self.begun.get_mut(&run);
         begun.is_some_and(|is_asked_on| {
@@ -213,6 +220,21 @@ mod tests {
         };
         assert_eq!(wishes.observe(&truth, &back), Ok(()));
         assert!(wishes.observe(&truth, &asks("fence-n2", "on")).is_err());
+    }
+
+    /// Seed 1798316686195.
+    #[test]
+    fn it_reads_back_what_it_had_begun_to_switch_on() {
+        for (has_begun, is_wrong) in [(true, false), (false, true)] {
+            let mut truth = wished(Wish::Stopped("fence-n2".into()));
+            let mut wishes = Wishes::default();
+            if has_begun {
+                assert_eq!(wishes.observe(&truth, &asks("fence-n2", "on")), Ok(()));
+            }
+            truth.now += 10 * SECOND;
+            let reads = wishes.observe(&truth, &asks("fence-n2", "power-status"));
+            assert_eq!(reads.is_err(), is_wrong);
+        }
     }
 
     /// Who has heard of a maintenance keeps it when it is cut off; who has not cannot.

@@ -415,7 +415,12 @@ impl<'m> World<'m> {
     pub(crate) fn fact(&mut self, fact: &Fact) {
         let is_judged_by_calm = match fact {
             Fact::FenceAsked { .. } | Fact::WatchdogBites { .. } => true,
-            Fact::RunBegins { name, .. } => is_local(name) || !self.truth.wishes.is_empty(),
+            Fact::RunBegins { name, action, .. } => {
+                // Seed 1798316686320: nobody waits for what a machine that is out of reach could not stop.
+                let may_pass =
+                    self.truth.is_unfenced && matches!(action.as_str(), "stop" | "demote");
+                is_local(name) || may_pass || !self.truth.wishes.is_empty()
+            }
             Fact::StateShown { .. } | Fact::End => self.truth.quiet,
             _ => false,
         };
