@@ -10,7 +10,7 @@ mod migrations;
 mod nodes;
 pub(crate) mod owed;
 mod results;
-mod unheard;
+pub(crate) mod unheard;
 
 pub use members::apply_members;
 pub(crate) use members::{is_repeated, token_problem};

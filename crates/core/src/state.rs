@@ -333,6 +333,15 @@ pub struct NodeStatus {
     #[n(30)]
     #[cbor(default)]
     pub stops_longer_ms: u64,
+    /// The last entry that it counted as having heard when it was lost last.
+    #[n(31)]
+    #[cbor(default)]
+    pub heard_when_lost: LogIndex,
+    /// The last entry that took it back after a loss during which operators had said something. Until it has heard of that entry it goes
+    /// by what was said before, whatever else it has heard.
+    #[n(32)]
+    #[cbor(default)]
+    pub back_at: LogIndex,
 }
 
 impl NodeStatus {

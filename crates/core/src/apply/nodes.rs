@@ -191,6 +191,7 @@ pub(super) fn node_up(state: &mut ClusterState, node: NodeName, joined: &Joined)
     } else if is_same_boot && has_left {
         // While it was away somebody may have started by hand what it had stopped, or stopped what it had left running:
         // it is looked at anew.
+        unheard::forgotten(state, &node);
         doubt(state, &node, None);
         let configured = histories::configured(state);
         histories::forget(state, &node, None, &configured);
@@ -199,6 +200,9 @@ pub(super) fn node_up(state: &mut ClusterState, node: NodeName, joined: &Joined)
     } else if is_same_boot && ran_on && !facts::is_in_maintenance(state) {
         // The maintenance ended without it.
         look_anew_at(state, vec![node.clone()]);
+    }
+    if is_same_boot && matches!(before, Presence::Lost | Presence::Expired) {
+        unheard::is_back(state, &node);
     }
     let applied = state.applied;
     let status = state.nodes.entry(node.clone()).or_default();
@@ -233,9 +237,7 @@ pub(super) fn node_lost(
     loss: Loss,
 ) -> Vec<Change> {
     let held: Vec<&str> = state.held_by(&node).collect();
-    // Where nobody knows, it had heard of what was in force when it booted.
-    let booted_at = state.node(&node).map(|status| status.booted_at);
-    let heard = loss.applied.or(booted_at);
+    let heard = state.node(&node).map(|it| unheard::heard(it, loss.applied));
     let mut left_alone = unheard::left_alone(state, &node, heard);
     let runs_on = !held.is_empty() && left_alone.len() == held.len();
     let may_all_stay = unheard::is_planned_otherwise(state, &node, heard);
@@ -272,6 +274,7 @@ pub(super) fn node_lost(
     status.reason = loss.reason;
     status.fence_failures = 0;
     status.had_device = had_device;
+    status.heard_when_lost = heard.unwrap_or_default();
     status.runs_on = runs_on;
     status.left_alone = left_alone;
     status.awaits_fencing = awaits_fencing;
@@ -512,6 +515,52 @@ mod tests {
             node_lost(&mut state, "n1".into(), Incarnation::default(), loss);
             let status = &state.nodes[&NodeName::from("n1")];
             assert_eq!(status.left_alone.contains("db"), is_left);
+        }
+    }
+
+    /// Its return forgets the failure that blocks the database; the node has not heard of that, and leaves it running.
+    #[test]
+    fn who_is_lost_before_it_hears_that_its_failure_is_forgotten_keeps_what_it_holds() {
+        let node = NodeName::from("n1");
+        for (heard, is_left) in [(8, true), (9, false)] {
+            let mut record = ResourceRecord::default();
+            let failure = crate::state::OpRecord::default().into();
+            record
+                .operations
+                .insert("db_last_failure_0".to_owned(), failure);
+            let status = NodeStatus {
+                presence: Presence::Expired,
+                resources: [("db".to_owned(), record.into())].into(),
+                ..NodeStatus::default()
+            };
+            let text = "primitive db ocf:heartbeat:mysql\nproperty stonith-enabled=false\n";
+            let mut state = ClusterState {
+                configuration: crate::document::derive(text),
+                applied: LogIndex(9),
+                ..ClusterState::default()
+            };
+            state
+                .members
+                .insert(node.clone(), crate::state::Member::default());
+            state.nodes.insert(node.clone(), status);
+            let holders = [(node.clone(), Holder::default())];
+            state.holders.insert("db".to_owned(), holders.into());
+            let joined = Joined {
+                incarnation: Incarnation::default(),
+                watchdog_ms: None,
+                wall_ms: 0,
+                detection_ms: 0,
+            };
+            node_up(&mut state, node.clone(), &joined);
+            let loss = Loss {
+                reason: String::new(),
+                wall_ms: 0,
+                is_doubted: false,
+                applied: Some(LogIndex(heard)),
+                staying: Vec::new(),
+            };
+            node_lost(&mut state, node.clone(), Incarnation::default(), loss);
+            assert_eq!(state.nodes[&node].left_alone.contains("db"), is_left);
         }
     }
 

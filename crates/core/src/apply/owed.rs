@@ -49,10 +49,11 @@ pub(super) fn ended(state: &mut ClusterState, node: &NodeName, kept: &BTreeSet<S
         .held_by(node)
         .filter(|resource| !kept.contains(*resource))
         .map(ToString::to_string)
-        .filter(|resource| is_wanted(state, node, resource))
         .collect();
     for resource in held {
-        owe(state, "stop", &resource, node);
+        if is_wanted(state, node, &resource) {
+            owe(state, "stop", &resource, node);
+        }
     }
 }
 

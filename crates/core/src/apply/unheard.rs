@@ -88,6 +88,19 @@ pub(super) fn cleaned(state: &mut ClusterState, index: LogIndex, node: &NodeName
     }
 }
 
+/// Notes that the history of a node whose life had ended is about to be forgotten, which is a cleanup of what it has kept. Its fail counts
+/// went with that life, so only the history tells.
+pub(super) fn forgotten(state: &mut ClusterState, node: &NodeName) {
+    let has_failed = |id: &str| {
+        let record = state.node(node).and_then(|it| it.resources.get(id));
+        record.is_some_and(|it| it.operations.contains_key(&format!("{id}_last_failure_0")))
+    };
+    let (may_be_blocked, applied) = (state.held_by(node).any(has_failed), state.applied);
+    if let Some(status) = state.nodes.get_mut(node).filter(|_| may_be_blocked) {
+        status.unblocked_at = applied;
+    }
+}
+
 fn has_failure(status: &NodeStatus) -> bool {
     let mut names = status.transient.keys();
     names.any(|name| super::is_failure_attribute(name))
@@ -117,6 +130,34 @@ pub(super) fn is_planned_otherwise(
 ) -> bool {
     let is_unheard = |status: &NodeStatus| heard < Some(status.unblocked_at);
     !facts::is_fencing_enabled(state) && state.node(node).is_some_and(is_unheard)
+}
+
+/// The last entry that may have ended a maintenance, or anything else by which a node spares a resource.
+pub(crate) fn last_said(state: &ClusterState, node: &NodeName) -> LogIndex {
+    let changed = state.changes.back().map(|change| change.index);
+    let own = state
+        .node(node)
+        .map(|own| own.unblocked_at.max(own.back_at));
+    state.rested_at.max(changed.max(own).unwrap_or_default())
+}
+
+/// Notes that a node is taken back in the boot in which it was given up (`node/given_up.rs`).
+pub(super) fn is_back(state: &mut ClusterState, node: &NodeName) {
+    let (said, applied) = (last_said(state, node), state.applied);
+    let status = state.nodes.get_mut(node);
+    if let Some(status) = status.filter(|status| status.heard_when_lost < said) {
+        status.back_at = applied;
+    }
+}
+
+/// The last entry that a node which is lost surely goes by, if it has said that it had `applied` the log so far.
+pub(super) fn heard(status: &NodeStatus, applied: Option<LogIndex>) -> LogIndex {
+    // Where nobody knows, it had heard of what was in force when it booted.
+    let applied = applied.unwrap_or(status.booted_at);
+    match applied < status.back_at {
+        true => applied.min(status.heard_when_lost.max(status.booted_at)),
+        false => applied,
+    }
 }
 
 /// The detection time of a configuration that this entry ends.

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use quorate_model::cib::Configuration;
 
+use crate::apply::unheard;
 use crate::engine::EngineInput;
 use crate::state::{ClusterState, Presence, TicketRecord};
 use crate::{devices, facts};
@@ -32,13 +33,8 @@ impl Node {
     /// An entry was applied. If that may have ended a maintenance, or anything else that spares a resource, a daemon that starts anew must
     /// not go back behind it (`apply/unheard.rs`).
     pub(super) fn keep_what_was_heard(&mut self) {
-        let (state, index) = (&self.state, self.state.applied);
-        let is_said = state.changes.back().is_some_and(|it| it.index == index)
-            || state.rested_at == index
-            || state
-                .node(&self.name)
-                .is_some_and(|own| own.unblocked_at == index);
-        if is_said && self.is_counted_on() {
+        let index = self.state.applied;
+        if unheard::last_said(&self.state, &self.name) == index && self.is_counted_on() {
             self.engine_step(EngineInput::KeepApplied(index));
         }
     }

@@ -112,7 +112,7 @@ mod tests {
         // Tables that are there once: their entries count.
         let once = [
             // At least so many of its fields are always written, and count themselves.
-            node::<NodeStatus>() - 5 * 16 * SCALAR,
+            node::<NodeStatus>() - 5 * 24 * SCALAR,
             node::<Member>(),
             node::<MoveRecord>(),
             node::<TicketRecord>(),

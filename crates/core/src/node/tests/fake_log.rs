@@ -135,7 +135,7 @@ impl Cluster {
                     self.inject(name, EngineOutput::Noted(number));
                 }
                 EngineInput::KeepApplied(index) => {
-                    self.say(&format!("{name} keeps entry {index}."))
+                    self.say(&format!("{name} keeps entry {index}."));
                 }
                 EngineInput::TransferLeadership { to } => self.elect_node(&to.0),
                 EngineInput::PairFenceVerdict { request, confirmed } => {

@@ -462,6 +462,52 @@ fn whose_rest_ended_while_it_was_silent_leaves_alone_what_it_did_before() {
     }
 }
 
+/// It was given up while the database was left alone, and is back after that has ended. Returns the last entry before its return.
+fn back_after_a_rest(more: &str) -> (Cluster, LogIndex) {
+    let text = format!("{TWO}{more}");
+    let mut cluster = with_two(&text);
+    applies(
+        &mut cluster,
+        &text.replace("sim:Database", "sim:Database meta is-managed=false"),
+    );
+    hears_no_more(&mut cluster, "n1");
+    is_lost(&mut cluster, "n1");
+    cluster.run(100);
+    applies(&mut cluster, &text);
+    cluster.cut_off.clear();
+    cluster.catch_up("n1");
+    let before = cluster.state().applied;
+    (cluster, before)
+}
+
+/// Seed 1798316685487: it had applied the end of the rest and not its own return, so it went by what was said at its first loss.
+#[test]
+fn who_is_lost_again_before_it_hears_of_its_return_goes_by_what_it_did_before() {
+    for more in UNFENCED {
+        for has_heard in [false, true] {
+            let (mut cluster, before) = back_after_a_rest(more);
+            cluster.engine_of("n1").has_lease = true;
+            super::finds::answers(&mut cluster, "n1");
+            cluster.run(1_000);
+            let node = NodeName::from("n1");
+            assert_eq!(cluster.state().nodes[&node].presence, Presence::Online);
+            let back = cluster.state().nodes[&node].back_at;
+            assert_eq!(cluster.count(&format!("n1 keeps entry {back}.")), 1);
+            let heard = if has_heard { back } else { before };
+            cluster.engine_of("n2").applied.insert(node, heard);
+            cluster.cut_off.insert("n1".to_owned());
+            is_lost(&mut cluster, "n1");
+            cluster.run(400_000);
+            let told = cluster.trace.join("\n");
+            assert_eq!(
+                elsewhere(&cluster).contains(&"db"),
+                has_heard,
+                "{more}{told}"
+            );
+        }
+    }
+}
+
 /// Lowered after a node was cut off and before it was lost: that one had heard of no other time than the longer one.
 #[test]
 fn a_shorter_detection_time_holds_for_nobody_who_was_cut_off_before() {
