@@ -518,11 +518,11 @@ mod tests {
         }
     }
 
-    /// Its return forgets the failure that blocks the database; the node has not heard of that, and leaves it running.
+    /// Its return, or a cleanup before that, forgets the failure that blocks the database; the node has not heard of that, and leaves it running.
     #[test]
     fn who_is_lost_before_it_hears_that_its_failure_is_forgotten_keeps_what_it_holds() {
         let node = NodeName::from("n1");
-        for (heard, is_left) in [(8, true), (9, false)] {
+        for (is_cleaned, heard, is_left) in [(false, 8, true), (false, 9, false), (true, 8, true)] {
             let mut record = ResourceRecord::default();
             let failure = crate::state::OpRecord::default().into();
             record
@@ -551,6 +551,11 @@ mod tests {
                 wall_ms: 0,
                 detection_ms: 0,
             };
+            if is_cleaned {
+                unheard::cleaned(&mut state, LogIndex(9), &node);
+                let configured = histories::configured(&state);
+                histories::forget(&mut state, &node, None, &configured);
+            }
             node_up(&mut state, node.clone(), &joined);
             let loss = Loss {
                 reason: String::new(),

@@ -82,6 +82,9 @@ pub(super) fn timeouts_end(
 
 /// Notes a cleanup: a failure that has blocked something goes on doing so on a node that does not hear of it.
 pub(super) fn cleaned(state: &mut ClusterState, index: LogIndex, node: &NodeName) {
+    if state.node(node).is_some_and(has_ended) {
+        forgotten(state, node);
+    }
     let status = state.nodes.get_mut(node);
     if let Some(status) = status.filter(|status| has_failure(status)) {
         status.unblocked_at = index;
@@ -99,6 +102,10 @@ pub(super) fn forgotten(state: &mut ClusterState, node: &NodeName) {
     if let Some(status) = state.nodes.get_mut(node).filter(|_| may_be_blocked) {
         status.unblocked_at = applied;
     }
+}
+
+fn has_ended(status: &NodeStatus) -> bool {
+    matches!(status.presence, Presence::Left | Presence::Expired)
 }
 
 fn has_failure(status: &NodeStatus) -> bool {
@@ -225,10 +232,7 @@ pub(super) fn left_alone(
 ) -> BTreeSet<String> {
     let is_unheard = |entry: LogIndex| heard.is_some_and(|heard| heard < entry);
     // What it holds although its life had ended, it was leaving alone then.
-    let has_ended = state
-        .node(node)
-        .is_some_and(|status| matches!(status.presence, Presence::Left | Presence::Expired));
-    let rests_still = has_ended || is_unheard(state.rested_at);
+    let rests_still = state.node(node).is_some_and(has_ended) || is_unheard(state.rested_at);
     let is_left_alone = |id: &&str| {
         let managed_since = state.managed_since.get(base(id));
         rests_still
