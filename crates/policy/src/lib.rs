@@ -43,6 +43,7 @@ pub mod source;
 pub mod text;
 pub mod time;
 mod unfencing;
+mod unpaired;
 mod world;
 
 pub use by_hand::action_by_hand;
@@ -144,7 +145,7 @@ pub(crate) fn run<'c>(cib: &'c Cib, options: &Options, log_scores: bool) -> worl
 /// What follows from the facts, gathered once more where it turns out that a live migration can only be given up, or that an instance cannot
 /// be where it was placed.
 fn settled<'c>(options: &Options, gather: impl Fn() -> world::World<'c>) -> world::World<'c> {
-    let (mut given_up, mut unpaired) = (Vec::new(), std::collections::BTreeMap::new());
+    let (mut given_up, mut unpaired) = (Vec::new(), unpaired::Unpaired::new());
     loop {
         let mut world = gather();
         world.heed(options);

@@ -59,9 +59,7 @@ impl World<'_> {
                 self.apply_threshold(r, n);
             }
         }
-        for (clone, n) in self.unpaired.clone().into_keys() {
-            self.ban_on(clone, n, "unpaired");
-        }
+        self.ban_unpaired();
     }
 
     /// Applies one location constraint to a resource as its kind demands.

@@ -163,8 +163,8 @@ pub struct World<'c> {
     pub own_rules: bool,
     /// Resources whose live migration is not continued.
     pub given_up: Vec<RscIx>,
-    /// Interleaved clones, each with a node on which a clone that it is ordered after has no instance: that one.
-    pub unpaired: BTreeMap<(RscIx, NodeIx), RscIx>,
+    /// Where interleaved clones lack a partner.
+    pub unpaired: crate::unpaired::Unpaired,
     /// By resource at the top: whether others wait for it or go along with it. Empty without `own_rules`.
     pub leaned_on: Vec<bool>,
     /// By node and name: what is probed although the configuration, or a history, keeps the cluster from it.

@@ -5,7 +5,6 @@ use crate::action::{Task, flag};
 use crate::relation::rel;
 use crate::score::is_true;
 use crate::world::{ActIx, Kind, NodeIx, Role, RscIx, World};
-use std::collections::{BTreeMap, BTreeSet};
 
 impl World<'_> {
     /// Flags of an action as its resource's kind sees them.
@@ -276,48 +275,6 @@ impl World<'_> {
             changed.merge(self.update_ordered(pair, trail));
         }
         changed
-    }
-
-    /// An instance has no partner, and loses its place. Others may have gone by that place, so everything is placed once more, with the
-    /// clone kept from all such nodes.
-    fn note_unpaired(&mut self, clone: RscIx, instance: RscIx, first: RscIx) {
-        let are_clones = self.is_clone(clone) && self.is_clone(first);
-        if !self.own_rules || !are_clones || !self.rscs[instance].managed || self.bundled(instance)
-        {
-            return;
-        }
-        let place = self.assigned_node(instance);
-        if place.is_some_and(|n| self.unpaired.contains_key(&(clone, n))) {
-            return;
-        }
-        let partners = self.instances(first).into_iter();
-        let partners = partners.filter(|&other| !self.any_blocked(other));
-        let paired: Vec<NodeIx> = partners
-            .filter_map(|other| self.assigned_node(other))
-            .collect();
-        for n in 0..self.nodes.len() {
-            let node = &self.nodes[n];
-            let is_in_use = node.online && !node.unclean && !node.standby && !node.maintenance;
-            if is_in_use && !paired.contains(&self.hosting_node(n, false)) {
-                self.unpaired.entry((clone, n)).or_insert(first);
-            }
-        }
-    }
-
-    /// What is unpaired beyond what was `known` before the placement. Of a chain of clones only the first counts: where the others lack a
-    /// partner shows when that has its places.
-    pub(crate) fn newly_unpaired(
-        &self,
-        known: &BTreeMap<(RscIx, NodeIx), RscIx>,
-    ) -> BTreeMap<(RscIx, NodeIx), RscIx> {
-        let mut found = self.unpaired.clone();
-        found.retain(|key, _| !known.contains_key(key));
-        let moving: BTreeSet<RscIx> = found.keys().map(|(clone, _)| *clone).collect();
-        // A circle has no first one.
-        if found.values().any(|first| !moving.contains(first)) {
-            found.retain(|_, first| !moving.contains(first));
-        }
-        found
     }
 
     /// The action of an instance that an interleaved order means; of a bundle's replica, what runs inside.

@@ -18,13 +18,7 @@ impl World<'_> {
             let primary = self.colocations[c].primary;
             self.assign(primary, prefer, if_none);
         }
-        // The load that this one brings must not move what it was found to need. What is colocated waits for its own turn: it may go with this one.
-        let needed = self.unpaired.iter().filter(|((clone, _), _)| *clone == r);
-        for first in needed.map(|(_, first)| *first).collect::<Vec<RscIx>>() {
-            if !self.goes_with_others(first) {
-                self.assign(first, prefer, if_none);
-            }
-        }
+        self.assign_partners(r, prefer, if_none);
         let mut walk = self.walk_to_dependents(r);
         for c in self.colocations_with(r) {
             let before = self.ledger_before(r);
@@ -43,13 +37,5 @@ impl World<'_> {
         }
         self.rscs[r].unassigned = false;
         self.rscs[r].assigning = false;
-    }
-
-    /// Whether a clone, or a part of it, is colocated with something outside it.
-    fn goes_with_others(&self, clone: RscIx) -> bool {
-        let mut family = Vec::new();
-        self.family(clone, &mut family);
-        let mut colocations = family.iter().flat_map(|&r| &self.rscs[r].this_with);
-        colocations.any(|&c| self.uber(self.colocations[c].primary) != clone)
     }
 }

@@ -147,9 +147,9 @@ pub struct Small {
     pub needs: Vec<Need>,
 }
 
-/// Nodes, and resources of which later ones need earlier ones, written down in any order. Without mere wishes, and without keeping
-/// apart, where there are roles (see Limits in `docs/simulation.md`):
-/// what is wished of a promoted instance's place counts only while an agent wants the role, and can make an end of that.
+/// Nodes, and resources of which later ones need earlier ones, written down in any order. Where there are roles, without mere wishes
+/// and without keeping apart: what is asked of a promoted instance's place counts only while an agent wants the role, and can make an end
+/// of that (Limits in `docs/simulation.md`).
 pub fn small_cluster() -> impl Strategy<Value = Small> {
     let kind = prop::sample::select(vec!["plain", "plain", "group", "clone", "promotable"]);
     let kind = (
