@@ -191,7 +191,7 @@ pub(super) fn node_up(state: &mut ClusterState, node: NodeName, joined: &Joined)
     } else if is_same_boot && has_left {
         // While it was away somebody may have started by hand what it had stopped, or stopped what it had left running:
         // it is looked at anew.
-        unheard::forgotten(state, &node);
+        unheard::history_ends(state, &node);
         doubt(state, &node, None);
         let configured = histories::configured(state);
         histories::forget(state, &node, None, &configured);
@@ -202,7 +202,7 @@ pub(super) fn node_up(state: &mut ClusterState, node: NodeName, joined: &Joined)
         look_anew_at(state, vec![node.clone()]);
     }
     if is_same_boot && matches!(before, Presence::Lost | Presence::Expired) {
-        unheard::is_back(state, &node);
+        unheard::taken_back(state, &node);
     }
     let applied = state.applied;
     let status = state.nodes.entry(node.clone()).or_default();

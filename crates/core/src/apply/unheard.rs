@@ -83,7 +83,7 @@ pub(super) fn timeouts_end(
 /// Notes a cleanup: a failure that has blocked something goes on doing so on a node that does not hear of it.
 pub(super) fn cleaned(state: &mut ClusterState, index: LogIndex, node: &NodeName) {
     if state.node(node).is_some_and(has_ended) {
-        forgotten(state, node);
+        history_ends(state, node);
     }
     let status = state.nodes.get_mut(node);
     if let Some(status) = status.filter(|status| has_failure(status)) {
@@ -93,7 +93,7 @@ pub(super) fn cleaned(state: &mut ClusterState, index: LogIndex, node: &NodeName
 
 /// Notes that the history of a node whose life had ended is about to be forgotten, which is a cleanup of what it has kept. Its fail counts
 /// went with that life, so only the history tells.
-pub(super) fn forgotten(state: &mut ClusterState, node: &NodeName) {
+pub(super) fn history_ends(state: &mut ClusterState, node: &NodeName) {
     let has_failed = |id: &str| {
         let record = state.node(node).and_then(|it| it.resources.get(id));
         record.is_some_and(|it| it.operations.contains_key(&format!("{id}_last_failure_0")))
@@ -149,7 +149,7 @@ pub(crate) fn last_said(state: &ClusterState, node: &NodeName) -> LogIndex {
 }
 
 /// Notes that a node is taken back in the boot in which it was given up (`node/given_up.rs`).
-pub(super) fn is_back(state: &mut ClusterState, node: &NodeName) {
+pub(super) fn taken_back(state: &mut ClusterState, node: &NodeName) {
     let (said, applied) = (last_said(state, node), state.applied);
     let status = state.nodes.get_mut(node);
     if let Some(status) = status.filter(|status| status.heard_when_lost < said) {
