@@ -579,6 +579,22 @@ mod tests {
         }
     }
 
+    #[test]
+    fn what_is_owed_to_a_deleted_clone_leaves_room_for_others() {
+        let mut state = ClusterState::default();
+        let found = report("monitor", 0, 0, "old");
+        record_holder(&mut state, &"n0".into(), Incarnation::default(), &found);
+        for number in 1..=600 {
+            let node = NodeName(format!("n{number}"));
+            owed::happened(&mut state, &node, &report("start", 0, 0, "old"));
+        }
+        assert_eq!(state.owed.len(), 500);
+        owed::happened(&mut state, &"n1".into(), &report("stop", 0, 0, "old"));
+        let of_first = state.owed.iter().filter(|owed| owed.node.0 == "n1");
+        let told: Vec<&str> = of_first.map(|owed| owed.operation.as_str()).collect();
+        assert_eq!(told, ["stop"], "its start is no news any more");
+    }
+
     /// Seed 1798122170273: its parameters changed while it was on its way, and it ran on with the old ones for good. Seed 5003272: a probe had
     /// found it running before. Seeds 1798226010695, 5300: its source was cleaned up, or fenced, while it was on its way.
     #[test]
