@@ -7,12 +7,13 @@ use quorate_core::ids::{NodeName, base};
 use quorate_core::requests::NOTHING_TO_CLEAR;
 use quorate_core::running::known;
 use quorate_core::state::ClusterState;
-use quorate_model::cib::{CloneChild, Configuration, Primitive, Resource, SetKind};
+use quorate_model::cib::{CloneChild, Configuration, Resource, SetKind};
 use quorate_model::crm::{self, Document};
 use quorate_model::times;
 
 use super::attribute::{elsewhere, without_instance};
 use super::cluster::{Cluster, FAILED, NO_SUCH, Said, amount, change, configure, usage};
+use super::lineage::Lineage;
 use super::options::{self, Given, Opt, flag, value};
 use crate::client::who;
 use crate::view::picture::{Picture, ResourceLine};
@@ -392,30 +393,13 @@ fn parameter(
     name: &str,
     kind: SetKind,
 ) -> Result<Said, Said> {
-    let all: Vec<&Primitive> = state.configuration.primitives().collect();
-    let Some(primitive) = all.iter().find(|primitive| is_of(resource, &primitive.id)) else {
+    let Some(lineage) = Lineage::of(&state.configuration, without_instance(resource)) else {
         return Err(Said::failed(
             NO_SUCH,
-            format!("there is no primitive `{resource}`"),
+            format!("unknown resource `{resource}`"),
         ));
     };
-    let template = primitive.template.as_deref().and_then(|id| {
-        state
-            .configuration
-            .resources
-            .iter()
-            .find_map(|resource| match resource {
-                Resource::Template(template) if template.id == id => Some(template),
-                _ => None,
-            })
-    });
-    let sets = primitive
-        .sets
-        .iter()
-        .chain(template.into_iter().flat_map(|template| &template.sets));
-    let found = sets
-        .filter(|set| set.kind == kind && set.rule.is_none())
-        .find_map(|set| document::value(set, name));
+    let found = lineage.value(kind, name, &|_| false);
     Ok(match found {
         Some(value) => Said::out(format!("{value}\n")),
         // The tool that it stands for ends with 0 here, and agents look at the output.

@@ -15,6 +15,7 @@ mod crm_mon_daemon;
 mod crm_mon_form;
 mod crm_node;
 mod crm_resource;
+mod lineage;
 mod options;
 #[cfg(test)]
 mod tests;

@@ -78,3 +78,35 @@ fn to_clear_what_is_not_banned_is_no_failure() {
         assert_eq!(call(&mut cluster, tool, line).code, 105, "{line}");
     }
 }
+
+/// PAF's `pgsqlms` refuses to start unless it finds its clone's `notify` under the primitive's name.
+#[test]
+fn get_parameter_sees_inherited_values() {
+    let mut cluster = played();
+    cluster.configure(
+        "rsc_template t Dummy params fake=template meta priority=3\n\
+         primitive db @t meta migration-threshold=1\nprimitive ip Dummy\n\
+         group g db ip params fake=group meta priority=4 migration-threshold=2\n\
+         clone c g meta promotable=true notify=true priority=5\n\
+         rsc_defaults resource-stickiness=100 priority=6\n"
+            .into(),
+    );
+    for (line, value) in [
+        ("--resource db --meta --get-parameter notify", "true\n"),
+        ("-r db:1 -m -g notify", "true\n"),
+        ("-r c -m -g notify", "true\n"),
+        ("-r db -m -g migration-threshold", "1\n"),
+        ("-r ip -m -g migration-threshold", "2\n"),
+        ("-r db -m -g priority", "3\n"),
+        ("-r ip -m -g priority", "4\n"),
+        ("-r c -m -g priority", "5\n"),
+        ("-r g -m -g resource-stickiness", "100\n"),
+        ("-r db -g fake", "template\n"),
+        ("-r ip -g fake", "group\n"),
+        ("-r db -g notify", ""),
+        ("-r c -m -g migration-threshold", ""),
+    ] {
+        let said = call(&mut cluster, crm_resource::run, line);
+        assert_eq!((said.out.as_str(), said.code), (value, 0), "{line}");
+    }
+}
