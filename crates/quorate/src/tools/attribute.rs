@@ -7,7 +7,7 @@ use quorate_model::cib::SetKind;
 use quorate_model::crm::{self, OnExisting};
 
 use super::cluster::{Cluster, FAILED, NO_SUCH, Said, amount, change, configure, instance, usage};
-use super::options::{self, Opt, Takes, flag, value};
+use super::options::{self, Opt, flag, value};
 use crate::client::who;
 
 /// Whose value it is.
@@ -67,11 +67,7 @@ pub(super) const OPTIONS: &[Opt] = &[
     value('d', &["default"]),
     value('s', &["set-name"]),
     value('i', &["id", "attr-id"]),
-    Opt {
-        short: 'p',
-        long: &["promotion"],
-        takes: Takes::Maybe,
-    },
+    options::maybe('p', &["promotion"]),
     flag('q', &["quiet"]),
     flag('Q', &["quiet-too"]),
     flag('V', &["verbose"]),

@@ -8,13 +8,15 @@ use super::cluster::{Cluster, FAILED, NO_SUCH, Said, usage};
 use super::options::{self, Opt, flag, value};
 
 pub(super) const OPTIONS: &[Opt] = &[
-    flag('Q', &["query"]),
+    flag('Q', &["query"]).help("Print the CIB, or a part of it"),
     flag('l', &["local"]),
     flag('s', &["sync-call"]),
     flag('n', &["no-children"]),
     flag('V', &["verbose"]),
     flag('f', &["force"]),
-    value('o', &["scope"]),
+    value('o', &["scope"])
+        .named("SECTION")
+        .help("Limit the command to one section"),
     value('A', &["xpath"]),
     value('t', &["timeout"]),
     flag('e', &["node-path"]),
@@ -24,7 +26,10 @@ pub(super) const OPTIONS: &[Opt] = &[
     flag('D', &["delete"]),
     flag('P', &["patch"]),
     flag('E', &["erase"]),
-    flag('u', &["upgrade"]),
+    flag('u', &["upgrade"]).unsupported(
+        "the configuration has no schema version to upgrade",
+        "quorate check",
+    ),
     flag('d', &["delete-all"]),
     value('x', &["xml-file"]),
     value('X', &["xml-text"]),
@@ -41,7 +46,6 @@ pub fn run(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Said, Said
         "delete",
         "patch",
         "erase",
-        "upgrade",
         "delete-all",
     ];
     if given.last_of(&writes).is_some() {

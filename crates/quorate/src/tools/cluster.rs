@@ -117,17 +117,9 @@ impl From<Error> for Said {
 /// What a tool does: arguments in, words and exit code out.
 pub type Body = fn(&[String], &mut dyn Cluster) -> Result<Said, Said>;
 
-/// Runs a tool for real.
-pub fn run(tool: &str, body: Body, arguments: &[String]) -> ExitCode {
-    if arguments
-        .iter()
-        .any(|argument| argument == "--version" || argument == "-$")
-    {
-        println!("{}", version());
-        return ExitCode::SUCCESS;
-    }
-    let said = body(arguments, &mut Daemon::new()).unwrap_or_else(|said| said);
-    said.print(tool)
+/// Runs a tool's body against the cluster.
+pub fn run(body: Body, arguments: &[String]) -> Said {
+    body(arguments, &mut Daemon::new()).unwrap_or_else(|said| said)
 }
 
 /// Agents take the second word for the version that they have to do with.

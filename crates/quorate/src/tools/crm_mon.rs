@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::crm_mon_daemon::{self, Daemon};
 use super::crm_mon_form::{Form, Format};
-use super::options::{self, Given, Opt, Takes, flag, value};
+use super::options::{self, Given, Opt, flag, maybe, value};
 use crate::context::Context;
 use crate::error::Exit;
 use crate::view;
@@ -33,14 +33,6 @@ const HELP: &str = "crm_mon [-1] [-n] [-r] [-b] [-D] [-X | --output-as=text|html
   -c  tickets                        -L  constraints that keep resources off nodes (-L PREFIX: of these ids)
 crm_mon -d -p PIDFILE [-i SECONDS] [-E SCRIPT [-e RECIPIENT]] [--watch-fencing] [--output-as=html|xml|text \
 --output-to=FILE]   (in the background)";
-
-const fn maybe(short: char, long: &'static [&'static str]) -> Opt {
-    Opt {
-        short,
-        long,
-        takes: Takes::Maybe,
-    }
-}
 
 /// What is answered. Everything else fails: a script that relies on it must not be left alone.
 pub(super) const OPTIONS: &[Opt] = &[

@@ -15,6 +15,7 @@ mod crm_mon_daemon;
 mod crm_mon_form;
 mod crm_node;
 mod crm_resource;
+mod help;
 mod lineage;
 mod options;
 #[cfg(test)]
@@ -22,50 +23,155 @@ mod tests;
 
 use std::process::ExitCode;
 
-/// A tool: its arguments without the name.
-pub type Tool = fn(&[String]) -> ExitCode;
+use cluster::Body;
+use options::Opt;
 
-/// Name and tool, one a line.
-const TOOLS: &[(&str, Tool)] = &[
-    ("crm", crm::run),
-    ("crm_mon", crm_mon::run),
-    ("crm_attribute", |a| {
-        cluster::run("crm_attribute", attribute::crm_attribute, a)
-    }),
-    ("crm_master", |a| {
-        cluster::run("crm_master", attribute::crm_master, a)
-    }),
-    ("crm_standby", |a| {
-        cluster::run("crm_standby", attribute::crm_standby, a)
-    }),
-    ("crm_failcount", |a| {
-        cluster::run("crm_failcount", crm_failcount::run, a)
-    }),
-    ("crm_node", |a| cluster::run("crm_node", crm_node::run, a)),
-    ("crm_resource", |a| {
-        cluster::run("crm_resource", crm_resource::run, a)
-    }),
-    ("crm_simulate", crate::commands::simulate::tool),
-    ("attrd_updater", |a| {
-        cluster::run("attrd_updater", attrd_updater::run, a)
-    }),
-    ("cibadmin", |a| cluster::run("cibadmin", cibadmin::run, a)),
-    ("pacemakerd", |a| {
-        cluster::run("pacemakerd", cluster::pacemakerd, a)
-    }),
+/// A compatibility tool. `--help` and `--version` are answered from this description, before the tool runs.
+struct Tool {
+    name: &'static str,
+    /// What it does, in one line.
+    summary: &'static str,
+    /// Its usual command lines, without the name.
+    usage: &'static [&'static str],
+    /// The closest native command. `--help` and every usage error name it.
+    native: &'static str,
+    /// Its options, including those that are refused.
+    options: &'static [Opt],
+    run: Run,
+}
+
+/// How a tool runs.
+enum Run {
+    /// It returns its output and exit code.
+    Body(Body),
+    /// It prints its own output.
+    Main(fn(&[String]) -> ExitCode),
+    /// It prints its own output and its own `--help`.
+    MainWithHelp(fn(&[String]) -> ExitCode),
+}
+
+const TOOLS: &[Tool] = &[
+    Tool {
+        name: "crm",
+        summary: "Configure and manage the cluster with crmsh's commands",
+        usage: &["[-F] [-w] configure|resource|node|status ARGUMENTS..."],
+        native: "quorate --help",
+        options: &[],
+        run: Run::Main(crm::run),
+    },
+    Tool {
+        name: "crm_mon",
+        summary: "Show the status of the cluster",
+        usage: &["-1 [OPTIONS]", "-d -p PIDFILE [OPTIONS]"],
+        native: "quorate status",
+        options: crm_mon::OPTIONS,
+        run: Run::Main(crm_mon::run),
+    },
+    Tool {
+        name: "crm_attribute",
+        summary: "Read and change node attributes and cluster options",
+        usage: &["-n NAME [-G | -v VALUE | -D] [OPTIONS]"],
+        native: "quorate property",
+        options: attribute::OPTIONS,
+        run: Run::Body(attribute::crm_attribute),
+    },
+    Tool {
+        name: "crm_master",
+        summary: "Read and change a resource's promotion score",
+        usage: &["[-G | -v SCORE | -D] [OPTIONS]"],
+        native: "quorate explain RESOURCE",
+        options: attribute::OPTIONS,
+        run: Run::Body(attribute::crm_master),
+    },
+    Tool {
+        name: "crm_standby",
+        summary: "Read and change a node's standby mode",
+        usage: &["[-G | -v on|off | -D] [-N NODE]"],
+        native: "quorate standby NODE",
+        options: attribute::OPTIONS,
+        run: Run::Body(attribute::crm_standby),
+    },
+    Tool {
+        name: "crm_failcount",
+        summary: "Read and clear a resource's fail count",
+        usage: &["-r RESOURCE [-G | -D] [OPTIONS]"],
+        native: "quorate cleanup RESOURCE",
+        options: crm_failcount::OPTIONS,
+        run: Run::Body(crm_failcount::run),
+    },
+    Tool {
+        name: "crm_node",
+        summary: "Show the nodes of the cluster",
+        usage: &["COMMAND [OPTIONS]"],
+        native: "quorate status",
+        options: crm_node::OPTIONS,
+        run: Run::Body(crm_node::run),
+    },
+    Tool {
+        name: "crm_resource",
+        summary: "Query and manage resources",
+        usage: &["COMMAND [-r RESOURCE] [OPTIONS]"],
+        native: "quorate --help",
+        options: crm_resource::OPTIONS,
+        run: Run::Body(crm_resource::run),
+    },
+    Tool {
+        name: "crm_simulate",
+        summary: "Show what the scheduler would do",
+        usage: &["-x FILE | -L [OPTIONS]"],
+        native: "quorate simulate",
+        options: &[],
+        run: Run::MainWithHelp(crate::commands::simulate::tool),
+    },
+    Tool {
+        name: "attrd_updater",
+        summary: "Read and change transient node attributes",
+        usage: &["-n NAME [-Q | -U VALUE | -D] [OPTIONS]"],
+        native: "quorate status",
+        options: attrd_updater::OPTIONS,
+        run: Run::Body(attrd_updater::run),
+    },
+    Tool {
+        name: "cibadmin",
+        summary: "Read and change the cluster information base (CIB) as XML",
+        usage: &["COMMAND [OPTIONS]"],
+        native: "quorate edit",
+        options: cibadmin::OPTIONS,
+        run: Run::Body(cibadmin::run),
+    },
+    Tool {
+        name: "pacemakerd",
+        summary: "Report the Pacemaker version whose tools Quorate provides",
+        usage: &["--version"],
+        native: "systemctl status quorate",
+        options: &[],
+        run: Run::Body(cluster::pacemakerd),
+    },
 ];
 
-/// The tool of that name.
-pub fn by_name(name: &str) -> Option<Tool> {
-    TOOLS
-        .iter()
-        .find(|(known, _)| *known == name)
-        .map(|(_, tool)| *tool)
+impl Tool {
+    fn run(&self, arguments: &[String]) -> ExitCode {
+        if let Some(text) = help::answer(self, arguments) {
+            return cluster::Said::out(text).print(self.name);
+        }
+        match self.run {
+            Run::Body(body) => {
+                help::with_hint(self, cluster::run(body, arguments)).print(self.name)
+            }
+            Run::Main(main) | Run::MainWithHelp(main) => main(arguments),
+        }
+    }
+}
+
+/// The tool of that name: it takes its arguments without the name.
+pub fn by_name(name: &str) -> Option<impl Fn(&[String]) -> ExitCode + use<>> {
+    let tool = TOOLS.iter().find(|tool| tool.name == name)?;
+    Some(|arguments: &[String]| tool.run(arguments))
 }
 
 /// All names.
 pub fn list() -> impl Iterator<Item = &'static str> {
-    TOOLS.iter().map(|(name, _)| *name)
+    TOOLS.iter().map(|tool| tool.name)
 }
 
 /// All names, for a message.

@@ -21,24 +21,83 @@ pub struct Opt {
     pub long: &'static [&'static str],
     /// Its value.
     pub takes: Takes,
+    /// The name of its value in `--help`.
+    pub value_name: &'static str,
+    /// What it does, for `--help`.
+    pub help: &'static str,
+    /// Set if the real tool has this option and Quorate refuses it.
+    pub unsupported: Option<Unsupported>,
+}
+
+/// Why an option is refused, and what to use in its place.
+#[derive(Debug, Clone, Copy)]
+pub struct Unsupported {
+    /// A clause without a final period.
+    pub reason: &'static str,
+    /// The native command, without quotes: `quorate cleanup RESOURCE`.
+    pub native: &'static str,
+}
+
+impl Unsupported {
+    /// The refusal of `what`: an option, or a subcommand of `crm`.
+    pub fn message(&self, what: &str) -> String {
+        format!(
+            "{what} is not supported: {}\nuse `{}`",
+            self.reason, self.native
+        )
+    }
+}
+
+impl Opt {
+    /// Describes the option for `--help`.
+    pub const fn help(self, help: &'static str) -> Self {
+        Self { help, ..self }
+    }
+
+    /// Names the option's value for `--help`.
+    pub const fn named(self, value_name: &'static str) -> Self {
+        Self { value_name, ..self }
+    }
+
+    /// Makes [`parse`] refuse the option with this reason and native command. `--help` lists it as unsupported.
+    pub const fn unsupported(self, reason: &'static str, native: &'static str) -> Self {
+        Self {
+            unsupported: Some(Unsupported { reason, native }),
+            ..self
+        }
+    }
+
+    const fn new(short: char, long: &'static [&'static str], takes: Takes) -> Self {
+        Self {
+            short,
+            long,
+            takes,
+            value_name: "VALUE",
+            help: "",
+            unsupported: None,
+        }
+    }
+
+    /// Fails if the option, written as `spelling`, is unsupported.
+    fn check(&self, spelling: &str) -> Result<(), String> {
+        self.unsupported
+            .map_or(Ok(()), |refusal| Err(refusal.message(spelling)))
+    }
 }
 
 /// An option without a value.
 pub const fn flag(short: char, long: &'static [&'static str]) -> Opt {
-    Opt {
-        short,
-        long,
-        takes: Takes::Nothing,
-    }
+    Opt::new(short, long, Takes::Nothing)
 }
 
 /// An option with a value.
 pub const fn value(short: char, long: &'static [&'static str]) -> Opt {
-    Opt {
-        short,
-        long,
-        takes: Takes::Value,
-    }
+    Opt::new(short, long, Takes::Value)
+}
+
+/// An option whose value may be left out.
+pub const fn maybe(short: char, long: &'static [&'static str]) -> Opt {
+    Opt::new(short, long, Takes::Maybe)
 }
 
 /// What was given: options by their first long name, and the rest.
@@ -73,7 +132,7 @@ impl Given {
 }
 
 /// Reads arguments. `Err` is the sentence for the user.
-pub fn parse(arguments: &[String], known: &'static [Opt]) -> Result<Given, String> {
+pub fn parse(arguments: &[String], known: &[Opt]) -> Result<Given, String> {
     let mut given = Given::default();
     let mut left = arguments.iter().peekable();
     while let Some(argument) = left.next() {
@@ -90,6 +149,7 @@ pub fn parse(arguments: &[String], known: &'static [Opt]) -> Result<Given, Strin
                 .iter()
                 .find(|option| option.long.contains(&name))
                 .ok_or_else(|| format!("unknown option --{name}"))?;
+            option.check(&format!("--{name}"))?;
             let value = match (option.takes, attached) {
                 (Takes::Nothing, Some(_)) => return Err(format!("--{name} takes no value")),
                 (Takes::Nothing, None) => String::new(),
@@ -113,6 +173,7 @@ pub fn parse(arguments: &[String], known: &'static [Opt]) -> Result<Given, Strin
                 .iter()
                 .find(|option| option.short == letter && letter != ' ')
                 .ok_or_else(|| format!("unknown option -{letter}"))?;
+            option.check(&format!("-{letter}"))?;
             if option.takes == Takes::Nothing {
                 given.options.push((option.long[0], String::new()));
                 continue;
@@ -154,11 +215,8 @@ mod tests {
         value('n', &["name", "attr-name"]),
         flag('q', &["quiet"]),
         flag('l', &["list"]),
-        Opt {
-            short: 'p',
-            long: &["promotion"],
-            takes: Takes::Maybe,
-        },
+        maybe('p', &["promotion"]),
+        flag('E', &["erase"]).unsupported("it is too blunt", "quorate edit"),
         value('v', &["update"]),
     ];
 
@@ -195,6 +253,16 @@ mod tests {
         assert_eq!(read("--bogus=1").unwrap_err(), "unknown option --bogus");
         assert_eq!(read("-n").unwrap_err(), "-n needs a value");
         assert_eq!(read("--quiet=1").unwrap_err(), "--quiet takes no value");
+    }
+
+    #[test]
+    fn an_unsupported_option_gives_the_reason_and_the_native_command() {
+        for (line, spelling) in [("-qE", "-E"), ("-n x --erase", "--erase")] {
+            assert_eq!(
+                read(line).unwrap_err(),
+                format!("{spelling} is not supported: it is too blunt\nuse `quorate edit`")
+            );
+        }
     }
 
     proptest! {
