@@ -33,14 +33,7 @@ impl Conformance {
             return ExitCode::SUCCESS;
         }
         let built = Command::new(env!("CARGO"))
-            .args([
-                "build",
-                "-q",
-                "-p",
-                "quorate-policy",
-                "--example",
-                "simulate",
-            ])
+            .args(["build", "-q", "--example", "simulate"])
             .status();
         if !built.is_ok_and(|s| s.success()) {
             eprintln!("error: the example `simulate` does not build");

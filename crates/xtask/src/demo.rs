@@ -453,15 +453,17 @@ pub fn build(profile: Profile) -> Result<PathBuf, String> {
 
 fn build_with(profile: Profile, more: &[&str]) -> Result<PathBuf, String> {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    command.args(["build", "--quiet", "--package", "quorate"]);
+    command.args(["build", "--bin", "quorate"]);
     command.args(more);
     let directory = match profile {
+        // Like the `xtask` alias, without --package: the crates that were built for this program are used again.
         Profile::Dev => "debug",
         Profile::Release => {
-            command.arg("--release");
+            command.args(["--release", "--package", "quorate"]);
             "release"
         }
     };
+    eprintln!("building quorate");
     let status = command.stdin(Stdio::null()).status();
     if !status.is_ok_and(|status| status.success()) {
         return Err("the program does not build".to_owned());

@@ -182,6 +182,21 @@ fn token_client() -> Result<(), String> {
     fs::write(&note, wanted).map_err(|error| format!("cannot write {}: {error}", note.display()))
 }
 
+/// Adds rustfmt and clippy to a toolchain that rustup installed without them. If that fails, the steps that need them fail.
+pub fn ensure_lint_tools() {
+    let succeeds =
+        |command: &mut Command| command.output().is_ok_and(|output| output.status.success());
+    for (subcommand, component) in [("fmt", "rustfmt"), ("clippy", "clippy")] {
+        if !succeeds(&mut crate::verify::cargo(&[subcommand, "--version"]))
+            && !succeeds(Command::new("rustup").args(["component", "add", component]))
+        {
+            eprintln!(
+                "error: {component} is missing, and `rustup component add {component}` failed"
+            );
+        }
+    }
+}
+
 /// Unpacks Debian's kernel into a directory, without installing it: a machine that boots another one by that has not been asked.
 const KERNEL: &str = r#"
 set -e

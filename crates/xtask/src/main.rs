@@ -36,9 +36,9 @@ enum Task {
     Compare(compare::Compare),
     /// Which agent calls which tool with which options; writes docs/agent-tools.md.
     AgentTools,
-    /// All tests; installs what they need first (as root).
+    /// Format, lints and tests; installs what they need first (as root).
     Test(verify::Test),
-    /// Everything that a change must pass: format, lints, documentation, dependencies, tests.
+    /// `test --all`, and also the API documentation, the dependencies' licences and the fuzz targets.
     Verify,
     /// Installs what the demo and the tests need: Debian packages, and a client from PyPI.
     Install {

@@ -81,17 +81,20 @@ impl Told {
     }
 }
 
-/// Runs all tests, whatever fails.
-pub fn run() -> Told {
+/// Runs all tests, whatever fails, except those whose names contain one of `excluded`.
+pub fn run(excluded: &[&str]) -> Told {
+    let skips: Vec<&str> = excluded.iter().flat_map(|name| ["--skip", name]).collect();
     let Some(mut nextest) = tool("nextest") else {
         eprintln!(
             "cargo-nextest is not there and could not be installed: cargo's own runner runs the tests, one at a time"
         );
-        return plainly();
+        return plainly(&skips);
     };
     // That of an earlier run would pass for this one's.
     let _ = std::fs::remove_file(REPORT);
-    nextest.args(["run", "--workspace", "--no-fail-fast"]);
+    nextest
+        .args(["run", "--workspace", "--no-fail-fast", "--"])
+        .args(skips);
     let is_good = nextest
         .stdin(Stdio::null())
         .status()
@@ -128,9 +131,11 @@ fn read(report: &str) -> Result<Told, roxmltree::Error> {
 }
 
 /// With cargo's own runner.
-fn plainly() -> Told {
+fn plainly(skips: &[&str]) -> Told {
     let mut tests = cargo(&["test", "--workspace", "--tests", "--no-fail-fast", "--"]);
-    tests.args(["--test-threads=1", "--show-output"]);
+    tests
+        .args(["--test-threads=1", "--show-output"])
+        .args(skips);
     let mut listener = Listener::default();
     let run = tests.stdin(Stdio::null()).stdout(Stdio::piped()).spawn();
     let is_good = run.is_ok_and(|mut run| {

@@ -22,7 +22,6 @@ impl Sim {
         let status = Command::new(cargo)
             .args([
                 "run",
-                "--quiet",
                 "--profile",
                 "sim",
                 "--package",

@@ -20,39 +20,61 @@ const QUICK_BUGS: [&str; 6] = [
     "monitors-forgotten",
 ];
 
+/// Tests whose names contain one of these run only with `--all`. A new slow test goes into a module named `slow`. One real failover of each
+/// service stays among the default tests.
+const SLOW: [&str; 6] = [
+    "slow::",
+    "a_newcomer_gets_through_by_copying_the_lines",
+    "a_real_watchdog_resets_who_dies_or_hangs_and_nobody_else",
+    "drills_are_judged_on_real_hosts",
+    "equal_brokers_survive_one",
+    "the_document_runs_as_it_stands",
+];
+
 /// Arguments of `cargo xtask test`.
-#[derive(Debug, Default, clap::Args)]
+#[derive(Debug, clap::Args)]
 pub struct Test {
     /// A test that finds nothing to test with has failed, but for a few of which that is expected.
     #[arg(long)]
     strict: bool,
+    /// Also run the slow tests and fresh simulator seeds.
+    #[arg(long)]
+    all: bool,
 }
 
-/// Runs all tests, installing what they need first. Ends with what was not tested and why, and a last line that counts:
-/// each step before the tests' own counts as one.
+/// Checks format and lints and runs the tests, installing what they need first. Ends with what was not tested and why, and a last line
+/// that counts: each step before the tests' own counts as one.
 pub fn test(arguments: &Test) -> ExitCode {
+    let started = Instant::now();
     let mut before = Told::default();
-    if let Err(problem) =
-        install::ensure(&[&install::PACKAGES[..], &install::GALERA_PACKAGES].concat())
-    {
+    let mut packages = [&install::PACKAGES[..], &install::GALERA_PACKAGES].concat();
+    if arguments.all {
+        packages.extend(install::PEER_PACKAGES);
+    }
+    if let Err(problem) = install::ensure(&packages) {
         // Those tests say themselves that they were skipped, and why.
         eprintln!("SKIPPED: the tests that need these: {problem}");
     }
     install::ensure_token_client();
-    install::ensure_guest_kernel();
+    if arguments.all {
+        install::ensure_guest_kernel();
+    }
+    install::ensure_lint_tools();
+    before.count(step("format", cargo(&["fmt", "--all", "--check"])));
+    let mut clippy = cargo(&["clippy", "--workspace", "--all-targets"]);
+    clippy.args(["--", "-D", "warnings"]);
+    before.count(step("clippy", clippy));
+    // This also builds the program that the lab's tests put onto hosts.
+    let is_built = step("build", cargo(&["test", "--workspace", "--no-run"]));
+    before.count(is_built);
+    if !is_built {
+        runner::close(&before);
+        return ExitCode::FAILURE;
+    }
     before.count(step(
         "documentation tests",
         cargo(&["test", "--workspace", "--doc", "--quiet"]),
     ));
-    // The lab's tests put the real binary onto hosts.
-    before.count(step(
-        "binary",
-        cargo(&["build", "--package", "quorate", "--quiet"]),
-    ));
-    if before.failed > 0 {
-        runner::close(&before);
-        return ExitCode::FAILURE;
-    }
     // Built for speed. The same seeds every time: what breaks one of them is the change.
     before.count(step(
         "simulator: seeds that must pass",
@@ -70,20 +92,16 @@ pub fn test(arguments: &Test) -> ExitCode {
     ]);
     bugs.args(QUICK_BUGS.iter().flat_map(|bug| ["--bug", bug]));
     before.count(step("simulator: bugs that must be found", bugs));
-    // Prints the seeds, so that what is found can be replayed. Fresh seeds may find what nobody knew: a service that is late does not
-    // fail a change that has nothing to do with it, two owners or a lost change do.
-    before.count(step(
-        "simulator: fresh seeds, for two minutes at most",
-        cargo(&[
-            "xtask",
-            "sim",
-            "--fresh",
-            "1000",
-            "--minutes",
-            "2",
-            "--grave",
-        ]),
-    ));
+    // Their result differs from run to run, so they are not part of the default tests. The seeds are printed for a replay. A service that
+    // starts late does not fail the run; a resource that is active on two nodes or a lost change does.
+    if arguments.all {
+        let mut fresh = cargo(&["xtask", "sim", "--fresh", "1000"]);
+        fresh.args(["--minutes", "2", "--grave"]);
+        before.count(step(
+            "simulator: fresh seeds, for two minutes at most",
+            fresh,
+        ));
+    }
     if conformance::has_cases() {
         before.count(step(
             "recorded decisions",
@@ -92,7 +110,7 @@ pub fn test(arguments: &Test) -> ExitCode {
     }
     println!("== tests");
     let begun = Instant::now();
-    let mut told = runner::run();
+    let mut told = runner::run(if arguments.all { &[] } else { &SLOW });
     took("tests", begun);
     told.passed += before.passed;
     told.failed += before.failed;
@@ -104,26 +122,17 @@ pub fn test(arguments: &Test) -> ExitCode {
     if arguments.strict {
         told.allow_expected_only();
     }
+    took("everything", started);
+    if !arguments.all {
+        println!("The slow tests were not run: `cargo xtask test --all` includes them.");
+    }
     runner::close(&told);
     exit(told.failed == 0)
 }
 
 /// Everything that a change must pass; reads the working tree only.
 pub fn verify() -> ExitCode {
-    let steps: [(&str, Command); 4] = [
-        ("format", cargo(&["fmt", "--all", "--check"])),
-        (
-            "clippy",
-            cargo(&[
-                "clippy",
-                "--workspace",
-                "--all-targets",
-                "--quiet",
-                "--",
-                "-D",
-                "warnings",
-            ]),
-        ),
+    let steps: [(&str, Command); 2] = [
         ("documentation", {
             let mut command = cargo(&["doc", "--workspace", "--no-deps", "--quiet"]);
             command.env("RUSTDOCFLAGS", "-D warnings");
@@ -147,7 +156,11 @@ pub fn verify() -> ExitCode {
     if !dependencies() {
         failed.push("dependencies");
     }
-    if test(&Test::default()) != ExitCode::SUCCESS {
+    if test(&Test {
+        strict: false,
+        all: true,
+    }) != ExitCode::SUCCESS
+    {
         failed.push("tests");
     }
     if failed.is_empty() {
