@@ -21,8 +21,10 @@ const REHEARSED_MARK: u8 = 0xff;
 impl Level {
     /// The first one; what a node speaks that does not say.
     pub const FIRST: Self = Self(1);
+    /// Everything that was added to stored or replicated data after the first release.
+    pub const SECOND: Self = Self(2);
     /// What the shipped version speaks.
-    const SHIPPED: Self = Self::FIRST;
+    const SHIPPED: Self = Self::SECOND;
     /// The next version, as tests of upgrades have it: every entry, every message between managers and every record on the disk
     /// has another form, the engine's frames and the links' greeting have more in them, links have another framing, and the state
     /// counts entries of that level. No shipped program speaks it.

@@ -19,10 +19,16 @@ fn all_at(cluster: &Cluster, level: Level) -> bool {
     cluster.nodes.values().all(|node| node.level() == level)
 }
 
+/// Three nodes at the shipped level. A new cluster begins at the first one.
+fn at_current_level(seed: u64) -> Cluster {
+    let mut cluster = Cluster::started(3, seed);
+    cluster.run_until("the shipped level", 10_000, |c| all_at(c, Level::CURRENT));
+    cluster
+}
+
 /// Three nodes after a rolling upgrade.
 fn upgraded(seed: u64) -> Cluster {
-    let mut cluster = Cluster::started(3, seed);
-    cluster.wait_leader();
+    let mut cluster = at_current_level(seed);
     for name in names(3) {
         assert!(all_at(&cluster, Level::CURRENT), "one is still older");
         install(&mut cluster, &name, Level::REHEARSED);
@@ -54,8 +60,7 @@ fn the_level_rises_when_the_last_member_is_upgraded() {
 
 #[test]
 fn a_member_that_is_off_keeps_the_level_down() {
-    let mut cluster = Cluster::started(3, 7);
-    cluster.wait_leader();
+    let mut cluster = at_current_level(7);
     cluster.stop(&"n3".into());
     for name in ["n1", "n2"] {
         install(&mut cluster, &name.into(), Level::REHEARSED);
@@ -84,8 +89,7 @@ fn a_node_that_goes_back_alone_says_so_and_stops() {
 /// nothing of what the leader said.
 #[test]
 fn who_cannot_read_the_leaders_snapshot_says_so_and_stops() {
-    let mut cluster = Cluster::started(3, 9);
-    cluster.wait_leader();
+    let mut cluster = at_current_level(9);
     let late: NodeName = "n3".into();
     for name in ["n1", "n2"] {
         install(&mut cluster, &name.into(), Level::REHEARSED);
@@ -97,7 +101,7 @@ fn who_cannot_read_the_leaders_snapshot_says_so_and_stops() {
         leader.is_some_and(|leader| c.engine(&leader.0).roster.all_speak(Level::REHEARSED))
     });
     cluster.stop(&late);
-    assert_eq!(cluster.node("n3").level(), Level::FIRST, "it has missed it");
+    assert_eq!(cluster.node("n3").level(), Level::CURRENT, "it has missed it");
     for _ in 0..40 {
         for _ in 0..60 {
             cluster.propose(&"n1".into(), &[0; 10]);
@@ -153,7 +157,8 @@ fn a_held_level_rises_only_when_it_is_let_go() {
 
 #[test]
 fn there_is_nothing_below_the_first_level() {
-    let mut cluster = Cluster::started(3, 23);
+    let mut cluster = at_current_level(23);
+    assert_eq!(hold(&mut cluster, Some(Level::FIRST)), Answer::Committed);
     cluster.run(2_000);
     let below = Level(Level::FIRST.0 - 1);
     let answer = hold(&mut cluster, Some(below));
