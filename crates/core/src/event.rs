@@ -18,6 +18,13 @@ pub const PROMOTED: i32 = 8;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Link(pub u8);
 
+/// Operators count links from 1, in the order of the addresses in `node.toml`.
+impl std::fmt::Display for Link {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        (u16::from(self.0) + 1).fmt(f)
+    }
+}
+
 /// What happened.
 #[derive(Debug, Clone)]
 pub enum Event {

@@ -26,9 +26,9 @@ pub fn down_after(state: PathBuf, name: String, last_words: impl FnOnce() + Send
         let code = runtime.block_on(interrupted());
         ENDS.store(true, Ordering::Relaxed);
         last_words();
-        eprintln!("interrupted: the lab {name} is taken down");
+        report!("interrupted: the lab {name} is taken down");
         if let Err(error) = Lab::down(&state, &name) {
-            eprintln!("it could not be removed ({error}); the next lab that is made removes it");
+            report!("it could not be removed ({error}); the next lab that is made removes it");
         }
         exit(code);
     });

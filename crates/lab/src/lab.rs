@@ -325,7 +325,7 @@ impl Drop for Lab {
         if self.ephemeral
             && let Err(error) = remove(&self.layout)
         {
-            eprintln!("the lab {} could not be removed: {error}", self.layout.name);
+            report!("the lab {} could not be removed: {error}", self.layout.name);
         }
     }
 }
@@ -461,7 +461,7 @@ fn sweep(state: &Path) {
             && let Ok(layout) = Layout::new(state, &entry.file_name().to_string_lossy())
             && let Err(error) = remove(&layout)
         {
-            eprintln!(
+            report!(
                 "the abandoned lab {} could not be removed: {error}",
                 layout.name
             );

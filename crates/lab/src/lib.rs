@@ -11,6 +11,14 @@
 //! # Ok::<(), quorate_lab::LabError>(())
 //! ```
 
+/// Prints a line to standard error. Unlike `eprintln!`, it does not panic when that fails, so the clean-up after it still happens.
+macro_rules! report {
+    ($($argument:tt)*) => {{
+        use std::io::Write as _;
+        let _ = writeln!(std::io::stderr(), $($argument)*);
+    }};
+}
+
 mod bmc;
 mod cable;
 mod cgroup;

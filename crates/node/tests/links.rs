@@ -382,7 +382,7 @@ async fn of_versions(versions: [Level; 2]) -> [TestNode; 2] {
 
 #[tokio::test]
 async fn neighbour_versions_understand_each_other() {
-    let (this, next) = (Level::FIRST, Level::REHEARSED);
+    let (this, next) = (Level::CURRENT, Level::REHEARSED);
     for versions in [[this, next], [next, this], [next, next]] {
         let mut nodes = of_versions(versions).await;
         for node in &mut nodes {
@@ -401,7 +401,7 @@ async fn neighbour_versions_understand_each_other() {
 
 #[tokio::test]
 async fn versions_that_are_no_neighbours_say_so() {
-    let (this, later) = (Level::FIRST, Level::REHEARSED.next());
+    let (this, later) = (Level::CURRENT, Level::REHEARSED.next());
     for versions in [[this, later], [later, this]] {
         for node in &mut of_versions(versions).await {
             node.says("upgrade the older one").await;
@@ -587,7 +587,7 @@ async fn strangers_are_turned_away_and_do_no_harm() {
     let mut rest = Vec::new();
     let _ = stranger.read_to_end(&mut rest).await;
     acquaint(&[&a, &b]);
-    a.says("Link 0 to b is up").await;
+    a.says("Link 1 to b is up").await;
     // A client without a certificate learns nothing.
     let mut roots = rustls::RootCertStore::empty();
     use rustls::pki_types::pem::PemObject;
@@ -629,7 +629,7 @@ async fn silent_strangers_keep_no_member_out() {
     }
     b.says("too many strangers").await;
     a.hub.set_peers(&[a.peer(), b.peer()]);
-    a.says("Link 0 to b is up").await;
+    a.says("Link 1 to b is up").await;
     let seen = a.seen.lock().unwrap();
     assert!(!seen.iter().any(|said| said.contains("not answer")));
 }
@@ -688,7 +688,7 @@ async fn a_link_ends_when_its_authority_is_replaced() {
         let mut b = TestNode::start(&old, "b", NODE_DAYS).await;
         let other = TestNode::start(&old, thief, NODE_DAYS).await;
         acquaint(&[&b, &other]);
-        b.says(&format!("Link 0 to {thief} is up")).await;
+        b.says(&format!("Link 1 to {thief} is up")).await;
         let renewed = TestNode::identity(&new, "b", NODE_DAYS);
         b.hub.tls().replace(TlsConfigs::new(&renewed).unwrap());
         b.says("authority that has been replaced").await;

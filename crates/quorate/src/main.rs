@@ -2,6 +2,10 @@
 //! the tool of that name.
 #![forbid(unsafe_code)]
 
+// First, so that its macros replace the standard ones in all other modules.
+#[macro_use]
+mod output;
+
 mod client;
 mod commands;
 mod configure;
@@ -14,7 +18,6 @@ mod host_facts;
 mod inputs;
 mod lines;
 mod option_files;
-mod output;
 mod progress;
 mod tools;
 mod view;
@@ -58,17 +61,10 @@ fn run() -> ExitCode {
         let code = quorate_agents::supervise(directory);
         return ExitCode::from(u8::try_from(code).unwrap_or(1));
     }
-    // `quorate tool crm_mon -1` is the same as `crm_mon -1`, for hosts where the names are not installed.
-    if arguments.get(1).is_some_and(|a| a == "tool") {
-        if arguments.get(2).is_some_and(|a| a == "--list") {
-            tools::list().for_each(|name| println!("{name}"));
-            return ExitCode::SUCCESS;
-        }
-        if let Some(tool) = arguments.get(2).and_then(|name| tools::by_name(name)) {
-            return tool(&arguments[3..]);
-        }
-        eprintln!("quorate: no such tool; the names are: {}", tools::names());
-        return ExitCode::from(error::Exit::Usage as u8);
+    if arguments.get(1).is_some_and(|a| a == "tool")
+        && let Some(tool) = arguments.get(2).and_then(|name| tools::by_name(name))
+    {
+        return tool(&arguments[3..]);
     }
     let cli = Cli::parse_from(arguments);
     let context = Context::new(cli.global);

@@ -5,6 +5,21 @@ use std::sync::Mutex;
 
 use crate::error::Exit;
 
+/// Like the standard macro, but drops the text when standard error cannot be written: the command's work and its exit code matter more.
+#[cfg(not(test))]
+macro_rules! eprint {
+    ($($argument:tt)*) => {{
+        let _ = std::io::Write::write_fmt(&mut std::io::stderr(), format_args!($($argument)*));
+    }};
+}
+
+/// Like [`eprint!`], with a line break.
+#[cfg(not(test))]
+macro_rules! eprintln {
+    () => { eprint!("\n") };
+    ($($argument:tt)*) => { eprint!("{}\n", format_args!($($argument)*)) };
+}
+
 /// What a shell says of a program that SIGPIPE ended.
 const PIPE_EXIT: i32 = 128 + 13;
 

@@ -57,8 +57,7 @@ pub(super) async fn listen(hub: Arc<Hub>, link: Link, address: SocketAddr) {
             Err(e) => {
                 if is_first {
                     hub.events().log_warn(format!(
-                        "Cannot listen on {address} (link {}): {e}; trying again until it works.",
-                        link.0
+                        "Cannot listen on {address} (link {link}): {e}; trying again until it works."
                     ));
                 }
                 is_first = false;
@@ -181,8 +180,8 @@ async fn greet(hub: &Arc<Hub>, link: Link, stream: TcpStream) -> Result<Option<S
         }) => hello::common(speaks, version, oldest).and_then(|framing| match theirs == link.0 {
             true => member(hub, &shown, link).map(|peer| (peer, framing)),
             false => Err(format!(
-                "its link {theirs} reaches this node's link {}: the networks are crossed, correct the addresses",
-                link.0
+                "its link {} reaches this node's link {link}: the networks are crossed, correct the addresses",
+                Link(theirs)
             )),
         }),
         Ok(Hello::Refused { reason }) => Err(format!("it refuses this node: {reason}")),

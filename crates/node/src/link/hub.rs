@@ -480,7 +480,7 @@ impl Hub {
         peer.lock().trouble = None;
         if !was {
             self.events
-                .log_info(format!("Link {} to {} is up.", peer.link.0, peer.name));
+                .log_info(format!("Link {} to {} is up.", peer.link, peer.name));
         }
         epoch
     }
@@ -496,7 +496,7 @@ impl Hub {
         };
         self.events.log_warn(format!(
             "Link {} to {} is down: {why}.",
-            peer.link.0, peer.name
+            peer.link, peer.name
         ));
     }
 
@@ -516,7 +516,7 @@ impl Hub {
         drop(state);
         self.events.log_warn(format!(
             "No link {} to {} at {}: {problem}.",
-            peer.link.0, peer.name, peer.address
+            peer.link, peer.name, peer.address
         ));
     }
 

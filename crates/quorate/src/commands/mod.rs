@@ -49,6 +49,7 @@ pub mod start;
 pub mod status;
 pub mod stop;
 pub mod token;
+pub mod tool;
 pub mod version;
 
 use crate::context::Context;
@@ -151,6 +152,8 @@ verbs! {
     Lab => lab;
     /// Answer a load balancer's health check of the database on this host.
     Clustercheck => clustercheck;
+    /// Run one of Pacemaker's tools by name: crm, crm_mon, crm_resource, cibadmin and others.
+    Tool => tool;
     /// Version of this program and of the daemon.
     Version => version;
 }

@@ -119,7 +119,7 @@ fn remarks(node: &NodeLine, picture: &Picture) -> String {
         remarks.push("catching up, does not vote yet".to_owned());
     }
     for link in &node.links_down {
-        remarks.push(format!("LINK {link} DOWN"));
+        remarks.push(format!("LINK {} DOWN", quorate_core::event::Link(*link)));
     }
     if !node.is_online {
         if !node.reason.is_empty() {
