@@ -47,9 +47,11 @@ fn wait_for_level(node: &Node, level: u64) {
 
 fn assert_nothing_is_lost(node: &Node) {
     let configuration = node.good(&["show"]);
-    for text in ["# Written by the first release.", "primitive d2", "rack=7"] {
+    for text in ["# Written by the first release.", "primitive d2"] {
         assert!(configuration.contains(text), "{text}: {configuration}");
     }
+    let rack = node.good(&["tool", "crm_attribute", "-N", "n1", "-n", "rack", "-G", "-q"]);
+    assert_eq!(rack.trim(), "7");
     let history = node.good(&["history"]);
     for text in ["d2_start_0", "d2_stop_0", "root@n1"] {
         assert!(history.contains(text), "{text}: {history}");

@@ -101,7 +101,7 @@ fn who_cannot_read_the_leaders_snapshot_says_so_and_stops() {
         leader.is_some_and(|leader| c.engine(&leader.0).roster.all_speak(Level::REHEARSED))
     });
     cluster.stop(&late);
-    assert_eq!(cluster.node("n3").level(), Level::CURRENT, "it has missed it");
+    assert_eq!(cluster.node("n3").level(), Level::FIRST, "it has missed it");
     for _ in 0..40 {
         for _ in 0..60 {
             cluster.propose(&"n1".into(), &[0; 10]);
@@ -158,6 +158,8 @@ fn a_held_level_rises_only_when_it_is_let_go() {
 #[test]
 fn there_is_nothing_below_the_first_level() {
     let mut cluster = at_current_level(23);
+    // Until the leader has heard from everyone.
+    cluster.run(2_000);
     assert_eq!(hold(&mut cluster, Some(Level::FIRST)), Answer::Committed);
     cluster.run(2_000);
     let below = Level(Level::FIRST.0 - 1);
