@@ -17,7 +17,7 @@ use crate::configure::write_private;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::inputs::{Inputs, clock};
-use crate::view::crm_mon_xml::escape;
+use crate::view::xml::escape;
 use output::Output;
 
 mod output;

@@ -53,7 +53,7 @@ impl Form {
 }
 
 fn html(text: &str, interval: Duration) -> String {
-    let text = crm_mon_xml::escape(text);
+    let text = crate::view::xml::escape(text);
     format!(
         "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"><meta http-equiv=\"refresh\" content=\"{}\">\
          <title>Cluster status</title></head><body><pre>\n{text}</pre></body></html>\n",

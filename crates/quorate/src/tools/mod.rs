@@ -15,9 +15,11 @@ mod crm_mon_daemon;
 mod crm_mon_form;
 mod crm_node;
 mod crm_resource;
+mod crmadmin;
 mod help;
 mod lineage;
 mod options;
+pub(crate) mod output;
 #[cfg(test)]
 mod tests;
 
@@ -138,6 +140,14 @@ const TOOLS: &[Tool] = &[
         native: "quorate edit",
         options: cibadmin::OPTIONS,
         run: Run::Body(cibadmin::run),
+    },
+    Tool {
+        name: "crmadmin",
+        summary: "Show the leader, the members, and whether a node responds",
+        usage: &["-S NODE | -D | -N [TYPES] | -P [OPTIONS]"],
+        native: "quorate status",
+        options: crmadmin::OPTIONS,
+        run: Run::Body(crmadmin::run),
     },
     Tool {
         name: "pacemakerd",

@@ -1,6 +1,7 @@
 //! The calls that agents were seen to make, and what they must get for them.
 
 mod by_hand;
+mod monitoring;
 
 use quorate_core::admin::{Access, Lifetime, LocalView, Request, Response};
 use quorate_core::facts::{self, Quorum};

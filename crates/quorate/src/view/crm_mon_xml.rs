@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 
 use super::picture::{Active, NodeLine, Picture, ResourceLine};
 use super::when;
+use super::xml::escape;
 
 macro_rules! put {
     ($out:expr, $($arg:tt)*) => {
@@ -184,11 +185,4 @@ fn element(resource: &ResourceLine, active: Option<&Active>, managed: bool) -> S
             escape(&a.node)
         ),
     }
-}
-
-pub(crate) fn escape(text: &str) -> String {
-    text.replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;")
-        .replace('"', "&quot;")
 }

@@ -7,11 +7,13 @@ pub mod crm_mon_xml;
 pub mod explanation;
 pub mod failed;
 pub mod history;
+pub mod links;
 pub mod matrix;
 pub mod picture;
 pub mod resources;
 pub mod text;
 pub mod when;
+pub mod xml;
 
 use std::time::{Duration, Instant};
 

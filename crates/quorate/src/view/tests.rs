@@ -1,5 +1,7 @@
 //! What users read, kept as snapshots.
 
+pub(crate) mod schema;
+
 use std::collections::BTreeMap;
 
 use quorate_core::admin::{LocalView, PeerView};

@@ -5,10 +5,19 @@ use jiff::tz::TimeZone;
 
 /// Local date and time.
 pub fn date(wall_ms: i64) -> String {
+    local(wall_ms, "%Y-%m-%d %H:%M:%S")
+}
+
+/// Local date and time with the offset from UTC, as Pacemaker's tools print the time of an event.
+pub fn iso(wall_ms: i64) -> String {
+    local(wall_ms, "%Y-%m-%d %H:%M:%S %:z").replace(" +00:00", "Z")
+}
+
+fn local(wall_ms: i64, format: &str) -> String {
     match Timestamp::from_millisecond(wall_ms) {
         Ok(t) => t
             .to_zoned(TimeZone::try_system().unwrap_or(TimeZone::UTC))
-            .strftime("%Y-%m-%d %H:%M:%S")
+            .strftime(format)
             .to_string(),
         Err(_) => "?".to_owned(),
     }

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::write;
 use crate::context::Context;
 use crate::error::{Error, Result};
-use crate::view::crm_mon_xml::escape;
+use crate::tools::output::envelope;
 
 /// Form and place of the answer.
 #[derive(Debug, Clone, clap::Args)]
@@ -33,7 +33,7 @@ impl Output {
     pub fn say(&self, answer: &str, context: &Context) -> Result<()> {
         let framed = match self.format() {
             Format::Text => answer.to_owned(),
-            Format::Xml => frame(answer, "  <status code=\"0\" message=\"OK\"/>\n"),
+            Format::Xml => frame(answer, 0, ""),
         };
         if context.json {
             return self.put(&format!("{}\n", json!({ "answer": framed })));
@@ -54,21 +54,13 @@ impl Output {
     /// A failure, for programs that read the answer and not what is said on standard error.
     pub fn fail(&self, error: &Error) {
         if self.format() == Format::Xml {
-            let status = format!(
-                "  <status code=\"1\" message=\"Error occurred\">\n    <errors>\n      <error>{}</error>\n    \
-                 </errors>\n  </status>\n",
-                escape(&error.reason)
-            );
             // Standard error has the reason; that there is no room for it here either adds nothing.
-            let _ = self.put(&frame("", &status));
+            let _ = self.put(&frame("", 1, &error.reason));
         }
     }
 }
 
-fn frame(inside: &str, status: &str) -> String {
+fn frame(inside: &str, code: u8, errors: &str) -> String {
     let words: Vec<String> = std::env::args().collect();
-    format!(
-        "<pacemaker-result api-version=\"2.25\" request=\"{}\">\n{inside}{status}</pacemaker-result>\n",
-        escape(&words.join(" "))
-    )
+    envelope(&words.join(" "), inside, code, errors)
 }
