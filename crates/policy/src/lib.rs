@@ -40,6 +40,7 @@ mod scores;
 pub mod simulate;
 mod sorting;
 pub mod source;
+pub mod standing;
 pub mod text;
 pub mod time;
 mod unfencing;

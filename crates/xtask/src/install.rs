@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// Packages for the lab, and the agents with what they manage.
-pub const PACKAGES: [&str; 23] = [
+pub const PACKAGES: [&str; 26] = [
     "cluster-glue",
+    "curl",
     "dbus",
     "e2fsprogs",
     "fence-agents",
@@ -17,6 +18,7 @@ pub const PACKAGES: [&str; 23] = [
     "ipmitool",
     "kmod",
     "libfaketime",
+    "libxml2-utils",
     "mariadb-client",
     "mariadb-server",
     "memcached",
@@ -24,6 +26,7 @@ pub const PACKAGES: [&str; 23] = [
     "pacemaker-common",
     "pacemaker-resource-agents",
     "procps",
+    "prometheus-hacluster-exporter",
     "python3-pika",
     "python3-pip",
     "rabbitmq-server",

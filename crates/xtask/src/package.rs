@@ -188,6 +188,10 @@ fn compat_package(version: &str, names: &str) -> io::Result<()> {
     for name in names.lines() {
         symlink("quorate", root.join("usr/sbin").join(name))?;
     }
+    for script in ["preinst", "postrm"] {
+        let text = fs::read(format!("packaging/deb-compat/{script}"))?;
+        put(&root, &format!("DEBIAN/{script}"), &text, 0o755)?;
+    }
     let control = format!(
         "Package: quorate-compat\nVersion: {version}\nArchitecture: all\nMaintainer: The Quorate project\n\
          Section: admin\nPriority: optional\nDepends: quorate (>= {version})\n\

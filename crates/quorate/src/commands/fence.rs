@@ -17,7 +17,7 @@ use crate::view;
 use super::power;
 
 /// How long another node may take to lead.
-const HANDOVER: Duration = Duration::from_secs(60);
+pub const HANDOVER: Duration = Duration::from_secs(60);
 /// The lead is not handed over where the next one lags behind, or an election comes between: it is asked for again.
 const ASKED_AGAIN: Duration = Duration::from_secs(10);
 
@@ -141,7 +141,7 @@ fn confirm(context: &Context, node: String, is_forced: bool) -> Result {
 }
 
 /// The leader does not fence itself: another voter leads before its turn comes.
-fn hand_over_lead(context: &Context, node: &str, own: &str, patience: Duration) -> Result<()> {
+pub fn hand_over_lead(context: &Context, node: &str, own: &str, patience: Duration) -> Result<()> {
     let (state, local) = view::fetch(context)?;
     let leads = |local: &LocalView| local.leader.as_ref().is_some_and(|leader| leader.0 == node);
     if !leads(&local) {

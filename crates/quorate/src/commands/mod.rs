@@ -33,7 +33,7 @@ pub mod maintenance;
 pub mod move_;
 pub mod online;
 pub mod plan;
-mod power;
+pub mod power;
 pub mod property;
 mod ready;
 pub mod recover;

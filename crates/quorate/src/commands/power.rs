@@ -16,7 +16,7 @@ const MARGIN: Duration = Duration::from_secs(60);
 
 /// What one device reads.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Reading {
+pub struct Reading {
     /// The device's id.
     pub device: String,
     /// `on`, `off`, or why that is not known.
@@ -26,11 +26,7 @@ pub(super) struct Reading {
 }
 
 /// Asks each device that could fence the node, from where that would be done.
-pub(super) fn read(
-    context: &Context,
-    state: &ClusterState,
-    node: &NodeName,
-) -> Result<Vec<Reading>> {
+pub fn read(context: &Context, state: &ClusterState, node: &NodeName) -> Result<Vec<Reading>> {
     let mut client = Client::connect(context)?;
     // The answer comes when the slowest device has had its time.
     let usual_ms = devices::timeout_ms(state);
@@ -68,7 +64,7 @@ pub(super) fn says_on<'a>(state: &ClusterState, readings: &'a [Reading]) -> Opti
 }
 
 /// What the node's fence devices say of it; an error where that contradicts the operator.
-pub(super) fn heard(
+pub fn heard(
     state: &ClusterState,
     node: &NodeName,
     readings: Result<Vec<Reading>>,

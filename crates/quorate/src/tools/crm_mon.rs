@@ -4,108 +4,120 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use super::cluster::{self, Cluster, Said, usage};
 use super::crm_mon_daemon::{self, Daemon};
 use super::crm_mon_form::{Form, Format};
 use super::options::{self, Given, Opt, flag, maybe, value};
-use crate::context::Context;
-use crate::error::Exit;
-use crate::view;
-use crate::view::crm_mon::Shape;
-use crate::view::crm_mon_parts::Part;
-
-/// `CRM_EX_DISCONNECT`: no cluster to ask.
-const DISCONNECTED: u8 = 102;
-/// `CRM_EX_USAGE`.
-const USAGE: u8 = 64;
+use super::{crm_mon_sections, output};
+use crate::view::report::Selection;
 
 /// What a command line asks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Wanted {
     Once { form: Form, output: Option<PathBuf> },
     Daemon(Daemon),
-    Version,
-    Help,
 }
 
-const HELP: &str = "crm_mon [-1] [-n] [-r] [-b] [-D] [-X | --output-as=text|html|xml] [--output-to=FILE]   (Quorate's own: quorate status)
-  -A  attributes of the nodes        -o  latest results of operations, -t  with their times
-  -f  fail counts                    -m  fencing (-m1: only what failed)
-  -c  tickets                        -L  constraints that keep resources off nodes (-L PREFIX: of these ids)
-crm_mon -d -p PIDFILE [-i SECONDS] [-E SCRIPT [-e RECIPIENT]] [--watch-fencing] [--output-as=html|xml|text \
---output-to=FILE]   (in the background)";
+const HTML_ONLY: &str = "the page is plain preformatted text";
 
 /// What is answered. Everything else fails: a script that relies on it must not be left alone.
 pub(super) const OPTIONS: &[Opt] = &[
-    flag('1', &["one-shot"]),
-    flag('d', &["daemonize"]),
-    flag('n', &["group-by-node"]),
-    flag('r', &["inactive"]),
-    flag('b', &["brief"]),
-    flag('D', &["hide-headers"]),
-    flag('A', &["show-node-attributes"]),
-    flag('f', &["failcounts"]),
-    flag('o', &["operations"]),
-    flag('t', &["timing-details"]),
-    flag('c', &["tickets"]),
-    maybe('m', &["fence-history"]),
-    maybe('L', &["neg-locations"]),
-    flag('X', &["as-xml"]),
-    value('h', &["as-html"]),
-    value(' ', &["output-as"]),
-    value(' ', &["output-to"]),
-    value('p', &["pid-file"]),
-    value('i', &["interval"]),
-    value('E', &["external-agent"]),
-    value('e', &["external-recipient"]),
-    flag('W', &["watch-fencing"]),
-    flag('$', &["version"]),
-    flag('?', &["help"]),
-    // What is shown anyway, or never: single instances, what is under way, a screen of its own, more and fewer words
-    // about the call itself.
-    flag('R', &["show-detail"]),
-    flag('j', &["pending"]),
-    flag('N', &["disable-ncurses"]),
-    flag('V', &["verbose"]),
-    flag('Q', &["quiet"]),
+    flag('1', &["one-shot"]).help(
+        "Print the status once (the default; to follow changes, run `quorate status --watch`)",
+    ),
+    flag('s', &["simple-status"]).help("Print one line, for Nagios"),
+    flag('n', &["group-by-node"]).help("List resources under their nodes"),
+    flag('r', &["inactive"]).help("Also list stopped resources"),
+    flag('b', &["brief"]).help("Count resources by agent"),
+    flag('D', &["hide-headers"]).help("Leave out the summary"),
+    flag('A', &["show-node-attributes"]).help("Show node attributes"),
+    flag('f', &["failcounts"]).help("Show fail counts"),
+    flag('o', &["operations"]).help("Show the latest result of each operation"),
+    flag('t', &["timing-details"]).help("The same with times"),
+    flag('c', &["tickets"]).help("Show tickets"),
+    maybe('m', &["fence-history"])
+        .named("LEVEL")
+        .help("0: no fencing; 1: failed and pending; 2 or 3: all"),
+    maybe('L', &["neg-locations"])
+        .named("PREFIX")
+        .help("Show negative location constraints, or those with this id prefix"),
+    value('I', &["include"])
+        .named("SECTIONS")
+        .help("Add sections, separated by commas; `list` names them"),
+    value('U', &["exclude"])
+        .named("SECTIONS")
+        .help("Remove sections"),
+    value(' ', &["node"])
+        .named("NODE")
+        .help("Show only this node, or the nodes with this tag"),
+    value(' ', &["resource"])
+        .named("RESOURCE")
+        .help("Show only this resource, or the resources with this tag"),
+    output::FORMAT.help("text (default), html, xml or none"),
+    output::DESTINATION,
+    flag('X', &["as-xml"]).help("Print XML with the older root element <crm_mon>"),
+    value('h', &["as-html"])
+        .named("FILE")
+        .help("Write an HTML page to a file"),
+    flag('d', &["daemonize"]).help("Keep running in the background"),
+    value('p', &["pid-file"])
+        .named("FILE")
+        .help("With -d: write the process id here"),
+    value('i', &["interval"])
+        .named("DURATION")
+        .help("With -d: rewrite the output at least this often (default 5s)"),
+    value('E', &["external-agent"])
+        .named("PROGRAM")
+        .help("With -d: run this program for each operation"),
+    value('e', &["external-recipient"])
+        .named("TEXT")
+        .help("Pass this to the program as CRM_notify_recipient"),
+    flag('W', &["watch-fencing"]).help("Also run the program for fencing"),
+    flag('R', &["show-detail"]).help("Accepted; instances are always listed singly"),
+    flag('j', &["pending"]).help("Accepted; operations in progress are always shown"),
+    flag('N', &["disable-ncurses"]).help("Accepted; no effect"),
+    flag(' ', &["text-fancy"]).help("Accepted; no effect"),
+    flag('V', &["verbose"]).help("Accepted; no effect"),
+    flag('Q', &["quiet"]).help("Accepted; no effect"),
+    flag('w', &["web-cgi", "html-cgi"]).unsupported(HTML_ONLY, "quorate status --json"),
+    value(' ', &["html-stylesheet"])
+        .named("URI")
+        .unsupported(HTML_ONLY, "quorate status --json"),
+    value(' ', &["html-title"])
+        .named("TITLE")
+        .unsupported(HTML_ONLY, "quorate status --json"),
 ];
 
 fn parse(arguments: &[String]) -> Result<Wanted, String> {
     let given = options::parse(arguments, OPTIONS)?;
     if let Some(word) = given.rest.first() {
-        return Err(format!("`{word}` is not understood"));
+        return Err(format!("unexpected argument `{word}`"));
     }
-    if given.has("help") {
-        return Ok(Wanted::Help);
-    }
-    if given.has("version") {
-        return Ok(Wanted::Version);
-    }
-    let page = given.get("as-html").map(PathBuf::from);
+    let format = format(&given)?;
+    let is_xml = matches!(format, Format::Xml | Format::LegacyXml);
+    let (sections, ban_prefix) = crm_mon_sections::selected(&given, is_xml)?;
+    let name = |option| {
+        given
+            .get(option)
+            .filter(|name| *name != "*")
+            .map(str::to_owned)
+    };
     let form = Form {
-        format: match given.get("output-as") {
-            Some("xml") => Format::Xml,
-            Some("html") => Format::Html,
-            Some("text" | "console" | "none") => Format::Text,
-            Some(other) => return Err(format!("there is no output form `{other}`")),
-            None if given.has("as-xml") => Format::Xml,
-            None if page.is_some() => Format::Html,
-            None => Format::Text,
-        },
-        shape: Shape {
+        format,
+        selection: Selection {
+            sections,
+            ban_prefix,
             by_node: given.has("group-by-node"),
             inactive: given.has("inactive"),
             brief: given.has("brief"),
-            headless: given.has("hide-headers"),
+            is_timed: given.has("timing-details"),
+            node: name("node"),
+            resource: name("resource"),
         },
-        parts: parts(&given)?,
+        request: output::request("crm_mon", arguments),
     };
-    let in_text_only = |part: &&Part| !matches!(part, Part::Attributes | Part::FailCounts);
-    if form.format == Format::Xml
-        && let Some(part) = form.parts.iter().find(in_text_only)
-    {
-        return Err(format!("as XML there is no {part:?}"));
-    }
-    let output = given.get("output-to").map(PathBuf::from).or(page);
+    let output = given.get("output-to").or(given.get("as-html"));
+    let output = output.filter(|path| *path != "-").map(PathBuf::from);
     if !given.has("daemonize") {
         return Ok(Wanted::Once { form, output });
     }
@@ -116,7 +128,9 @@ fn parse(arguments: &[String]) -> Result<Wanted, String> {
             .get("pid-file")
             .unwrap_or("/tmp/ClusterMon.pid")
             .into(),
-        interval: Duration::from_millis(interval.ok_or(format!("`{seconds}` is no time"))?),
+        interval: Duration::from_millis(
+            interval.ok_or(format!("--interval: `{seconds}` is not a duration"))?,
+        ),
         script: given.get("external-agent").map(str::to_owned),
         recipient: given.get("external-recipient").map(str::to_owned),
         watches_fencing: given.has("watch-fencing"),
@@ -125,74 +139,51 @@ fn parse(arguments: &[String]) -> Result<Wanted, String> {
     }))
 }
 
-/// What is shown beside nodes and resources, in the order in which it is.
-fn parts(given: &Given) -> Result<Vec<Part>, String> {
-    let mut parts = Vec::new();
-    let mut add = |is_wanted: bool, part: Part| parts.extend(is_wanted.then_some(part));
-    let is_timed = given.has("timing-details");
-    add(given.has("show-node-attributes"), Part::Attributes);
-    add(
-        is_timed || given.has("operations"),
-        Part::Operations { is_timed },
-    );
-    add(given.has("failcounts"), Part::FailCounts);
-    if let Some(level) = given.get("fence-history") {
-        let is_failed_only = level == "1";
-        if !["", "0", "1", "2", "3"].contains(&level) {
-            return Err(format!("the fencing history has no level `{level}`"));
+fn format(given: &Given) -> Result<Format, String> {
+    Ok(match given.get("output-as") {
+        Some("xml") => Format::Xml,
+        Some("html") => Format::Html,
+        Some("none") => Format::Nothing,
+        None if given.has("as-xml") => Format::LegacyXml,
+        None if given.has("as-html") => Format::Html,
+        None | Some("text" | "console") if given.has("simple-status") => Format::Simple,
+        None | Some("text" | "console") => Format::Text,
+        Some(other) => {
+            return Err(format!(
+                "unknown output format `{other}`; use text, html, xml or none"
+            ));
         }
-        add(level != "0", Part::Fencing { is_failed_only });
-    }
-    add(given.has("tickets"), Part::Tickets);
-    if let Some(prefix) = given.get("neg-locations") {
-        let prefix = prefix.to_owned();
-        add(true, Part::Bans { prefix });
-    }
-    Ok(parts)
+    })
 }
 
 /// Runs it.
 pub fn run(arguments: &[String]) -> ExitCode {
-    let (form, output) = match parse(arguments) {
-        Ok(Wanted::Once { form, output }) => (form, output),
-        Ok(Wanted::Daemon(daemon)) => return crm_mon_daemon::start(&daemon, arguments),
-        Ok(Wanted::Version) => {
-            println!("Quorate {}", env!("CARGO_PKG_VERSION"));
-            return ExitCode::SUCCESS;
-        }
-        Ok(Wanted::Help) => {
-            println!("{HELP}");
-            return ExitCode::SUCCESS;
-        }
-        Err(why) => {
-            eprintln!(
-                "crm_mon: {why} (crm_mon --help says what there is; quorate status does more)"
-            );
-            return ExitCode::from(USAGE);
-        }
-    };
-    let (state, local) = match view::fetch(&Context::of_tool()) {
-        Ok(answer) => answer,
-        Err(e) => {
-            eprintln!("crm_mon: {e}");
-            return match e.exit {
-                Exit::NoDaemon => ExitCode::from(DISCONNECTED),
-                _ => ExitCode::from(1),
-            };
-        }
-    };
-    let text = form.write(&state, &local, Duration::from_secs(5));
-    let Some(path) = output else {
-        print!("{text}");
-        return ExitCode::SUCCESS;
-    };
-    match std::fs::write(&path, text) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(e) => {
-            eprintln!("crm_mon: {} cannot be written: {e}", path.display());
-            ExitCode::from(1)
-        }
+    match parse(arguments) {
+        Ok(Wanted::Daemon(daemon)) => crm_mon_daemon::start(&daemon, arguments),
+        _ => output::early_failure("crm_mon", arguments, cluster::run(once, arguments))
+            .print("crm_mon"),
     }
+}
+
+/// Reports the status once.
+pub(super) fn once(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Said, Said> {
+    let wanted = parse(arguments).map_err(|why| {
+        usage(format!(
+            "{why}\nsee `crm_mon --help`, or the native `quorate status`"
+        ))
+    })?;
+    let (Wanted::Once { form, output } | Wanted::Daemon(Daemon { form, output, .. })) = wanted;
+    let (state, local) = cluster.state()?;
+    let mut said = Said::out(form.write(&state, &local, Duration::from_secs(5)));
+    if let Some(path) = output {
+        std::fs::write(&path, std::mem::take(&mut said.out)).map_err(|e| {
+            Said::failed(
+                cluster::FAILED,
+                format!("cannot write {}: {e}", path.display()),
+            )
+        })?;
+    }
+    Ok(said)
 }
 
 #[cfg(test)]
@@ -220,42 +211,21 @@ mod tests {
 
     #[test]
     fn once_in_all_its_forms() {
-        for (line, by_node, as_xml) in [
-            ("-1", false, false),
-            ("-n -1", true, false),
-            ("-1X", false, true),
-            ("-1 --output-as=xml", false, true),
-            ("-1 --output-as xml", false, true),
-            ("-1rn", true, false),
+        for (line, by_node, format) in [
+            ("-1", false, Format::Text),
+            ("-n -1", true, Format::Text),
+            ("-1X", false, Format::LegacyXml),
+            ("-1 --output-as=xml", false, Format::Xml),
+            ("-1 --output-as xml", false, Format::Xml),
+            ("-1rn", true, Format::Text),
+            ("-s", false, Format::Simple),
         ] {
             let Ok(Wanted::Once { form, .. }) = parse(&words(line)) else {
                 panic!("{line}")
             };
-            assert_eq!(form.shape.by_node, by_node, "{line}");
-            assert_eq!(form.format == Format::Xml, as_xml, "{line}");
+            assert_eq!(form.selection.by_node, by_node, "{line}");
+            assert_eq!(form.format, format, "{line}");
         }
-    }
-
-    #[test]
-    fn what_is_asked_for_besides_is_shown() {
-        let Ok(Wanted::Once { form, .. }) = parse(&words("-1DbrAftcm1 -L cli-")) else {
-            panic!("it is understood")
-        };
-        assert!(form.shape.headless && form.shape.brief && form.shape.inactive);
-        let prefix = "cli-".to_owned();
-        assert_eq!(
-            form.parts,
-            [
-                Part::Attributes,
-                Part::Operations { is_timed: true },
-                Part::FailCounts,
-                Part::Fencing {
-                    is_failed_only: true
-                },
-                Part::Tickets,
-                Part::Bans { prefix },
-            ]
-        );
     }
 
     #[test]
@@ -266,12 +236,9 @@ mod tests {
             "file",
             "-d -i never -p /tmp/x",
             "-E",
-            // Other content than what is shown.
-            "-1 -s",
-            "-1 --include=failures",
-            "-1 -U resources",
+            "-1 --include=nonsense",
             "-1 -m9",
-            "-1 -c --output-as=xml",
+            "-1 --html-cgi",
         ] {
             assert!(parse(&words(line)).is_err(), "{line}");
         }

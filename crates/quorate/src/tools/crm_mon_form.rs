@@ -5,9 +5,9 @@ use std::time::Duration;
 use quorate_core::admin::LocalView;
 use quorate_core::state::ClusterState;
 
-use crate::view::crm_mon::{Shape, draw};
-use crate::view::crm_mon_parts::{self, Part};
-use crate::view::{crm_mon_xml, picture::Picture};
+use super::output;
+use crate::view::report::{Report, Selection};
+use crate::view::{crm_mon, crm_mon_xml, xml};
 
 /// Form of the status.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -19,6 +19,12 @@ pub enum Format {
     Html,
     /// Pacemaker's XML.
     Xml,
+    /// The same inside `<crm_mon>`, as `-X` prints it.
+    LegacyXml,
+    /// The one line of `-s`.
+    Simple,
+    /// Only the exit code.
+    Nothing,
 }
 
 /// What is written, and how.
@@ -26,34 +32,33 @@ pub enum Format {
 pub struct Form {
     /// As what.
     pub format: Format,
-    /// How nodes and resources are drawn.
-    pub shape: Shape,
-    /// What follows them.
-    pub parts: Vec<Part>,
+    /// What is reported.
+    pub selection: Selection,
+    /// The command line, for the XML's root element.
+    pub request: String,
 }
 
 impl Form {
     /// Writes the status; a page loads itself again after `interval`.
     pub fn write(&self, state: &ClusterState, local: &LocalView, interval: Duration) -> String {
-        let picture = Picture::new(state, local);
-        if self.format == Format::Xml {
-            let part = |part| crm_mon_parts::draw_xml(state, local.wall_ms, part);
-            let parts: String = self.parts.iter().filter_map(part).collect();
-            return crm_mon_xml::draw(&picture, &parts);
-        }
-        let mut text = draw(&picture, self.shape);
-        for part in &self.parts {
-            text += &crm_mon_parts::draw(state, local.wall_ms, part);
-        }
+        let report = Report::new(state, local, &self.selection);
         match self.format {
-            Format::Html => html(&text, interval),
-            _ => text,
+            Format::Text => crm_mon::draw(&report),
+            Format::Html => html(&crm_mon::draw(&report), interval),
+            Format::Xml => output::envelope(&self.request, &crm_mon_xml::draw(&report), 0, ""),
+            Format::LegacyXml => xml::root(
+                "crm_mon",
+                &[("version", output::PACEMAKER_VERSION)],
+                &crm_mon_xml::draw(&report),
+            ),
+            Format::Simple => crm_mon::simple(&report),
+            Format::Nothing => String::new(),
         }
     }
 }
 
 fn html(text: &str, interval: Duration) -> String {
-    let text = crate::view::xml::escape(text);
+    let text = xml::escape(text);
     format!(
         "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"><meta http-equiv=\"refresh\" content=\"{}\">\
          <title>Cluster status</title></head><body><pre>\n{text}</pre></body></html>\n",

@@ -1,6 +1,6 @@
 //! `--help` and `--version` of every compatibility tool, generated from its table of options.
 
-use super::cluster::{self, Said, USAGE};
+use super::cluster::{Said, USAGE};
 use super::options::{self, Opt, Takes, flag};
 use super::{Run, Tool};
 
@@ -34,7 +34,7 @@ pub(super) fn answer(tool: &Tool, arguments: &[String]) -> Option<String> {
     if asks(help) {
         return (!matches!(tool.run, Run::MainWithHelp(_))).then(|| text(tool));
     }
-    asks(version).then(|| format!("{}\n", cluster::version()))
+    asks(version).then(|| super::output::version(tool.name, arguments))
 }
 
 /// Adds the next step to a usage error.
@@ -152,7 +152,10 @@ mod tests {
 
     #[test]
     fn a_usage_error_names_the_native_command() {
-        let said = with_hint(tool("crm_node"), cluster::usage("unknown option -x"));
+        let said = with_hint(
+            tool("crm_node"),
+            crate::tools::cluster::usage("unknown option -x"),
+        );
         assert_eq!(
             said.err,
             "unknown option -x\nsee `crm_node --help`, or the native `quorate status`"

@@ -8,18 +8,23 @@ mod attribute;
 mod cib_tree;
 mod cibadmin;
 mod cluster;
+mod corosync;
 mod crm;
 mod crm_failcount;
 mod crm_mon;
 mod crm_mon_daemon;
 mod crm_mon_form;
+mod crm_mon_sections;
 mod crm_node;
 mod crm_resource;
 mod crmadmin;
+#[cfg(test)]
+pub(crate) mod fixed;
 mod help;
 mod lineage;
 mod options;
 pub(crate) mod output;
+mod stonith_admin;
 #[cfg(test)]
 mod tests;
 
@@ -150,6 +155,30 @@ const TOOLS: &[Tool] = &[
         run: Run::Body(crmadmin::run),
     },
     Tool {
+        name: "stonith_admin",
+        summary: "Fence nodes, and show fence devices and the fencing history",
+        usage: &["COMMAND [OPTIONS]"],
+        native: "quorate fence --help",
+        options: stonith_admin::OPTIONS,
+        run: Run::Body(stonith_admin::run),
+    },
+    Tool {
+        name: "corosync-quorumtool",
+        summary: "Show the quorum and the members in contact",
+        usage: &["[-s | -l] [OPTIONS]"],
+        native: "quorate status",
+        options: corosync::QUORUMTOOL_OPTIONS,
+        run: Run::Body(corosync::quorumtool),
+    },
+    Tool {
+        name: "corosync-cfgtool",
+        summary: "Show the links between the members",
+        usage: &["-s [-b] [-i LINK] | -n | -a ID"],
+        native: "quorate status",
+        options: corosync::CFGTOOL_OPTIONS,
+        run: Run::Body(corosync::cfgtool),
+    },
+    Tool {
         name: "pacemakerd",
         summary: "Report the Pacemaker version whose tools Quorate provides",
         usage: &["--version"],
@@ -166,7 +195,8 @@ impl Tool {
         }
         match self.run {
             Run::Body(body) => {
-                help::with_hint(self, cluster::run(body, arguments)).print(self.name)
+                let said = help::with_hint(self, cluster::run(body, arguments));
+                output::early_failure(self.name, arguments, said).print(self.name)
             }
             Run::Main(main) | Run::MainWithHelp(main) => main(arguments),
         }

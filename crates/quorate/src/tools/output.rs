@@ -2,12 +2,14 @@
 
 use std::path::PathBuf;
 
-use super::cluster::{Said, usage};
+use super::cluster::{self, Said, usage};
 use super::options::{Given, Opt, value};
 use crate::view::xml::{self, Element};
 
 /// The version of Pacemaker's result schema that the output follows.
 const API_VERSION: &str = "2.25";
+/// The Pacemaker release whose output the tools follow.
+pub(super) const PACEMAKER_VERSION: &str = "2.1.5";
 /// `CRM_EX_CANTCREAT`.
 const CANNOT_CREATE: u8 = 73;
 
@@ -93,15 +95,50 @@ impl Output {
     }
 }
 
+/// Whether a command line asks for XML, even one that cannot be parsed.
+fn asks_for_xml(arguments: &[String]) -> bool {
+    arguments.iter().any(|word| word == "--output-as=xml")
+        || arguments
+            .windows(2)
+            .any(|pair| pair == ["--output-as", "xml"])
+}
+
+/// Makes a document of a failure that occurred before the tool had read `--output-as`.
+pub(super) fn early_failure(tool: &str, arguments: &[String], said: Said) -> Said {
+    let is_bare = said.code != 0 && said.out.is_empty() && !said.err.is_empty();
+    match is_bare && asks_for_xml(arguments) {
+        true => as_xml(tool, arguments, said),
+        false => said,
+    }
+}
+
+/// The answer to `--version`.
+pub(super) fn version(tool: &str, arguments: &[String]) -> String {
+    if !asks_for_xml(arguments) {
+        return format!("{}\n", cluster::version());
+    }
+    let version = Element::new("version")
+        .attr("program", "Quorate")
+        .attr("version", PACEMAKER_VERSION)
+        .attr("author", "The Quorate project")
+        .attr("build", env!("CARGO_PKG_VERSION"))
+        .attr("features", "");
+    envelope(&request(tool, arguments), &version.document(), 0, "")
+}
+
 /// The answer as a document. The errors of a failure move into it; warnings stay on standard error.
-pub fn as_xml(tool: &str, arguments: &[String], mut said: Said) -> Said {
+fn as_xml(tool: &str, arguments: &[String], mut said: Said) -> Said {
     let errors = match said.code {
         0 => String::new(),
         _ => std::mem::take(&mut said.err),
     };
-    let request = [&[tool.to_owned()], arguments].concat().join(" ");
-    said.out = envelope(&request, &said.out, said.code, &errors);
+    said.out = envelope(&request(tool, arguments), &said.out, said.code, &errors);
     said
+}
+
+/// The command line, for the root element.
+pub fn request(tool: &str, arguments: &[String]) -> String {
+    [&[tool.to_owned()], arguments].concat().join(" ")
 }
 
 /// `<pacemaker-result>` around `body`, with the exit code and one `<error>` for each line of `errors`.

@@ -1,95 +1,82 @@
-//! What `crm_mon` shows beside nodes and resources when it is asked to.
+//! The sections of `crm_mon`'s text that follow the nodes and resources.
 
-use std::fmt::Write as _;
+use quorate_core::state::OpRecord;
+use quorate_policy::text;
 
-use quorate_core::facts::{Quorum, cib};
-use quorate_core::state::{ClusterState, FenceOutcome, OpRecord};
-use quorate_model::cib::{Constraint, Location};
-use quorate_policy::text::{self, Section};
+use super::fence_events::Status;
+use super::picture::{Failure, MoveLine};
+use super::report::{History, Report, Section};
+use super::treatment::{Ban, Ticket};
+use super::when;
 
-use super::{history, when};
-
-/// A part of the status that is shown on request.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Part {
-    /// `-A`: the nodes' attributes.
-    Attributes,
-    /// `-f`: how often resources failed on each node.
-    FailCounts,
-    /// `-o`: the latest result of each operation; `-t`: with its times.
-    Operations {
-        /// When, and for how long.
-        is_timed: bool,
-    },
-    /// `-m`: fencing, newest first.
-    Fencing {
-        /// Only what did not succeed.
-        is_failed_only: bool,
-    },
-    /// `-c`: tickets.
-    Tickets,
-    /// `-L`: constraints that keep resources off nodes.
-    Bans {
-        /// What their ids begin with.
-        prefix: String,
-    },
+/// Draws the selected ones.
+pub fn draw(report: &Report<'_>) -> String {
+    let picture = &report.picture;
+    let mut out = String::new();
+    if report.has(Section::Attributes) {
+        out += &text::section(
+            &report.cib(),
+            picture.at_ms / 1000,
+            text::Section::Attributes,
+        );
+    }
+    if report.has(Section::Operations) {
+        out += &histories(report, "Operations", |history| operations(report, history));
+    }
+    if report.has(Section::FailCounts) {
+        out += &histories(report, "Migration Summary", fail_count);
+    }
+    if report.has(Section::Failures) {
+        out += &list(
+            "Failed Resource Actions",
+            picture.failures.iter().map(failure),
+        );
+    }
+    out += &fencing(report);
+    if report.has(Section::Tickets) {
+        out += &list("Tickets", picture.controls.tickets.iter().map(ticket));
+    }
+    if report.has(Section::Bans) {
+        out += &list(
+            "Negative Location Constraints",
+            picture.controls.bans.iter().map(ban),
+        );
+    }
+    if report.has(Section::Resources) {
+        let moves = picture
+            .moves
+            .iter()
+            .map(|one: &MoveLine| one.line(picture.at_ms));
+        let bans = picture.bans_by_tools().map(Ban::line);
+        out += &list("Moves and Bans", moves.chain(bans));
+    }
+    out
 }
 
-macro_rules! put {
-    ($out:expr, $($arg:tt)*) => {
-        writeln!($out, $($arg)*).expect("writing to a string cannot fail")
-    };
-}
-
-/// Draws a part of the status at this time (Unix milliseconds).
-pub fn draw(state: &ClusterState, now_ms: i64, part: &Part) -> String {
-    let section = |section| text::section(&cib(state, Quorum::Has, now_ms), now_ms / 1000, section);
-    match part {
-        Part::Attributes => section(Section::Attributes),
-        Part::FailCounts => section(Section::FailCounts),
-        Part::Operations { is_timed } => operations(state, *is_timed),
-        Part::Fencing { is_failed_only } => fencing(state, *is_failed_only),
-        Part::Tickets => tickets(state),
-        Part::Bans { prefix } => bans(state, now_ms, prefix),
+/// A title with its items; nothing without items.
+fn list(title: &str, items: impl Iterator<Item = String>) -> String {
+    let items: String = items.map(|item| format!("  * {item}\n")).collect();
+    match items.is_empty() {
+        true => items,
+        false => format!("\n{title}:\n{items}"),
     }
 }
 
-/// The same as XML; nothing for a part that has no such form here.
-pub fn draw_xml(state: &ClusterState, now_ms: i64, part: &Part) -> Option<String> {
-    let section = match part {
-        Part::Attributes => Section::Attributes,
-        Part::FailCounts => Section::FailCounts,
-        _ => return None,
-    };
-    let cib = cib(state, Quorum::Has, now_ms);
-    Some(text::section_xml(&cib, now_ms / 1000, section))
-}
-
-fn operations(state: &ClusterState, is_timed: bool) -> String {
-    let mut out = String::from("\nOperations:\n");
-    for (node, status) in &state.nodes {
-        let mut of_node = String::new();
-        for (resource, record) in &status.resources {
-            let mut results: Vec<&OpRecord> = record.operations.values().map(|op| &**op).collect();
-            // A probe that found nothing tells nothing; a failure is kept a second time beside the latest result.
-            results
-                .retain(|op| (op.operation.as_str(), op.interval_ms, op.rc) != ("monitor", 0, 7));
-            results.sort_by_key(|op| op.call_id);
-            results.dedup_by_key(|op| op.call_id);
-            if results.is_empty() {
-                continue;
-            }
-            put!(of_node, "    * {resource}:");
-            for op in results {
-                put!(of_node, "      * {}", operation(op, is_timed));
-            }
-        }
-        if !of_node.is_empty() {
-            put!(out, "  * Node: {node}:");
-            out += &of_node;
+fn histories(report: &Report<'_>, title: &str, lines: impl Fn(&History<'_>) -> String) -> String {
+    let mut out = format!("\n{title}:\n");
+    for (node, histories) in report.histories() {
+        let lines: String = histories.iter().map(&lines).collect();
+        if !lines.is_empty() {
+            out += &format!("  * Node: {node}:\n{lines}");
         }
     }
     out
+}
+
+fn operations(report: &Report<'_>, history: &History<'_>) -> String {
+    let lines = history.operations.iter();
+    let lines = lines.map(|op| format!("      * {}\n", operation(op, report.selection.is_timed)));
+    format!("    * {}:\n{}", history.id, lines.collect::<String>())
 }
 
 fn operation(op: &OpRecord, is_timed: bool) -> String {
@@ -111,68 +98,74 @@ fn operation(op: &OpRecord, is_timed: bool) -> String {
     line + &format!(" rc={} ({word})", op.rc)
 }
 
-fn fencing(state: &ClusterState, is_failed_only: bool) -> String {
-    let mut out = String::from("\nFencing History:\n");
-    for record in state.fencing.iter().rev() {
-        let is_done = matches!(record.outcome, FenceOutcome::Confirmed(_));
-        if !(is_done && is_failed_only) {
-            let (at, what) = (when::date(record.wall_ms), history::fenced(record));
-            put!(out, "  * {what}, completed='{at}'");
-        }
-    }
-    out
+fn fail_count(history: &History<'_>) -> String {
+    let Some(count) = history.fail_count else {
+        return String::new();
+    };
+    let last = match count.last {
+        0 => String::new(),
+        at => format!(" last-failure='{}'", when::ctime(at.saturating_mul(1000))),
+    };
+    format!(
+        "    * {}: migration-threshold={} fail-count={}{last}\n",
+        history.id, history.threshold, count.count
+    )
 }
 
-fn tickets(state: &ClusterState) -> String {
-    let mut out = String::from("\nTickets:\n");
-    for (id, ticket) in &state.tickets {
-        let word = if ticket.granted { "granted" } else { "revoked" };
-        let last = ticket.last_granted.map_or_else(String::new, |at| {
-            format!(" last-granted='{}'", when::date(at * 1000))
-        });
-        put!(out, "  * {id}\t{word}{last}");
-    }
-    out
+fn failure(f: &Failure) -> String {
+    format!(
+        "{} on {} '{}' ({}): call={}, status='{}', exitreason='{}', last-rc-change='{}', queued=0ms, exec={}ms",
+        f.key,
+        f.node,
+        f.result,
+        f.rc,
+        f.call_id,
+        f.status,
+        f.exit_reason,
+        when::date(f.at_ms),
+        f.took_ms
+    )
 }
 
-fn bans(state: &ClusterState, now_ms: i64, prefix: &str) -> String {
-    let mut out = String::from("\nNegative Location Constraints:\n");
-    for constraint in &state.configuration.constraints {
-        if let Constraint::Location(one) = constraint
-            && one.id.starts_with(prefix)
-        {
-            out.extend(ban(one).map(|line| format!("  * {line}\n")));
+/// The history cannot be cleared, so a failure is listed as such only while its node still waits. Monitoring alerts on that title.
+fn fencing(report: &Report<'_>) -> String {
+    let (mut failed, mut pending, mut past) = (Vec::new(), Vec::new(), Vec::new());
+    for event in report.fencing() {
+        let line = event.line("completed");
+        if event.is_open_failure(report.state) {
+            failed.push(line);
+        } else if event.status == Status::Pending {
+            pending.push(line);
+        } else if report.has(Section::FencingSucceeded) {
+            past.push(line);
         }
     }
-    for (id, made) in &state.moves {
-        let is_over = made.expires_wall_ms.is_some_and(|end| end <= now_ms);
-        if id.starts_with(prefix) && made.score.starts_with('-') && !is_over {
-            let (resource, node) = (&made.resource, &made.node);
-            put!(out, "  * {id}\tprevents {resource} from running on {node}");
-        }
-    }
-    out
+    list("Failed Fencing Actions", failed.into_iter())
+        + &list("Pending Fencing Actions", pending.into_iter())
+        + &list("Fencing History", past.into_iter())
 }
 
-fn ban(one: &Location) -> Option<String> {
-    let is_negative = |score: &Option<String>| score.as_deref().is_some_and(|s| s.starts_with('-'));
-    let place = match &one.node {
-        Some(node) => is_negative(&one.score).then(|| node.clone()),
-        None => {
-            let bans = one.rules.iter().any(|rule| is_negative(&rule.score));
-            bans.then(|| "the nodes that its rule picks".to_owned())
-        }
-    }?;
-    let in_sets = one.sets.iter().flat_map(|set| &set.members);
-    let named = one.resource.iter().chain(&one.pattern).chain(in_sets);
-    let resources: Vec<&str> = named.map(String::as_str).collect();
-    let role = one
-        .role
-        .as_ref()
-        .map_or_else(String::new, |role| format!(" as {role}"));
-    let what = resources.join(", ");
-    Some(format!(
-        "{}\tprevents {what} from running{role} on {place}",
-        one.id
-    ))
+fn ticket(ticket: &Ticket) -> String {
+    let standby = if ticket.is_standby { " [standby]" } else { "" };
+    let last = ticket
+        .last_granted_ms
+        .map(|at| format!(" last-granted='{}'", when::date(at)));
+    format!(
+        "{}\t{}{standby}{}",
+        ticket.id,
+        ticket.status(),
+        last.unwrap_or_default()
+    )
+}
+
+fn ban(ban: &Ban) -> String {
+    let role = if ban.is_promoted_only {
+        " in Promoted role"
+    } else {
+        ""
+    };
+    format!(
+        "{}\tprevents {} from running{role} on {}",
+        ban.id, ban.resource, ban.node
+    )
 }

@@ -16,3 +16,14 @@ pub fn is_reachable(state: &ClusterState, local: &LocalView, name: &NodeName) ->
         }
     }
 }
+
+/// Whether a link counts as up, given the milliseconds since its last answer.
+pub fn is_up(silent_ms: Option<u64>) -> bool {
+    silent_ms.is_some_and(|ms| ms <= 5000)
+}
+
+/// Whether the peer answers on the link with this index.
+pub fn is_connected(local: &LocalView, name: &NodeName, link: usize) -> bool {
+    let peer = local.peers.iter().find(|peer| peer.name == *name);
+    peer.is_some_and(|peer| peer.has_contact && is_up(peer.links.get(link).copied().flatten()))
+}

@@ -6,12 +6,16 @@ pub mod crm_mon_parts;
 pub mod crm_mon_xml;
 pub mod explanation;
 pub mod failed;
+pub mod fence_events;
 pub mod history;
+pub mod instances;
 pub mod links;
 pub mod matrix;
 pub mod picture;
+pub mod report;
 pub mod resources;
 pub mod text;
+pub mod treatment;
 pub mod when;
 pub mod xml;
 

@@ -1,14 +1,15 @@
 //! The picture of a cluster at one moment: what is blocked, nodes, resources, failures.
 
 use quorate_core::admin::LocalView;
-use quorate_core::devices;
 use quorate_core::facts::{self, Quorum};
 use quorate_core::ids::NodeName;
 use quorate_core::state::{ClusterState, FenceOutcome, MemberRole, NodeStatus, Presence};
+use quorate_policy::standing::{self, Standing};
 use serde::Serialize;
 
 use super::activity::{self, Role};
 use super::resources::{self, Kind};
+use super::treatment::{self, Controls, Management, Modes, Restrictions};
 
 /// A fencing that took so long is worth a word, though it may still succeed.
 const FENCING_IS_SLOW_MS: i64 = 10_000;
@@ -46,6 +47,14 @@ pub struct Picture {
     pub is_maintenance: bool,
     /// Fencing is disabled by the operator.
     pub is_unprotected: bool,
+    /// Resources that are active but no longer configured.
+    pub orphans: Vec<ResourceLine>,
+    /// Tickets, bans and `stop-all-resources`.
+    #[serde(flatten)]
+    pub controls: Controls,
+    /// The scheduler's reading of the state.
+    #[serde(skip)]
+    pub standing: Standing,
 }
 
 /// Where a log ends. Of two logs the one that ends in the later term is ahead; in the same term, the longer one.
@@ -91,6 +100,9 @@ pub struct NodeLine {
     pub since_ms: i64,
     /// Links over which it does not answer, of all.
     pub links_down: Vec<u8>,
+    /// Standby, maintenance, shutdown and health.
+    #[serde(flatten)]
+    pub modes: Modes,
 }
 
 /// A resource.
@@ -114,6 +126,12 @@ pub struct ResourceLine {
     /// Its copies are told apart by their numbers.
     #[serde(skip)]
     pub is_unique: bool,
+    /// Whether the cluster acts on it.
+    #[serde(flatten)]
+    pub management: Management,
+    /// What restricts where and how it runs.
+    #[serde(flatten)]
+    pub restrictions: Restrictions,
 }
 
 /// An active instance.
@@ -125,6 +143,9 @@ pub struct Active {
     pub node: String,
     /// Role.
     pub role: String,
+    /// Whether the cluster acts on it.
+    #[serde(flatten)]
+    pub management: Management,
     /// Its last action failed.
     pub is_failed: bool,
     /// The node is unclean: it may or may not run there.
@@ -140,6 +161,10 @@ pub struct Failure {
     pub key: String,
     /// The resource.
     pub resource: String,
+    /// `start`, `monitor` ...
+    pub operation: String,
+    /// Milliseconds between its runs; 0 if it does not recur.
+    pub interval_ms: u64,
     /// Where.
     pub node: String,
     /// Exit code.
@@ -163,6 +188,8 @@ pub struct Failure {
 /// A move or ban.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct MoveLine {
+    /// The id of its constraint.
+    pub id: String,
     /// The resource.
     pub resource: String,
     /// The node.
@@ -178,10 +205,14 @@ pub struct MoveLine {
 impl Picture {
     /// Draws it.
     pub fn new(state: &ClusterState, local: &LocalView) -> Self {
+        let cib = facts::cib(state, Quorum::Has, local.wall_ms);
+        let standing = standing::of(&cib, &crate::inputs::options(local.wall_ms / 1_000));
         let nodes: Vec<NodeLine> = names(state)
-            .map(|name| node_line(state, local, name))
+            .map(|name| node_line(state, local, name, Modes::of(state, &standing, name)))
             .collect();
-        let resources = resource_lines(state, &nodes);
+        let lines = |lines| resource_lines(state, &nodes, &standing, lines);
+        let resources = lines(resources::lines(&state.configuration));
+        let orphans = lines(treatment::orphans(state, &standing));
         let failures = failures(state);
         let mut blocked = blocked(state, local);
         let is_known = |line: &ResourceLine| blocked.iter().any(|b| b.what == line.id);
@@ -212,9 +243,12 @@ impl Picture {
                 .as_ref()
                 .map(|t| t.running.clone())
                 .unwrap_or_default(),
-            is_maintenance: is_true(state.option("maintenance-mode")),
+            is_maintenance: standing.settings.is_maintenance,
             is_unprotected: !quorate_core::facts::is_fencing_enabled(state),
             nodes,
+            orphans,
+            controls: Controls::of(state, &standing),
+            standing,
         }
     }
 
@@ -222,10 +256,6 @@ impl Picture {
     pub fn needs_attention(&self) -> bool {
         !self.has_quorum || !self.blocked.is_empty() || self.nodes.iter().any(|n| n.is_unclean)
     }
-}
-
-fn is_true(value: Option<&str>) -> bool {
-    value.is_some_and(quorate_core::document::is_true)
 }
 
 /// Members, and nodes that left something behind.
@@ -240,17 +270,16 @@ fn names(state: &ClusterState) -> impl Iterator<Item = &NodeName> {
     state.members.keys().chain(others)
 }
 
-fn node_line(state: &ClusterState, local: &LocalView, name: &NodeName) -> NodeLine {
+fn node_line(state: &ClusterState, local: &LocalView, name: &NodeName, modes: Modes) -> NodeLine {
     let default = NodeStatus::default();
     let node = state.nodes.get(name).unwrap_or(&default);
     let member = state.members.get(name);
     let view = local.peers.iter().find(|p| p.name == *name);
     let is_silent = view.is_some_and(|p| !p.has_contact) && name.0 != local.name;
-    let is_on = |attribute| is_true(devices::attribute_of(state, name, attribute));
     let (word, is_online, is_unclean) = match node.presence {
         Presence::Online if is_silent => ("UNCLEAN (offline)", false, true),
-        Presence::Online if is_on("maintenance") => ("maintenance", true, false),
-        Presence::Online if is_on("standby") => ("standby", true, false),
+        Presence::Online if modes.is_maintenance => ("maintenance", true, false),
+        Presence::Online if modes.is_standby => ("standby", true, false),
         Presence::Online if !node.has_history && !member.is_some_and(|m| m.is_witness) => {
             ("pending", true, false)
         }
@@ -269,7 +298,7 @@ fn node_line(state: &ClusterState, local: &LocalView, name: &NodeName) -> NodeLi
         .map(|p| {
             (0u8..)
                 .zip(&p.links)
-                .filter(|(_, l)| l.is_none_or(|ms| ms > 5000))
+                .filter(|(_, l)| !super::links::is_up(**l))
                 .map(|(n, _)| n)
                 .collect()
         })
@@ -290,11 +319,17 @@ fn node_line(state: &ClusterState, local: &LocalView, name: &NodeName) -> NodeLi
             node.since_wall_ms
         },
         links_down,
+        modes,
     }
 }
 
-fn resource_lines(state: &ClusterState, nodes: &[NodeLine]) -> Vec<ResourceLine> {
-    resources::lines(&state.configuration)
+fn resource_lines(
+    state: &ClusterState,
+    nodes: &[NodeLine],
+    standing: &Standing,
+    lines: Vec<resources::Line>,
+) -> Vec<ResourceLine> {
+    lines
         .into_iter()
         .map(|line| ResourceLine {
             active: match line.kind {
@@ -307,50 +342,17 @@ fn resource_lines(state: &ClusterState, nodes: &[NodeLine]) -> Vec<ResourceLine>
                 Kind::Clone => "clone",
                 Kind::Bundle => "bundle",
             },
-            is_disabled: is_disabled(state, &line.id),
+            is_disabled: false,
+            management: Management::default(),
+            restrictions: Restrictions::default(),
             is_promotable: line.is_promotable,
             is_unique: line.is_unique,
             id: line.id,
             depth: line.depth,
             spec: line.spec,
         })
+        .map(|line| line.treated(standing))
         .collect()
-}
-
-fn is_disabled(state: &ClusterState, id: &str) -> bool {
-    use quorate_model::cib::{AttributeSet, CloneChild, Group, Resource, SetKind};
-    let stopped = |sets: &[AttributeSet]| {
-        sets.iter()
-            .filter(|s| s.kind == SetKind::Meta)
-            .flat_map(|s| &s.pairs)
-            .any(|p| {
-                p.name == "target-role"
-                    && p.value
-                        .as_deref()
-                        .is_some_and(|v| v.eq_ignore_ascii_case("stopped"))
-            })
-    };
-    let in_group = |group: &Group| {
-        let of_member = group.members.iter().any(|m| m.id == id && stopped(&m.sets));
-        let is_named = group.id == id || group.members.iter().any(|m| m.id == id);
-        of_member || is_named && stopped(&group.sets)
-    };
-    let mut resources = state.configuration.resources.iter();
-    resources.any(|resource| match resource {
-        Resource::Primitive(p) => p.id == id && stopped(&p.sets),
-        Resource::Group(g) => in_group(g),
-        Resource::Clone(c) => {
-            let (is_inside, is_stopped) = match &c.child {
-                CloneChild::Primitive(p) => (p.id == id, p.id == id && stopped(&p.sets)),
-                CloneChild::Group(g) => (
-                    g.id == id || g.members.iter().any(|m| m.id == id),
-                    in_group(g),
-                ),
-            };
-            is_stopped || (is_inside || c.id == id) && stopped(&c.sets)
-        }
-        Resource::Template(_) | Resource::Bundle(_) => false,
-    })
 }
 
 fn active(state: &ClusterState, nodes: &[NodeLine], line: &resources::Line) -> Vec<Active> {
@@ -374,6 +376,7 @@ fn active(state: &ClusterState, nodes: &[NodeLine], line: &resources::Line) -> V
                 id: id.clone(),
                 node: name.0.clone(),
                 role: activity.role.word().to_owned(),
+                management: Management::default(),
                 is_failed: activity.is_failed,
                 is_uncertain: node.is_unclean,
                 pending: activity.pending.map(str::to_owned),
@@ -400,6 +403,8 @@ fn failures(state: &ClusterState) -> Vec<Failure> {
                 .map(move |(_, op)| Failure {
                     key: op.key.clone(),
                     resource: id.clone(),
+                    operation: op.operation.clone(),
+                    interval_ms: op.interval_ms,
                     node: name.0.clone(),
                     rc: op.rc,
                     result: quorate_policy::text::exit_word(op.rc).to_owned(),
@@ -419,9 +424,10 @@ fn failures(state: &ClusterState) -> Vec<Failure> {
 fn moves(state: &ClusterState, now_ms: i64) -> Vec<MoveLine> {
     state
         .moves
-        .values()
-        .filter(|m| m.expires_wall_ms.is_none_or(|end| end > now_ms))
-        .map(|m| MoveLine {
+        .iter()
+        .filter(|(_, m)| m.expires_wall_ms.is_none_or(|end| end > now_ms))
+        .map(|(id, m)| MoveLine {
+            id: id.clone(),
             resource: m.resource.clone(),
             node: m.node.0.clone(),
             is_ban: m.score.starts_with('-'),

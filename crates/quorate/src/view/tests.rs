@@ -1,6 +1,7 @@
 //! What users read, kept as snapshots.
 
 pub(crate) mod schema;
+mod treatment;
 
 use std::collections::BTreeMap;
 
@@ -11,10 +12,9 @@ use quorate_core::state::{
     MoveRecord, NodeStatus, OpRecord, Presence, ResourceRecord, TicketRecord, TransitionRecord,
 };
 
-use super::crm_mon::Shape;
-use super::crm_mon_parts::Part;
 use super::picture::Picture;
-use super::{crm_mon, crm_mon_parts, crm_mon_xml, history, text};
+use super::report::{Report, Selection};
+use super::{crm_mon_xml, history, text};
 
 const NOW: i64 = 1_800_000_000_000;
 
@@ -183,6 +183,16 @@ fn picture((state, local): (ClusterState, LocalView)) -> Picture {
 fn zoneless(text: &str) -> String {
     let date = super::when::date(NOW);
     text.replace(&date, "DATE")
+}
+
+/// What `crm_mon` prints for these arguments, with the fixtures' times as `DATE`.
+fn crm_mon(view: &(ClusterState, LocalView), line: &str) -> String {
+    let text = crate::tools::fixed::crm_mon(view, line);
+    let times = [0, NOW, NOW - 3000, NOW - 60_000].into_iter();
+    let forms = times.flat_map(|at| {
+        [super::when::iso, super::when::date, super::when::ctime].map(|form| form(at))
+    });
+    forms.fold(text, |text, time| text.replace(&time, "DATE"))
 }
 
 #[test]
@@ -445,23 +455,12 @@ fn a_host_in_maintenance_is_named_at_the_top() {
 
 #[test]
 fn crm_mon_by_node() {
-    let shape = Shape {
-        by_node: true,
-        inactive: true,
-        ..Shape::default()
-    };
-    insta::assert_snapshot!(zoneless(&crm_mon::draw(&picture(cluster()), shape)));
+    insta::assert_snapshot!(crm_mon(&cluster(), "-nr"));
 }
 
 #[test]
 fn crm_mon_in_numbers() {
-    let shape = Shape {
-        brief: true,
-        inactive: true,
-        headless: true,
-        ..Shape::default()
-    };
-    insta::assert_snapshot!(crm_mon::draw(&picture(cluster()), shape));
+    insta::assert_snapshot!(crm_mon(&cluster(), "-brD"));
 }
 
 /// What is not shown unless one asks for it, of a cluster that has some of each.
@@ -487,37 +486,13 @@ fn crm_mon_shows_what_it_is_asked_for() {
             last_granted: Some(NOW / 1000),
         },
     );
-    let parts = [
-        Part::Attributes,
-        Part::Operations { is_timed: true },
-        Part::FailCounts,
-        Part::Fencing {
-            is_failed_only: true,
-        },
-        Part::Tickets,
-        Part::Bans {
-            prefix: String::new(),
-        },
-    ];
-    let text: String = parts
-        .iter()
-        .map(|part| crm_mon_parts::draw(&state, local.wall_ms, part))
-        .collect();
-    let text = [0, 3000, 60_000].iter().fold(text, |text, ago| {
-        text.replace(&super::when::date(NOW - ago), "DATE")
-    });
+    let text = crm_mon(&(state, local), "--exclude=all -Atfc -m1 -L");
     insta::assert_snapshot!(text);
 }
 
 #[test]
 fn crm_mon_names_a_lost_node_unclean() {
-    let text = crm_mon::draw(
-        &picture(bad_day()),
-        Shape {
-            by_node: true,
-            ..Shape::default()
-        },
-    );
+    let text = crm_mon(&bad_day(), "-n");
     assert!(text.contains("Node n1: UNCLEAN (offline)"), "{text}");
     assert!(
         text.contains("db-mysql-p_monitor_20000 on n1 'not running' (7): call=9"),
@@ -527,14 +502,14 @@ fn crm_mon_names_a_lost_node_unclean() {
 
 #[test]
 fn crm_mon_as_xml_is_well_formed_and_one_resource_a_line() {
-    let xml = crm_mon_xml::draw(&picture(cluster()), "");
+    let xml = crm_mon(&cluster(), "--output-as=xml");
     let line = xml.lines().find(|l| l.contains("id=\"db-ip-p\"")).unwrap();
     let places: Vec<usize> = [" id=", " role=", " active=", " orphaned=", " failed="]
         .iter()
         .map(|a| line.find(a).unwrap())
         .collect();
     assert!(places.is_sorted(), "{line}");
-    insta::assert_snapshot!(zoneless(&xml));
+    insta::assert_snapshot!(xml);
 }
 
 #[test]
@@ -615,21 +590,30 @@ fn a_transition_whose_leader_died_does_not_run_for_ever() {
 /// Galera's agent greps for the name without a number, in a line that says Promoted, active and not failed.
 #[test]
 fn copies_that_are_alike_go_by_one_name_in_xml() {
-    let mut picture = picture(cluster());
-    let copy = picture
-        .resources
-        .iter_mut()
-        .find(|r| r.id == "ping-p")
-        .unwrap();
-    copy.active[0].id = "ping-p:0".to_owned();
-    copy.active[0].role = "Promoted".to_owned();
-    let xml = crm_mon_xml::draw(&picture, "");
-    let line = xml.lines().find(|l| l.contains("Promoted")).unwrap();
+    let (state, local) = cluster();
+    let selection = Selection {
+        sections: [super::report::Section::Resources].into(),
+        ..Selection::default()
+    };
+    let xml = |is_unique| {
+        let mut report = Report::new(&state, &local, &selection);
+        let mut lines = report.picture.resources.iter_mut();
+        let copy = lines.find(|r| r.id == "ping-p").unwrap();
+        copy.active[0].id = "ping-p:0".to_owned();
+        copy.active[0].role = "Promoted".to_owned();
+        copy.is_unique = is_unique;
+        crm_mon_xml::draw(&report)
+    };
+    let promoted = |xml: String| {
+        xml.lines()
+            .find(|l| l.contains("Promoted"))
+            .unwrap()
+            .to_owned()
+    };
+    let line = promoted(xml(false));
     assert!(line.contains("resource id=\"ping-p\""), "{line}");
-    let copy = picture.resources.iter_mut().find(|r| r.id == "ping-p");
-    copy.unwrap().is_unique = true;
-    let xml = crm_mon_xml::draw(&picture, "");
-    assert!(xml.contains("resource id=\"ping-p:0\""), "{xml}");
+    let line = promoted(xml(true));
+    assert!(line.contains("resource id=\"ping-p:0\""), "{line}");
 }
 
 /// The galera agent's `two_node_mode` counts these: two members, and both clean, or the survivor must not bootstrap.
@@ -640,7 +624,7 @@ fn galera_counts_the_members_of_a_pair() {
         state.members.remove(&NodeName::from("w"));
         state.nodes.remove(&NodeName::from("w"));
         state.nodes.insert(NodeName::from("n2"), node(presence));
-        let xml = crm_mon_xml::draw(&picture((state, local)), "");
+        let xml = crm_mon(&(state, local), "-1X");
         let nodes = xml.lines().filter(|line| line.contains("<node name="));
         let members: Vec<&str> = nodes.filter(|l| l.contains("type=\"member\"")).collect();
         let clean = members.iter().filter(|l| l.contains("unclean=\"false\""));
@@ -659,43 +643,32 @@ fn a_wish_to_be_promoted_is_no_promotion_in_xml() {
     state = ClusterState::decode(&state.encode()).unwrap();
     let n1 = state.nodes.get_mut(&NodeName::from("n1")).unwrap();
     n1.resources.insert("db".into(), started("ocf").into());
-    let xml = crm_mon_xml::draw(&picture((state, local)), "");
+    let xml = crm_mon(&(state, local), "-1X");
     let line = xml.lines().find(|l| l.contains("resource id=\"db\""));
     let line = line.expect("the database is there");
     assert!(line.contains("role=\"Unpromoted\""), "{line}");
-    assert!(!xml.contains("Master"), "{xml}");
+    let mut resources = xml.lines().filter(|line| line.contains("resource"));
+    assert!(
+        !resources.any(|line| line.contains("Master") || line.contains("role=\"Promoted")),
+        "{xml}"
+    );
 }
 
 /// Against Pacemaker's own schema, where that is installed.
 #[test]
 fn crm_mon_as_xml_keeps_to_the_schema() {
-    let schema = std::path::Path::new("/usr/share/pacemaker/api/api-result.rng");
-    if !schema.exists()
-        || std::process::Command::new("xmllint")
-            .arg("--version")
-            .output()
-            .is_err()
-    {
-        eprintln!(
-            "SKIPPED: crm_mon_as_xml_keeps_to_the_schema: needs pacemaker-common and libxml2-utils"
-        );
-        return;
-    }
-    for (name, view) in [("cluster", cluster()), ("bad-day", bad_day())] {
-        let file = std::env::temp_dir().join(format!("quorate-{name}-{}.xml", std::process::id()));
-        let parts = [Part::Attributes, Part::FailCounts]
-            .iter()
-            .filter_map(|part| crm_mon_parts::draw_xml(&view.0, view.1.wall_ms, part));
-        let parts: String = parts.collect();
-        let xml = crm_mon_xml::draw(&picture(view), &parts);
-        std::fs::write(&file, xml).unwrap();
-        let checked = std::process::Command::new("xmllint")
-            .args(["--noout", "--relaxng"])
-            .args([schema, &file])
-            .output()
-            .unwrap();
-        std::fs::remove_file(&file).unwrap();
-        let said = String::from_utf8_lossy(&checked.stderr);
-        assert!(checked.status.success(), "{said}");
+    for view in [cluster(), bad_day(), treatment::eventful("")] {
+        for options in [
+            "",
+            "-n",
+            "-D",
+            "--node=n2",
+            "--resource=db-ip-p",
+            "--exclude=all",
+        ] {
+            for format in ["-X", "--output-as=xml"] {
+                schema::assert_valid(&crm_mon(&view, &format!("{format} {options}")));
+            }
+        }
     }
 }

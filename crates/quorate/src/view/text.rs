@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use super::picture::{Active, NodeLine, Picture, ResourceLine};
+use super::treatment::{Management, in_parentheses};
 use super::{failed, when};
 
 /// Draws it.
@@ -14,6 +15,7 @@ pub fn status(picture: &Picture) -> String {
     resources(&mut out, picture);
     failures(&mut out, picture);
     moves(&mut out, picture);
+    tickets(&mut out, picture);
     out
 }
 
@@ -57,6 +59,12 @@ fn head(out: &mut String, picture: &Picture) {
             "MAINTENANCE: nothing is started, stopped or recovered on {} (end it: quorate maintenance off {})",
             resting.join(", "),
             if let [one] = resting[..] { one } else { "NODE" }
+        );
+    }
+    if picture.controls.is_stopping_all {
+        put!(
+            out,
+            "STOPPED: stop-all-resources=true keeps all resources stopped (end it: quorate property stop-all-resources=false)"
         );
     }
     if picture.is_unprotected {
@@ -105,7 +113,7 @@ fn nodes(out: &mut String, picture: &Picture) {
 }
 
 fn remarks(node: &NodeLine, picture: &Picture) -> String {
-    let mut remarks = Vec::new();
+    let mut remarks = node.mode_remarks();
     if picture.leader.as_ref() == Some(&node.name) {
         remarks.push("leader".to_owned());
     }
@@ -134,33 +142,37 @@ fn remarks(node: &NodeLine, picture: &Picture) -> String {
 
 fn resources(out: &mut String, picture: &Picture) {
     put!(out, "\nResources");
-    if picture.resources.is_empty() {
+    let all = || picture.resources.iter().chain(&picture.orphans);
+    if all().next().is_none() {
         put!(out, "  none are configured (quorate apply FILE)");
         return;
     }
-    let width = |f: fn(&ResourceLine) -> usize| picture.resources.iter().map(f).max().unwrap_or(0);
+    let width = |f: fn(&ResourceLine) -> usize| all().map(f).max().unwrap_or(0);
     let (id_width, spec_width) = (width(|r| r.id.len() + 2 * r.depth), width(|r| r.spec.len()));
-    for resource in &picture.resources {
+    for (position, resource) in all().enumerate() {
         let id = format!("{}{}", "  ".repeat(resource.depth), resource.id);
         if resource.kind != "primitive" {
-            let disabled = if resource.is_disabled {
-                ", disabled"
-            } else {
-                ""
-            };
-            put!(out, "  {id} ({}{disabled})", resource.kind);
+            let words = [
+                vec![resource.kind.to_owned()],
+                words(resource, resource.management),
+            ]
+            .concat();
+            put!(out, "  {id}{}", in_parentheses(&words));
             continue;
         }
-        let mut states: Vec<String> = resource.active.iter().map(instance).collect();
+        let is_orphan = position >= picture.resources.len();
+        let notes = |management| {
+            let mut words = words(resource, management);
+            words.extend(is_orphan.then(|| "no longer configured".to_owned()));
+            in_parentheses(&words)
+        };
+        let mut states: Vec<String> = resource
+            .active
+            .iter()
+            .map(|active| instance(active) + &notes(active.management))
+            .collect();
         if states.is_empty() {
-            states.push(
-                if resource.is_disabled {
-                    "Stopped (disabled)"
-                } else {
-                    "Stopped"
-                }
-                .to_owned(),
-            );
+            states.push(format!("Stopped{}", notes(resource.management)));
         }
         for (n, state) in states.iter().enumerate() {
             let (id, spec) = if n == 0 {
@@ -173,10 +185,16 @@ fn resources(out: &mut String, picture: &Picture) {
     }
 }
 
+/// How the cluster treats a resource, where that is not the usual way.
+fn words(resource: &ResourceLine, management: Management) -> Vec<String> {
+    let flags = resource.flags(management).into_iter().map(str::to_owned);
+    flags.chain(resource.remarks(management)).collect()
+}
+
 fn instance(active: &Active) -> String {
     let role = active.pending.as_deref().unwrap_or(&active.role);
     let mut text = format!("{role:10} {}", active.node);
-    if active.is_failed {
+    if active.shows_as_failed() {
         text.push_str("  FAILED");
     }
     if active.is_uncertain {
@@ -196,20 +214,36 @@ fn failures(out: &mut String, picture: &Picture) {
 }
 
 fn moves(out: &mut String, picture: &Picture) {
-    if picture.moves.is_empty() {
-        return;
+    if !picture.moves.is_empty() {
+        put!(out, "\nMoves and bans (take back: quorate clear RESOURCE)");
     }
-    put!(out, "\nMoves and bans (take back: quorate clear RESOURCE)");
-    for m in &picture.moves {
-        let what = if m.is_ban {
-            "may not run on"
-        } else {
-            "is wanted on"
-        };
-        let end = m.expires_ms.map_or_else(
-            || "stays until it is cleared".to_owned(),
-            |end| format!("ends in {}", when::ago(end, picture.at_ms)),
+    for one in &picture.moves {
+        put!(out, "  {}", one.line(picture.at_ms));
+    }
+    let mut bans = picture.bans_by_tools().peekable();
+    if bans.peek().is_some() {
+        put!(
+            out,
+            "\nBans that tools added to the configuration (remove: quorate edit)"
         );
-        put!(out, "  {} {what} {} ({}; {end})", m.resource, m.node, m.who);
+    }
+    for ban in bans {
+        put!(out, "  {}", ban.line());
+    }
+}
+
+fn tickets(out: &mut String, picture: &Picture) {
+    let tickets = &picture.controls.tickets;
+    if !tickets.is_empty() {
+        put!(out, "\nTickets");
+    }
+    let width = tickets
+        .iter()
+        .map(|ticket| ticket.id.len())
+        .max()
+        .unwrap_or(0);
+    for ticket in tickets {
+        let standby = if ticket.is_standby { " (standby)" } else { "" };
+        put!(out, "  {:width$}  {}{standby}", ticket.id, ticket.status());
     }
 }

@@ -13,6 +13,11 @@ pub fn iso(wall_ms: i64) -> String {
     local(wall_ms, "%Y-%m-%d %H:%M:%S %:z").replace(" +00:00", "Z")
 }
 
+/// Local date and time as C's `ctime` prints them. Prometheus's exporter parses this form.
+pub fn ctime(wall_ms: i64) -> String {
+    local(wall_ms, "%a %b %e %H:%M:%S %Y")
+}
+
 fn local(wall_ms: i64, format: &str) -> String {
     match Timestamp::from_millisecond(wall_ms) {
         Ok(t) => t

@@ -8,6 +8,7 @@ mod command_line;
 mod daemons;
 mod drills;
 mod life;
+mod monitoring;
 mod recovery;
 mod remote;
 mod running;
