@@ -3,12 +3,15 @@
 //! It plans only on settled facts: every node that answers has told what runs there, every node that does not
 //! is known as lost, all its own proposals are applied. Fencing alone does not wait for a transition to end.
 
+mod busy;
 mod fences;
+mod graph;
 mod missed;
 mod nodes;
 mod notices;
 mod progress;
 mod promotion;
+mod related;
 mod takeover;
 #[cfg(test)]
 mod tests;
@@ -32,7 +35,9 @@ use crate::planner::{PlanId, Planner, Scheduler, Use};
 use crate::runner::Runner;
 use crate::state::{ClusterState, NodeStatus, OwedNotice, Presence, TransitionRecord};
 use crate::world::World;
+use busy::Busy;
 pub(crate) use fences::outlets;
+use related::Related;
 
 /// Between two sendings of an order, an inventory's request, a proposal about a node.
 const RETRY_MS: u64 = 300;
@@ -201,6 +206,14 @@ impl Controller {
         if let Some(runner) = &mut self.runner {
             runner.abort(why);
         }
+        self.replan_after_notifications(why);
+    }
+
+    /// For news that changes neither who can be notified nor what has happened.
+    fn replan_after_notifications(&mut self, why: &str) {
+        if let Some(runner) = &mut self.runner {
+            runner.close(why);
+        }
         if self.dirty.is_none() {
             self.dirty = Some(why.to_owned());
         }
@@ -223,7 +236,7 @@ impl Controller {
             }
             Change::Intents(names) => self.intents_stand(names, world, out),
             Change::IntentsVoid(names) => self.intents_void(names, world, out),
-            Change::Status if !is_own => self.disturb("the status changed"),
+            Change::Status if !is_own => self.status_changed(world.state),
             Change::Status
             | Change::Configuration
             | Change::Results(..)
@@ -231,6 +244,21 @@ impl Controller {
             | Change::Record
             | Change::Void(_) => {}
         }
+    }
+
+    /// Agents set attributes in the middle of their operations, which must not cost the notifications of these.
+    fn status_changed(&mut self, state: &ClusterState) {
+        const WHY: &str = "the status changed";
+        let is_in_maintenance = |node: &NodeStatus| {
+            let sets = [&node.permanent, &node.transient];
+            let mut values = sets.into_iter().filter_map(|set| set.get("maintenance"));
+            values.any(|value| crate::document::is_true(value))
+        };
+        if state.nodes.values().any(is_in_maintenance) {
+            return self.disturb(WHY);
+        }
+        self.streak = 0;
+        self.replan_after_notifications(WHY);
     }
 
     /// A plan that was made beside the steps is there.
@@ -372,20 +400,29 @@ impl Controller {
         let unheard = notices::unheard(&plan, world);
         let whole = (!running.is_empty()).then(|| plan.clone());
         let planned = plan.actions.len();
-        let mut plan = promotion::promote_first(look_first(plan, world.state));
-        let mut kept = Vec::new();
-        if let (Some(old), Some(whole)) = (old, whole) {
-            kept = takeover::keep_starts(&mut plan, &whole, old, &running);
-        }
+        let mut plan = promotion::promote_first(look_first(plan, world.state), world.state);
+        let is_partial = plan.actions.len() < planned;
+        let related = Related::new(world.state);
         let taken = old.map_or(Some(Vec::new()), |old| {
             let plan_for = |state: &ClusterState| {
                 let cib = base(state, &mut Histories::default());
                 let plan = self.plans.plan(&cib, &options, world.plans_are_long, out);
                 plan.map(orders::without_numbers)
             };
-            takeover::find(old, &running, (&plan, &kept), world.state, plan_for)
-                .filter(|taken| takeover::is_worth_it(&plan, taken, world))
+            let busy = Busy::new(old, &running, &related)?;
+            busy.defer(&mut plan);
+            let mut others = running.clone();
+            others.retain(|id| !busy.covers(old.action(*id)));
+            let keep = |whole| takeover::keep_starts(&mut plan, whole, old, &others);
+            let kept = whole.as_ref().map(keep).unwrap_or_default();
+            let mut taken = takeover::find(old, &others, (&plan, &kept), world.state, plan_for)?;
+            taken.extend(busy.inherit(old, &running, &mut plan));
+            Some(taken)
         });
+        promotion::after_probes(&mut plan, &related);
+        notices::after_owed(&mut plan, &related);
+        let taken =
+            taken.filter(|taken| old.is_none() || takeover::is_worth_it(&plan, taken, world));
         if self.plans.is_busy() {
             return;
         }
@@ -472,7 +509,7 @@ impl Controller {
         };
         out.propose(Purpose::Ledger, Entry::Transition(record));
         let mut runner = Runner::new(number, self.term, plan, trigger);
-        runner.is_partial = runner.plan.actions.len() < planned;
+        runner.is_partial = is_partial;
         takeover::hand_over(taken, &mut runner);
         for id in runner.ids() {
             let action = runner.action(id);

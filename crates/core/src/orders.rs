@@ -284,6 +284,24 @@ pub fn meta_of<'a>(action: &'a Action, name: &str) -> Option<&'a str> {
         .map(|(_, value)| value.as_str())
 }
 
+/// Whether the action is for an instance of a promotable clone.
+#[must_use]
+pub fn is_promotable(action: &Action) -> bool {
+    meta_of(action, "promoted_max").is_some()
+}
+
+/// Whether the action is for an instance of a clone with `notify`.
+#[must_use]
+pub fn is_notifying(action: &Action) -> bool {
+    meta_of(action, "notify") == Some("true")
+}
+
+/// Whether the action notifies an instance of operations that have ended.
+#[must_use]
+pub fn is_post_notification(action: &Action) -> bool {
+    action.kind == ActionKind::Notify && meta_of(action, "notify_type") == Some("post")
+}
+
 fn failure_weight(state: &ClusterState, action: &Action) -> FailureWeight {
     let on_fail = meta_of(action, "on_fail").or_else(|| meta_of(action, "on-fail"));
     if on_fail == Some("ignore") {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_policy::plan::{Action, ActionId, ActionKind, Plan};
 
 use crate::ids::{Millis, NodeName, Term};
+use crate::orders::{is_post_notification, is_promotable};
 
 /// Where an action stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,6 +59,10 @@ pub struct Runner {
     holds: BTreeMap<ActionId, Millis>,
     /// Why it is void; what runs still ends.
     aborted: Option<String>,
+    /// It is void, but the operations that it began are still followed by their notifications.
+    is_closing: bool,
+    /// Running actions whose end the plan left something waiting for.
+    replan_after: Vec<ActionId>,
     /// Some action had an effect.
     pub has_acted: bool,
     /// Some of the plan was left to the next one.
@@ -86,6 +91,8 @@ impl Runner {
             taken_names: BTreeMap::new(),
             holds: BTreeMap::new(),
             aborted: None,
+            is_closing: false,
+            replan_after: Vec::new(),
             has_acted: false,
             is_partial: false,
         };
@@ -195,9 +202,76 @@ impl Runner {
 
     /// Nothing more of it begins.
     pub fn abort(&mut self, why: &str) {
+        self.close(why);
+        self.is_closing = false;
+    }
+
+    /// Nothing more of it begins, except the notifications that follow the operations it has begun.
+    pub fn close(&mut self, why: &str) {
         if self.aborted.is_none() {
             self.aborted = Some(why.to_owned());
+            self.is_closing = true;
         }
+    }
+
+    /// An operation has failed, which makes the transition void. As under Pacemaker its `post` notifications follow all the same:
+    /// agents clean up in them.
+    pub fn close_after_failure(&mut self, id: ActionId, why: &str) {
+        self.close(why);
+        self.plan.actions[id.0 as usize].failure_is_harmless = true;
+        self.set(id, Step::Failed);
+    }
+
+    /// Whether an action may begin although the transition is void.
+    fn is_part_of_closing(&self, id: ActionId) -> bool {
+        let action = self.action(id);
+        self.is_closing && (action.kind == ActionKind::Pseudo || is_post_notification(action))
+    }
+
+    /// What a closing transition will still begin if these actions end well: ordering points, and the wanted notifications.
+    pub fn closing_after(
+        &self,
+        running: &[ActionId],
+        is_wanted: impl Fn(&Action) -> bool,
+    ) -> Vec<ActionId> {
+        let may_begin = |id: &ActionId| {
+            let action = self.action(*id);
+            self.step(*id) == Step::Waiting
+                && self.is_part_of_closing(*id)
+                && (action.kind == ActionKind::Pseudo || is_wanted(action))
+        };
+        let open = self.open.iter().map(|(_, id)| *id);
+        let mut found: Vec<ActionId> = open.filter(may_begin).collect();
+        let mut missing = self.missing.clone();
+        let mut work = [running, &found].concat();
+        while let Some(id) = work.pop() {
+            for follower in &self.followers[id.0 as usize] {
+                let count = &mut missing[follower.0 as usize];
+                if *count == 1 && may_begin(follower) {
+                    found.push(*follower);
+                    work.push(*follower);
+                }
+                *count = count.saturating_sub(1);
+            }
+        }
+        found
+    }
+
+    /// A new plan is due when this action has ended.
+    pub fn replan_after(&mut self, id: ActionId) {
+        self.replan_after.push(id);
+    }
+
+    /// The action whose end makes a new plan due, if there is one.
+    #[must_use]
+    pub fn due_for_replan(&self) -> Option<&Action> {
+        let ended = self
+            .replan_after
+            .iter()
+            .find(|id| has_ended(self.step(**id)));
+        ended
+            .filter(|_| self.aborted.is_none())
+            .map(|id| self.action(*id))
     }
 
     /// Why it is void, if it is.
@@ -209,13 +283,14 @@ impl Runner {
     /// The actions that may begin now, most important first, within the batch limit.
     #[must_use]
     pub fn ready(&self, now: Millis) -> Vec<ActionId> {
-        if self.aborted.is_some() {
+        if self.aborted.is_some() && !self.is_closing {
             return Vec::new();
         }
         let mut ready: Vec<ActionId> = self
             .open
             .iter()
             .map(|(_, id)| *id)
+            .filter(|id| self.aborted.is_none() || self.is_part_of_closing(*id))
             .filter(|id| self.holds.get(id).is_none_or(|until| *until <= now))
             .collect();
         let limit = self.plan.batch_limit as usize;
@@ -279,10 +354,13 @@ impl Runner {
     }
 
     /// What runs and must be awaited once this is void. Recurring monitors need not: one that hangs must not hold up
-    /// what comes next; it is the executor's, and its result is a report like any other.
+    /// what comes next; it is the executor's, and its result is a report like any other. The first run of a promotable
+    /// instance's monitor is awaited, because it may be setting promotion scores.
     pub fn awaited(&self) -> impl Iterator<Item = ActionId> + '_ {
-        self.running()
-            .filter(|id| self.action(*id).kind != ActionKind::Monitor)
+        self.running().filter(|id| {
+            let action = self.action(*id);
+            action.kind != ActionKind::Monitor || is_promotable(action)
+        })
     }
 
     /// Void, and nothing has to be awaited.

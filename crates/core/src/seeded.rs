@@ -109,6 +109,10 @@ pub enum Bug {
     SenderNotAwaited,
     /// What arrives by a live migration is taken to have the parameters that are configured then.
     BroughtForgotten,
+    /// A plan that replaces a running transition promotes although operations of that clone are still running.
+    PromotesWhileBusy,
+    /// What is ordered after a clone does not wait for the notifications that an earlier transition left undelivered.
+    OwedNotAwaited,
     /// A departure stays in the history of a node on which a look has found nothing since (too rare in the simulator: a test has it).
     DepartureKept,
     /// An answer counts from its arrival, however old it is (the engine's tests have it: in the simulator another rule covers it).
@@ -116,7 +120,7 @@ pub enum Bug {
 }
 
 /// What the simulator must find, with its name.
-pub const ALL: [(&str, Bug); 51] = [
+pub const ALL: [(&str, Bug); 53] = [
     ("R1-sends-before-durable", Bug::SendsBeforeDurable),
     ("R2-always-eligible", Bug::AlwaysEligible),
     ("R3-fences-too-early", Bug::FencesTooEarly),
@@ -168,6 +172,8 @@ pub const ALL: [(&str, Bug); 51] = [
     ("arrival-forgotten", Bug::ArrivalForgotten),
     ("sender-not-awaited", Bug::SenderNotAwaited),
     ("brought-forgotten", Bug::BroughtForgotten),
+    ("promotes-while-busy", Bug::PromotesWhileBusy),
+    ("owed-not-awaited", Bug::OwedNotAwaited),
 ];
 
 #[cfg(any(test, feature = "seeded-bugs"))]

@@ -206,10 +206,23 @@ impl Controller {
                 runner.set(id, Step::Done);
                 return;
             }
-            runner.set(id, Step::Failed);
-            if !is_harmless {
+            let is_announced = orders::is_notifying(action)
+                && matches!(
+                    action.kind,
+                    ActionKind::Start | ActionKind::Stop | ActionKind::Promote | ActionKind::Demote
+                );
+            if is_harmless {
+                runner.set(id, Step::Failed);
+            } else {
                 let why = format!("{} on {node} gave {}", report.key, describe(report));
-                self.disturb(&why);
+                if is_announced {
+                    runner.close_after_failure(id, &why);
+                } else {
+                    runner.set(id, Step::Failed);
+                    runner.abort(&why);
+                }
+                self.streak = 0;
+                self.replan_after_notifications(&why);
                 let place = (node.clone(), report.key.clone());
                 let failures = self.failures.entry(place).or_default();
                 *failures += 1;
@@ -276,8 +289,11 @@ impl Controller {
         }
         let Some(runner) = &self.runner else { return };
         super::notices::delivered(runner, &mut self.told, world, out);
-        if runner.holds_up_the_rest(world.now.mono) {
-            self.replan("what had to come first is done");
+        if let Some(action) = runner.due_for_replan() {
+            let why = format!("{} ended", action.key);
+            self.replan_after_notifications(&why);
+        } else if runner.holds_up_the_rest(world.now.mono) {
+            self.replan_after_notifications("what had to come first is done");
         }
         let Some(runner) = &self.runner else { return };
         let is_void = self.dirty.is_some() && runner.is_idle();

@@ -1,17 +1,30 @@
-//! A promotion of what runs already does not wait for other instances to start.
+//! When a promotion may begin.
 //!
-//! Pacemaker orders promotions after all starts of a clone. A host that comes back after its fencing, and whose
-//! instance takes long to start, then holds up the service on the hosts that never failed. Here such starts wait for
-//! the next transition.
+//! A promotion follows all probes and starts of its clone, because each of them may set a promotion score. There is one exception. A
+//! host that comes back from its fencing, and whose instance takes long to start, would hold up the service on the hosts that never
+//! failed. Its start waits for the next transition, as if the host had come back a moment later.
 
 use std::collections::BTreeSet;
 
-use quorate_policy::plan::{Action, ActionId, ActionKind, Plan};
+use quorate_policy::plan::{Action, ActionKind, Plan};
 
-use crate::orders::{meta_of, primitive_of};
+use super::graph::{ancestors, descendants, followers, order, without};
+use super::related::{Related, Top};
+use crate::event::NOT_RUNNING;
+use crate::facts::member_named;
+use crate::ids::base;
+use crate::orders::{is_promotable, meta_of, primitive_of};
+use crate::state::{ClusterState, FenceOutcome};
 
-/// Takes the starts out that a possible promotion would wait for, with all that waits for them.
-pub(super) fn promote_first(mut plan: Plan) -> Plan {
+/// Takes the starts on returning hosts out that a promotion would wait for, with all that waits for them.
+pub(super) fn promote_first(plan: Plan, state: &ClusterState) -> Plan {
+    defer_starts(plan, |start, candidates| {
+        returns_from_fencing(start, candidates, state)
+    })
+}
+
+/// `may_wait` judges a start, given the nodes whose running instances are to be promoted. All starts of a clone wait, or none.
+fn defer_starts(mut plan: Plan, may_wait: impl Fn(&Action, &[&str]) -> bool) -> Plan {
     let of_kind = |kind: ActionKind| -> BTreeSet<(&str, &str)> {
         let all = plan.actions.iter().filter(|action| action.kind == kind);
         all.filter_map(|action| Some((primitive_of(action)?, action.node.as_deref()?)))
@@ -19,7 +32,14 @@ pub(super) fn promote_first(mut plan: Plan) -> Plan {
     };
     let starts = of_kind(ActionKind::Start);
     let promotes = of_kind(ActionKind::Promote);
-    let first: BTreeSet<&str> = promotes.difference(&starts).map(|(id, _)| *id).collect();
+    let mut first: BTreeSet<&str> = promotes.difference(&starts).map(|(id, _)| *id).collect();
+    first.retain(|clone| {
+        let candidates = promotes.difference(&starts).filter(|(id, _)| id == clone);
+        let candidates: Vec<&str> = candidates.map(|(_, node)| *node).collect();
+        let all = plan.actions.iter();
+        all.filter(|it| it.kind == ActionKind::Start && primitive_of(it) == Some(clone))
+            .all(|start| may_wait(start, &candidates))
+    });
     let is_first = |action: &Action| primitive_of(action).is_some_and(|id| first.contains(id));
     let late: Vec<bool> = plan
         .actions
@@ -93,79 +113,72 @@ pub(super) fn promote_first(mut plan: Plan) -> Plan {
     let put_off = descendants(&next, &put_off, &cut);
     let gone: Vec<bool> = cut.iter().zip(&put_off).map(|(a, b)| *a || *b).collect();
     without(&mut plan, &gone);
+    super::notices::announce_only_planned(&mut plan);
     plan
 }
 
-/// All that `from` waits for, not looking beyond `barrier`.
-fn ancestors(plan: &Plan, from: &[bool], barrier: &[bool]) -> Vec<bool> {
-    let mut found = from.to_vec();
-    let mut work: Vec<usize> = (0..found.len()).filter(|n| found[*n]).collect();
-    while let Some(n) = work.pop() {
-        for input in &plan.actions[n].inputs {
-            let input = input.0 as usize;
-            if !found[input] && !barrier[input] {
-                found[input] = true;
-                work.push(input);
-            }
-        }
-    }
-    found
-}
-
-/// Of each action, those that wait for it.
-fn followers(plan: &Plan) -> Vec<Vec<usize>> {
-    let mut next: Vec<Vec<usize>> = vec![Vec::new(); plan.actions.len()];
-    for (n, action) in plan.actions.iter().enumerate() {
-        for input in &action.inputs {
-            next[input.0 as usize].push(n);
-        }
-    }
-    next
-}
-
-/// All that waits for `from`, not looking beyond `barrier`.
-fn descendants(next: &[Vec<usize>], from: &[bool], barrier: &[bool]) -> Vec<bool> {
-    let mut found = from.to_vec();
-    let mut work: Vec<usize> = (0..found.len()).filter(|n| found[*n]).collect();
-    while let Some(n) = work.pop() {
-        for then in &next[n] {
-            if !found[*then] && !barrier[*then] {
-                found[*then] = true;
-                work.push(*then);
-            }
-        }
-    }
-    found
-}
-
-fn without(plan: &mut Plan, gone: &[bool]) {
-    let mut position = vec![None; gone.len()];
-    let mut next = 0_u32;
-    for (n, is_gone) in gone.iter().enumerate() {
-        if !is_gone {
-            position[n] = Some(ActionId(next));
-            next += 1;
-        }
-    }
-    let mut n = 0;
-    plan.actions.retain(|_| {
-        n += 1;
-        !gone[n - 1]
+/// Whether a start may wait for a promotion: it is the first one on a host that was fenced while the candidates were already running.
+fn returns_from_fencing(start: &Action, candidates: &[&str], state: &ClusterState) -> bool {
+    let last_change = |node: &str| {
+        let status = state.node(member_named(state, node)?)?;
+        let records = status.resources.iter();
+        let records = records.filter(|(id, _)| Some(base(id)) == primitive_of(start));
+        let operations = records.flat_map(|(_, record)| record.operations.values());
+        let is_probe_of_stopped = |operation: &str, rc| operation == "monitor" && rc == NOT_RUNNING;
+        operations
+            .filter(|it| it.interval_ms == 0 && !is_probe_of_stopped(&it.operation, it.rc))
+            .map(|it| it.changed_wall_ms)
+            .max()
+    };
+    let Some(node) = start.node.as_deref() else {
+        return false;
+    };
+    let mut fencings = state.fencing.iter().rev();
+    let fenced = fencings.find(|record| {
+        Some(&record.target) == member_named(state, node)
+            && record.action != "on"
+            && matches!(record.outcome, FenceOutcome::Confirmed(_))
     });
-    for action in &mut plan.actions {
-        action.inputs = action
-            .inputs
-            .iter()
-            .filter_map(|input| position[input.0 as usize])
-            .collect();
+    fenced.is_some_and(|fenced| {
+        let ran_before = |node: &&str| last_change(node).is_some_and(|at| at < fenced.wall_ms);
+        last_change(node).is_none() && candidates.iter().all(ran_before)
+    })
+}
+
+/// A promotion waits for the probes of its clone: a probe may set a promotion score, or find an instance that is promoted.
+pub(super) fn after_probes(plan: &mut Plan, related: &Related<'_>) {
+    let clone_of = |action: &Action| related.top_of(primitive_of(action)?);
+    let of_kind = |kind: ActionKind| -> BTreeSet<Top> {
+        let all = plan.actions.iter().filter(|action| action.kind == kind);
+        all.filter(|it| is_promotable(it))
+            .filter_map(clone_of)
+            .collect()
+    };
+    for clone in &of_kind(ActionKind::Probe) & &of_kind(ActionKind::Promote) {
+        let is_its = |action: &Action| clone_of(action) == Some(clone);
+        let promotes = |action: &Action| {
+            action.kind == ActionKind::Promote
+                || action.kind == ActionKind::Notify
+                    && meta_of(action, "notify_type") == Some("pre")
+                    && meta_of(action, "notify_operation") == Some("promote")
+        };
+        order(
+            plan,
+            |first| first.kind == ActionKind::Probe && is_its(first),
+            |then| promotes(then) && is_its(then),
+        );
     }
 }
 
 #[cfg(test)]
 pub(super) mod tests {
-    use quorate_policy::plan::{Reason, ResourceRef};
+    use quorate_policy::plan::{ActionId, Reason, ResourceRef};
 
     use super::*;
+
+    fn promote_first(plan: Plan) -> Plan {
+        defer_starts(plan, |_, _| true)
+    }
 
     pub(in super::super) fn action(kind: ActionKind, node: &str, inputs: &[u32]) -> Action {
         let resource = ResourceRef {

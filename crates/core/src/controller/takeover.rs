@@ -6,7 +6,7 @@
 //! would begin each of them now itself: then all its orderings hold, as if it had begun them. It also takes over a start
 //! or a live migration that it would begin later, if it would leave the resource alone once that is done (the order is Optional
 //! then: it says what comes first when both have to be done, and the start was begun when only it had to). Otherwise it waits.
-//! Decision 0054.
+//! Promotable and notifying clones have a stricter rule, in `busy`. Decision 0054.
 
 use std::borrow::Cow;
 
@@ -27,6 +27,20 @@ pub(super) struct Taken {
     name: String,
     step: Step,
     place: ActionId,
+    /// The new plan leaves its resource undecided until it has ended.
+    is_inherited: bool,
+}
+
+impl Taken {
+    /// An action of the old transition that was copied into the new plan.
+    pub(super) fn inherited(old: &Runner, id: ActionId, place: ActionId) -> Self {
+        Self {
+            name: old.name(id),
+            step: old.step(id),
+            place,
+            is_inherited: true,
+        }
+    }
 }
 
 /// What a new plan would have to take over; `None` where it has to wait in any case.
@@ -43,6 +57,8 @@ pub(super) fn candidates(runner: &Runner) -> Option<Vec<ActionId>> {
                 | ActionKind::Demote
                 | ActionKind::MigrateTo
                 | ActionKind::MigrateFrom
+                | ActionKind::Monitor
+                | ActionKind::Notify
         );
         is_one_call && matches!(runner.step(*id), Step::Dispatched { .. })
     };
@@ -58,7 +74,8 @@ pub(super) fn under_way(
     let mut found = Vec::new();
     for id in running {
         let action = runner.action(*id);
-        let Some((node, resource)) = place(action, state) else {
+        let is_change = !matches!(action.kind, ActionKind::Monitor | ActionKind::Notify);
+        let Some((node, resource)) = place(action, state).filter(|_| is_change) else {
             continue;
         };
         found.push((node.clone(), resource.to_owned()));
@@ -141,17 +158,7 @@ pub(super) fn find(
             continue;
         }
         let place = place?;
-        let mut before = before(plan, place);
-        // What was told before it began is not told again.
-        before.retain(|place| {
-            let told = heard(runner, &plan.actions[place.0 as usize]);
-            taken.extend(told.map(|id| Taken {
-                name: runner.name(id),
-                step: Step::Done,
-                place: *place,
-            }));
-            told.is_none()
-        });
+        let before = before(plan, place);
         // Its own instances would have to hear something first; what others are told is a matter of their order. And what the plan does with
         // the resource itself before that would come after it.
         let concerns_it = |id: &ActionId| {
@@ -163,31 +170,30 @@ pub(super) fn find(
             return None;
         }
         if !before.is_empty() || kept.contains(&place) {
-            early.push((old, kept.contains(&place)));
+            early.push(old);
         }
         taken.push(Taken {
             name: runner.name(*id),
             step: runner.step(*id),
             place,
+            is_inherited: false,
         });
     }
     if !early.is_empty() {
         let mut later = Cow::Borrowed(state);
         let mut places = Vec::new();
-        for (action, is_kept) in &early {
+        for action in early {
             let (runs, stopped) = ends(action, state)?;
             let stopped = stopped.map(|node| (node, "stop"));
             for (node, operation) in [(runs, "start")].into_iter().chain(stopped) {
                 succeeded(&mut later, action, node, operation);
-                places.push((node.0.as_str(), &action.resource, *is_kept));
+                places.push((node.0.as_str(), &action.resource));
             }
         }
         let later = plan_for(&later)?;
         let is_disturbed = |new: &Action| {
-            // One that was kept may be promoted once it runs.
-            let is_it = |(node, resource, is_kept): &(&str, &_, bool)| {
-                let is_there = new.node.as_deref() == Some(*node) && new.resource == **resource;
-                is_there && !(*is_kept && new.kind == ActionKind::Promote)
+            let is_it = |(node, resource): &(&str, &_)| {
+                new.node.as_deref() == Some(*node) && new.resource == **resource
             };
             new.kind != ActionKind::Monitor && places.iter().any(is_it)
         };
@@ -275,8 +281,11 @@ pub(super) fn is_worth_it(plan: &Plan, taken: &[Taken], world: &World<'_>) -> bo
 
 /// Makes them the new transition's own.
 pub(super) fn hand_over(taken: Vec<Taken>, runner: &mut Runner) {
-    for Taken { name, step, place } in taken {
-        runner.take_over(place, name, step);
+    for one in taken {
+        runner.take_over(one.place, one.name, one.step);
+        if one.is_inherited && matches!(one.step, Step::Dispatched { .. }) {
+            runner.replan_after(one.place);
+        }
     }
 }
 
@@ -309,25 +318,6 @@ fn before(plan: &Plan, id: ActionId) -> Vec<ActionId> {
         }
     }
     found
-}
-
-/// The notification by which the transition has told the same instance of the same.
-fn heard(runner: &Runner, new: &Action) -> Option<ActionId> {
-    let subject = |action: &Action| {
-        let operation = meta_of(action, "notify_operation")?;
-        let nodes = meta_of(action, &format!("notify_{operation}_uname"))?;
-        let mut nodes: Vec<String> = nodes.split_whitespace().map(str::to_owned).collect();
-        nodes.sort();
-        Some(nodes)
-    };
-    let is_it = |id: &ActionId| {
-        let old = runner.action(*id);
-        old.kind == ActionKind::Notify
-            && runner.step(*id) == Step::Done
-            && is_same(old, new)
-            && subject(old).is_some_and(|nodes| Some(nodes) == subject(new))
-    };
-    runner.ids().find(is_it)
 }
 
 #[cfg(test)]
@@ -364,7 +354,6 @@ mod tests {
         let (runner, running) = begun(start.clone());
         let own = |inputs: &[u32]| of("db", action(ActionKind::Start, "n1", inputs));
         let address = |kind, inputs: &[u32]| of("address", action(kind, "n1", inputs));
-        // The promoted instance elsewhere has died, and is stopped before all starts: its successor need not wait for this one.
         let other = || of("db", action(ActionKind::Stop, "n3", &[]));
         for (whole, is_kept) in [
             (plan(vec![own(&[])]), true),

@@ -4,6 +4,7 @@ mod cases;
 mod disks;
 mod notifications;
 mod overlap;
+mod promotion;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -56,6 +57,10 @@ struct Cluster {
     hung_disks: BTreeSet<String>,
     /// Actions (`start`, or `db start` for one resource's) that take longer than 10 ms.
     slow: BTreeMap<&'static str, u64>,
+    /// Calls that fail (`db start n1`).
+    failing: BTreeSet<&'static str>,
+    /// Every call of an agent, from its beginning.
+    calls: Vec<promotion::Call>,
 }
 
 /// More steps than any of these tests needs: two parts answer each other for ever.
@@ -93,6 +98,8 @@ impl Cluster {
             disk_ms: 1,
             hung_disks: BTreeSet::new(),
             slow: BTreeMap::new(),
+            failing: BTreeSet::new(),
+            calls: Vec::new(),
         };
         for name in names {
             let host = Host {
@@ -243,6 +250,8 @@ impl Cluster {
                         .or_else(|| self.slow.get(call.action.as_str()))
                         .copied();
                     let takes = slow.filter(|_| call.class == "ocf").unwrap_or(10);
+                    self.calls
+                        .push(promotion::Call::new(name, &call, self.now, takes));
                     self.post(takes, name, Arrival::AgentDone(run, Box::new(call)));
                 }
                 Effect::Remember { key, value } => {
@@ -329,6 +338,12 @@ impl Cluster {
         }
         if call.class == "stonith" {
             return self.switch(call);
+        }
+        if self
+            .failing
+            .contains(format!("{} {} {name}", call.resource, call.action).as_str())
+        {
+            return 1;
         }
         notifications::perform(self, name, call);
         let host = self.hosts.get_mut(name).expect("known host");
