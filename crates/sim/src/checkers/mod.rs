@@ -14,6 +14,7 @@ mod monitored;
 mod once;
 mod order;
 mod promoted;
+mod promotion;
 mod rows;
 mod steady;
 mod survivor;
@@ -34,7 +35,7 @@ pub struct Violation {
 
 /// What can be made good: a service was late, stopped for nothing or not looked at, or somebody was told something wrong. All else is two
 /// owners, two histories, a daemon that ends by itself, or an acknowledged change lost.
-const MENDABLE: [&str; 12] = [
+const MENDABLE: [&str; 13] = [
     "fencing",
     "founding",
     "gate",
@@ -42,6 +43,7 @@ const MENDABLE: [&str; 12] = [
     "joining",
     "liveness",
     "monitored",
+    "notified",
     "order",
     "steady",
     "storm",
@@ -75,6 +77,8 @@ pub fn all() -> Vec<Box<dyn Checker>> {
     vec![
         Box::<exclusive::Exclusive>::default(),
         Box::<promoted::Promoted>::default(),
+        Box::<promotion::Undecided>::default(),
+        Box::<promotion::Notified>::default(),
         Box::<holders::Holders>::default(),
         Box::<accounted::Accounted>::default(),
         Box::<log::Log>::default(),
