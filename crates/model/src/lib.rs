@@ -8,6 +8,7 @@ pub mod cib;
 pub mod crm;
 pub mod diag;
 pub mod fence_agents;
+pub mod input;
 pub mod lint;
 pub mod metadata;
 pub mod options;

@@ -1,12 +1,14 @@
 //! CIB XML as Pacemaker writes it.
 
+mod duplicates;
 mod habits;
 mod import;
-mod pull;
+pub(crate) mod pull;
 pub mod read;
 mod read_status;
 mod tree;
 pub mod write;
 
+pub use duplicates::duplicate_ids;
 pub use import::import;
 pub(crate) use import::places;

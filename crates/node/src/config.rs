@@ -123,15 +123,22 @@ impl NodeConfig {
         let text = files::read(path)?.ok_or(ConfigError::Missing {
             path: display.clone(),
         })?;
-        let text = without_table(&text);
+        Self::parse(&text, &display)
+    }
+
+    /// Parses and checks the text of the file called `name`.
+    pub fn parse(text: &str, name: &str) -> Result<Self, ConfigError> {
+        let text = without_table(text.trim_start_matches('\u{feff}'));
         let unfit = |problem: String| ConfigError::Syntax {
-            path: display.clone(),
+            path: name.to_owned(),
             problem,
         };
         let config: Self = toml::from_str(&text).map_err(|e| unfit(e.to_string()))?;
         config.check().map_err(|error| match error {
             ConfigError::Value { field, problem } => {
-                let line = text.lines().position(|line| line.starts_with(field));
+                let line = text
+                    .lines()
+                    .position(|line| line.trim_start().starts_with(field));
                 let line = line.map_or_else(String::new, |line| format!("line {}: ", line + 1));
                 unfit(format!("{line}{field}: {problem}"))
             }

@@ -1,9 +1,8 @@
 //! The `[client]` group of a `my.cnf`: how to reach the database and as whom.
 //!
-//! Grammar: MariaDB's option files (groups in brackets, `name = value`, `#` and `;` comments, quoted values,
-//! `-` and `_` alike in names). Includes are refused rather than ignored: a credential that silently comes
-//! from elsewhere is a bad surprise.
+//! The file is read as MariaDB's client reads it, so that a password that works there works here.
 
+use quorate_model::services::option_file::{self, Entry, Setting};
 use thiserror::Error;
 
 /// Longest option file that is read, in bytes.
@@ -55,9 +54,6 @@ pub enum MyCnfError {
     /// It is larger than an option file is.
     #[error("the option file has {0} bytes; at most {FILE_BYTES_MAX} are read")]
     TooLong(usize),
-    /// An include directive.
-    #[error("line {0}: includes are not followed; put the [client] group into this file")]
-    Include(usize),
     /// A group header without its bracket.
     #[error("line {0}: a group begins with '[' and ends with ']'")]
     Group(usize),
@@ -69,57 +65,54 @@ pub enum MyCnfError {
         /// What was written.
         value: String,
     },
-    /// A quote that is not closed.
-    #[error("line {0}: the quote is not closed")]
-    Quote(usize),
 }
 
-/// Reads the `[client]` group (and the older `[mysql]`, which `[client]` overrides where both are given).
+/// Reads one option file without its includes.
 ///
 /// # Errors
 /// Names the line and what is wrong with it.
 pub fn parse(text: &str) -> Result<Client, MyCnfError> {
-    if text.len() > FILE_BYTES_MAX {
-        return Err(MyCnfError::TooLong(text.len()));
+    parse_files(&[("", text)]).map_err(|(_, error)| error)
+}
+
+/// Reads the client groups of an option file and of the files that it includes, each given as path and text.
+/// `[mysql]` is read too, but the client groups override it.
+///
+/// # Errors
+/// The index of the file, and what is wrong with it.
+pub fn parse_files(files: &[(&str, &str)]) -> Result<Client, (usize, MyCnfError)> {
+    for (index, (_, text)) in files.iter().enumerate() {
+        if text.len() > FILE_BYTES_MAX {
+            return Err((index, MyCnfError::TooLong(text.len())));
+        }
+        for entry in option_file::entries(text) {
+            if let Entry::UnclosedGroup(span) = entry {
+                return Err((index, MyCnfError::Group(line_at(text, span.start))));
+            }
+        }
     }
+    let settings = option_file::in_reading_order(files).concat();
     let mut client = Client::default();
-    for wanted in ["mysql", "client"] {
-        read_group(text, wanted, &mut client)?;
+    for groups in [
+        &["mysql"][..],
+        &["client", "client-server", "client-mariadb"],
+    ] {
+        for (index, setting) in &settings {
+            if groups.contains(&setting.group.as_deref().unwrap_or("")) {
+                set(&mut client, setting, files[*index].1).map_err(|error| (*index, error))?;
+            }
+        }
     }
     Ok(client)
 }
 
-fn read_group(text: &str, wanted: &str, client: &mut Client) -> Result<(), MyCnfError> {
-    let mut inside = false;
-    for (index, raw) in text.lines().enumerate() {
-        let line = index + 1;
-        let content = raw.trim();
-        if content.is_empty() || content.starts_with(['#', ';']) {
-            continue;
-        }
-        if content.starts_with('!') {
-            return Err(MyCnfError::Include(line));
-        }
-        if let Some(rest) = content.strip_prefix('[') {
-            let name = rest.split_once(']').ok_or(MyCnfError::Group(line))?.0;
-            inside = name.trim() == wanted;
-            continue;
-        }
-        if inside {
-            let (name, value) = content.split_once('=').unwrap_or((content, ""));
-            set(
-                client,
-                &name.trim().replace('_', "-"),
-                &unquote(value.trim(), line)?,
-                line,
-            )?;
-        }
-    }
-    Ok(())
+fn line_at(text: &str, offset: usize) -> usize {
+    1 + text[..offset].matches('\n').count()
 }
 
-fn set(client: &mut Client, name: &str, value: &str, line: usize) -> Result<(), MyCnfError> {
-    match name {
+fn set(client: &mut Client, setting: &Setting<'_>, text: &str) -> Result<(), MyCnfError> {
+    let value = setting.value.as_str();
+    match setting.name.as_str() {
         "user" => value.clone_into(&mut client.user),
         "password" => client.password = (!value.is_empty()).then(|| value.to_owned()),
         "host" => value.clone_into(&mut client.host),
@@ -130,7 +123,7 @@ fn set(client: &mut Client, name: &str, value: &str, line: usize) -> Result<(), 
                 .ok()
                 .filter(|port| *port != 0)
                 .ok_or_else(|| MyCnfError::Port {
-                    line,
+                    line: line_at(text, setting.span.start),
                     value: value.to_owned(),
                 })?;
         }
@@ -138,24 +131,6 @@ fn set(client: &mut Client, name: &str, value: &str, line: usize) -> Result<(), 
         _ => {}
     }
     Ok(())
-}
-
-fn unquote(value: &str, line: usize) -> Result<String, MyCnfError> {
-    for quote in ['"', '\''] {
-        if let Some(rest) = value.strip_prefix(quote) {
-            return match rest.rfind(quote) {
-                Some(end) => Ok(rest[..end].to_owned()),
-                None => Err(MyCnfError::Quote(line)),
-            };
-        }
-    }
-    // An unquoted value ends at a comment that white space precedes.
-    let end = value
-        .char_indices()
-        .zip(value.chars().skip(1))
-        .find(|((_, c), next)| c.is_whitespace() && *next == '#')
-        .map_or(value.len(), |((at, _), _)| at);
-    Ok(value[..end].trim_end().to_owned())
 }
 
 #[cfg(test)]
@@ -182,9 +157,16 @@ mod tests {
                 value: "x".into()
             })
         );
-        assert_eq!(parse("!includedir /etc"), Err(MyCnfError::Include(1)));
         assert_eq!(parse("[client"), Err(MyCnfError::Group(1)));
-        assert_eq!(parse("[client]\npassword='x"), Err(MyCnfError::Quote(2)));
+    }
+
+    #[test]
+    fn an_include_is_read_where_it_stands() {
+        let main = "[CLIENT]\nuser=a\nport=1\n!includedir /d/\nport=3\n";
+        let included = "[client-server]\nport=2\n[client]\nUser=b\npassword='x\\'#y' # it's\n";
+        let client = parse_files(&[("/my.cnf", main), ("/d/1.cnf", included)]).expect("valid");
+        assert_eq!((client.user.as_str(), client.port), ("b", 3));
+        assert_eq!(client.password.as_deref(), Some("x'#y"));
     }
 
     #[test]

@@ -24,10 +24,18 @@ pub struct Facts {
     pub is_desynced: bool,
     /// `read_only`.
     pub is_read_only: bool,
-    /// `wsrep_sst_method`: rsync blocks a donor, mariabackup does not.
+    /// `wsrep_sst_method`: some methods block the donor.
     pub sst_method: String,
     /// Database servers in its component, itself and joining ones included (`wsrep_incoming_addresses`).
     pub servers: usize,
+}
+
+impl Facts {
+    /// Whether a state transfer holds a read lock on the donor for its whole duration.
+    fn transfer_blocks(&self) -> bool {
+        let method = self.sst_method.to_ascii_lowercase();
+        method.starts_with("rsync") || method == "mysqldump"
+    }
 }
 
 /// What earlier answers tell of the others: of those in its component a server does not say which have data.
@@ -139,17 +147,18 @@ fn donor(facts: &Facts, memory: Memory, policy: Policy) -> Verdict {
     }
     // The others are being filled. To be taken out would only add the time that a load balancer needs to trust this
     // server again, also where an arbitrator joins, which is over at once.
-    // Not by rsync, which blocks it: the first of several others that has the data is the better server, and nobody tells when that is.
-    if facts.servers <= 2 || memory.is_only() && facts.sst_method != "rsync" {
+    // Not by a method that blocks it: the first of several others that has the data is the better server, and nobody tells when that is.
+    if facts.servers <= 2 || memory.is_only() && !facts.transfer_blocks() {
         return Verdict::up("Galera node is a donor, and no other server could take its place.");
     }
     if !policy.available_when_donor {
         return Verdict::down("Galera node is a donor or desynced; option -a would accept that.");
     }
-    if facts.sst_method == "rsync" {
-        return Verdict::down(
-            "Galera node is a donor, and a state transfer by rsync blocks it; mariabackup would not.",
-        );
+    if facts.transfer_blocks() {
+        return Verdict::down(format!(
+            "Galera node is a donor, and a state transfer by {} blocks it; mariabackup would not.",
+            facts.sst_method
+        ));
     }
     Verdict::up("Galera node is a donor whose state transfer does not block it.")
 }
@@ -211,6 +220,34 @@ mod tests {
             },
             donors
         ));
+    }
+
+    #[test]
+    fn a_donor_that_its_transfer_blocks_does_not_serve() {
+        let accepting = Policy {
+            available_when_donor: true,
+            ..Policy::default()
+        };
+        for (method, serves) in [
+            ("rsync_wan", false),
+            ("mysqldump", false),
+            ("mariabackup", true),
+            ("xtrabackup-v2", true),
+        ] {
+            let donor = Facts {
+                local_state: 2,
+                sst_method: method.into(),
+                ..synced()
+            };
+            let verdict = judge(&donor, Memory::default(), accepting);
+            assert_eq!(verdict.serves, serves, "{method}");
+            assert_eq!(verdict.reason.contains(method), !serves);
+            let only = Memory {
+                alone_at: Some(Instant::now()),
+                is_donor: true,
+            };
+            assert_eq!(judge(&donor, only, Policy::default()).serves, serves);
+        }
     }
 
     #[test]

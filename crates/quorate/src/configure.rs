@@ -14,7 +14,10 @@ use quorate_core::admin::{LocalView, OnErrors, Request, Response};
 use quorate_core::state::ClusterState;
 use quorate_model::cib::{Configuration, Resource};
 use quorate_model::crm::{self, Differences, Document, EditError};
-use quorate_model::diag::{Diagnostic, Severity, Source, Span, has_errors, render, unified_diff};
+use quorate_model::diag::{
+    Diagnostic, Severity, Source, Span, has_errors, render, unified_diff, without_repeats,
+};
+use quorate_model::input::Format;
 use quorate_model::lint::{self, Facts};
 use quorate_model::xml;
 use quorate_node::files;
@@ -27,7 +30,7 @@ use crate::client::{Client, unexpected, who};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::inputs::unmarked;
-use crate::{facts, view};
+use crate::{facts, reader, view};
 
 /// What the cluster has now.
 pub struct Current {
@@ -141,6 +144,9 @@ pub fn new_findings(current: &Current, change: &Change) -> Vec<Diagnostic> {
     let old = known(&all(&before, &facts));
     let mut found = all(&after, &facts);
     found.retain(|d| !old.contains(&(d.code.as_str().to_owned(), d.message.clone())));
+    if !change.force {
+        crm::keep_root_cause(&mut found);
+    }
     found.sort_by_key(|d| {
         (
             d.span.map_or(usize::MAX, |span| span.start),
@@ -296,7 +302,9 @@ pub fn unmasked(text: &str, current: &Current) -> Result<String> {
 
 /// Why a file's statements cannot be taken up: its own findings are printed, with their places.
 pub fn unreadable(name: &str, text: &str, why: &EditError, context: &Context) -> Error {
-    let found = crm::parse(text).1;
+    let mut found = crm::parse(text).1;
+    found.extend(crm::paste_damage(text));
+    crm::keep_root_cause(&mut found);
     let change = Change::new(text.to_owned(), name);
     report(&found, &change, context);
     let reason = if has_errors(&found) && !context.json {
@@ -322,7 +330,10 @@ fn report(found: &[Diagnostic], change: &Change, context: &Context) {
     );
     let part = change.part.as_deref().unwrap_or_default();
     let own = (change.name.as_str(), crm::mask_in_place(part, &[]));
-    for diagnostic in found.iter().filter(|d| d.severity > Severity::Note) {
+    for diagnostic in without_repeats(found)
+        .iter()
+        .filter(|d| d.severity > Severity::Note)
+    {
         let moved = moved(diagnostic, &change.text, part);
         let (name, text) = if moved.is_some() { &own } else { &whole };
         let source = Source { name, text };
@@ -390,24 +401,27 @@ pub fn write_new_private(path: &Path, text: &str) -> std::io::Result<()> {
     file.sync_all()
 }
 
-/// A file's text, `-` being standard input.
-pub fn read_file(path: &Path) -> Result<String> {
-    use std::io::Read;
-    let name = path.display().to_string();
-    let mut text = String::new();
-    let result = if name == "-" {
-        std::io::stdin().read_to_string(&mut text).map(|_| ())
-    } else {
-        std::fs::read_to_string(path).map(|content| text = content)
-    };
-    result.map_err(|e| {
-        Error::new(
-            format!("{name} cannot be read: {e}"),
-            "give the path of a configuration file",
-        )
-        .exit(Exit::Usage)
-    })?;
-    to_crm(&name, &text)
+/// A configuration file as crm text, `-` being standard input.
+///
+/// XML with duplicate ids is refused, unless it is forced or the cluster already has this configuration.
+pub fn read_file(path: &Path, current: &str, force: bool) -> Result<String> {
+    let source = reader::Source::read(path)?.configuration()?;
+    let text = to_crm(&source.name, &source.text)?;
+    if source.format == Format::Xml
+        && let Err(error) = source.refuse_damage()
+    {
+        if !force && text != current {
+            return Err(error);
+        }
+        eprintln!("warning: {}", error.reason);
+    }
+    Ok(text)
+}
+
+/// A backup as crm text. It is what a cluster stored, so it may be empty and is not cleaned up.
+pub fn read_backup(path: &Path) -> Result<String> {
+    let source = reader::Source::read(path)?;
+    to_crm(&source.name, source.exact_text()?)
 }
 
 #[cfg(test)]

@@ -355,8 +355,7 @@ pub fn to_json(host: &HostFacts) -> Value {
 /// Reads what `check --host-facts` printed on another host.
 pub fn from_json(path: &Path) -> Result<HostFacts> {
     let name = path.display();
-    let text = std::fs::read_to_string(path)
-        .map_err(|e| Error::new(format!("{name} cannot be read: {e}"), ""))?;
+    let text = crate::reader::Source::read(path)?.text;
     let help = "make it with `quorate check FILE --host-facts` on the other host";
     of_text(&text, &name.to_string(), help)
 }

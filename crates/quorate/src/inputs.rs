@@ -16,6 +16,7 @@ use quorate_policy::simulate::decision_time;
 
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
+use crate::reader::Source;
 use crate::view;
 
 /// Links that a node is supposed to have where nothing says otherwise.
@@ -83,15 +84,9 @@ impl Inputs {
 
     /// A file: an information base with its status, or a configuration alone (all its nodes are up then).
     pub fn file(path: &Path) -> Result<Self> {
-        let name = path.display().to_string();
-        let text = std::fs::read_to_string(path).map_err(|e| {
-            Error::new(
-                format!("{name} cannot be read: {e}"),
-                "give the path of a configuration or information base",
-            )
-            .exit(Exit::Usage)
-        })?;
-        let text = unmarked(&text).to_owned();
+        let source = Source::read(path)?.configuration()?;
+        source.refuse_damage()?;
+        let Source { name, text, .. } = source;
         let mut cib = if text.trim_start().starts_with('<') {
             xml::read::read(&text).map_err(|e| {
                 Error::new(format!("{name}: {e}"), "check it with `xmllint --noout`")

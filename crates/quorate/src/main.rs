@@ -19,6 +19,7 @@ mod inputs;
 mod lines;
 mod option_files;
 mod progress;
+mod reader;
 mod tools;
 mod view;
 

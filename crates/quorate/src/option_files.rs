@@ -6,7 +6,10 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use quorate_model::cib::Configuration;
+use quorate_model::services::option_file::{Entry, entries};
 use quorate_model::services::{self, FILE_BYTES_MAX, Kind, Readers};
+
+use crate::reader::Source;
 
 /// Where Debian's servers begin to read.
 const FIRST: &str = "/etc/mysql/my.cnf";
@@ -19,6 +22,13 @@ const PIECE_BYTES_MAX: u64 = 64 << 10;
 pub fn read(root: &Path, first: Option<&str>) -> Vec<(PathBuf, String)> {
     let mut texts = Vec::new();
     follow(root, Path::new(first.unwrap_or(FIRST)), &mut texts);
+    texts
+}
+
+/// The files on this host that the text of an option file includes, directly or through others.
+pub fn included_by(text: &str) -> Vec<(PathBuf, String)> {
+    let mut texts = Vec::new();
+    follow_includes(Path::new("/"), text, &mut texts);
     texts
 }
 
@@ -70,14 +80,16 @@ pub fn readers(path: &Path) -> Readers {
 }
 
 fn below(root: &Path, path: &Path) -> PathBuf {
-    root.join(path.strip_prefix("/").unwrap_or(path))
+    // As in MariaDB, a relative path starts at the working directory.
+    path.strip_prefix("/")
+        .map_or_else(|_| path.to_owned(), |inside| root.join(inside))
 }
 
 fn text_of(root: &Path, path: &Path) -> Option<String> {
     let path = below(root, path);
     let file = path.metadata().ok()?;
     let is_small = file.is_file() && file.len() <= FILE_BYTES_MAX as u64;
-    is_small.then(|| std::fs::read_to_string(&path).ok())?
+    is_small.then(|| Source::read(&path).ok().map(|source| source.text))?
 }
 
 fn follow(root: &Path, path: &Path, texts: &mut Vec<(PathBuf, String)>) {
@@ -88,13 +100,19 @@ fn follow(root: &Path, path: &Path, texts: &mut Vec<(PathBuf, String)>) {
         return;
     };
     texts.push((path.to_owned(), text.clone()));
-    for line in text.lines().map(str::trim) {
-        if let Some(folder) = line.strip_prefix("!includedir") {
-            for file in options_in(root, Path::new(folder.trim())) {
-                follow(root, &file, texts);
+    follow_includes(root, &text, texts);
+}
+
+fn follow_includes(root: &Path, text: &str, texts: &mut Vec<(PathBuf, String)>) {
+    for entry in entries(text) {
+        match entry {
+            Entry::Include(file) => follow(root, Path::new(file), texts),
+            Entry::IncludeDirectory(folder) => {
+                for file in options_in(root, Path::new(folder)) {
+                    follow(root, &file, texts);
+                }
             }
-        } else if let Some(file) = line.strip_prefix("!include") {
-            follow(root, Path::new(file.trim()), texts);
+            _ => {}
         }
     }
 }

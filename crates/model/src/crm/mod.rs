@@ -12,6 +12,7 @@ mod ids;
 mod lexer;
 mod pairs;
 mod parser;
+mod pasted;
 mod print;
 mod references;
 mod remove;
@@ -23,7 +24,10 @@ mod strip;
 
 pub use document::Document;
 pub use edit::{EditError, Edited, GroupChange, OnExisting};
+pub(crate) use lexer::lex;
 pub use lexer::{STATEMENTS_MAX, TEXT_BYTES_MAX, WORDS_MAX, words};
+pub(crate) use pasted::without_prefix;
+pub use pasted::{keep_root_cause, paste_damage};
 pub use print::{Detail, print, print_with};
 pub use secrets::{
     MASK, MaskError, is_masked, is_secret, is_secret_note, mask, mask_both, mask_in_place,

@@ -425,7 +425,12 @@ pub fn mask_both(before: &str, after: &str) -> (String, String) {
         let is_other = old.is_some_and(|values| !values.contains(&secret.value));
         Some(if is_other { MASK_CHANGED } else { MASK })
     });
-    (mask(before), masked)
+    // The secrets of a pasted text are in lines that are not statements.
+    let finish = |text: String| match super::paste_damage(&text).is_empty() {
+        true => text,
+        false => mask_in_place(&text, &[]),
+    };
+    (finish(mask(before)), finish(masked))
 }
 
 /// Whether a mask stands in the place of a secret.

@@ -52,6 +52,11 @@ codes! {
     BadSet, "bad-set", Error, "Resource sets are written in ( ) for members in any order, in [ ] when one active member is enough; brackets do not nest and must close.";
     UnclosedQuote, "unclosed-quote", Error, "A quotation mark is opened and not closed before the statement ends.";
     Continuation, "continuation", Warning, "A backslash continues a statement only as the very last character of its line.";
+    LostContinuation, "lost-continuation", Error, "A statement continues on the next line only after a backslash at the end of the line. The backslash or the line break was lost.";
+    PastedPrefix, "pasted-prefix", Error, "Lines start with a shell prompt, a line number or the `>` of a quoted mail. check --fix removes them.";
+    TypographicQuote, "typographic-quote", Error, "Only the ASCII quotation marks quote a value. Typographic ones would be passed to the agent as a part of it. check --fix replaces them.";
+    CrmScript, "crm-script", Error, "The file is a script of commands for crm or for a shell. A configuration file contains statements only. Run the script, or remove its commands.";
+    DuplicateIdXml, "duplicate-id-xml", Error, "Two elements of a CIB have the same id, or two nodes have the same name. References to them would be ambiguous.";
     TooLarge, "too-large", Error, "The text exceeds a bound of the reader (size, statements, words, nesting). The bounds exist so that no input can exhaust memory or stack.";
     BadXml, "bad-xml", Error, "The XML is not well formed or not a part of a cluster configuration.";
     UpgradedForm, "upgraded-form", Note, "The XML has a form of an older schema. It is read, means what it meant, and is written back in today's form.";
@@ -76,8 +81,10 @@ codes! {
     PasswordInClear, "password-in-clear", Warning, "Whoever may read the configuration, a backup of it or a support bundle reads the password. Prefer a file that only root reads (a *_file or *_script parameter of the agent) where the agent has one.";
     UnknownOption, "unknown-option", Warning, "No such cluster option is known; it would be stored and ignored. Options are case-sensitive.";
     UnknownMeta, "unknown-meta", Warning, "No such meta attribute is known; it would be stored and ignored.";
+    MetaUnderParams, "meta-under-params", Warning, "A clone or group has a meta attribute such as clone-max under params, where it has no effect. check --fix moves it under meta.";
     UnknownOpAttribute, "unknown-op-attribute", Warning, "No such attribute of an operation is known. It is passed to the agent as a parameter of the operation.";
     BadValue, "bad-value", Error, "The value is not of the kind that the option takes.";
+    ValueCase, "value-case", Warning, "The cluster recognizes this value only in lower case. Values in a file are converted when the file is read; values in a command are not.";
     StraySpace, "stray-space", Note, "The value begins or ends with white space, which agents pass on as it is.";
     RenamedOption, "renamed-option", Note, "The option has a newer name; both are accepted and mean the same.";
     OverriddenOption, "overridden-option", Warning, "The option is set more than once, or under both its names, and to different values. The newer name counts first; then the set cib-bootstrap-options, the one with the highest score, and of equals the last one.";
@@ -100,7 +107,7 @@ codes! {
     MonitorInterval, "monitor-interval", Warning, "A recurring operation needs an interval above zero.";
     DuplicateOperation, "duplicate-operation", Error, "Two recurring operations of one name and interval cannot be told apart; give the second another interval.";
     DelayIgnored, "delay-ignored", Warning, "start-delay puts off the first run of an operation that recurs. Others run when their turn comes, whatever it says.";
-    ShortTimeout, "short-timeout", Warning, "The timeout is below what the agent itself advises. A start or monitor that is merely slow becomes a failure; a stop that is merely slow gets the node fenced.";
+    ShortTimeout, "short-timeout", Warning, "The timeout is below what the agent itself advises. A start or monitor that is merely slow becomes a failure; a stop that is merely slow gets the node fenced, or blocks the resource if fencing is off.";
     StopFencesNode, "stop-fences-node", Note, "A stop that fails or exceeds its timeout gets the node fenced.";
     LongStop, "long-stop", Note, "Time an orderly move may take at worst, from the timers.";
     // Agents.
@@ -136,7 +143,8 @@ codes! {
     PairWithoutValue, "pair-without-value", Note, "A name without a value: the parameter is present and unset.";
     AddressInsideService, "address-inside-service", Note, "A service that binds to the virtual address must start after it and stops when it goes.";
     // Files of services.
-    HaproxyAddress, "haproxy-address", Error, "A proxy without an address to listen on, or a server without one, keeps HAProxy from starting.";
+    HaproxyAddress, "haproxy-address", Error, "A server without an address keeps HAProxy from starting. A proxy without an address gets no clients, unless a frontend uses it as its back end.";
+    HaproxyTrack, "haproxy-track", Error, "HAProxy does not start if a server tracks one that does not exist or has no health check, or if it has both check and track.";
     AllServersBackup, "all-servers-backup", Warning, "Every server of a proxy is marked as backup. HAProxy then uses the first one that is up; it works by accident and fails back at a bad time.";
     ServerUnchecked, "server-unchecked", Warning, "A server without a health check gets clients whether it lives or not.";
     DatabaseCheck, "database-check", Warning, "The load balancer cannot know which database may serve: an open port is no answer, and the database itself does not speak HTTP.";
@@ -144,6 +152,7 @@ codes! {
     ConnectionLimits, "connection-limits", Warning, "The proxy lets as many connections through as the database takes, or more: nothing is left for monitors and administrators.";
     StickTableLost, "stick-table-lost", Note, "A stick table without peers is empty after a reload; clients may then be sent to another server.";
     OptionFile, "option-file", Error, "The database cannot read its option file and does not start: options stand below the name of their group (`[mysqld]`), each with its value on one line.";
+    OptionGroup, "option-group", Error, "A group header of an option file is malformed. Without its closing bracket MariaDB does not start; with white space before the name it ignores the group.";
     SettingTwice, "setting-twice", Warning, "An option file sets a variable twice; the last one counts.";
     DurabilityOff, "durability-off", Warning, "The database acknowledges transactions before they are on disk.";
     GaleraSetting, "galera-setting", Error, "The value keeps a Galera server from starting or from replicating correctly.";

@@ -49,6 +49,22 @@ impl Code {
             }
             Code::UnclosedQuote => Statements("primitive a Dummy params state=\"/run/a\n"),
             Code::Continuation => Statements("primitive a Dummy \\ \n\tparams state=/run/a\n"),
+            Code::LostContinuation => Statements("primitive a Dummy\n\tparams state=/run/a\n"),
+            Code::PastedPrefix => Statements("> primitive a Dummy\n"),
+            Code::TypographicQuote => Statements("primitive a Dummy params state=“/run/a”\n"),
+            Code::CrmScript => Statements("configure\nprimitive a Dummy\ncommit\n"),
+            Code::DuplicateIdXml => Xml(
+                "<cib><configuration><resources><primitive id=\"a\" class=\"lsb\" type=\"one\"/><primitive id=\"a\" class=\"lsb\" type=\"two\"/></resources></configuration></cib>",
+            ),
+            Code::MetaUnderParams => {
+                Statements("primitive a Dummy\nclone c a params clone-max=2\n")
+            }
+            Code::HaproxyTrack => File(
+                "haproxy.cfg",
+                "backend db\n  server a 10.0.0.2:3306\n  server b 10.0.0.2:3307 track a\n",
+            ),
+            Code::OptionGroup => File("my.cnf", "[mysqld\nmax_connections = 2048\n"),
+            Code::ValueCase => Statements("property no-quorum-policy=Freeze\n"),
             Code::TooLarge => return None,
             Code::BadXml => Statements("xml <primitive id=\"x\"\n"),
             Code::DeprecatedWord => Statements("user joe write status\n"),

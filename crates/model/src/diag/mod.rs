@@ -3,10 +3,13 @@
 mod code;
 mod examples;
 mod render;
+mod repeats;
 
 pub use code::Code;
 pub use examples::Example;
-pub use render::{Source, apply_fixes, render, render_all, unified_diff};
+pub use render::{Source, apply_fixes, render, render_all, render_brief, unified_diff};
+pub(crate) use repeats::merged;
+pub use repeats::without_repeats;
 
 /// A range of bytes in a source text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]

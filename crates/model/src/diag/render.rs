@@ -147,9 +147,24 @@ fn excerpts<'a>(diagnostic: &'a Diagnostic, lines: &Lines<'a>) -> Vec<Marked<'a>
 
 /// All findings, with a last line that counts them.
 pub fn render_all(diagnostics: &[Diagnostic], source: Source<'_>, colors: bool) -> String {
+    render_with_count(diagnostics, diagnostics, source, colors)
+}
+
+/// As [`render_all`], but a finding that repeats is shown once.
+pub fn render_brief(diagnostics: &[Diagnostic], source: Source<'_>, colors: bool) -> String {
+    let shown = super::without_repeats(diagnostics);
+    render_with_count(&shown, diagnostics, source, colors)
+}
+
+fn render_with_count(
+    shown: &[Diagnostic],
+    diagnostics: &[Diagnostic],
+    source: Source<'_>,
+    colors: bool,
+) -> String {
     let mut text = String::new();
     let lines = Lines::of(source);
-    for diagnostic in diagnostics {
+    for diagnostic in shown {
         text.push_str(&render_in(diagnostic, &lines, colors));
         text.push('\n');
     }

@@ -340,6 +340,9 @@ impl Linter<'_> {
 
 /// What is wrong with a value by the agent's own description.
 fn objection(parameter: &Parameter, value: &str) -> Option<String> {
+    if has_form_of_default(parameter, value) {
+        return None;
+    }
     let expected = match &parameter.kind {
         ValueKind::Integer if value.trim().parse::<i64>().is_err() => "a whole number".to_owned(),
         // An agent that calls its cookie a truth value has described it wrongly; nobody means that.
@@ -359,6 +362,35 @@ fn objection(parameter: &Parameter, value: &str) -> Option<String> {
         _ => return None,
     };
     Some(format!("`{value}` is not {expected}"))
+}
+
+/// Agents often declare a type that their own default does not have, such as an integer with the default `5s`.
+fn has_form_of_default(parameter: &Parameter, value: &str) -> bool {
+    /// What follows the number that a text starts with, and whether that number has a fraction.
+    fn unit(text: &str) -> Option<(&str, bool)> {
+        let unit = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+        let number = &text[..text.len() - unit.len()];
+        number.parse::<f64>().ok()?;
+        Some((unit, number.contains('.')))
+    }
+    let Some(default) = parameter.default.as_deref().map(str::trim) else {
+        return false;
+    };
+    let value = value.trim();
+    let is_time = |text| times::milliseconds(text).is_some();
+    let is_size = |unit: &str| ["K", "M", "G", "T"].contains(&unit);
+    match (&parameter.kind, unit(default), unit(value)) {
+        _ if value == default => true,
+        (ValueKind::Select(_), _, _) => false,
+        (ValueKind::Boolean, _, _) if is_true(default).is_some() => false,
+        (_, Some((usual, may_have_fraction)), Some((given, has_fraction))) => {
+            let is_same_kind = usual == given
+                || is_size(usual) && is_size(given)
+                || !usual.is_empty() && is_time(default) && is_time(value);
+            is_same_kind && (may_have_fraction || !has_fraction)
+        }
+        _ => is_true(default).is_some() && unit(default).is_none() && is_true(value).is_some(),
+    }
 }
 
 /// How to get an agent.

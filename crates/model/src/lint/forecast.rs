@@ -83,8 +83,10 @@ impl Linter<'_> {
                 .into_iter()
                 .find(|operation| operation.name == "stop")
                 .and_then(|stop| stop.extra.iter().find(|(name, _)| name == "on-fail"))
-                .map(|(_, value)| value.as_str());
-            !view.is_template && !view.is_fence_device() && matches!(policy, None | Some("fence"))
+                .map(|(_, value)| value.to_ascii_lowercase());
+            !view.is_template
+                && !view.is_fence_device()
+                && matches!(policy.as_deref(), None | Some("fence"))
         };
         let slow: Vec<String> = self
             .views

@@ -224,7 +224,8 @@ impl Linter<'_> {
     fn promoted_role(&self, view: &View<'_>) -> Option<Diagnostic> {
         let clone = view.clone?;
         let role = pairs(&clone.sets, SetKind::Meta).find(|pair| pair.name == "target-role")?;
-        matches!(role.value.as_deref(), Some("Master" | "Promoted")).then(|| {
+        let word = role.value.as_deref().map(str::to_ascii_lowercase);
+        matches!(word.as_deref(), Some("master" | "promoted")).then(|| {
             Diagnostic::new(
                 Code::PromotedRole,
                 format!(

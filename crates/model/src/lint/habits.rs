@@ -338,7 +338,7 @@ impl Linter<'_> {
                 let ignores = operation
                     .extra
                     .iter()
-                    .any(|(name, value)| name == "on-fail" && value == "ignore");
+                    .any(|(name, value)| name == "on-fail" && value.eq_ignore_ascii_case("ignore"));
                 if ignores {
                     found.push(
                         Diagnostic::new(

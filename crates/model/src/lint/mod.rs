@@ -4,12 +4,14 @@
 
 mod agents;
 mod brokers;
+mod consequence;
 mod dependencies;
 mod facts;
 mod forecast;
 mod galera;
 mod habits;
 mod host;
+mod misplaced;
 mod nodes;
 mod operations;
 mod orders;
@@ -61,8 +63,14 @@ pub fn check_xml(text: &str, facts: &Facts) -> ReadResult<(Cib, Vec<Diagnostic>)
     // References are resolved where statements are read: what it says of ours it says of the XML.
     let printed = crate::crm::print(&cib.configuration);
     let (document, diagnostics) = crate::crm::parse(&printed);
+    let duplicates = crate::xml::duplicate_ids(text);
+    let has_duplicates = !duplicates.is_empty();
+    found.extend(duplicates);
     for mut diagnostic in diagnostics {
-        if diagnostic.severity < Severity::Warning {
+        let is_reported = has_duplicates
+            && diagnostic.code == Code::DuplicateId
+            && diagnostic.severity == Severity::Error;
+        if diagnostic.severity < Severity::Warning || is_reported {
             continue;
         }
         diagnostic.span = diagnostic.span.and_then(|span| {
@@ -121,6 +129,7 @@ fn lint_at(
     linter.operations();
     linter.agents();
     linter.structure();
+    linter.misplaced_meta();
     linter.dependencies();
     linter.orders();
     linter.habits();
@@ -130,6 +139,7 @@ fn lint_at(
     linter.hosts();
     let is_elsewhere = linter.is_elsewhere();
     let mut found = linter.found;
+    found.extend(crate::crm::paste_damage(linter.text));
     if is_elsewhere {
         // On a host that will not run any of it, what is missing there is worth knowing, no more.
         for diagnostic in &mut found {
@@ -159,6 +169,7 @@ fn lint_at(
 pub fn check(text: &str, facts: &Facts) -> (Document, Vec<Diagnostic>) {
     let (document, mut diagnostics) = crate::crm::parse(text);
     diagnostics.extend(lint(document.configuration(), Some(&document), facts));
+    crate::crm::keep_root_cause(&mut diagnostics);
     diagnostics.sort_by_key(|d| {
         let start = d.span.map_or(usize::MAX, |span| span.start);
         (

@@ -251,7 +251,7 @@ impl Linter<'_> {
                 ),
             )
             .at(span, label)
-            .because(consequence(&operation.name))
+            .because(self.timeout_consequence(view, &operation.name, Some(operation)))
             .help(format!("timeout={}", times::spell(advised)));
             if let Some(span) = span {
                 diagnostic = match own {
@@ -287,7 +287,7 @@ impl Linter<'_> {
                 )
                 .weighing(Severity::Warning)
                 .at(self.spans.get(id, ""), format!("no `op {name}`"))
-                .because(consequence(name))
+                .because(self.timeout_consequence(view, name, None))
                 .help(format!("add `{line}`")),
                 line: Some(line),
             });
@@ -308,13 +308,4 @@ fn is_misspelt(operation: &Operation) -> bool {
     let mut pairs = operation.sets.iter().flat_map(|set| &set.pairs);
     operation.name == "monitor"
         && pairs.any(|pair| nearest(&pair.name, names()) == Some("interval"))
-}
-
-/// What a timeout that is too short leads to.
-fn consequence(operation: &str) -> &'static str {
-    match operation {
-        "stop" | "demote" => "a stop that is merely slow gets the whole node fenced",
-        "monitor" => "a monitor that is merely slow restarts a healthy service",
-        _ => "a start that is merely slow counts as failed and moves the service",
-    }
 }

@@ -264,6 +264,7 @@ impl Linter<'_> {
             let id = pair.id.as_deref().unwrap_or("");
             match options::find(known, &pair.name) {
                 Some(option) => {
+                    self.value_case(option, pair);
                     let Some(objection) = pair
                         .value
                         .as_deref()
@@ -281,6 +282,23 @@ impl Linter<'_> {
                 None => {}
             }
         }
+    }
+
+    /// Files are corrected when they are read. This finds such a value in a command or in stored text.
+    fn value_case(&mut self, option: &KnownOption, pair: &crate::cib::Pair) {
+        let value = pair.value.as_deref().unwrap_or("");
+        let choice = crate::input::lower_case_choice(option, value);
+        // The scheduler ignores the case of `on-fail`.
+        let Some(choice) = choice.filter(|_| option.name != "on-fail") else {
+            return;
+        };
+        let span = self.spans.near(pair.id.as_deref().unwrap_or(""), "value");
+        let message = format!("{}: `{value}` must be in lower case", pair.name);
+        self.push(
+            Diagnostic::new(Code::ValueCase, message)
+                .at(span, "the default is used in its place")
+                .help(format!("write {}={choice}", pair.name)),
+        );
     }
 
     fn bad_value(&mut self, name: &str, objection: &str, option: &KnownOption, span: Option<Span>) {

@@ -1,9 +1,17 @@
 //! HAProxy before a database. Vocabulary: HAProxy's configuration manual, sections 2 (layout), 4 (proxies)
 //! and 5 (server options).
 
+mod sections;
+
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::Surroundings;
-use super::lines::{Line, lines};
-use crate::diag::{Code, Diagnostic, Span};
+use super::lines::Line;
+use crate::diag::{Code, Diagnostic, Severity, Span};
+use sections::{SECTIONS, Section, Server, statements};
+
+/// Links of a `track` chain that are followed.
+const TRACK_DEPTH_MAX: usize = 16;
 
 /// Words that may follow a server's name only when its address is missing.
 const SERVER_OPTIONS: &[&str] = &[
@@ -22,157 +30,67 @@ const SERVER_OPTIONS: &[&str] = &[
     "disabled",
     "cookie",
     "ssl",
+    "track",
 ];
 
-/// Options by which a server is asked more than whether its port is open.
-const ASKS: [&str; 5] = [
-    "httpchk",
-    "mysql-check",
-    "tcp-check",
-    "external-check",
-    "ssl-hello-chk",
-];
-
-struct Server<'a> {
-    name: &'a str,
-    span: Span,
-    words: Vec<&'a str>,
-}
-
-#[derive(Default)]
-struct Proxy<'a> {
-    /// The word that the section begins with.
-    section: &'a str,
-    header: Option<(Span, &'a str)>,
-    takes_clients: bool,
-    has_bind: bool,
-    /// It listens on MariaDB's port.
-    has_database_port: bool,
-    is_tcp: bool,
-    /// Web servers, whatever they are called.
-    is_http: bool,
-    uses_all_backups: bool,
-    default_server: Vec<&'a str>,
-    max_connections: Option<(u64, Span)>,
-    stick: Option<Span>,
-    has_rules: bool,
-    /// `option` by which servers are asked how they are.
-    asks: Option<(&'a str, Span)>,
-    servers: Vec<Server<'a>>,
-    /// The backends that a frontend's clients may get to.
-    backends: Vec<&'a str>,
-}
-
-/// A section that has ended, with what it lets through where it says so itself or inherits it.
-struct Ended<'a> {
-    proxy: Proxy<'a>,
-    limit: Option<(u64, Span)>,
-    /// Each of its servers has a limit of its own.
-    is_limited: bool,
+/// Whether a text is a configuration of HAProxy, judged by its sections.
+pub(super) fn is_configuration(text: &str) -> bool {
+    let mut all = statements(text).enumerate();
+    all.any(|(index, (_, words))| match words[0].0.as_str() {
+        "listen" | "frontend" | "backend" => words.get(1).is_some_and(|w| !w.0.starts_with('=')),
+        first => index == 0 && words.len() <= 2 && SECTIONS.contains(&first),
+    })
 }
 
 pub(super) fn check(text: &str, surroundings: &Surroundings) -> Vec<Diagnostic> {
-    let mut found = Vec::new();
-    let mut proxy = Proxy::default();
-    let mut ended = Vec::new();
-    let mut inherited = Inherited::default();
-    for line in lines(text, &['#']) {
-        let words = line.words();
-        let plain: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
-        found.extend(password(line, &words));
-        match plain[0] {
-            section @ ("listen" | "frontend" | "backend" | "global" | "defaults" | "peers") => {
-                judge(&proxy, &inherited, surroundings, &mut found);
-                match proxy.section {
-                    "global" => inherited.global = proxy.max_connections,
-                    "defaults" => {
-                        inherited.defaults = proxy.max_connections;
-                        inherited.servers = std::mem::take(&mut proxy.default_server);
-                        inherited.asks = proxy.asks;
-                        inherited.is_http = proxy.is_http;
-                    }
-                    _ => {}
-                }
-                let next = Proxy {
-                    section,
-                    takes_clients: matches!(section, "listen" | "frontend"),
-                    header: matches!(section, "listen" | "backend" | "frontend")
-                        .then(|| (line.span, plain.get(1).copied().unwrap_or(""))),
-                    ..Proxy::default()
-                };
-                ended.push(Ended::of(std::mem::replace(&mut proxy, next), &inherited));
-            }
-            _ => note(&mut proxy, line, &plain),
+    let passwords = statements(text).filter_map(|(line, words)| {
+        let words: Vec<_> = words.iter().map(|(w, span)| (w.as_str(), *span)).collect();
+        password(line, &words)
+    });
+    let mut found: Vec<Diagnostic> = passwords.collect();
+    let sections = sections::read(text);
+    let proxies = || sections.iter().filter(|section| section.is_proxy());
+    let with_servers = proxies().filter(|proxy| proxy.kind != "frontend");
+    let backends: Backends<'_> = with_servers.map(|p| (p.name.as_str(), p)).collect();
+    let used: BTreeSet<&str> = proxies().flat_map(Section::backends).collect();
+    let globals = sections.iter().filter(|section| section.kind == "global");
+    let global_limit = globals.rev().find_map(|s| s.settings.max_connections);
+    for proxy in proxies() {
+        let is_backend =
+            proxy.kind == "backend" || proxy.kind == "listen" && used.contains(proxy.name.as_str());
+        if !proxy.has_bind && !is_backend {
+            found.push(unreachable_proxy(proxy));
         }
-    }
-    judge(&proxy, &inherited, surroundings, &mut found);
-    ended.push(Ended::of(proxy, &inherited));
-    if let Some(database) = surroundings.max_connections {
-        found.extend(frontends(&ended, database));
+        judge(proxy, &backends, &mut found);
+        if let Some(database) = surroundings.max_connections {
+            let own_limit = proxy.settings.max_connections.or(global_limit);
+            let takes_clients = proxy.has_bind || !is_backend;
+            let client_limit = takes_clients.then_some(own_limit);
+            found.extend(connections(proxy, client_limit, &backends, database));
+        }
     }
     found
 }
 
-impl<'a> Ended<'a> {
-    fn of(proxy: Proxy<'a>, inherited: &Inherited<'a>) -> Self {
-        let mut servers = proxy.servers.iter();
-        Self {
-            limit: proxy
-                .max_connections
-                .or(inherited.defaults)
-                .or(inherited.global),
-            is_limited: servers.all(|server| server_limit(&proxy, inherited, server).is_some()),
-            proxy,
-        }
-    }
+/// The `listen` and `backend` sections by name.
+type Backends<'a> = BTreeMap<&'a str, &'a Section>;
 
-    fn name(&self) -> &'a str {
-        self.proxy.header.map_or("", |(_, name)| name)
-    }
-}
-
-/// Frontends that let more through to a database than it takes: their backends get whatever they are given.
-fn frontends<'a>(ended: &'a [Ended<'_>], database: u64) -> impl Iterator<Item = Diagnostic> + 'a {
-    let is_open_database = |name: &&str| {
-        let mut all = ended.iter();
-        all.any(|other| {
-            other.proxy.section == "backend"
-                && other.name() == *name
-                && is_database(&other.proxy, name)
-                && !other.is_limited
-        })
-    };
-    let leads_there = move |one: &&Ended<'_>| {
-        one.proxy.section == "frontend" && one.proxy.backends.iter().any(is_open_database)
-    };
-    let all = ended.iter().filter(leads_there);
-    all.filter_map(move |one| too_many(&one.proxy, one.name(), one.limit, database))
-}
-
-/// `maxconn` of the sections that others inherit from, with its place.
-#[derive(Default)]
-struct Inherited<'a> {
-    global: Option<(u64, Span)>,
-    defaults: Option<(u64, Span)>,
-    /// `default-server` of `defaults`.
-    servers: Vec<&'a str>,
-    is_http: bool,
-    /// How `defaults` has servers asked.
-    asks: Option<(&'a str, Span)>,
-}
+/// A `maxconn` with its place, if there is one.
+type Limit = Option<(u64, Span)>;
 
 /// Of the statistics page, or of a user list that has it as it is typed.
 fn password(line: Line<'_>, words: &[(&str, Span)]) -> Option<Diagnostic> {
     let (secret, begin) = match words {
         [("stats", _), ("auth", _), (account, span), ..] => {
-            let (name, secret) = account.split_once(':')?;
-            (secret, span.start + name.len() + 1)
+            let (_, secret) = account.split_once(':')?;
+            let colon = line.text[span.start - line.span.start..].find(':')?;
+            (secret, span.start + colon + 1)
         }
         [("user", _), _, ("insecure-password", _), (secret, span), ..] => (*secret, span.start),
         _ => return None,
     };
     // HAProxy may get it from its environment.
-    if secret.is_empty() || secret.trim_start_matches('"').starts_with('$') {
+    if secret.is_empty() || secret.starts_with('$') {
         return None;
     }
     Some(
@@ -184,70 +102,36 @@ fn password(line: Line<'_>, words: &[(&str, Span)]) -> Option<Diagnostic> {
     )
 }
 
-fn note<'a>(proxy: &mut Proxy<'a>, line: Line<'a>, words: &[&'a str]) {
-    match words {
-        ["bind", rest @ ..] => {
-            proxy.has_bind = true;
-            proxy.has_database_port |= rest.iter().any(|word| word.ends_with(":3306"));
-        }
-        ["mode", "tcp", ..] => proxy.is_tcp = true,
-        ["mode", "http", ..] => proxy.is_http = true,
-        // Rules of its own say where and what is asked.
-        ["http-check" | "tcp-check", "connect", ..] => proxy.has_rules = true,
-        ["option", "allbackups", ..] => proxy.uses_all_backups = true,
-        ["option", way, ..] if ASKS.contains(way) => proxy.asks = Some((*way, line.span)),
-        ["default-server", rest @ ..] => proxy.default_server.extend(rest),
-        ["maxconn", value, ..] => {
-            proxy.max_connections = value.parse().ok().map(|n| (n, line.span));
-        }
-        ["default_backend" | "use_backend", name, ..] => proxy.backends.push(name),
-        ["stick", ..] => proxy.stick = Some(line.span),
-        ["server", name, rest @ ..] => proxy.servers.push(Server {
-            name,
-            span: line.span,
-            words: rest.to_vec(),
-        }),
-        _ => {}
+fn unreachable_proxy(proxy: &Section) -> Diagnostic {
+    let diagnostic = Diagnostic::new(
+        Code::HaproxyAddress,
+        format!("'{}' binds to no address", proxy.name),
+    )
+    .weighing(Severity::Warning)
+    .at(proxy.header, "no 'bind' line follows")
+    .help("add: bind ADDRESS:PORT (the virtual address of the service)");
+    match proxy.kind {
+        "listen" => diagnostic.because(
+            "HAProxy treats it as a back end, but no frontend in this file sends clients to it.",
+        ),
+        _ => diagnostic.because("No client can reach this frontend."),
     }
 }
 
-fn judge(
-    proxy: &Proxy<'_>,
-    inherited: &Inherited<'_>,
-    surroundings: &Surroundings,
-    found: &mut Vec<Diagnostic>,
-) {
-    let Some((header, name)) = proxy.header else {
-        return;
-    };
-    if proxy.takes_clients && !proxy.has_bind {
-        found.push(
-            Diagnostic::new(
-                Code::HaproxyAddress,
-                format!("'{name}' binds to no address"),
-            )
-            .at(header, "no 'bind' line follows")
-            .because("Without an address to listen on, HAProxy refuses to start.")
-            .help("add: bind ADDRESS:PORT (the virtual address of the service)"),
-        );
-    }
-    let all_backup = proxy.servers.len() > 1
-        && proxy.servers.iter().all(|s| has(proxy, s, "backup"))
-        && !proxy.uses_all_backups;
-    if all_backup {
-        found.push(all_are_backup(proxy, name));
+fn judge(proxy: &Section, backends: &Backends<'_>, found: &mut Vec<Diagnostic>) {
+    let has_several = proxy.servers.len() > 1;
+    let all_backup = proxy.servers.iter().all(|server| server.options.is_backup);
+    if has_several && all_backup && !proxy.settings.uses_all_backups {
+        found.push(all_are_backup(proxy, &proxy.name));
     }
     for server in &proxy.servers {
         judge_server(proxy, server, found);
+        found.extend(tracking(proxy, server, backends));
     }
-    let is_http = proxy.is_http || inherited.is_http && !proxy.is_tcp;
-    if proxy.servers.len() > 1 && is_database(proxy, name) && !is_http {
-        found.extend(database_check(proxy, inherited, name));
+    if has_several && is_database(proxy) && !proxy.settings.is_http {
+        found.extend(database_check(proxy));
     }
-    if let Some(database) = surroundings.max_connections {
-        found.extend(connections(proxy, inherited, name, database));
-    }
-    if let (Some(span), true) = (proxy.stick, proxy.servers.len() > 1) {
+    if let (Some(span), true) = (proxy.stick, has_several && !proxy.has_peers) {
         found.push(
             Diagnostic::new(Code::StickTableLost, "the choice of the server is kept in a stick table")
                 .at(span, "empty after each reload")
@@ -259,14 +143,14 @@ fn judge(
 }
 
 /// How the servers of a database are asked whether they may serve.
-fn database_check(proxy: &Proxy<'_>, inherited: &Inherited<'_>, name: &str) -> Option<Diagnostic> {
-    let is_checked =
-        |server: &&Server<'_>| has(proxy, server, "check") || inherited.servers.contains(&"check");
-    let first = proxy.servers.iter().find(is_checked)?;
-    if proxy.has_rules || has(proxy, first, "agent-check") {
+fn database_check(proxy: &Section) -> Option<Diagnostic> {
+    let name = &proxy.name;
+    let mut checked = proxy.servers.iter().filter(|s| s.options.has_check);
+    let first = checked.clone().next()?;
+    if proxy.settings.has_check_rules || first.options.has_agent_check {
         return None;
     }
-    let Some((way, span)) = proxy.asks.or(inherited.asks) else {
+    let Some((way, span)) = proxy.settings.check_protocol.clone() else {
         return Some(
             Diagnostic::new(Code::DatabaseCheck, format!("the databases of '{name}' are not asked whether they may serve"))
                 .at(first.span, "'check' alone opens a connection, and that is all")
@@ -274,13 +158,7 @@ fn database_check(proxy: &Proxy<'_>, inherited: &Inherited<'_>, name: &str) -> O
                 .help("add: option httpchk, and port 8000 to each server, where a health check like clustercheck answers"),
         );
     };
-    let has_port =
-        |server: &Server<'_>| has(proxy, server, "port") || inherited.servers.contains(&"port");
-    let server = proxy
-        .servers
-        .iter()
-        .filter(is_checked)
-        .find(|server| !has_port(server))?;
+    let server = checked.find(|server| !server.options.has_check_port)?;
     (way == "httpchk").then(|| {
         Diagnostic::new(
             Code::DatabaseCheck,
@@ -297,55 +175,51 @@ fn database_check(proxy: &Proxy<'_>, inherited: &Inherited<'_>, name: &str) -> O
 }
 
 /// What reaches one server at a time, against what the database takes.
+///
+/// `client_limit` is `None` for a back end, whose clients are limited by its frontends.
 fn connections(
-    proxy: &Proxy<'_>,
-    inherited: &Inherited<'_>,
-    name: &str,
+    proxy: &Section,
+    client_limit: Option<Limit>,
+    backends: &Backends<'_>,
     database: u64,
 ) -> Option<Diagnostic> {
-    if proxy.servers.is_empty() || !is_database(proxy, name) {
-        return None;
+    let has_database = |proxy: &Section| !proxy.servers.is_empty() && is_database(proxy);
+    if let Some(limit) = server_limit(proxy).filter(|_| has_database(proxy)) {
+        return too_many(proxy, Some(limit), database);
     }
-    // Only one server may be left, and then all clients are its own.
-    let limits: Option<Vec<(u64, Span)>> = proxy
-        .servers
-        .iter()
-        .map(|server| Some((server_limit(proxy, inherited, server)?, server.span)))
-        .collect();
-    let of_servers = limits.and_then(|limits| limits.into_iter().max_by_key(|(limit, _)| *limit));
-    // What a backend gets its frontends decide.
-    if proxy.section == "backend" && of_servers.is_none() {
-        return None;
-    }
-    let general = inherited.defaults.or(inherited.global);
-    let limit = of_servers.or(proxy.max_connections).or(general);
-    too_many(proxy, name, limit, database)
+    let targets = proxy.backends().filter_map(|n| backends.get(n).copied());
+    let mut targets = targets.chain([proxy]);
+    targets.find(|target| has_database(target) && server_limit(target).is_none())?;
+    too_many(proxy, client_limit?, database)
+}
+
+/// The highest `maxconn` of the servers, if each has one: when only one server is left, it gets all clients.
+fn server_limit(proxy: &Section) -> Limit {
+    let limit = |server: &Server| Some((server.options.max_connections?, server.span));
+    let limits: Option<Vec<(u64, Span)>> = proxy.servers.iter().map(limit).collect();
+    limits?.into_iter().max_by_key(|(limit, _)| *limit)
 }
 
 /// Whether a database is behind it, as far as names and ports tell.
-fn is_database(proxy: &Proxy<'_>, name: &str) -> bool {
-    let has_port = |server: &Server<'_>| {
-        let address = server.words.first();
+fn is_database(proxy: &Section) -> bool {
+    let has_port = |server: &Server| {
+        let address = server.address.as_ref();
         address.is_some_and(|address| address.ends_with(":3306"))
     };
     let mut words = ["galera", "mysql", "mariadb"].iter();
-    let is_named = words.any(|word| name.to_lowercase().contains(word));
+    let is_named = words.any(|word| proxy.name.to_lowercase().contains(word));
     is_named || proxy.has_database_port || proxy.servers.iter().any(has_port)
 }
 
 /// That limit, or none, against what the database takes.
-fn too_many(
-    proxy: &Proxy<'_>,
-    name: &str,
-    limit: Option<(u64, Span)>,
-    database: u64,
-) -> Option<Diagnostic> {
+fn too_many(proxy: &Section, limit: Limit, database: u64) -> Option<Diagnostic> {
+    let name = &proxy.name;
     if limit.is_some_and(|(limit, _)| limit < database) {
         return None;
     }
     let (many, place, label) = match limit {
         Some((limit, span)) => (limit.to_string(), span, "not below max_connections"),
-        None => ("all".to_owned(), proxy.header?.0, "no maxconn"),
+        None => ("all".to_owned(), proxy.header, "no maxconn"),
     };
     Some(
         Diagnostic::new(
@@ -359,22 +233,39 @@ fn too_many(
     )
 }
 
-/// `maxconn` of a server: more wait in HAProxy.
-fn server_limit(proxy: &Proxy<'_>, inherited: &Inherited<'_>, server: &Server<'_>) -> Option<u64> {
-    let said = |words: &[&str]| {
-        let at = words.iter().rposition(|word| *word == "maxconn")?;
-        words.get(at + 1)?.parse().ok()
+/// Why HAProxy refuses the `track` of a server. A proxy that this file lacks may be in another file.
+fn tracking(proxy: &Section, server: &Server, backends: &Backends<'_>) -> Option<Diagnostic> {
+    let target = server.options.track.as_ref()?;
+    let refused = |problem: String, help: &str| {
+        let message = format!("server '{}' tracks '{target}', {problem}", server.name);
+        let diagnostic = Diagnostic::new(Code::HaproxyTrack, message)
+            .at(server.span, "HAProxy refuses to start");
+        Some(diagnostic.help(help))
     };
-    said(&server.words)
-        .or_else(|| said(&proxy.default_server))
-        .or_else(|| said(&inherited.servers))
+    if server.options.has_check {
+        let help = "remove 'check', or add 'no-check' if it comes from 'default-server'";
+        return refused("but also has its own check".to_owned(), help);
+    }
+    let (mut proxy, mut next) = (proxy, target.as_str());
+    for _ in 0..TRACK_DEPTH_MAX {
+        if let Some((other, name)) = next.split_once('/') {
+            (proxy, next) = (backends.get(other)?, name);
+        }
+        let Some(tracked) = proxy.servers.iter().find(|s| s.has_name(next)) else {
+            let problem = format!("but '{}' has no server '{next}'", proxy.name);
+            return refused(problem, "write: track PROXY/SERVER");
+        };
+        match &tracked.options.track {
+            _ if tracked.options.has_check || tracked.options.has_agent_check => return None,
+            Some(further) => next = further,
+            None => break,
+        }
+    }
+    let help = "add 'check' to the server at the end of the chain";
+    refused("which has no health check".to_owned(), help)
 }
 
-fn has(proxy: &Proxy<'_>, server: &Server<'_>, word: &str) -> bool {
-    server.words.contains(&word) || proxy.default_server.contains(&word)
-}
-
-fn all_are_backup(proxy: &Proxy<'_>, name: &str) -> Diagnostic {
+fn all_are_backup(proxy: &Section, name: &str) -> Diagnostic {
     let mut diagnostic = Diagnostic::new(
         Code::AllServersBackup,
         format!(
@@ -395,14 +286,13 @@ fn all_are_backup(proxy: &Proxy<'_>, name: &str) -> Diagnostic {
         .help("leave 'backup' away on the server that is to be written to first")
 }
 
-fn judge_server(proxy: &Proxy<'_>, server: &Server<'_>, found: &mut Vec<Diagnostic>) {
-    let name = server.name;
-    match server.words.first() {
-        None => found.push(no_address(server)),
-        Some(word) if SERVER_OPTIONS.contains(word) => found.push(no_address(server)),
-        Some(_) => {}
+fn judge_server(proxy: &Section, server: &Server, found: &mut Vec<Diagnostic>) {
+    let (name, options) = (&server.name, &server.options);
+    let address = server.address.as_deref();
+    if address.is_none_or(|word| SERVER_OPTIONS.contains(&word)) {
+        found.push(no_address(server));
     }
-    if !has(proxy, server, "check") {
+    if !options.has_check && !options.has_agent_check && options.track.is_none() {
         found.push(
             Diagnostic::new(Code::ServerUnchecked, format!("server '{name}' is not checked"))
                 .at(server.span, "no 'check'")
@@ -410,7 +300,7 @@ fn judge_server(proxy: &Proxy<'_>, server: &Server<'_>, found: &mut Vec<Diagnost
                 .help("add: check port 8000 inter 2s (with 'option httpchk' and a health check on that port)"),
         );
     }
-    if proxy.is_tcp && !has(proxy, server, "shutdown-sessions") {
+    if !proxy.settings.is_http && !options.shuts_sessions_down {
         found.push(
             Diagnostic::new(
                 Code::SessionsOutliveServer,
@@ -423,7 +313,7 @@ fn judge_server(proxy: &Proxy<'_>, server: &Server<'_>, found: &mut Vec<Diagnost
     }
 }
 
-fn no_address(server: &Server<'_>) -> Diagnostic {
+fn no_address(server: &Server) -> Diagnostic {
     Diagnostic::new(
         Code::HaproxyAddress,
         format!("server '{}' has no address", server.name),

@@ -7,12 +7,13 @@ mod haproxy;
 mod lines;
 mod memcached;
 mod my_cnf;
+pub mod option_file;
 mod rabbitmq;
 #[cfg(test)]
 mod tests;
 mod transfer;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cib::{Configuration, Operation};
 use crate::diag::Diagnostic;
@@ -89,9 +90,9 @@ impl Kind {
     #[must_use]
     pub fn of_text(text: &str) -> Option<Self> {
         let begins = |word: &str| text.lines().any(|line| line.trim_start().starts_with(word));
-        if ["[mysqld", "[mariadb", "[galera"].into_iter().any(begins) {
+        if my_cnf::is_option_file(text) {
             Some(Self::MyCnf)
-        } else if ["listen ", "frontend ", "backend "].into_iter().any(begins) {
+        } else if haproxy::is_configuration(text) {
             Some(Self::Haproxy)
         } else if ["rabbitmqctl ", "${OCF_RESKEY_ctl} "]
             .into_iter()
@@ -154,6 +155,8 @@ pub struct Surroundings {
     pub nodes: Vec<String>,
     /// What the database's option files set, taken together.
     pub options: BTreeMap<String, String>,
+    /// Options that a later one overrides, in the same file or through an include: file name and offset.
+    pub overridden: BTreeSet<(String, usize)>,
     /// `max_connections` of the database, where its files were read.
     pub max_connections: Option<u64>,
     /// Shortest time that the cluster gives a Galera server to join, milliseconds.
@@ -178,14 +181,21 @@ impl Surroundings {
     #[must_use]
     pub fn gather(configuration: &Configuration, files: &[File<'_>]) -> Self {
         let option_files = || files.iter().filter(|file| file.kind == Kind::MyCnf);
-        let settings = option_files().flat_map(|file| my_cnf::settings(file.text));
-        let mut options: BTreeMap<String, String> = settings
-            .map(|setting| (setting.name, setting.value.to_owned()))
-            .collect();
+        let texts: Vec<(&str, &str)> = option_files().map(|f| (f.name, f.text)).collect();
+        let mut options = BTreeMap::new();
+        let mut overridden = BTreeSet::new();
+        for settings in option_file::in_reading_order(&texts) {
+            let mut latest = BTreeMap::new();
+            for (file, setting) in settings.into_iter().filter(|(_, s)| s.is_for_server()) {
+                let place = (texts[file].0.to_owned(), setting.span.start);
+                overridden.extend(latest.insert(setting.name.clone(), place));
+                options.insert(setting.name, setting.value);
+            }
+        }
         options.extend(on_command_line(configuration));
         let own = || option_files().any(|file| my_cnf::is_of_server(file.text));
         let max_connections = match options.get("max_connections") {
-            Some(value) => value.parse().ok(),
+            Some(value) => option_file::number(value),
             None => own().then_some(MAX_CONNECTIONS),
         };
         Self {
@@ -195,6 +205,7 @@ impl Surroundings {
                 .map(|node| node.uname.to_lowercase())
                 .collect(),
             options,
+            overridden,
             max_connections,
             promote_timeout_ms: promote_timeout_ms(configuration),
             arbitrator: views(configuration)
@@ -213,7 +224,7 @@ impl Surroundings {
     /// How a server that lacks everything gets it; MariaDB's own way is this one.
     fn transfers_by_rsync(&self) -> bool {
         let method = self.options.get("wsrep_sst_method");
-        method.is_none_or(|method| method == "rsync")
+        method.is_none_or(|method| matches!(method.as_str(), "rsync" | "rsync_wan"))
     }
 }
 
@@ -226,7 +237,7 @@ fn on_command_line(configuration: &Configuration) -> Vec<(String, String)> {
     let options = text.unwrap_or("").split_whitespace();
     let named = options.filter_map(|word| word.strip_prefix("--")?.split_once('='));
     named
-        .map(|(name, value)| (name.replace('-', "_"), value.to_owned()))
+        .map(|(name, value)| (option_file::option_name(name), value.to_owned()))
         .collect()
 }
 
@@ -276,10 +287,13 @@ pub fn suspect_timeout_of_arbitrator_ms(configuration: &Configuration) -> Option
 pub fn suspect_timeout_in_files_ms(files: &[String]) -> Option<u64> {
     let mut told = None;
     for text in files {
-        for setting in my_cnf::settings(text) {
+        for setting in option_file::settings(text)
+            .iter()
+            .filter(|s| s.is_for_server())
+        {
             match setting.name.as_str() {
                 "wsrep_provider_options" => {
-                    told = Some(my_cnf::suspect_ms(setting.value).unwrap_or(SUSPECT_TIMEOUT_MS));
+                    told = Some(my_cnf::suspect_ms(&setting.value).unwrap_or(SUSPECT_TIMEOUT_MS));
                 }
                 "wsrep_provider" if setting.value != "none" => {
                     told = told.or(Some(SUSPECT_TIMEOUT_MS));
@@ -376,7 +390,7 @@ pub fn check(file: File<'_>, surroundings: &Surroundings) -> Vec<Diagnostic> {
         )];
     }
     let mut found = match file.kind {
-        Kind::MyCnf => my_cnf::check(file.text, file.readers, surroundings),
+        Kind::MyCnf => my_cnf::check(file, surroundings),
         Kind::Haproxy => haproxy::check(file.text, surroundings),
         Kind::Rabbitmq => rabbitmq::check(file.text),
         Kind::DatabaseLog => transfer::check(file.text, surroundings),

@@ -2,71 +2,81 @@
 
 use std::collections::BTreeMap;
 
-use super::lines::{Line, lines};
-use super::{Readers, Surroundings};
+use super::lines::lines;
+use super::option_file::{Entry, Setting, entries, is_server_group, number, settings};
+use super::{File, Readers, Surroundings};
 use crate::diag::{Code, Diagnostic, Severity, Span};
 
-/// One `name = value`, the name with underscores.
-pub(super) struct Setting<'a> {
-    pub name: String,
-    pub value: &'a str,
-    span: Span,
+/// Options that add to a list each time they are given.
+const CUMULATIVE: [&str; 14] = [
+    "plugin_load_add",
+    "binlog_do_db",
+    "binlog_ignore_db",
+    "replicate_do_db",
+    "replicate_do_table",
+    "replicate_ignore_db",
+    "replicate_ignore_table",
+    "replicate_rewrite_db",
+    "replicate_wild_do_table",
+    "replicate_wild_ignore_table",
+    "ignore_db_dirs",
+    "ignore_table",
+    "optimizer_switch",
+    "performance_schema_instrument",
+];
+
+/// Whether a text is an option file, judged by its groups and includes.
+pub(super) fn is_option_file(text: &str) -> bool {
+    entries(text).iter().any(|entry| match entry {
+        Entry::Group(name, _) => {
+            let name = name.to_ascii_lowercase();
+            let starts = ["mysql", "mariadb", "galera", "client-", "sst"];
+            ["client", "server"].contains(&name.as_str())
+                || starts.iter().any(|start| name.starts_with(start))
+        }
+        Entry::Include(_) | Entry::IncludeDirectory(_) => true,
+        Entry::Setting(setting) => setting.name.starts_with("wsrep_"),
+        Entry::UnclosedGroup(_) => false,
+    })
 }
 
 /// Whether the server reads something in this file, and not only its clients.
 pub(super) fn is_of_server(text: &str) -> bool {
-    let is_read = |line: &Line<'_>| {
-        let group = line.text.trim_start_matches('[');
-        line.text.starts_with('[')
-            && [
-                "mysqld",
-                "mariadb]",
-                "mariadb-1",
-                "mariadbd",
-                "server",
-                "galera",
-            ]
-            .iter()
-            .any(|name| group.starts_with(name))
-    };
-    lines(text, &['#', ';']).any(|line| is_read(&line))
+    entries(text).iter().any(|entry| match entry {
+        Entry::Group(name, _) => is_server_group(&name.to_ascii_lowercase()),
+        _ => false,
+    })
 }
 
-pub(super) fn settings(text: &str) -> Vec<Setting<'_>> {
-    lines(text, &['#', ';'])
-        .filter(|line| !line.text.starts_with(['[', '!']))
-        .map(setting)
-        .collect()
+fn is_secret(setting: &Setting<'_>) -> bool {
+    ["password", "wsrep_sst_auth"].contains(&setting.name.as_str())
 }
 
-fn setting(line: Line<'_>) -> Setting<'_> {
-    let (name, value) = line.text.split_once('=').unwrap_or((line.text, ""));
-    Setting {
-        name: name.trim().replace('-', "_"),
-        value: value.trim().trim_matches(['"', '\'']),
-        span: line.span,
-    }
-}
-
-pub(super) fn check(text: &str, readers: Readers, surroundings: &Surroundings) -> Vec<Diagnostic> {
+pub(super) fn check(file: File<'_>, surroundings: &Surroundings) -> Vec<Diagnostic> {
+    let text = file.text;
     let mut found = Vec::new();
     form(text, &mut found);
-    let settings = settings(text);
-    repeated(text, &mut found);
-    for (place, setting) in settings.iter().enumerate() {
-        let mut later = settings[place + 1..].iter();
-        let is_secret = ["password", "wsrep_sst_auth"].contains(&setting.name.as_str());
-        if !is_secret && later.any(|later| later.name == setting.name) {
-            // The last one counts; that there are two is told.
-            continue;
+    let mut settings = settings(text);
+    repeated(&settings, &mut found);
+    if file.readers == Readers::Everybody {
+        for setting in settings.iter().filter(|setting| is_secret(setting)) {
+            password(&setting.name, &setting.value, setting.span, &mut found);
         }
+    }
+    // Only the last value that the server reads counts.
+    settings.retain(Setting::is_for_server);
+    let last: BTreeMap<String, Span> = settings.iter().map(|s| (s.name.clone(), s.span)).collect();
+    settings.retain(|setting| {
+        let place = (file.name.to_owned(), setting.span.start);
+        last[&setting.name] == setting.span && !surroundings.overridden.contains(&place)
+    });
+    for setting in &settings {
         match setting.name.as_str() {
             "innodb_flush_log_at_trx_commit" => flush(setting, &mut found),
             "wsrep_provider" => provider(setting, &mut found),
             "wsrep_cluster_address" => cluster_address(setting, surroundings, &mut found),
             "wsrep_cluster_name" => group(setting, surroundings, &mut found),
             "wsrep_provider_options" => provider_options(text, setting, surroundings, &mut found),
-            "password" | "wsrep_sst_auth" if readers == Readers::Everybody => password(setting, &mut found),
             "bind_address" if setting.value.is_empty() => found.push(
                 Diagnostic::new(Code::MaskedValue, "bind-address is empty")
                     .at(setting.span, "an address belongs here")
@@ -75,10 +85,11 @@ pub(super) fn check(text: &str, readers: Readers, surroundings: &Surroundings) -
             ),
             "binlog_format" | "innodb_autoinc_lock_mode" | "default_storage_engine"
                 if surroundings.is_plain => {}
-            "binlog_format" if !setting.value.eq_ignore_ascii_case("row") => {
+            // 2 is the number of ROW.
+            "binlog_format" if !setting.value.eq_ignore_ascii_case("row") && setting.value != "2" => {
                 found.push(required(setting, "ROW", "Galera replicates rows; other formats are refused or diverge."));
             }
-            "innodb_autoinc_lock_mode" if setting.value != "2" => {
+            "innodb_autoinc_lock_mode" if number(&setting.value) != Some(2) => {
                 found.push(required(setting, "2", "Other modes deadlock between servers that insert at once."));
             }
             "default_storage_engine" if !setting.value.eq_ignore_ascii_case("innodb") => {
@@ -121,8 +132,8 @@ fn address_unsaid(provider: &Setting<'_>) -> Diagnostic {
 
 /// What keeps the server from reading the file at all.
 fn form(text: &str, found: &mut Vec<Diagnostic>) {
-    let first = lines(text, &['#', ';']).find(|line| !line.text.starts_with('!'));
-    if let Some(first) = first.filter(|line| !line.text.starts_with('[')) {
+    let settings = settings(text);
+    if let Some(first) = settings.first().filter(|first| first.group.is_none()) {
         found.push(
             Diagnostic::new(Code::OptionFile, "the first option stands before any group")
                 .at(first.span, "whose option is this?")
@@ -130,7 +141,8 @@ fn form(text: &str, found: &mut Vec<Diagnostic>) {
                 .help("write [mysqld] above it"),
         );
     }
-    for line in lines(text, &['#', ';']).filter(|line| line.text.ends_with('\\')) {
+    found.extend(entries(text).iter().filter_map(group_header));
+    for line in settings.iter().filter(|setting| is_continued(setting)) {
         found.push(
             Diagnostic::new(Code::OptionFile, "a value does not go on in the next line")
                 .at(Span::new(line.span.end - 1, line.span.end), "is a part of the value")
@@ -138,6 +150,31 @@ fn form(text: &str, found: &mut Vec<Diagnostic>) {
                           server does not know, and it refuses to start.")
                 .help("write the whole value on one line"),
         );
+    }
+}
+
+/// The value ends in a backslash that is meant to continue it. A password may end in one.
+fn is_continued(setting: &Setting<'_>) -> bool {
+    let written = setting.written.unwrap_or("");
+    let backslashes = written.len() - written.trim_end_matches('\\').len();
+    backslashes % 2 == 1 && !is_secret(setting)
+}
+
+fn group_header(entry: &Entry<'_>) -> Option<Diagnostic> {
+    match *entry {
+        Entry::UnclosedGroup(span) => Some(
+            Diagnostic::new(Code::OptionGroup, "a group header has no closing bracket")
+                .at(span, "expected `]`")
+                .because("The server exits with \"Wrong group definition\".")
+                .help("add the `]`"),
+        ),
+        Entry::Group(name, span) if name.starts_with([' ', '\t']) => Some(
+            Diagnostic::new(Code::OptionGroup, "a group name starts with white space")
+                .weighing(Severity::Warning)
+                .at(span, "MariaDB ignores the options in this group")
+                .help(format!("write [{}]", name.trim())),
+        ),
+        _ => None,
     }
 }
 
@@ -155,16 +192,11 @@ fn required(setting: &Setting<'_>, value: &str, cause: &str) -> Diagnostic {
 }
 
 /// Within one group: another one is for another program.
-fn repeated(text: &str, found: &mut Vec<Diagnostic>) {
-    let mut group = "";
-    let mut seen: BTreeMap<(&str, String), Setting<'_>> = BTreeMap::new();
-    for line in lines(text, &['#', ';']).filter(|line| !line.text.starts_with('!')) {
-        if line.text.starts_with('[') {
-            group = line.text;
-            continue;
-        }
-        let setting = setting(line);
-        if let Some(first) = seen.get(&(group, setting.name.clone())) {
+fn repeated(settings: &[Setting<'_>], found: &mut Vec<Diagnostic>) {
+    let mut seen = BTreeMap::new();
+    let is_single = |setting: &&Setting<'_>| !CUMULATIVE.contains(&setting.name.as_str());
+    for setting in settings.iter().filter(is_single) {
+        if let Some(first) = seen.insert((&setting.group, &setting.name), setting) {
             let same = first.value == setting.value;
             found.push(
                 Diagnostic::new(Code::SettingTwice, format!("{} is set twice", setting.name))
@@ -178,12 +210,13 @@ fn repeated(text: &str, found: &mut Vec<Diagnostic>) {
                     .help("remove one of the two"),
             );
         }
-        seen.insert((group, setting.name.clone()), setting);
     }
 }
 
 fn flush(setting: &Setting<'_>, found: &mut Vec<Diagnostic>) {
-    if setting.value == "1" {
+    // 3 flushes at prepare and at commit, and the server reduces larger values to 3. Without a value it is 1.
+    let level = number(&setting.value);
+    if setting.written.is_none() || level.is_some_and(|level| level == 1 || level >= 3) {
         return;
     }
     found.push(
@@ -202,21 +235,23 @@ fn flush(setting: &Setting<'_>, found: &mut Vec<Diagnostic>) {
 /// The file that the galera agent takes its account from.
 pub(super) fn check_account(text: &str, readers: Readers) -> Vec<Diagnostic> {
     let mut found = Vec::new();
-    let settings = settings(text).into_iter();
-    for setting in settings.filter(|setting| setting.name == "MYSQL_PASSWORD") {
-        if readers == Readers::Everybody {
-            password(&setting, &mut found);
+    for line in lines(text, &['#']).filter(|_| readers == Readers::Everybody) {
+        if let Some((name, value)) = line.text.split_once('=')
+            && name.trim() == "MYSQL_PASSWORD"
+        {
+            let value = value.trim().trim_matches(['"', '\'']);
+            password(name, value, line.span, &mut found);
         }
     }
     found
 }
 
-fn password(setting: &Setting<'_>, found: &mut Vec<Diagnostic>) {
-    let is_transfer = setting.name == "wsrep_sst_auth";
-    let secret = match setting.value.split_once(':') {
+fn password(name: &str, value: &str, span: Span, found: &mut Vec<Diagnostic>) {
+    let is_transfer = name == "wsrep_sst_auth";
+    let secret = match value.split_once(':') {
         Some((_, secret)) if is_transfer => secret,
         _ if is_transfer => "",
-        _ => setting.value,
+        _ => value,
     };
     if secret.is_empty() {
         return;
@@ -231,7 +266,7 @@ fn password(setting: &Setting<'_>, found: &mut Vec<Diagnostic>) {
             Code::PasswordInClear,
             format!("{whose} is in clear text in a file that everybody may read"),
         )
-        .at(setting.span, "every account of this host reads it")
+        .at(span, "every account of this host reads it")
         .because("Whoever gets into any service of the host gets into the database.")
         .help(
             "chmod 640 and the group of those who need it (mysql), or authenticate by unix_socket",
@@ -431,10 +466,15 @@ fn provider_options(
     surroundings: &Surroundings,
     found: &mut Vec<Diagnostic>,
 ) {
-    // The value may go on over backslashes; the whole of it stands between the setting's own quotes.
-    let from = setting.span.start;
+    // A value that is wrongly continued over several lines is reported, and then checked as it was meant.
+    let written = setting.written.unwrap_or("");
+    let from = setting.span.end - written.len();
     let rest = &text[from..];
-    let body = rest.split('"').nth(1).unwrap_or(setting.value);
+    let meant = written.chars().next().filter(|c| matches!(c, '"' | '\''));
+    let meant = meant.filter(|_| is_continued(setting));
+    let body = meant
+        .and_then(|quote| rest.split(quote).nth(1))
+        .unwrap_or(&setting.value);
     let mut suspect = false;
     for option in body.split(';') {
         let Some((name, value)) = option.split_once('=') else {

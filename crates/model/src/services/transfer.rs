@@ -50,8 +50,8 @@ pub(super) fn check(text: &str, surroundings: &Surroundings) -> Vec<Diagnostic> 
         )
         .at(longest.span, "it was complete here")
         .because(
-            "the agent's promote waits for the transfer: one that is cut off begins anew, and its server gets fenced \
-             when it cannot be stopped meanwhile",
+            "the agent's promote waits for the transfer: if it times out, the promotion fails and the transfer starts \
+             from scratch",
         )
         .help(format!("op promote interval=0 timeout={advised}")),
     ]

@@ -13,6 +13,7 @@ use quorate_model::crm::{MASK, is_secret, mask_said};
 use super::directories::Directories;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
+use crate::reader::Source;
 use crate::{inputs, view};
 
 /// Arguments.
@@ -98,10 +99,10 @@ pub fn run(args: Args, context: &Context) -> Result {
 }
 
 fn read(path: &Path) -> Result<Cib> {
-    let text = std::fs::read_to_string(path)
-        .map_err(|e| Error::new(format!("{} cannot be read: {e}", path.display()), ""))?;
+    let source = Source::read(path)?.configuration()?;
+    source.refuse_damage()?;
     Ok(Cib {
-        configuration: document::derive(&text),
+        configuration: document::derive(&source.text),
         ..Cib::default()
     })
 }

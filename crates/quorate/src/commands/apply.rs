@@ -34,7 +34,7 @@ pub struct Args {
 /// Applies it.
 pub fn run(args: Args, context: &Context) -> Result {
     let current = Current::fetch(context)?;
-    let text = read_file(&args.file)?;
+    let text = read_file(&args.file, &current.text, args.force)?;
     let name = args.file.display().to_string();
     let mut change = if args.update {
         update(&current, &text, &name, context)?

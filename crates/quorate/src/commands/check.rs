@@ -1,13 +1,14 @@
 //! `quorate check`: what is wrong with a configuration, before anything runs by it.
 
 use std::collections::BTreeSet;
-use std::io::{IsTerminal, Read};
+use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
 use quorate_model::crm::Document;
 use quorate_model::diag::{
-    Code, Diagnostic, Example, Severity, Source, Span, apply_fixes, render_all, unified_diff,
+    Code, Diagnostic, Example, Severity, Source, Span, apply_fixes, render_brief, unified_diff,
 };
+use quorate_model::input::{Format, LineEnds};
 use quorate_model::lint::{self, Facts};
 use quorate_model::{crm, services, xml};
 use quorate_node::config::NodeConfig;
@@ -16,8 +17,8 @@ use serde_json::{Value, json};
 use crate::configure::replace;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
-use crate::inputs::{Inputs, unmarked};
-use crate::{facts, option_files, view};
+use crate::inputs::Inputs;
+use crate::{facts, option_files, reader, view};
 use quorate_policy::faults::{Depth, matrix};
 
 /// Arguments.
@@ -68,11 +69,18 @@ pub fn run(args: Args, context: &Context) -> Result {
     if args.faults {
         return faults(&args, context);
     }
-    if args.files[0].extension().is_some_and(|end| end == "toml") {
-        return node_settings(&args.files[0], context);
-    }
-    // Files of services alone are judged as such.
-    let is_alone = services::Kind::of_service(&args.files[0].to_string_lossy());
+    let first = reader::Source::read(&args.files[0])?;
+    let has_toml_name = args.files[0].extension().is_some_and(|end| end == "toml");
+    // The content decides. The name counts only where the content could be anything.
+    let is_alone = match first.format {
+        Format::NodeSettings => return node_settings(&first, context),
+        Format::Unknown | Format::Empty if has_toml_name => return node_settings(&first, context),
+        Format::Service(_) => true,
+        // An empty file is normal in a directory of option files, but not alone.
+        Format::Empty if args.files.len() == 1 && first.text.trim().is_empty() => false,
+        Format::Unknown | Format::Empty => services::Kind::of_service(&first.name),
+        _ => false,
+    };
     if is_alone && (args.fix || args.force || args.host_facts) {
         let what = format!(
             "{} is no configuration of a cluster",
@@ -81,9 +89,9 @@ pub fn run(args: Args, context: &Context) -> Result {
         let help = "give that first, and the files of its services after it";
         return Err(Error::new(what, help).exit(Exit::Usage));
     }
-    let mut checked = match is_alone {
-        true => Checked::of_text(String::new(), String::new())?,
-        false => Checked::read(&args.files[0])?,
+    let (mut checked, first_service) = match is_alone {
+        true => (Checked::of_text(String::new(), String::new())?, Some(first)),
+        false => (Checked::of_source(first)?, None),
     };
     if args.host_facts {
         let questions = lint::questions(checked.configuration());
@@ -96,10 +104,13 @@ pub fn run(args: Args, context: &Context) -> Result {
     }
     let facts = gather(&args, &checked, context)?;
     let mut reports = Vec::new();
-    let (services, unknown) = service_files(&args, usize::from(!is_alone), &checked)?;
+    let (services, unknown) = service_files(&args, first_service, &checked)?;
     if !is_alone {
         checked.lint(&facts);
         checked.know_masks(context);
+        if !args.force {
+            crm::keep_root_cause(&mut checked.found);
+        }
         reports.push(checked);
     }
     reports.extend(services);
@@ -114,7 +125,7 @@ pub fn run(args: Args, context: &Context) -> Result {
             };
             print!(
                 "{}",
-                render_all(&report.found, source, std::io::stdout().is_terminal())
+                render_brief(&report.found, source, std::io::stdout().is_terminal())
             );
         }
         if args.force {
@@ -139,8 +150,16 @@ pub fn run(args: Args, context: &Context) -> Result {
 }
 
 /// A node's own settings: with what the daemon refuses it does not start, and its node is fenced.
-fn node_settings(path: &std::path::Path, context: &Context) -> Result {
-    NodeConfig::read(path).map_err(|error| {
+fn node_settings(source: &reader::Source, context: &Context) -> Result {
+    if !source.is_plain_utf8() {
+        let what = format!(
+            "{} is not a plain UTF-8 file with LF or CRLF line ends",
+            source.name
+        );
+        let help = "save it in that form: the daemon does not start with it as it is";
+        return Err(Error::new(what, help).exit(Exit::Configuration));
+    }
+    NodeConfig::parse(&source.text, &source.name).map_err(|error| {
         let help = "the daemon would not start with it; one that runs goes on until it is stopped";
         Error::new(error.to_string(), help).exit(Exit::Configuration)
     })?;
@@ -218,13 +237,18 @@ pub struct Checked {
     document: Option<Document>,
     configuration: quorate_model::cib::Configuration,
     found: Vec<Diagnostic>,
+    /// The line ends with which `--fix` writes the file; `None` if that would change its encoding.
+    write_as: Option<LineEnds>,
 }
 
 impl Checked {
     /// Reads a configuration in either form.
-    pub fn read(path: &Path) -> Result<Self> {
-        let text = read(path)?;
-        Self::of_text(path.display().to_string(), text)
+    fn of_source(source: reader::Source) -> Result<Self> {
+        let source = source.configuration()?;
+        Ok(Self {
+            write_as: source.is_plain_utf8().then_some(source.line_ends),
+            ..Self::of_text(source.name, source.text)?
+        })
     }
 
     /// A configuration in either form.
@@ -243,6 +267,7 @@ impl Checked {
                 document: None,
                 configuration: cib.configuration,
                 found,
+                write_as: None,
             });
         }
         let (document, found) = crm::parse(&text);
@@ -253,6 +278,7 @@ impl Checked {
             document: Some(document),
             configuration,
             found,
+            write_as: None,
         })
     }
 
@@ -325,17 +351,6 @@ impl Checked {
     }
 }
 
-fn read(path: &Path) -> Result<String> {
-    let mut text = String::new();
-    let result = if path.as_os_str() == "-" {
-        std::io::stdin().read_to_string(&mut text).map(|_| ())
-    } else {
-        std::fs::read(path).map(|content| text = String::from_utf8_lossy(&content).into_owned())
-    };
-    result.map_err(|e| unreadable(path, &e))?;
-    Ok(unmarked(&text).to_owned())
-}
-
 fn unreadable(path: &Path, why: &std::io::Error) -> Error {
     Error::new(
         format!("{} cannot be read: {why}", path.display()),
@@ -374,27 +389,27 @@ fn starred(text: &str, found: &[Diagnostic]) -> String {
     String::from_utf8(bytes).unwrap_or_default()
 }
 
-/// Files of the services that the configuration runs: those that were named, from the `first` one on, and those of this host in
+/// Files of the services that the configuration runs: those that were named (`first`, if the first file is one), and those of this host in
 /// which something was found. And the names of those of which nobody knows what they are for.
 fn service_files(
     args: &Args,
-    first: usize,
+    first: Option<reader::Source>,
     configuration: &Checked,
 ) -> Result<(Vec<Checked>, Vec<String>)> {
     let mut texts = Vec::new();
     let nodes = &configuration.configuration.nodes;
     let own = super::directories::host_name();
     let is_member = |node: &quorate_model::cib::Node| node.uname.eq_ignore_ascii_case(&own);
+    let is_named = |path: &Path| {
+        let mut named = args
+            .files
+            .iter()
+            .filter_map(|file| file.canonicalize().ok());
+        path.canonicalize()
+            .is_ok_and(|path| named.any(|file| file == path))
+    };
     // Another host's files are nothing to this cluster.
     if !args.no_host && (nodes.is_empty() || nodes.iter().any(is_member)) {
-        let is_named = |path: &Path| {
-            let mut named = args
-                .files
-                .iter()
-                .filter_map(|file| file.canonicalize().ok());
-            path.canonicalize()
-                .is_ok_and(|path| named.any(|file| file == path))
-        };
         let here = option_files::of_services(Path::new("/"), &configuration.configuration);
         let here = here.into_iter().filter(|(_, path, _)| !is_named(path));
         texts.extend(here.map(|(kind, path, text)| {
@@ -403,26 +418,38 @@ fn service_files(
         }));
     }
     // Named last: what they say of the database counts.
-    let unnamed = texts.len();
+    let mut named_files = BTreeSet::new();
     let known = services::files_on_hosts(&configuration.configuration);
     let mut unknown = Vec::new();
-    for path in &args.files[first..] {
+    let skipped = usize::from(first.is_none());
+    let mut first = first;
+    for path in &args.files[skipped..] {
         let name = path.display().to_string();
         let said = known.iter().find(|(_, known)| *known == name);
-        let kind = said
-            .map(|(kind, _)| *kind)
-            .or_else(|| services::Kind::of(&name));
-        let text = match kind {
-            Some(services::Kind::DatabaseLog) => {
-                option_files::log(path).map_err(|e| unreadable(path, &e))?
+        let said = said.map(|(kind, _)| *kind);
+        let named = said.or_else(|| services::Kind::of(&name));
+        let (text, kind) = match first.take() {
+            None if named == Some(services::Kind::DatabaseLog) => {
+                let text = option_files::log(path).map_err(|e| unreadable(path, &e))?;
+                (text, named)
             }
-            _ => read(path)?,
+            Some(source) => source.service(said),
+            None => reader::Source::read(path)?.service(said),
         };
-        let Some(kind) = kind.or_else(|| services::Kind::of_text(&text)) else {
+        let Some(kind) = kind else {
             unknown.push(name);
             continue;
         };
+        let follows = kind == services::Kind::MyCnf && !args.no_host;
+        let included = follows.then(|| option_files::included_by(&text));
+        named_files.insert(texts.len());
         texts.push((name, text, kind, option_files::readers(path)));
+        for (path, text) in included.unwrap_or_default() {
+            let name = path.display().to_string();
+            if !is_named(&path) && !texts.iter().any(|file| file.0 == name) {
+                texts.push((name, text, kind, option_files::readers(&path)));
+            }
+        }
     }
     let files: Vec<services::File<'_>> = texts
         .iter()
@@ -440,8 +467,10 @@ fn service_files(
         document: None,
         configuration: Default::default(),
         found: services::check(*file, &surroundings),
+        write_as: None,
     });
-    let is_told = |(number, file): &(usize, Checked)| *number >= unnamed || !file.found.is_empty();
+    let is_told =
+        |(number, file): &(usize, Checked)| named_files.contains(number) || !file.found.is_empty();
     let told = checked.enumerate().filter(is_told);
     Ok((told.map(|(_, file)| file).collect(), unknown))
 }
@@ -498,7 +527,21 @@ fn fix(checked: &Checked, facts: &Facts, context: &Context) -> Result<()> {
 fn write_fixed(checked: &Checked, fixed: &str, context: &Context) -> Result<bool> {
     let is_wanted = context.yes && checked.name != "-" && fixed != checked.text;
     if is_wanted {
-        replace(Path::new(&checked.name), fixed)
+        let fixed = match checked.write_as {
+            Some(LineEnds::CrLf) => fixed.replace('\n', "\r\n"),
+            Some(_) => fixed.to_owned(),
+            None => {
+                let what = format!(
+                    "{} was not changed: it is compressed or not UTF-8",
+                    checked.name
+                );
+                return Err(Error::new(
+                    what,
+                    "save it as plain UTF-8, then run --fix again",
+                ));
+            }
+        };
+        replace(Path::new(&checked.name), &fixed)
             .map_err(|e| Error::new(format!("{} cannot be written: {e}", checked.name), ""))?;
     }
     Ok(is_wanted)

@@ -13,13 +13,15 @@ use serde_json::json;
 
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
+use crate::option_files;
+use crate::reader::Source;
 
 /// Answer a load balancer's health check: 200 when the Galera server on this host may serve, else 503 with the
 /// reason.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// A donor counts as available also where another server could take its place (unless its state transfer is by
-    /// rsync, which blocks it).
+    /// rsync, rsync_wan or mysqldump, which block it).
     #[arg(
         short = 'a',
         long,
@@ -113,15 +115,21 @@ pub fn run(args: Args, context: &Context) -> Result {
 }
 
 fn settings(args: &Args) -> Result<Settings> {
-    let file = args.conf.display();
-    let text = std::fs::read_to_string(&args.conf).map_err(|error| {
+    let source = Source::read(&args.conf).map_err(|error| {
         Error::new(
-            format!("{file} cannot be read: {error}"),
+            error.reason,
             "create it with a [client] group (user, password, socket or host), or name another with -f",
         )
     })?;
-    let client = my_cnf::parse(&text)
-        .map_err(|error| Error::new(format!("{file}: {error}"), "correct the option file"))?;
+    let included = option_files::included_by(source.exact_text()?);
+    let paths: Vec<_> = included.iter().map(|f| f.0.to_string_lossy()).collect();
+    let mut files = vec![(source.name.as_str(), source.text.as_str())];
+    let texts = included.iter().map(|(_, text)| text.as_str());
+    files.extend(paths.iter().map(AsRef::as_ref).zip(texts));
+    let client = my_cnf::parse_files(&files).map_err(|(index, error)| {
+        let file = files[index].0;
+        Error::new(format!("{file}: {error}"), "correct the option file")
+    })?;
     if !args.cache_time.is_finite() || !(0.0..=3600.0).contains(&args.cache_time) {
         return Err(Error::new(
             format!("{} s is no time to keep an answer", args.cache_time),

@@ -1,7 +1,6 @@
 //! `quorate configure ...`: statements one at a time, with the words of `crm configure`.
 
 use quorate_core::ids::base;
-use std::io::Read;
 use std::path::Path;
 
 use quorate_model::crm::{self, Document, OnExisting, Verb};
@@ -11,6 +10,7 @@ use super::show::shown;
 use crate::configure::{Change, Current, apply, read_file, unreadable, write_private};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
+use crate::reader::Source;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -60,10 +60,7 @@ pub fn configure(words: &[String], force: bool, context: &Context) -> Result {
         context: context.clone(),
     };
     if matches!(words, [] | [_]) && words.first().is_none_or(|word| word == "-") {
-        let mut input = String::new();
-        std::io::stdin()
-            .read_to_string(&mut input)
-            .map_err(|e| Error::new(format!("standard input: {e}"), ""))?;
+        let input = Source::read(Path::new("-"))?.script()?;
         for line in logical_lines(&input) {
             let first = line.split_whitespace().next().unwrap_or("");
             if matches!(first, "quit" | "exit" | "bye" | "end" | "up" | "cd") {
@@ -248,7 +245,7 @@ impl Session {
         let [method, file] = rest else {
             return Err(usage("load [xml] {replace|update|push} FILE"));
         };
-        let text = read_file(Path::new(file))?;
+        let text = read_file(Path::new(file), &self.text, self.force)?;
         (*file).clone_into(&mut self.name);
         match *method {
             "replace" | "push" => {
@@ -319,8 +316,13 @@ fn logical_lines(text: &str) -> Vec<String> {
         if line.is_empty() && (part.trim().is_empty() || part.trim_start().starts_with('#')) {
             continue;
         }
+        // Inside a statement, `#uname` and its like are words.
+        let comment = part.trim_start().strip_prefix('#');
+        if comment.is_some_and(|rest| rest.is_empty() || rest.starts_with([' ', '\t', '#'])) {
+            continue;
+        }
         line.push_str(part);
-        if part.ends_with('\\') {
+        if part.trim_end().ends_with('\\') {
             line.push('\n');
         } else {
             lines.push(std::mem::take(&mut line));

@@ -7,6 +7,7 @@ use std::process::Command;
 use crate::configure::{Change, Current, apply, kept};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
+use crate::reader::Source;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -34,7 +35,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     kept::put(&path, &current.text).map_err(told)?;
     loop {
         run_editor(&path)?;
-        let text = std::fs::read_to_string(&path).map_err(told)?;
+        let text = Source::read(&path)?.exact_text()?.to_owned();
         let change = Change {
             force: args.force,
             ..Change::new(text, &path.display().to_string())

@@ -10,6 +10,7 @@ use super::directories::Directories;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::facts;
+use crate::reader::Source;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -41,8 +42,11 @@ pub fn run(args: Args, context: &Context) -> Result {
     let name = args.name.unwrap_or_else(super::directories::host_name);
     let links = super::directories::complete(&args.addresses)?;
     let configuration = match &args.configuration {
-        Some(file) => std::fs::read_to_string(file)
-            .map_err(|e| Error::new(format!("cannot read {}: {e}", file.display()), ""))?,
+        Some(file) => {
+            let source = Source::read(file)?.configuration()?;
+            source.refuse_damage()?;
+            source.text
+        }
         None => String::new(),
     };
     if configuration.len() > TEXT_BYTES_MAX {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use quorate_model::diag::Severity;
+use quorate_model::diag::{Severity, without_repeats};
 use serde_json::json;
 
 use super::apply::update;
@@ -29,7 +29,7 @@ pub struct Args {
 /// Shows it.
 pub fn run(args: Args, context: &Context) -> Result {
     let current = Current::fetch(context)?;
-    let text = read_file(&args.file)?;
+    let text = read_file(&args.file, &current.text, false)?;
     let name = args.file.display().to_string();
     let mut change = if args.update {
         update(&current, &unmasked(&text, &current)?, &name, context)?
@@ -61,7 +61,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         print!("{diff}");
         change.notes.iter().for_each(|note| println!("{note}"));
         print!("{}", impact.text());
-        for finding in &found {
+        for finding in without_repeats(&found) {
             println!("{}: {}", finding.severity.as_str(), finding.message);
         }
     }

@@ -7,7 +7,7 @@ use quorate_core::document;
 use quorate_core::facts::is_in_maintenance;
 use quorate_core::running::in_maintenance;
 
-use crate::configure::{Change, Current, apply, backups, read_file};
+use crate::configure::{Change, Current, apply, backups, read_backup, read_file};
 use crate::context::Context;
 use crate::error::{Error, Result};
 
@@ -89,8 +89,15 @@ fn chosen(backup: Option<&str>, current: &Current) -> Result<(PathBuf, String)> 
             }
             path
         }
-        Err(_) => PathBuf::from(backup),
+        Err(_) => {
+            let path = PathBuf::from(backup);
+            // The cluster's own backups may be empty. Any other empty file is a failed export.
+            if !backups::of(&current.state).contains(&path) {
+                return Ok((path.clone(), read_file(&path, &current.text, false)?));
+            }
+            path
+        }
     };
-    let text = read_file(&path)?;
+    let text = read_backup(&path)?;
     Ok((path, text))
 }

@@ -1,7 +1,6 @@
 //! `quorate simulate`: what would be decided for a given information base, in `crm_simulate`'s words; under that
 //! name with its options.
 
-use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -17,6 +16,7 @@ use crate::configure::write_private;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::inputs::{Inputs, clock};
+use crate::reader::Source;
 use crate::view::xml::escape;
 use output::Output;
 
@@ -259,7 +259,7 @@ fn profile(directory: &Path, repeat: u32, output: &Output, context: &Context) ->
         "  <timings>\n"
     });
     for path in files {
-        let cib = base(&path.display().to_string(), std::fs::read_to_string(&path))?;
+        let cib = base(&path)?;
         let request = Request {
             options: Options {
                 now: decision_time(&cib, None, clock()).unwrap_or_else(clock),
@@ -289,10 +289,10 @@ fn profile(directory: &Path, repeat: u32, output: &Output, context: &Context) ->
     Ok(Exit::Done)
 }
 
-/// The information base that a text is.
-fn base(name: &str, text: std::io::Result<String>) -> Result<Cib> {
-    let text = text.map_err(|e| Error::new(format!("cannot read {name}: {e}"), ""))?;
-    xml::read::read(&text).map_err(|e| Error::new(format!("{name}: {e}"), ""))
+/// The information base in a file. Every failure has exit code 1, as with `crm_simulate`.
+fn base(path: &Path) -> Result<Cib> {
+    let cib = Source::read(path).and_then(Source::cib);
+    cib.map_err(|error| error.exit(Exit::Failed))
 }
 
 /// The information base, and what its clock shows.
@@ -301,18 +301,8 @@ fn input(args: &Args, context: &Context) -> Result<(Cib, i64)> {
         let live = Inputs::live(context)?;
         return Ok((live.cib, live.options.now));
     }
-    let (name, text) = match &args.cib {
-        Some(path) => {
-            let text = std::fs::read_to_string(path);
-            (path.display().to_string(), text)
-        }
-        None => {
-            let mut text = String::new();
-            let read = std::io::stdin().read_to_string(&mut text);
-            ("standard input".to_owned(), read.map(|_| text))
-        }
-    };
-    Ok((base(&name, text)?, clock()))
+    let path = args.cib.as_deref().unwrap_or(Path::new("-"));
+    Ok((base(path)?, clock()))
 }
 
 /// An information base has the passwords of its resources, and so has a graph.

@@ -11,7 +11,7 @@ use quorate_core::running::in_maintenance;
 use quorate_core::state::ClusterState;
 use quorate_node::files;
 
-use super::{Current, read_file, write_private};
+use super::{Current, read_backup, write_private};
 use crate::error::{Error, Result};
 
 /// Backups that are kept of each cluster.
@@ -48,7 +48,7 @@ pub fn keep(current: &Current) -> std::result::Result<(), String> {
 }
 
 /// The backups of a cluster in order of revision.
-fn of(state: &ClusterState) -> Vec<PathBuf> {
+pub fn of(state: &ClusterState) -> Vec<PathBuf> {
     let mut paths = texts(&folder(state));
     paths.sort();
     paths
@@ -65,7 +65,7 @@ pub fn last_other(current: &Current) -> Result<Option<(PathBuf, String)>> {
     let mut next = current.state.document.revision;
     for path in of(&current.state).into_iter().rev() {
         let revision = revision_of(&path).unwrap_or(0);
-        let text = read_file(&path)?;
+        let text = read_backup(&path)?;
         if resting(&text) != present {
             if revision + 1 < next {
                 return Err(Error::new(

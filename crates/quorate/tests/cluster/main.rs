@@ -7,6 +7,7 @@ mod changes;
 mod command_line;
 mod daemons;
 mod drills;
+mod input_files;
 mod life;
 mod monitoring;
 mod recovery;

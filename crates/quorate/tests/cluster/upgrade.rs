@@ -50,7 +50,16 @@ fn assert_nothing_is_lost(node: &Node) {
     for text in ["# Written by the first release.", "primitive d2"] {
         assert!(configuration.contains(text), "{text}: {configuration}");
     }
-    let rack = node.good(&["tool", "crm_attribute", "-N", "n1", "-n", "rack", "-G", "-q"]);
+    let rack = node.good(&[
+        "tool",
+        "crm_attribute",
+        "-N",
+        "n1",
+        "-n",
+        "rack",
+        "-G",
+        "-q",
+    ]);
     assert_eq!(rack.trim(), "7");
     let history = node.good(&["history"]);
     for text in ["d2_start_0", "d2_stop_0", "root@n1"] {
