@@ -481,7 +481,7 @@ pub struct LocalView {
     /// The peers.
     #[n(6)]
     pub peers: Vec<PeerView>,
-    /// The transition that runs (the leader knows it).
+    /// The transition that runs.
     #[n(7)]
     pub transition: Option<TransitionView>,
     /// Why it waits, if it does (design rule R7, a failed fencing, no quorum ...), with the way out.

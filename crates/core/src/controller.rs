@@ -4,8 +4,10 @@
 //! is known as lost, all its own proposals are applied. Fencing alone does not wait for a transition to end.
 
 mod busy;
+mod corrections;
 mod fences;
 mod graph;
+mod limits;
 mod missed;
 mod nodes;
 mod notices;
@@ -50,6 +52,8 @@ const STARTUP_MS: u64 = 20_000;
 const STREAK_MAX: u32 = 20;
 /// The pause then.
 const STREAK_PAUSE_MS: u64 = 5_000;
+/// Transitions in a row after which one that only cleared something is not followed by another plan.
+const FOLLOW_UPS_MAX: u32 = 3;
 /// So often an action may fail anew at once, before everything has settled; then there is a pause before each try.
 const FAILURES_MAX: u32 = 10;
 /// That pause. Other resources wait as long.
@@ -85,6 +89,9 @@ pub struct Controller {
     failures: BTreeMap<(NodeName, String), u32>,
     /// Nodes whose inventory of this term is in.
     joined: BTreeMap<NodeName, Incarnation>,
+    /// The cores that nodes have reported.
+    cores: BTreeMap<NodeName, u32>,
+    corrections: corrections::Corrections,
     asked: BTreeMap<NodeName, Millis>,
     proposed: BTreeMap<NodeName, Millis>,
     /// Actions of older terms that still run, by node.
@@ -158,6 +165,8 @@ impl Controller {
             streak: 0,
             failures: BTreeMap::new(),
             joined: BTreeMap::new(),
+            cores: BTreeMap::new(),
+            corrections: corrections::Corrections::default(),
             asked: BTreeMap::new(),
             proposed: BTreeMap::new(),
             foreign: BTreeMap::new(),
@@ -237,6 +246,10 @@ impl Controller {
             Change::Intents(names) => self.intents_stand(names, world, out),
             Change::IntentsVoid(names) => self.intents_void(names, world, out),
             Change::Status if !is_own => self.status_changed(world.state),
+            // A transition that only cleared failures or histories: what they kept from starting may start now.
+            Change::Status if self.runner.is_none() && self.streak <= FOLLOW_UPS_MAX => {
+                self.replan("failures were cleared");
+            }
             Change::Status
             | Change::Configuration
             | Change::Results(..)
@@ -453,6 +466,7 @@ impl Controller {
             .chain(facts::what_is_left_running(world.state))
             .collect();
         forget_moves(world, out);
+        self.corrections.probe_again(&plan, world, out);
         // A status shows what the log said last, and that may be an earlier leader's word.
         let logged = world.state.ledger.back().map(|record| &record.blocked);
         let is_stale = self.numbered == 0 && logged.is_some_and(|logged| *logged != blocked);
@@ -508,7 +522,9 @@ impl Controller {
             end_wall_ms: 0,
         };
         out.propose(Purpose::Ledger, Entry::Transition(record));
-        let mut runner = Runner::new(number, self.term, plan, trigger);
+        let mut runner =
+            Runner::with_components(number, self.term, plan, trigger, &related.components());
+        self.limit(&mut runner, world);
         runner.is_partial = is_partial;
         takeover::hand_over(taken, &mut runner);
         for id in runner.ids() {

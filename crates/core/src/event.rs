@@ -80,6 +80,8 @@ pub enum Event {
     NobodyListens(NodeName),
     /// After a start of the daemon: where it listens, `host:port` for each link. The log may have other addresses.
     Listens(Vec<String>),
+    /// The host's load average, in percent of its cores.
+    Load(u32),
     /// The host or the service manager wants the daemon to stop: drain first.
     Shutdown,
 }

@@ -8,6 +8,7 @@ mod alone;
 mod monitors;
 mod results;
 mod running;
+mod slots;
 
 pub(crate) use running::OF_NOBODY;
 #[cfg(test)]
@@ -171,6 +172,8 @@ pub struct Executor {
     registered: BTreeSet<String>,
     /// What the resources here were started with.
     running: running::Running,
+    /// The limit on operations that run at once.
+    slots: slots::Slots,
     /// What fence devices said that ran for other nodes' coordinators, for repeated askings: the oldest first.
     devices_done: VecDeque<(Coordinator, Term, u64, AgentResult)>,
     /// Results of fence devices for this node's own coordinator.
@@ -216,6 +219,7 @@ impl Executor {
             order_keys: BTreeMap::new(),
             registered: BTreeSet::new(),
             running: running::Running::default(),
+            slots: slots::Slots::default(),
             devices_done: VecDeque::new(),
             device_results: Vec::new(),
             may_leave: false,
@@ -283,6 +287,7 @@ impl Executor {
             reports,
             is_draining: self.is_draining,
             detection_ms: self.detection_ms,
+            cores: self.slots.reported_cores(),
         }
     }
 
@@ -308,6 +313,7 @@ impl Executor {
             return self.running.save(out);
         }
         if self.is_known(&order.name) && !crate::seeded::has(crate::seeded::Bug::RunsTwice) {
+            self.report_queued(&order.name, now, out);
             self.answer_again(&order.name, now, out);
             return;
         }
@@ -423,9 +429,15 @@ impl Executor {
         self.next_of(&resource, now, out);
     }
 
-    /// Begins the next order for a resource that is not busy.
+    /// Begins the next order for a resource that is not busy, or lets it wait for a slot.
     fn next_of(&mut self, resource: &str, now: Now, out: &mut Outbox) {
-        if self.busy.contains_key(resource) {
+        let slot = self.slot_needed(resource);
+        let is_busy = self.busy.contains_key(resource);
+        if !is_busy && slot.is_some_and(|slot| self.slots.free_at(slot) > now.mono) {
+            return self.slots.wait(resource);
+        }
+        self.slots.stop_waiting(resource);
+        if is_busy {
             return;
         }
         let Some(queue) = self.queues.get_mut(resource) else {
@@ -465,7 +477,8 @@ impl Executor {
         }
         // No sooner: until a next session would know of the order it may never begin, and the log counts on them.
         self.end_monitors_for(&order, out);
-        self.run(call, Purpose::Order(Box::new(order)), out);
+        let run = self.run(call, Purpose::Order(Box::new(order)), out);
+        self.slots.take(run, slot, now);
     }
 
     /// A fence device has no process: it is registered here (after a successful `monitor`) or it is not.
@@ -625,6 +638,7 @@ impl Executor {
         let Some(known) = self.runs.remove(&run) else {
             return;
         };
+        let freed = self.slots.release(run);
         if self.busy.get(&known.resource) == Some(&run) {
             self.busy.remove(&known.resource);
         }
@@ -682,13 +696,13 @@ impl Executor {
             },
             Purpose::Discarded => {}
         }
-        self.next_of(&known.resource, now, out);
-        self.run_due(now, out);
+        self.slots.wait(&known.resource);
+        self.fill_slots(freed, now, out);
     }
 
     /// Time passed.
     pub fn tick(&mut self, now: Now, out: &mut Outbox) {
-        self.run_due(now, out);
+        self.fill_slots(None, now, out);
         if !self.pending.is_empty() && self.resend_at <= now.mono {
             self.send_pending(now, out);
         }
@@ -697,15 +711,13 @@ impl Executor {
     /// When it needs the next tick.
     #[must_use]
     pub fn deadline(&self) -> Millis {
-        let monitors = self
-            .recurring
-            .values()
-            .filter(|monitor| {
-                monitor.run.is_none() && !self.busy.contains_key(&monitor.order.call.resource)
-            })
-            .map(|monitor| monitor.next);
         let resend = (!self.pending.is_empty()).then_some(self.resend_at);
-        monitors.chain(resend).min().unwrap_or(Millis(u64::MAX))
+        self.next_begin().min(resend.unwrap_or(Millis(u64::MAX)))
+    }
+
+    /// The keys of the ordered operations that run or wait here.
+    pub fn operations(&self) -> impl Iterator<Item = &str> {
+        self.ordered().map(|order| order.key.as_str())
     }
 
     /// Calls that run, wait to run or were left by an earlier session, and make a resource run.

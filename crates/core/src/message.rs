@@ -4,7 +4,7 @@
 
 use minicbor::{Decode, Encode};
 
-use crate::admin::{Request, Response};
+use crate::admin::{Request, Response, TransitionView};
 use crate::entry::{FailureWeight, Report};
 use crate::event::{AgentCall, AgentResult};
 use crate::ids::{Boot, Incarnation, Term};
@@ -100,6 +100,16 @@ pub enum Message {
         #[n(1)]
         response: Response,
     },
+    /// The leader to the other nodes, for their status: the transition that runs. Since protocol version 2.
+    #[n(8)]
+    Progress {
+        /// The leader's term.
+        #[n(0)]
+        term: Term,
+        /// The transition.
+        #[n(1)]
+        transition: TransitionView,
+    },
 }
 
 /// What an executor tells a new leader.
@@ -127,6 +137,9 @@ pub struct NodeInventory {
     #[n(6)]
     #[cbor(default)]
     pub detection_ms: u64,
+    /// The host's cores, for the default of `node-action-limit`. Since protocol version 2.
+    #[n(7)]
+    pub cores: Option<u32>,
 }
 
 /// One order.

@@ -3,12 +3,14 @@
 //! A step takes an event to whom it concerns, carries what the parts want to each other until nothing is
 //! left, and gives the shell the effects in order.
 
+mod dampening;
 mod drain;
 mod fences;
 mod given_up;
 mod inflow;
 mod local;
 mod pair_order;
+mod progress;
 mod readings;
 mod requests_in;
 #[cfg(test)]
@@ -92,6 +94,8 @@ pub struct Node {
     /// Readings of power states for requests.
     checks: BTreeMap<u64, readings::Check>,
     local: local::LocalStop,
+    progress: Option<progress::Progress>,
+    dampening: dampening::Dampening,
     given_up: Option<given_up::GivenUp>,
     /// An operator has the other one of a pair powered off, which the cluster leaves alone by itself.
     pair_order: Option<pair_order::PairOrder>,
@@ -195,6 +199,8 @@ impl Node {
             checks: BTreeMap::new(),
             given_up: None,
             local: local::LocalStop::left(&start.inventory.remembered, now.mono),
+            progress: None,
+            dampening: dampening::Dampening::default(),
             pair_order: None,
             admissions: BTreeMap::new(),
             watchdog_until: None,
@@ -274,6 +280,7 @@ impl Node {
                 }
             }
             Event::Listens(addresses) => self.engine_step(EngineInput::Listens(addresses)),
+            Event::Load(percent) => self.executor.set_load(percent),
             Event::Shutdown => self.begin_drain(None, &mut out),
         }
         if !is_inventory {
@@ -338,6 +345,7 @@ impl Node {
             .min(self.executor.deadline())
             .min(self.fencing.deadline())
             .min(self.local.deadline())
+            .min(self.dampening.deadline())
             .min(self.requests.deadline())
             .min(self.check_deadline());
         next = next.min(self.controller_due);
@@ -584,7 +592,10 @@ impl Node {
     /// A message of a manager, this node's own included.
     fn message(&mut self, from: NodeName, message: Message, out: &mut Outbox) {
         let now = self.now;
-        self.is_calm &= matches!(message, Message::Orders(_) | Message::Reports { .. });
+        self.is_calm &= matches!(
+            message,
+            Message::Orders(_) | Message::Reports { .. } | Message::Progress { .. }
+        );
         match message {
             Message::Orders(orders) => {
                 if !self.state.members.contains_key(&from) {
@@ -643,6 +654,7 @@ impl Node {
                 }
             }
             Message::Answer { id, response } => out.answers.push((id, response)),
+            Message::Progress { term, transition } => self.note_progress(term, transition),
         }
     }
 
@@ -661,6 +673,8 @@ impl Node {
         out.answers.extend(self.requests.overdue(self.now.mono));
         self.drain_on(out);
         self.with_controller(|controller, world| controller.advance(world, out));
+        self.send_progress(out);
+        self.write_dampened(out);
         self.stop_locally(out);
     }
 
@@ -713,6 +727,7 @@ impl Node {
         }
         let promised_ms = self.timing.promised_ms(settings.detection_ms);
         self.executor.promise(promised_ms);
+        self.executor.set_limits(&self.state, self.timing.cores);
     }
 
     /// Logs a sentence and raises an alert where an operator must act.

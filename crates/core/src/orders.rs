@@ -143,6 +143,14 @@ fn forget_number(action: &mut Action) {
     resource.id.clone_from(&resource.instance);
 }
 
+/// How long the agent may take for an action.
+pub(crate) fn timeout_ms(action: &Action) -> u64 {
+    match action.timeout_ms {
+        0 => 20_000,
+        timeout_ms => timeout_ms,
+    }
+}
+
 /// What the agent is called with for an action of the plan.
 fn call(action: &Action, task: String) -> AgentCall {
     let resource = action.resource.as_ref();
@@ -156,11 +164,7 @@ fn call(action: &Action, task: String) -> AgentCall {
         parameters: action.parameters.clone(),
         meta: action.meta.clone(),
         target: None,
-        timeout_ms: if action.timeout_ms == 0 {
-            20_000
-        } else {
-            action.timeout_ms
-        },
+        timeout_ms: timeout_ms(action),
         interval_ms: action.interval_ms,
         name: String::new(),
     }

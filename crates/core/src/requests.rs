@@ -1,15 +1,18 @@
 //! Requests of local clients and of nodes that do not lead: checks, proposals, answers.
 
+mod effects;
 mod forwarded;
 mod histories;
 mod joins;
 mod maintenance;
 mod moves;
 mod names;
+mod placement;
 mod power;
 mod rights;
 mod room;
 mod running;
+mod standby;
 
 pub use moves::NOTHING_TO_CLEAR;
 
@@ -21,6 +24,7 @@ use quorate_model::diag::{self, Source};
 
 use crate::admin::{Access, FenceAction, Lifetime, OnErrors, Request, Response, Switch};
 use crate::apply::add_score;
+use crate::dampening;
 use crate::document::TEXT_BYTES_MAX;
 use crate::engine::{MemberChange, QUORUM_SILENT};
 use crate::entry::{AttributeChange, Entry};
@@ -310,7 +314,12 @@ impl Requests {
                 who,
             } => {
                 let node = member(world, &node)?;
-                let before = attribute(world, &node, &name, lifetime);
+                let before = match (lifetime, world.state.node(&node)) {
+                    (Lifetime::Reboot, Some(status)) => {
+                        dampening::latest(status, &name).map(str::to_owned)
+                    }
+                    _ => attribute(world, &node, &name, lifetime),
+                };
                 let value = match access {
                     Access::Set(value) => Some(value),
                     Access::Add(add) => Some(add_score(before.as_deref(), add)),
@@ -340,44 +349,23 @@ impl Requests {
                 // What agents and hosts note for themselves is no operator's change.
                 let is_note = lifetime != Lifetime::Forever || name.starts_with('#');
                 let recorded = if is_note { String::new() } else { what.clone() };
-                let changes = vec![(node, name, value, lifetime)];
-                (what, attributes(world, changes, who, recorded))
+                let entry = match lifetime {
+                    Lifetime::Reboot => Entry::Attributes {
+                        changes: dampening::changes(world.state, &node, &name, value.as_deref()),
+                        who,
+                        what: recorded,
+                        wall_ms,
+                    },
+                    _ => attributes(world, vec![(node, name, value, lifetime)], who, recorded),
+                };
+                (what, entry)
             }
             Request::Standby {
                 node,
                 switch,
                 lifetime,
                 who,
-            } => {
-                let node = member(world, &node)?;
-                let word = if switch == Switch::On { "on" } else { "off" };
-                let what = format!("{node} standby {word}");
-                let standing = node.clone();
-                let other = match lifetime {
-                    Lifetime::Forever => Lifetime::Reboot,
-                    Lifetime::Reboot | Lifetime::Private => Lifetime::Forever,
-                };
-                let mut changes = vec![(
-                    node.clone(),
-                    "standby".to_owned(),
-                    Some(word.to_owned()),
-                    lifetime,
-                )];
-                // The one until the next boot wins against the other: it must not say the opposite.
-                if switch == Switch::Off || lifetime == Lifetime::Forever {
-                    changes.push((node, "standby".to_owned(), None, other));
-                }
-                let told = match switch {
-                    Switch::On if facts::is_in_maintenance(world.state) => format!(
-                        "{standing} is in standby, but the cluster is in maintenance: what runs there stays until `quorate maintenance off`"
-                    ),
-                    Switch::On => format!(
-                        "{standing} is in standby: its resources go elsewhere (take it back: quorate online {standing})"
-                    ),
-                    Switch::Off => format!("{standing} may run resources again"),
-                };
-                (told, attributes(world, changes, who, what))
-            }
+            } => standby::standby(world, &node, switch, lifetime, who)?,
             Request::Maintenance { node, switch, who } => {
                 match maintenance(world, node, switch, who)? {
                     (told, Some(entry)) => (told, entry),
@@ -415,10 +403,7 @@ impl Requests {
                 resource,
                 switch,
                 who,
-            } => {
-                let proposal = run(world, &resource, switch, who)?;
-                proposal.ok_or_else(|| Box::new(done("it is so already")))?
-            }
+            } => run(world, &resource, switch, who)?,
             Request::Restart {
                 resource,
                 node,

@@ -5,7 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_policy::plan::{Action, ActionId, ActionKind, Plan};
 
 use crate::ids::{Millis, NodeName, Term};
-use crate::orders::{is_post_notification, is_promotable};
+use crate::orders::{is_post_notification, is_promotable, primitive_of};
+use crate::window::Window;
+
+/// By resource id, a number that it shares with all resources that it can depend on. Anything may depend on one that is missing.
+pub type Components<'c> = BTreeMap<&'c str, usize>;
 
 /// Where an action stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,13 +71,27 @@ pub struct Runner {
     pub has_acted: bool,
     /// Some of the plan was left to the next one.
     pub is_partial: bool,
+    /// Limits the actions that each node gets at once.
+    pub window: Option<Window>,
 }
 
 impl Runner {
     /// A new transition.
     #[must_use]
     pub fn new(number: u64, term: Term, plan: Plan, trigger: String) -> Self {
-        let plan = stops_after_probes(plan);
+        Self::with_components(number, term, plan, trigger, &Components::new())
+    }
+
+    /// The same where it is known which resources cannot depend on each other.
+    #[must_use]
+    pub fn with_components(
+        number: u64,
+        term: Term,
+        plan: Plan,
+        trigger: String,
+        components: &Components<'_>,
+    ) -> Self {
+        let plan = stops_after_probes(plan, components);
         let count = plan.actions.len();
         let mut runner = Self {
             number,
@@ -95,6 +113,7 @@ impl Runner {
             replan_after: Vec::new(),
             has_acted: false,
             is_partial: false,
+            window: None,
         };
         for id in runner.ids() {
             for input in &runner.plan.actions[id.0 as usize].inputs {
@@ -293,11 +312,15 @@ impl Runner {
             .filter(|id| self.aborted.is_none() || self.is_part_of_closing(*id))
             .filter(|id| self.holds.get(id).is_none_or(|until| *until <= now))
             .collect();
+        if let Some(window) = &self.window {
+            ready = window.admit(&ready, self.running());
+        }
         let limit = self.plan.batch_limit as usize;
         if limit > 0 {
             let mut room = limit.saturating_sub(self.running.len());
             ready.retain(|id| {
-                if is_free(self.action(*id).kind) {
+                let kind = self.action(*id).kind;
+                if is_free(kind) || kind == ActionKind::Fence {
                     return true;
                 }
                 let fits = room > 0;
@@ -375,6 +398,7 @@ impl Runner {
         self.is_partial
             && !self.is_idle()
             && self.running().all(is_taken)
+            && self.open.is_empty()
             && self.held_until(now).is_none()
     }
 
@@ -391,10 +415,11 @@ impl Runner {
     }
 }
 
-/// What a probe may still find on a node can need what the plan stops there: stops wait for the node's probes. Not for those of
-/// fence devices, which need nothing, and whose boards take their time.
-fn stops_after_probes(mut plan: Plan) -> Plan {
-    let mut probes: BTreeMap<String, Vec<ActionId>> = BTreeMap::new();
+/// What a probe may still find on a node can need what the plan stops there: stops wait for the node's probes of related resources.
+/// Not for those of fence devices, which need nothing, and whose boards take their time.
+fn stops_after_probes(mut plan: Plan, components: &Components<'_>) -> Plan {
+    let set_of = |action: &Action| components.get(primitive_of(action)?).copied();
+    let mut probes: BTreeMap<String, Vec<(Option<usize>, ActionId)>> = BTreeMap::new();
     for (id, action) in (0..).map(ActionId).zip(&plan.actions) {
         if action
             .resource
@@ -407,13 +432,20 @@ fn stops_after_probes(mut plan: Plan) -> Plan {
         if let (ActionKind::Probe, true, Some(node)) =
             (action.kind, action.inputs.is_empty(), &action.node)
         {
-            probes.entry(node.clone()).or_default().push(id);
+            probes
+                .entry(node.clone())
+                .or_default()
+                .push((set_of(action), id));
         }
     }
     for action in &mut plan.actions {
         let node = action.node.as_ref().and_then(|node| probes.get(node));
         if let (ActionKind::Stop | ActionKind::Demote, Some(probes)) = (action.kind, node) {
-            action.inputs.extend(probes);
+            let own = set_of(action);
+            let awaited = probes
+                .iter()
+                .filter(|(set, _)| own.is_none() || set.is_none() || *set == own);
+            action.inputs.extend(awaited.map(|(_, id)| id));
         }
     }
     plan

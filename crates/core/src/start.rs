@@ -134,6 +134,8 @@ pub struct Timing {
     pub log_entries_max: usize,
     /// What the replicated state of a peer's snapshot may take in this host's memory, bytes.
     pub state_bytes_max: usize,
+    /// The host's cores, for the default of `node-action-limit`.
+    pub cores: u32,
 }
 
 impl Timing {
@@ -156,6 +158,7 @@ impl Default for Timing {
             plans_aside_from: crate::planner::ASIDE_FROM,
             log_entries_max: crate::engine::LOG_ENTRIES_MAX,
             state_bytes_max: crate::wire::extent::DECODED_BYTES_MAX,
+            cores: 4,
         }
     }
 }

@@ -71,7 +71,7 @@ pub(crate) fn call(order: &Order, result: &AgentResult) -> Option<(LogLevel, Str
         );
         return (!is_look).then_some((LogLevel::Info, text));
     }
-    if is_look && order.call.interval_ms == 0 && status == 0 && matches!(rc, 0 | 8) {
+    if crate::failures::is_found_running(action, order.call.interval_ms, (rc, status)) {
         return Some((
             LogLevel::Info,
             format!("{resource} was found running here."),

@@ -185,6 +185,7 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
         timing: Timing {
             detection_ms: config.timing.detection_ms,
             drain_ms: config.drain_s * 1000,
+            cores: crate::load::cores(),
             state_bytes_max: priority::spared_bytes(Timing::default().state_bytes_max),
             ..Timing::default()
         },
@@ -195,6 +196,7 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
     start.timing.watchdog_timeout_ms = watchdog.timeout_ms();
     start.timing.is_watchdog_bound = watchdog.is_bound();
     report_exits(&work, &agents, events.clone());
+    work.spawn(crate::load::report(events.clone()));
     let mut shell = Shell {
         hub,
         links: links.clone(),

@@ -15,6 +15,7 @@ pub mod files;
 mod identity;
 pub mod join;
 pub mod link;
+mod load;
 pub mod local;
 pub mod log;
 mod patience;

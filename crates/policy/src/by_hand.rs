@@ -57,7 +57,7 @@ pub fn action_by_hand(
 
 impl World<'_> {
     /// The primitive of that name; of several instances the one that the node has, else the first.
-    fn instance_meant(&self, name: &str, node: Option<NodeIx>) -> Option<RscIx> {
+    pub(crate) fn instance_meant(&self, name: &str, node: Option<NodeIx>) -> Option<RscIx> {
         let is_meant = |r: &RscIx| {
             let rsc = &self.rscs[*r];
             self.is_primitive(*r)

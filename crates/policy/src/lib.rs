@@ -10,6 +10,7 @@ mod action_index;
 mod actions;
 pub mod budget;
 mod by_hand;
+pub mod configured;
 pub mod converge;
 mod digest;
 pub mod duration;

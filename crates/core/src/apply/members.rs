@@ -110,6 +110,9 @@ pub fn apply_members(
     level: Level,
 ) -> Vec<Change> {
     state.applied = state.applied.max(index);
+    if level < Level::SECOND && state.level >= Level::SECOND {
+        crate::dampening::end(state);
+    }
     state.level = level;
     if level < Level::REHEARSED {
         // What the lower level cannot say is dropped, on every node at the same entry.

@@ -27,6 +27,7 @@ impl Controller {
         if inventory.term != self.term || world.answers(node) != Some(inventory.incarnation) {
             return;
         }
+        self.note_capacity(node, &inventory, world);
         let own_prefix = format!("{}.", self.term);
         // An inventory that was on its way for long may still name what has ended since.
         let has_ended = |action: &str| {
@@ -121,7 +122,8 @@ impl Controller {
                     .is_none_or(|at| now.since(*at) >= RETRY_MS);
                 // What it still does for an older leader may end without a word: an order that waited longer than the lease.
                 let is_busy = self.foreign.contains_key(name);
-                if (!is_in || !is_known || is_busy) && !has_left && is_due {
+                let is_incomplete = is_busy || self.lacks_cores(name, world);
+                if (!is_in || !is_known || is_incomplete) && !has_left && is_due {
                     self.asked.insert(name.clone(), now);
                     let ask = Message::AskInventory {
                         term: self.term,

@@ -485,6 +485,11 @@ pub(super) fn describe(report: &Report) -> String {
     }
 }
 
+/// How long the result of an action is awaited once it runs.
+pub(super) fn answer_within_ms(action: &quorate_policy::plan::Action) -> u64 {
+    orders::timeout_ms(action) + ANSWER_GRACE_MS
+}
+
 pub(super) fn dispatch(
     runner: &mut Runner,
     id: ActionId,
@@ -495,7 +500,7 @@ pub(super) fn dispatch(
     let transition = (runner.term, runner.number, id.0);
     match orders::order(world.state, action, runner.name(id), transition) {
         Some((node, order)) => {
-            let overdue = world.now.mono.plus(order.call.timeout_ms + ANSWER_GRACE_MS);
+            let overdue = world.now.mono.plus(answer_within_ms(action));
             let sent = world.now.mono;
             let is_leave = order.kind == crate::message::OrderKind::Leave;
             if let Some((target, notice)) = orders::for_target(world.state, action, &order) {

@@ -6,6 +6,7 @@ use quorate_model::cib::{
     AttributeSet, CloneChild, Configuration, Constraint, Resource, ResourceSet, SetKind,
 };
 
+use crate::runner::Components;
 use crate::state::ClusterState;
 
 /// A top-level resource (primitive, group, clone or bundle), by its position in the configuration.
@@ -78,6 +79,27 @@ impl<'c> Related<'c> {
             }
         }
         found
+    }
+
+    /// All connected sets at once.
+    pub(super) fn components(&self) -> Components<'c> {
+        // A union-find forest; a root has no entry.
+        let mut parents: BTreeMap<Top, Top> = BTreeMap::new();
+        let root = |parents: &BTreeMap<Top, Top>, mut top| {
+            while let Some(parent) = parents.get(&top) {
+                top = *parent;
+            }
+            top
+        };
+        for named in self.orders.iter().chain(&self.colocations) {
+            let roots: BTreeSet<Top> = named.iter().map(|top| root(&parents, *top)).collect();
+            if let Some(first) = roots.first() {
+                parents.extend(roots.iter().skip(1).map(|other| (*other, *first)));
+            }
+        }
+        let ids = self.tops.iter();
+        ids.filter_map(|(id, tops)| Some((*id, root(&parents, *tops.first()?))))
+            .collect()
     }
 
     /// A resource, and those that share an order constraint with it.
@@ -157,6 +179,10 @@ mod tests {
         let found = related.connected(related.top_of("db").into_iter().collect());
         let is_found = |id: &&str| related.top_of(id).is_some_and(|top| found.contains(&top));
         let all = ["web", "ip", "app", "vm"];
+        let components = related.components();
+        for id in all {
+            assert_eq!(components[id] == components["db"], is_found(&id), "{id}");
+        }
         all.into_iter().filter(is_found).collect()
     }
 

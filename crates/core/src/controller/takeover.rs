@@ -263,7 +263,8 @@ fn succeeded(state: &mut Cow<'_, ClusterState>, action: &Action, node: &NodeName
 /// Whether the plan has something to begin at once beside what it takes over. If not, the void transition may as well end
 /// first: agents tell much while they start, and each word would make another transition.
 pub(super) fn is_worth_it(plan: &Plan, taken: &[Taken], world: &World<'_>) -> bool {
-    let mut trial = Runner::new(0, Term(0), plan.clone(), String::new());
+    let components = super::related::Related::new(world.state).components();
+    let mut trial = Runner::with_components(0, Term(0), plan.clone(), String::new(), &components);
     for one in taken {
         trial.set(one.place, one.step);
     }

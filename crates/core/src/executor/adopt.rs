@@ -1,6 +1,7 @@
 //! What an earlier session of the daemon left behind: runs that go on, results that nobody took, runs of which
 //! nothing is known.
 
+use super::slots::Urgency;
 use super::{Executor, Purpose, Recurring, Run, ends, is_look, monitors, running};
 use crate::apply::undegraded;
 use crate::entry::FailureWeight;
@@ -181,7 +182,9 @@ impl Executor {
         self.running.fit(&mut call);
         call.action = "monitor".to_owned();
         call.name = String::new();
-        self.run(call, Purpose::Verify(order), out);
+        let slot = (call.class != "stonith").then_some(Urgency::Probe);
+        let run = self.run(call, Purpose::Verify(order), out);
+        self.slots.take(run, slot, now);
     }
 }
 

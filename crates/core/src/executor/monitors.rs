@@ -1,7 +1,8 @@
 //! The recurring monitors: they run by themselves and report changes only.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
+use super::slots::Urgency;
 use super::{Executor, Purpose, Recurring, encode, exited};
 use crate::apply::{is_failure, rc_and_status};
 use crate::entry::{FailureWeight, Report};
@@ -214,27 +215,58 @@ impl Executor {
         }
     }
 
-    /// Runs the monitors that are due and whose resource is not busy.
-    pub(super) fn run_due(&mut self, now: Now, out: &mut Outbox) {
-        let due: Vec<String> = self
-            .recurring
-            .iter()
-            .filter(|(_, monitor)| monitor.run.is_none() && monitor.next <= now.mono)
-            .map(|(id, _)| id.clone())
+    /// The monitors that could begin when they are due: their resource is not busy, and no order waits for it.
+    pub(super) fn idle_monitors(&self) -> impl Iterator<Item = (&String, &Recurring)> {
+        self.recurring.iter().filter(|(_, monitor)| {
+            let resource = &monitor.order.call.resource;
+            monitor.run.is_none()
+                && !self.busy.contains_key(resource)
+                && self.queues.get(resource).is_none_or(VecDeque::is_empty)
+        })
+    }
+
+    /// Those of them that are due and have a slot. First come the ones whose process has exited, then the first runs, which the leader
+    /// waits for, then the latest.
+    pub(super) fn due_monitors(&self, now: Now) -> Vec<String> {
+        let [has_urgent_slot, has_slot] = [Urgency::Recovery, Urgency::Monitor]
+            .map(|urgency| self.slots.free_at(urgency) <= now.mono);
+        let mut due: Vec<(&String, &Recurring)> = self
+            .idle_monitors()
+            .filter(|(_, monitor)| monitor.next <= now.mono)
+            .filter(|(_, monitor)| match Urgency::of_monitor(monitor) {
+                None => true,
+                Some(Urgency::Monitor) => has_slot,
+                Some(_) => has_urgent_slot,
+            })
             .collect();
-        for id in due {
-            let Some(monitor) = self.recurring.get(&id) else {
-                continue;
-            };
-            if self.busy.contains_key(&monitor.order.call.resource) {
-                continue;
-            }
-            let call = monitor.order.call.clone();
-            let run = self.run(call, Purpose::Recurring(id.clone()), out);
-            if let Some(monitor) = self.recurring.get_mut(&id) {
-                monitor.run = Some(run);
-                monitor.again = false;
-            }
+        due.sort_by_key(|(_, monitor)| (!monitor.again, monitor.last.is_some(), monitor.next));
+        due.into_iter().map(|(id, _)| id.clone()).collect()
+    }
+
+    /// Runs the monitors that are due, as far as there are slots.
+    pub(super) fn run_due(&mut self, now: Now, out: &mut Outbox) {
+        for id in self.due_monitors(now) {
+            self.run_monitor(&id, now, out);
+        }
+    }
+
+    /// Runs a monitor, unless its resource is busy or no slot is free.
+    pub(super) fn run_monitor(&mut self, id: &str, now: Now, out: &mut Outbox) {
+        let Some(monitor) = self.recurring.get(id) else {
+            return;
+        };
+        let slot = Urgency::of_monitor(monitor);
+        if self.busy.contains_key(&monitor.order.call.resource)
+            || slot.is_some_and(|slot| self.slots.free_at(slot) > now.mono)
+        {
+            return;
+        }
+        let call = monitor.order.call.clone();
+        let run = self.run(call, Purpose::Recurring(id.to_owned()), out);
+        self.slots.take(run, slot, now);
+        if let Some(monitor) = self.recurring.get_mut(id) {
+            monitor.run = Some(run);
+            monitor.again = false;
         }
     }
 

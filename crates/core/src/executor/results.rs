@@ -3,7 +3,7 @@
 use super::{Executor, KEPT_MAX, RESEND_MS};
 use crate::apply::is_failure;
 use crate::entry::{FailureWeight, Report};
-use crate::event::{AgentResult, Effect};
+use crate::event::{AgentResult, Digests, Effect};
 use crate::ids::{Millis, Now, Session};
 use crate::message::{Message, Order};
 use crate::orders::is_local;
@@ -150,6 +150,14 @@ impl Executor {
         if !has_failed {
             // The history does not keep what a success printed.
             result.output.clear();
+        }
+        if has_failed && order.call.class == "stonith" && order.call.action == "start" {
+            // Results of fence devices come without digests. By this one the scheduler notices that the parameters were corrected.
+            let parameters = order.call.parameters.iter().cloned().collect();
+            result.digests.get_or_insert_with(|| Digests {
+                all: quorate_policy::digest_of(&parameters),
+                ..Digests::default()
+            });
         }
         // Every node keeps it as long as the failure is the last one: an agent that says much must not fill the state.
         let mut from = result.output.len().saturating_sub(WORDS_BYTES_MAX);

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use crate::event::{AgentCall, AgentResult, Effect, NOT_RUNNING, Outcome};
-use crate::facts::cannot_look;
+use crate::failures::is_refusal;
 use crate::message::{Order, OrderKind};
 use crate::outbox::Outbox;
 
@@ -122,11 +122,14 @@ impl Running {
             return;
         }
         let is_well = result.outcome == Outcome::Exited(0);
+        let is_refused = matches!(result.outcome, Outcome::Exited(rc) if is_refusal(rc));
         let is_doubted = matches!(&result.digests, Some(digests) if digests.all == OF_NOBODY);
         match call.action.as_str() {
             "stop" if is_well => self.forget(&call.resource),
             // No agent: nothing was begun.
             "start" if is_blind(result.outcome) => self.forget(&call.resource),
+            // Nor with parameters that the agent refuses. It would refuse every stop and probe with them, also after their correction.
+            "start" if is_refused => self.forget(&call.resource),
             "reload" | "reload-agent" if is_well && !is_doubted => self.remember(call),
             "reload" | "reload-agent" if !is_blind(result.outcome) => self.doubt(call),
             "monitor" if call.interval_ms > 0 => {}
@@ -136,7 +139,7 @@ impl Running {
             // It may be running as before.
             "monitor" if is_blind(result.outcome) => {}
             // Nor is it taken to run where it never did, as in the log.
-            "monitor" if matches!(result.outcome, Outcome::Exited(rc) if cannot_look(rc)) => {}
+            "monitor" if is_refused => {}
             "monitor" if !self.calls.contains_key(&call.resource) => self.remember(call),
             _ => {}
         }

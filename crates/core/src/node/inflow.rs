@@ -290,6 +290,9 @@ impl Node {
                 change,
                 Change::Results(..) | Change::Intents(_) | Change::Record
             );
+            if matches!(change, Change::Record | Change::Status | Change::Node(_)) {
+                self.dampening.update_soon(self.now.mono);
+            }
             if let Change::Results(node, incarnation, upto) = change
                 && *node == self.name
             {

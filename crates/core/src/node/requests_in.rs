@@ -10,6 +10,7 @@ use crate::engine::{Blocked, EngineInput};
 use crate::entry::Entry;
 use crate::event::Effect;
 use crate::executor::Lease;
+use crate::failures::is_found_running;
 use crate::ids::{ClientId, Lineage, LogIndex, NodeName};
 use crate::outbox::Outbox;
 use crate::requests::{Origin, Wanted, refused};
@@ -108,10 +109,7 @@ impl Node {
             has_quorum: self.leader.is_some(),
             has_lease: self.lease() == Lease::Valid,
             peers,
-            transition: self
-                .controller
-                .as_ref()
-                .and_then(crate::controller::Controller::transition),
+            transition: self.transition(),
             waits: self.waits(),
             wall_ms: self.now.wall_ms,
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -377,6 +375,8 @@ impl Node {
             Entry::Results { node, reports, .. } => {
                 for report in reports.iter().filter(|report| report.class != "stonith") {
                     let (rc, status) = rc_and_status(report.result.outcome);
+                    let is_good = status == 0 && rc == report.expected_rc
+                        || is_found_running(&report.operation, report.interval_ms, (rc, status));
                     let more = vec![
                         ("CRM_alert_rsc", report.resource.clone()),
                         ("CRM_alert_task", report.operation.clone()),
@@ -385,7 +385,6 @@ impl Node {
                         ("CRM_alert_target_rc", report.expected_rc.to_string()),
                         ("CRM_alert_status", status.to_string()),
                     ];
-                    let is_good = status == 0 && rc == report.expected_rc;
                     let text = match report.result.exit_reason.as_str() {
                         "" if is_good => "complete".to_owned(),
                         "" => format!("exit code {rc}"),

@@ -1,10 +1,13 @@
 //! Histories that are forgotten, so that everything is looked at anew.
 
+use std::collections::BTreeSet;
+
+use super::effects::{listed, members_with};
 use super::{known_resource, member};
 use crate::admin::Response;
 use crate::entry::Entry;
 use crate::ids::{NodeName, base};
-use crate::state::NodeStatus;
+use crate::state::{ClusterState, NodeStatus, Presence};
 use crate::world::World;
 
 fn nodes_meant(world: &World<'_>, node: Option<NodeName>) -> Result<Vec<NodeName>, Box<Response>> {
@@ -14,7 +17,8 @@ fn nodes_meant(world: &World<'_>, node: Option<NodeName>) -> Result<Vec<NodeName
     }
 }
 
-/// Forgets what has failed (or what is named, failed or not), so that it is probed anew.
+/// Forgets what has failed (or what is named, failed or not), so that it is probed anew. With a member of a group the failures of the
+/// other members go, too: they would keep it from starting.
 pub(super) fn cleanup(
     world: &World<'_>,
     resource: Option<&str>,
@@ -28,7 +32,9 @@ pub(super) fn cleanup(
         }
         None => None,
     };
+    let group = members_with(world.state, leaves.as_deref().unwrap_or_default());
     let failing = crate::apply::failing(world.state);
+    let mut failed = BTreeSet::new();
     let mut what = Vec::new();
     for node in nodes_meant(world, node)? {
         // A device that could not fence a node has all its attempts again.
@@ -39,6 +45,7 @@ pub(super) fn cleanup(
                 .as_ref()
                 .is_none_or(|leaves| leaves.contains(&device.id));
             if is_meant && !what.contains(&place) {
+                failed.insert(device.id.clone());
                 what.push(place);
             }
         }
@@ -47,13 +54,16 @@ pub(super) fn cleanup(
         };
         for (id, record) in &status.resources {
             let base = base(id);
+            let has_failed = record.last_failure(id).is_some() || has_failures(status, id);
             let is_meant = match &leaves {
-                Some(leaves) => leaves.iter().any(|leaf| leaf == base),
-                None => {
-                    let failure = format!("{id}_last_failure_0");
-                    record.operations.contains_key(&failure) || has_failures(status, id)
+                Some(leaves) => {
+                    leaves.iter().any(|leaf| leaf == base) || has_failed && group.contains(base)
                 }
+                None => has_failed,
             };
+            if is_meant && has_failed {
+                failed.insert(base.to_owned());
+            }
             let place = (node.clone(), Some(id.clone()));
             if is_meant && !what.contains(&place) {
                 what.push(place);
@@ -64,8 +74,35 @@ pub(super) fn cleanup(
         return Ok(None);
     }
     let wall_ms = world.now.wall_ms;
-    let text = "the failures are forgotten; what failed is looked at anew".to_owned();
+    let probed = probed(world.state, what.iter().map(|(node, _)| node));
+    let text = match resource {
+        Some(resource) if failed.is_empty() => {
+            format!("{resource} has no failures to clear; {probed}")
+        }
+        _ => format!("cleared the failures of {}; {probed}", listed(failed)),
+    };
     Ok(Some((text, Entry::Forget { what, who, wall_ms })))
+}
+
+/// Where the probes run that follow, in words.
+fn probed<'n>(state: &ClusterState, nodes: impl Iterator<Item = &'n NodeName>) -> String {
+    let (online, offline): (Vec<&NodeName>, Vec<&NodeName>) = nodes
+        .filter(|node| crate::facts::takes_part(state, node))
+        .partition(|node| {
+            state
+                .node(node)
+                .is_some_and(|it| it.presence == Presence::Online)
+        });
+    match (online.is_empty(), offline.is_empty()) {
+        (true, true) => "there is nothing to probe on a witness".to_owned(),
+        (false, true) => format!("probing again on {}", listed(online)),
+        (true, false) => format!("not probed while offline: {}", listed(offline)),
+        (false, false) => format!(
+            "probing again on {}; not probed while offline: {}",
+            listed(online),
+            listed(offline)
+        ),
+    }
 }
 
 fn has_failures(status: &NodeStatus, id: &str) -> bool {
@@ -81,11 +118,12 @@ pub(super) fn reprobe(
     node: Option<NodeName>,
     who: String,
 ) -> Result<(String, Entry), Box<Response>> {
-    let what = nodes_meant(world, node)?
-        .into_iter()
-        .map(|node| (node, None))
-        .collect();
+    let nodes = nodes_meant(world, node)?;
+    let text = format!(
+        "cleared the operation history; {}",
+        probed(world.state, nodes.iter())
+    );
+    let what = nodes.into_iter().map(|node| (node, None)).collect();
     let wall_ms = world.now.wall_ms;
-    let text = "the history is forgotten; everything is looked at anew".to_owned();
     Ok((text, Entry::Forget { what, who, wall_ms }))
 }

@@ -3,12 +3,13 @@
 //! Only the option keeps everything from being fenced: an attribute of a node reaches the primitives there, and a group or
 //! clone around them counts as managed all the same.
 
+use super::effects::listed;
 use super::{attribute, attributes, configured, member, refusal};
 use crate::admin::{Lifetime, Response, Switch};
 use crate::document;
 use crate::entry::Entry;
 use crate::facts;
-use crate::ids::NodeName;
+use crate::ids::{NodeName, base};
 use crate::running;
 use crate::world::World;
 
@@ -44,7 +45,18 @@ fn of_cluster(world: &World<'_>, switch: Switch, who: String) -> Proposal {
         },
     };
     if facts::is_in_maintenance(state) == wanted {
-        return Ok((format!("it is so already: {told}"), None));
+        let told = match switch {
+            Switch::On => format!("it is so already: {told}"),
+            Switch::Off => match still_resting(world).join(", ") {
+                rest if rest.is_empty() => {
+                    "it is so already: the cluster is not in maintenance".to_owned()
+                }
+                rest => format!(
+                    "it is so already: the cluster is not in maintenance; still unmanaged: {rest}"
+                ),
+            },
+        };
+        return Ok((told, None));
     }
     let text = running::in_maintenance(&state.document.text, switch)
         .map_err(|(reason, help)| refusal(reason, &help))?;
@@ -92,7 +104,16 @@ fn of_node(world: &World<'_>, node: &NodeName, switch: Switch, who: String) -> P
     let node = member(world, node)?;
     let word = if switch == Switch::On { "on" } else { "off" };
     let what = format!("maintenance {word}: {node}");
+    let was_on = attribute(world, &node, "maintenance", Lifetime::Forever)
+        .is_some_and(|value| document::is_true(&value));
     let told = match switch {
+        Switch::On if was_on => format!(
+            "nothing changed: {node} is already in maintenance (end it: quorate maintenance off {node})"
+        ),
+        Switch::Off if !was_on && facts::is_in_maintenance(world.state) => format!(
+            "nothing changed: {node} is in maintenance with the whole cluster (end it: quorate maintenance off)"
+        ),
+        Switch::Off if !was_on => format!("nothing changed: {node} is not in maintenance"),
         Switch::On => format!(
             "nothing is started, stopped or recovered on {node} (end it: quorate maintenance off {node}); if it falls \
              silent it is fenced all the same: only `quorate maintenance on`, without a node, keeps the cluster from that"
@@ -100,7 +121,14 @@ fn of_node(world: &World<'_>, node: &NodeName, switch: Switch, who: String) -> P
         Switch::Off if facts::is_in_maintenance(world.state) => format!(
             "{node} is not in maintenance by itself any more; the whole cluster still is (end it: quorate maintenance off)"
         ),
-        Switch::Off => format!("{node}: resources are looked after again"),
+        Switch::Off => {
+            let unmanaged = facts::left_alone(&world.state.configuration);
+            let held = world.state.held_by(&node);
+            match listed(held.filter(|id| unmanaged.contains(base(id)))) {
+                rest if rest.is_empty() => format!("{node}: resources are looked after again"),
+                rest => format!("{node} is no longer in maintenance; still unmanaged: {rest}"),
+            }
+        }
     };
     let value = match switch {
         Switch::On => Some("true".to_owned()),

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use quorate_model::times;
 
-use super::{known_resource, member, refusal};
+use super::effects::{active_on, listed, why_unmanaged};
+use super::{known_resource, member, placement, refusal};
 use crate::admin::Response;
 use crate::entry::Entry;
 use crate::facts;
@@ -96,10 +97,9 @@ pub(super) fn moves(
         Some(ms) => format!("for {}", times::spell(ms)),
         None => format!("until you take it back, after a failure too: quorate clear {resource}"),
     };
-    let text = match kind {
-        MoveKind::Prefer => format!("{resource} is to run on {node} {stays}"),
-        MoveKind::Ban => format!("{resource} may not run on {node} {stays}"),
-    };
+    let is_repeated = expires.is_none()
+        && (world.state.moves.get(&id))
+            .is_some_and(|old| old.node == node && old.expires_wall_ms.is_none());
     let mut changes = vec![(id, Some(record))];
     if kind == MoveKind::Prefer {
         let ban = move_id(MoveKind::Ban, resource, &node);
@@ -114,6 +114,13 @@ pub(super) fn moves(
             ));
         }
     }
+    let mut text = match kind {
+        MoveKind::Prefer => preferred(world, resource, &node, &changes, &stays)?,
+        MoveKind::Ban => banned(world, resource, &node, &changes, &stays),
+    };
+    if is_repeated {
+        text.insert_str(0, "nothing changed: ");
+    }
     Ok((
         text,
         Entry::Moves {
@@ -122,6 +129,56 @@ pub(super) fn moves(
             wall_ms,
         },
     ))
+}
+
+/// What a move will do, or its refusal.
+fn preferred(
+    world: &World<'_>,
+    resource: &str,
+    node: &NodeName,
+    changes: &[(String, Option<MoveRecord>)],
+    stays: &str,
+) -> Result<String, Box<Response>> {
+    let outranked = placement::check_move(world, resource, node, changes)?;
+    let active = active_on(world.state, resource);
+    let obstacle = if active.contains(node) {
+        return Ok(format!(
+            "{resource} is already on {node}, and prefers it {stays}"
+        ));
+    } else if let Some(why) = why_unmanaged(world.state, resource, None) {
+        format!("does not move while {why}")
+    } else if let Some(why) = outranked {
+        format!("the scheduler does not choose that node ({why})")
+    } else if active.is_empty() {
+        "it is not running now".to_owned()
+    } else {
+        return Ok(format!("{resource} is to run on {node} {stays}"));
+    };
+    Ok(format!(
+        "{resource} prefers {node}, but {obstacle}; the preference stays {stays}"
+    ))
+}
+
+/// What a ban will do.
+fn banned(
+    world: &World<'_>,
+    resource: &str,
+    node: &NodeName,
+    changes: &[(String, Option<MoveRecord>)],
+    stays: &str,
+) -> String {
+    let obstacle = if !active_on(world.state, resource).contains(node) {
+        None
+    } else if let Some(why) = why_unmanaged(world.state, resource, Some(node)) {
+        Some(format!("but keeps running there while {why}"))
+    } else {
+        placement::is_left_without_node(world, resource, node, changes)
+            .then(|| "and will stop: no other node can run it".to_owned())
+    };
+    match obstacle {
+        None => format!("{resource} may not run on {node} {stays}"),
+        Some(what) => format!("{resource} is banned from {node}, {what}; the ban stays {stays}"),
+    }
 }
 
 fn is_ban(record: &MoveRecord) -> bool {
@@ -184,7 +241,17 @@ pub(super) fn clear(
     let wall_ms = world.now.wall_ms;
     let text = match stays {
         Some(stays) => format!("that is taken back, but {stays}"),
-        None => format!("{resource} runs where the configuration wants it"),
+        None => {
+            let removed = changes.iter().map(|(id, _)| &world.state.moves[id]);
+            let removed = removed.map(|record| match is_ban(record) {
+                true => format!("the ban from {}", record.node),
+                false => format!("the move to {}", record.node),
+            });
+            let unmanaged = why_unmanaged(world.state, resource, None);
+            let note =
+                unmanaged.map_or_else(String::new, |why| format!("; nothing moves while {why}"));
+            format!("{resource}: removed {}{note}", listed(removed))
+        }
     };
     Ok((
         text,

@@ -1,6 +1,7 @@
 //! Resources that an operator stops, starts or restarts.
 
-use super::{member, refusal, room};
+use super::effects::why_unmanaged;
+use super::{done, member, refusal, room};
 use crate::admin::{Response, Switch};
 use crate::entry::Entry;
 use crate::ids::NodeName;
@@ -13,26 +14,42 @@ pub(super) fn run(
     resource: &str,
     switch: Switch,
     who: String,
-) -> Result<Option<(String, Entry)>, Box<Response>> {
+) -> Result<(String, Entry), Box<Response>> {
     let document = &world.state.document;
     let switched = switched(&document.text, resource, switch)
         .map_err(|(reason, help)| refusal(reason, help))?;
     if let Some(text) = &switched.text {
         room::for_elections(world, text)?;
     }
-    let told = match switch {
-        Switch::On => format!("{resource} is to run"),
-        Switch::Off => {
+    let unmanaged = why_unmanaged(world.state, resource, None);
+    let Some(text) = switched.text else {
+        let wanted = match switch {
+            Switch::On => "run",
+            Switch::Off => "stay stopped",
+        };
+        let but = unmanaged.map_or_else(String::new, |why| format!(", but {why}"));
+        let told = format!("nothing changed: {resource} is already set to {wanted}{but}");
+        return Err(Box::new(done(&told)));
+    };
+    let told = match (switch, unmanaged) {
+        (Switch::On, None) => format!("{resource} is to run"),
+        (Switch::Off, None) => {
             format!("{resource} is to stop, and stays so until: quorate start {resource}")
         }
+        (Switch::On, Some(why)) => {
+            format!("{resource} is set to run, but the cluster does not start it while {why}")
+        }
+        (Switch::Off, Some(why)) => {
+            format!("{resource} is set to stop, but the cluster does not stop it while {why}")
+        }
     };
-    let entry = switched.text.map(|text| Entry::Configure {
+    let entry = Entry::Configure {
         text,
         based_on: document.revision,
         who,
         wall_ms: world.now.wall_ms,
-    });
-    Ok(entry.map(|entry| (told, entry)))
+    };
+    Ok((told, entry))
 }
 
 pub(super) fn restart(
@@ -44,7 +61,13 @@ pub(super) fn restart(
     let node = node.map(|node| member(world, &node)).transpose()?;
     let what = to_restart(world.state, resource, node.as_ref())
         .map_err(|(reason, help)| refusal(reason, help))?;
+    if let Some(why) = why_unmanaged(world.state, resource, node.as_ref()) {
+        return Err(refusal(
+            format!("cannot restart {resource}: {why}"),
+            "let the cluster manage it again, or restart the service by hand",
+        ));
+    }
     let wall_ms = world.now.wall_ms;
-    let text = format!("{resource} is stopped and started again by the cluster");
+    let text = format!("the cluster will stop {resource} and start it again");
     Ok((text, Entry::Restart { what, who, wall_ms }))
 }

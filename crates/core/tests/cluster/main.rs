@@ -1,7 +1,9 @@
 //! Whole nodes, the real engine included, over a network of one millisecond and disks of one millisecond.
 
 mod cases;
+mod dampening;
 mod disks;
+mod limits;
 mod notifications;
 mod overlap;
 mod promotion;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_core::apply::without_failures;
 use quorate_core::facts::{Quorum, cib, member_named};
+use quorate_core::failures::{corrected, refusals};
 use quorate_core::ids::{NodeName, base};
 use quorate_core::state::ClusterState;
 use quorate_model::cib::{Configuration, Primitive, SetKind};
@@ -59,6 +60,13 @@ impl Impact {
             quorate_policy::schedule(&cib(state, quorum, now_ms), &options)
         };
         let before = decided(&current.state);
+        // What an agent refused is probed again once it is corrected.
+        for (node, resource) in corrected(&state, now_ms, &refusals(&state)) {
+            without_failures(&mut state, &node, &resource);
+            if let Some(status) = state.nodes.get_mut(&node) {
+                status.resources.remove(&resource);
+            }
+        }
         let mut plan = decided(&state);
         // Corrected parameters take failures back, and what had failed starts by the next plan.
         let forgiven: Vec<(String, String)> = plan

@@ -204,6 +204,9 @@ fn end(
             Goal::Stopped => {
                 format!("{resource} is stopped (start it again: quorate start {resource})")
             }
+            Goal::Runs if places.is_empty() => {
+                format!("{resource} does not run: each of its members is stopped by itself")
+            }
             Goal::Runs => format!("{resource} runs on {places}"),
             Goal::Anew(_) => format!("{resource} was restarted and runs on {places}"),
         });

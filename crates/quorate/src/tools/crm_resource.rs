@@ -125,7 +125,7 @@ pub fn run(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Said, Said
             set_parameter(cluster, &given, &needed()?, command, Some(value))
         }
         "delete-parameter" => set_parameter(cluster, &given, &needed()?, command, None),
-        "wait" => wait(
+        "wait" => super::wait::until_idle(
             cluster,
             given.get("timeout").and_then(document::milliseconds),
         ),
@@ -273,23 +273,6 @@ fn clear(cluster: &mut dyn Cluster, resource: &str, node: Option<NodeName>) -> R
     match (member, node) {
         (Some(None), Some(node)) => Err(Said::failed(NO_SUCH, format!("{node} is no member"))),
         _ => Ok(Said::nothing()),
-    }
-}
-
-fn wait(cluster: &mut dyn Cluster, timeout_ms: Option<u64>) -> Result<Said, Said> {
-    /// `CRM_EX_TIMEOUT`.
-    const TIMED_OUT: u8 = 124;
-    let began = std::time::Instant::now();
-    let limit = std::time::Duration::from_millis(timeout_ms.unwrap_or(3_600_000));
-    loop {
-        let (_, local) = cluster.state()?;
-        if local.leader.is_some() && local.transition.is_none() {
-            return Ok(Said::nothing());
-        }
-        if began.elapsed() > limit {
-            return Err(Said::failed(TIMED_OUT, "the cluster is still at work"));
-        }
-        std::thread::sleep(std::time::Duration::from_millis(250));
     }
 }
 

@@ -27,6 +27,7 @@ pub(crate) mod output;
 mod stonith_admin;
 #[cfg(test)]
 mod tests;
+mod wait;
 
 use std::process::ExitCode;
 

@@ -95,13 +95,16 @@ fn set(activity: &mut Activity, role: Role) {
 
 fn monitored(activity: &mut Activity, op: &OpRecord, active: Role) {
     match (op.status, op.rc) {
+        // Degraded, and running.
+        (0, 190) => set(activity, active),
+        (0, 191) => set(activity, Role::Promoted),
         (0, 0) if activity.role != Role::Promoted || op.interval_ms == 0 => set(activity, active),
         (0, 0) => activity.is_failed = false,
         (0, 8) => set(activity, Role::Promoted),
         // A probe that finds nothing is what one expects; a recurring monitor that does is a failure.
         (0, 7) if op.interval_ms == 0 => set(activity, Role::Stopped),
-        // "Not installed" and "not configured" of a probe: it cannot be active there.
-        (_, 5 | 6) if op.interval_ms == 0 => set(activity, Role::Stopped),
+        // "Invalid parameter", "not installed" and "not configured" of a probe: it cannot be active there.
+        (_, 2 | 5 | 6) if op.interval_ms == 0 => set(activity, Role::Stopped),
         _ => {
             activity.is_failed = true;
             if activity.role == Role::Stopped && op.interval_ms == 0 {

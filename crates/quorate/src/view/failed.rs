@@ -1,6 +1,8 @@
 //! Failed calls in words: what failed alike in several places is said once.
 
-use super::picture::Failure;
+use quorate_core::ids::base;
+
+use super::picture::{Blocked, Failure};
 use super::when;
 
 /// One sentence for each kind of failure, in the order in which they began.
@@ -43,11 +45,25 @@ pub fn lines(failures: &[Failure], now_ms: i64) -> Vec<String> {
         .collect()
 }
 
+/// Adds to each blocked resource the exit reason of its latest failure that has one. `failures` are sorted by time.
+pub fn add_exit_reasons(blocked: &mut [Blocked], failures: &[Failure]) {
+    for blocked in blocked {
+        // The leader lists what its plan blocks under its own name, as `RESOURCE: reason`.
+        let first = blocked.why.split_once(": ").map(|(first, _)| base(first));
+        let latest = failures.iter().rev().find(|failure| {
+            let resource = base(&failure.resource);
+            let is_its = resource == base(&blocked.what) || Some(resource) == first;
+            is_its && !failure.exit_reason.is_empty()
+        });
+        if let Some(failure) = latest.filter(|it| !blocked.why.contains(&it.exit_reason)) {
+            let (key, node, reason) = (&failure.key, &failure.node, &failure.exit_reason);
+            blocked.why += &format!("; {key} on {node} reported: {reason}");
+        }
+    }
+}
+
 fn words(failure: &Failure) -> String {
     let is_complete = failure.status == "complete";
-    if failure.rc == 0 && is_complete {
-        return "it was found running, where nobody had started it".to_owned();
-    }
     let code = format!("({})", failure.rc);
     if failure.exit_reason.contains(&code) {
         return failure.exit_reason.clone();

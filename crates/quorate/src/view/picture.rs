@@ -223,6 +223,7 @@ impl Picture {
         blocked.extend(down);
         let idle = without_a_node(state, local, &resources, &blocked);
         blocked.extend(idle);
+        super::failed::add_exit_reasons(&mut blocked, &failures);
         Self {
             cluster: state.cluster.clone(),
             at_ms: local.wall_ms,
@@ -399,7 +400,7 @@ fn failures(state: &ClusterState) -> Vec<Failure> {
             record
                 .operations
                 .iter()
-                .filter(|(key, _)| key.contains("_last_failure_"))
+                .filter(|(key, op)| key.contains("_last_failure_") && !op.is_found_running())
                 .map(move |(_, op)| Failure {
                     key: op.key.clone(),
                     resource: id.clone(),
@@ -540,8 +541,6 @@ fn runs_nowhere(line: &ResourceLine, failures: &[Failure]) -> Option<Blocked> {
     let own: Vec<&Failure> = failures
         .iter()
         .filter(|failure| resources::is_instance(&failure.resource, &line.id))
-        // That it was found running somewhere is no failure of its own.
-        .filter(|failure| failure.rc != 0)
         .collect();
     let last = own.last()?;
     let mut places: Vec<&str> = own.iter().map(|failure| failure.node.as_str()).collect();

@@ -6,6 +6,7 @@ mod capacity;
 mod changes;
 mod command_line;
 mod daemons;
+mod daily;
 mod drills;
 mod input_files;
 mod life;

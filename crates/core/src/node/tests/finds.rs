@@ -209,6 +209,7 @@ fn web_dies_while_n3_runs(cluster: &mut Cluster, running: Vec<String>) {
         reports: Vec::new(),
         is_draining: false,
         detection_ms: 0,
+        cores: None,
     };
     let from = NodeName::from("n3");
     let bytes = Message::Inventory(inventory).encode();

@@ -186,7 +186,10 @@ fn the_maintenance_that_a_nodes_statement_has_is_ended_as_well() {
         cluster.trace.join("\n")
     );
     let rest = maintenance(&mut cluster, Switch::Off, None);
-    assert!(rest.ends_with("resources are looked after again"), "{rest}");
+    assert!(
+        rest.ends_with("the cluster is not in maintenance"),
+        "{rest}"
+    );
 }
 
 /// Only plans went by it: the watchdog reset a host that was left alone.

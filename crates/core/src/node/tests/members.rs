@@ -62,10 +62,10 @@ fn who_is_about_to_be_removed_takes_nothing_and_takes_it_again_if_it_stays() {
     assert_eq!(cluster.active_on("n1"), ["db"]);
     // The engine has not answered yet.
     assert_eq!(cluster.ask("n1", remove("n3")), None);
-    let request = Request::Move {
-        resource: "db".to_owned(),
-        node: Some("n3".into()),
-        expires_ms: None,
+    let request = Request::Apply {
+        text: DATABASE.replace("db 100: n3", "db inf: n3"),
+        based_on: None,
+        errors: OnErrors::Refuse,
         who: String::new(),
     };
     cluster.ask("n1", request);

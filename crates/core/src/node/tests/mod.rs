@@ -1,5 +1,6 @@
 //! Nodes over a perfect network and a perfect log, with fake agents and fake power switches.
 
+mod answers;
 mod attempts;
 mod backlog;
 mod begun;

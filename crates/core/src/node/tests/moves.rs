@@ -22,7 +22,7 @@ fn clear(resource: &str) -> Request {
 }
 
 /// What the operator reads.
-fn told(cluster: &mut Cluster, request: Request) -> String {
+pub(super) fn told(cluster: &mut Cluster, request: Request) -> String {
     let reply = cluster.ask("n2", request);
     cluster.run(5_000);
     match reply {
