@@ -16,6 +16,7 @@ mod pasted;
 mod print;
 mod references;
 mod remove;
+mod rewrite;
 mod secrets;
 mod set_path;
 mod spans;

@@ -97,7 +97,7 @@ fn named(id: &str) -> Option<&str> {
 static NOTHING: Extra = Extra::new();
 
 /// A value as it stands between double quotes.
-fn escape(value: &str, text: &mut String) {
+pub(super) fn escape(value: &str, text: &mut String) {
     for c in value.chars() {
         match c {
             '&' => text.push_str("&amp;"),

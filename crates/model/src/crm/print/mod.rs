@@ -84,7 +84,29 @@ fn differing(
 
 /// Prints every object in its form.
 fn printed(configuration: &Configuration, forms: &BTreeMap<String, Form>) -> String {
-    let referred = strip::referred_ids(configuration);
+    printed_with_ids(configuration, forms, strip::referred_ids(configuration))
+}
+
+/// The last statement of a configuration, unverified, with these ids shown: for edits inside a document.
+pub(super) fn last_statement(configuration: &Configuration, ids: BTreeSet<String>) -> String {
+    let text = printed_with_ids(configuration, &BTreeMap::new(), ids);
+    let text = text.trim_end_matches('\n');
+    let mut starts = text.rmatch_indices('\n').map(|(at, _)| at + 1);
+    let start = starts.find(|at| !text[*at..].starts_with('\t'));
+    text[start.unwrap_or(0)..].to_owned()
+}
+
+/// The `xml` statement of an element.
+pub(super) fn xml_statement(xml: &str) -> String {
+    let lines: Vec<&str> = xml.lines().map(str::trim).collect();
+    format!("xml {}", lines.join(""))
+}
+
+fn printed_with_ids(
+    configuration: &Configuration,
+    forms: &BTreeMap<String, Form>,
+    referred: BTreeSet<String>,
+) -> String {
     let mut printer = Printer {
         text: String::new(),
         referred,
@@ -190,8 +212,7 @@ impl Printer {
 
     /// XML on one line.
     fn xml(&mut self, xml: &str) {
-        let lines: Vec<&str> = xml.lines().map(str::trim).collect();
-        self.line(&format!("xml {}", lines.join("")));
+        self.line(&xml_statement(xml));
     }
 
     /// Whether an id must be printed: something refers to it, or all are.
