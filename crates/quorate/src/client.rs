@@ -1,5 +1,6 @@
 //! The local daemon's socket, from the client's side: blocking, one request, one or more responses.
 
+use std::collections::VecDeque;
 use std::io::{Read, Write};
 use std::net::ToSocketAddrs;
 use std::os::unix::net::UnixStream;
@@ -11,6 +12,7 @@ use quorate_core::requests::is_passing;
 use quorate_node::config::{PORT, complete_address};
 use quorate_node::remote::client::RemoteStream;
 
+use crate::cib_file::{self, CibFile};
 use crate::context::Context;
 use crate::error::{Error, Exit};
 
@@ -31,6 +33,8 @@ pub struct Client {
 enum Stream {
     Local(UnixStream),
     Remote(Box<RemoteStream>),
+    /// No daemon: a file answers, and its responses wait here.
+    File(&'static CibFile, VecDeque<u8>),
 }
 
 impl Read for Stream {
@@ -38,6 +42,7 @@ impl Read for Stream {
         match self {
             Self::Local(stream) => stream.read(buffer),
             Self::Remote(stream) => stream.read(buffer),
+            Self::File(_, responses) => responses.read(buffer),
         }
     }
 }
@@ -47,12 +52,14 @@ impl Write for Stream {
         match self {
             Self::Local(stream) => stream.write(bytes),
             Self::Remote(stream) => stream.write(bytes),
+            Self::File(_, responses) => responses.write(bytes),
         }
     }
     fn flush(&mut self) -> std::io::Result<()> {
         match self {
             Self::Local(stream) => stream.flush(),
             Self::Remote(stream) => stream.flush(),
+            Self::File(..) => Ok(()),
         }
     }
 }
@@ -61,6 +68,10 @@ impl Write for Stream {
 impl Client {
     /// Connects to the daemon of this host, or to the node that was named.
     pub fn connect(context: &Context) -> Result<Self, Error> {
+        if let Some(file) = cib_file::selected()? {
+            let stream = Stream::File(file, VecDeque::new());
+            return Ok(Self { stream });
+        }
         if let Some((address, file)) = &context.remote {
             return Self::connect_remote(address, file);
         }
@@ -116,6 +127,7 @@ impl Client {
                 let _ = stream.set_read_timeout(limit);
             }
             Stream::Remote(stream) => stream.timeout(limit),
+            Stream::File(..) => {}
         }
     }
 
@@ -145,7 +157,10 @@ impl Client {
 
     /// Sends a request.
     pub fn send(&mut self, request: &Request) -> Result<(), Error> {
-        let bytes = minicbor::to_vec(request).expect("writing to memory cannot fail");
+        let bytes = match &self.stream {
+            Stream::File(file, _) => file.answer(request)?.encode(),
+            _ => minicbor::to_vec(request).expect("writing to memory cannot fail"),
+        };
         let length = u32::try_from(bytes.len())
             .map_err(|_| Error::new("the request is longer than 4 GiB", ""))?;
         let mut frame = length.to_be_bytes().to_vec();
@@ -167,6 +182,12 @@ impl Client {
     }
 
     fn next(&mut self) -> Result<Response, Error> {
+        // A file does not change while a client waits.
+        if let Stream::File(file, responses) = &self.stream
+            && responses.is_empty()
+        {
+            return Err(file.needs_cluster());
+        }
         let mut length = [0; 4];
         self.stream.read_exact(&mut length).map_err(gone)?;
         let length = u32::from_be_bytes(length) as usize;

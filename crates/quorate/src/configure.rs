@@ -177,16 +177,8 @@ fn changed_resources(configuration: &Configuration, differences: &Differences) -
     }
 }
 
-/// Checks, shows, asks, keeps a backup, and proposes.
-pub fn apply(context: &Context, current: &Current, change: &Change) -> Result {
-    let change = &Change {
-        text: unmasked(&change.text, current)?,
-        ..change.clone()
-    };
-    if change.text == current.text {
-        context.say("nothing changes: the cluster has this configuration already");
-        return Ok(Exit::Done);
-    }
+/// Prints a change's new findings, and refuses it if it has errors or would abandon a running resource.
+pub fn vet(context: &Context, current: &Current, change: &Change) -> Result<Impact> {
     let found = new_findings(current, change);
     report(&found, change, context);
     let errors: Vec<&Diagnostic> = found
@@ -229,6 +221,36 @@ pub fn apply(context: &Context, current: &Current, change: &Change) -> Result {
             format!("stop it first: `quorate stop {first}`, then remove it"),
         ));
     }
+    Ok(impact)
+}
+
+/// The request that stores a change which [`vet`] has accepted.
+pub fn request(current: &Current, change: &Change) -> Request {
+    // What was forced before stays forced: only new errors refuse a change, and there are none.
+    let had_errors = has_errors(&crm::parse(&current.text).1);
+    Request::Apply {
+        text: change.text.clone(),
+        based_on: Some(current.state.document.revision),
+        errors: if change.force || had_errors {
+            OnErrors::Drop
+        } else {
+            OnErrors::Refuse
+        },
+        who: who(),
+    }
+}
+
+/// Checks, shows, asks, keeps a backup, and proposes.
+pub fn apply(context: &Context, current: &Current, change: &Change) -> Result {
+    let change = &Change {
+        text: unmasked(&change.text, current)?,
+        ..change.clone()
+    };
+    if change.text == current.text {
+        context.say("nothing changes: the cluster has this configuration already");
+        return Ok(Exit::Done);
+    }
+    let impact = vet(context, current, change)?;
     if !context.json {
         if !context.yes || std::io::stdout().is_terminal() {
             print!("{}", masked_diff(&current.text, &change.text));
@@ -240,19 +262,7 @@ pub fn apply(context: &Context, current: &Current, change: &Change) -> Result {
     if let Err(reason) = backups::keep(current) {
         context.note(&format!("no backup was made: {reason}"));
     }
-    // What was forced before stays forced: only new errors refuse a change, and there are none.
-    let had_errors = has_errors(&crm::parse(&current.text).1);
-    let request = Request::Apply {
-        text: change.text.clone(),
-        based_on: Some(current.state.document.revision),
-        errors: if change.force || had_errors {
-            OnErrors::Drop
-        } else {
-            OnErrors::Refuse
-        },
-        who: who(),
-    };
-    match Client::connect(context)?.ask(&request)? {
+    match Client::connect(context)?.ask(&request(current, change))? {
         Response::Done { text, index } => {
             if context.json {
                 println!(

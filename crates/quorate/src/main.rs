@@ -6,6 +6,7 @@
 #[macro_use]
 mod output;
 
+mod cib_file;
 mod client;
 mod commands;
 mod configure;
@@ -17,6 +18,7 @@ mod fake_daemon;
 mod host_facts;
 mod inputs;
 mod lines;
+mod live_cib;
 mod option_files;
 mod progress;
 mod reader;

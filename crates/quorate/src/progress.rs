@@ -37,6 +37,10 @@ pub fn until(
     index: u64,
     is_over: &dyn Fn(&ClusterState, &Picture, &Plan) -> bool,
 ) -> Result {
+    // No cluster acts on a CIB file, so there is nothing to wait for.
+    if crate::cib_file::is_selected() {
+        return Ok(Exit::Done);
+    }
     let begun = Instant::now();
     let mut shown: BTreeMap<String, String> = BTreeMap::new();
     let (mut quiet, mut calm) = (0, 0);

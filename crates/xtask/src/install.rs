@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// Packages for the lab, and the agents with what they manage.
-pub const PACKAGES: [&str; 26] = [
+pub const PACKAGES: [&str; 28] = [
     "cluster-glue",
     "curl",
     "dbus",
+    "drbd-utils",
     "e2fsprogs",
     "fence-agents",
     "iproute2",
@@ -23,6 +24,7 @@ pub const PACKAGES: [&str; 26] = [
     "mariadb-server",
     "memcached",
     "openipmi",
+    "pacemaker-cli-utils",
     "pacemaker-common",
     "pacemaker-resource-agents",
     "procps",

@@ -35,6 +35,10 @@ pub fn of_revision(state: &ClusterState, revision: u64) -> PathBuf {
 
 /// Keeps what the cluster has now; its oldest backups go.
 pub fn keep(current: &Current) -> std::result::Result<(), String> {
+    // A change to a CIB file is not a change of any cluster.
+    if crate::cib_file::is_selected() {
+        return Ok(());
+    }
     let document = &current.state.document;
     let path = of_revision(&current.state, document.revision);
     files::make_private_dir(&folder(&current.state)).map_err(|e| e.to_string())?;

@@ -174,7 +174,7 @@ fn end(
     said: &str,
     wait: Wait,
 ) -> Result {
-    if wait == Wait::No {
+    if wait == Wait::No || crate::cib_file::is_selected() {
         context.say(said);
         return Ok(Exit::Done);
     }

@@ -23,7 +23,7 @@ pub const DISCONNECTED: u8 = 102;
 pub const NO_SUCH: u8 = 105;
 
 /// How often a change is made anew because somebody else was faster: agents of all nodes begin at once.
-const TRIES_MAX: usize = 100;
+pub const TRIES_MAX: usize = 100;
 
 /// Whom the tools ask.
 pub trait Cluster {
@@ -102,6 +102,7 @@ impl Said {
 impl From<Error> for Said {
     fn from(error: Error) -> Self {
         let code = match error.exit {
+            Exit::NoDaemon if crate::cib_file::is_selected() => NO_SUCH,
             Exit::NoDaemon => DISCONNECTED,
             _ => FAILED,
         };

@@ -10,6 +10,7 @@ mod cibadmin;
 mod cluster;
 mod corosync;
 mod crm;
+mod crm_diff;
 mod crm_failcount;
 mod crm_mon;
 mod crm_mon_daemon;
@@ -17,6 +18,8 @@ mod crm_mon_form;
 mod crm_mon_sections;
 mod crm_node;
 mod crm_resource;
+mod crm_ticket;
+mod crm_verify;
 mod crmadmin;
 #[cfg(test)]
 pub(crate) mod fixed;
@@ -24,6 +27,7 @@ mod help;
 mod lineage;
 mod options;
 pub(crate) mod output;
+mod patchset;
 mod stonith_admin;
 #[cfg(test)]
 mod tests;
@@ -140,6 +144,33 @@ const TOOLS: &[Tool] = &[
         run: Run::Body(attrd_updater::run),
     },
     Tool {
+        name: "crm_diff",
+        summary: "Create and apply patches between two CIBs",
+        usage: &["-o OLD -n NEW", "-o OLD -p PATCH"],
+        native: "quorate plan FILE",
+        options: crm_diff::OPTIONS,
+        run: Run::Body(crm_diff::run),
+    },
+    Tool {
+        name: "crm_verify",
+        summary: "Check a configuration for errors",
+        usage: &["-L | -x FILE | -p | -X XML [-V]"],
+        native: "quorate check FILE",
+        options: crm_verify::OPTIONS,
+        run: Run::Body(crm_verify::run),
+    },
+    Tool {
+        name: "crm_ticket",
+        summary: "Show, grant and revoke tickets",
+        usage: &[
+            "-l | -L | -w | -q | -c [-t TICKET]",
+            "-t TICKET -g | -r --force",
+        ],
+        native: "quorate ticket",
+        options: crm_ticket::OPTIONS,
+        run: Run::Body(crm_ticket::run),
+    },
+    Tool {
         name: "cibadmin",
         summary: "Read and change the cluster information base (CIB) as XML",
         usage: &["COMMAND [OPTIONS]"],
@@ -194,6 +225,7 @@ impl Tool {
         if let Some(text) = help::answer(self, arguments) {
             return cluster::Said::out(text).print(self.name);
         }
+        crate::cib_file::select();
         match self.run {
             Run::Body(body) => {
                 let said = help::with_hint(self, cluster::run(body, arguments));

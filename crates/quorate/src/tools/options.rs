@@ -121,6 +121,12 @@ impl Given {
         self.get(name).is_some()
     }
 
+    /// Fails if there is an argument that is not an option.
+    pub fn no_operands(&self) -> Result<(), String> {
+        let first = self.rest.first();
+        first.map_or(Ok(()), |word| Err(format!("unexpected argument `{word}`")))
+    }
+
     /// The last of these options, which exclude each other.
     pub fn last_of(&self, names: &[&str]) -> Option<&'static str> {
         let found = self

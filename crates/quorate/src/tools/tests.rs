@@ -618,7 +618,7 @@ fn cibadmin_shows_what_agents_look_for() {
         0,
     );
     check(tool, "-Q --xpath //nosuch", "", 105);
-    check(tool, "-D -X x", "", 1);
+    check(tool, "-D -X x", "", 78);
     let whole = call(&mut played(), tool, "-Q").out;
     let parsed = quorate_model::xml::read::read(&whole);
     assert!(whole.contains("<primitive id=\"db\""), "{whole}");

@@ -4,6 +4,7 @@ mod bad_days;
 mod by_hand;
 mod capacity;
 mod changes;
+mod cib_tools;
 mod command_line;
 mod daemons;
 mod daily;

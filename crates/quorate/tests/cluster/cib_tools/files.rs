@@ -1,0 +1,102 @@
+//! `CIB_file` and `CIB_shadow`.
+
+use super::{Shell, configured};
+use crate::daemons::alone;
+
+#[test]
+fn no_tool_changes_the_cluster_when_a_file_is_selected() {
+    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let Some(node) = configured(root.path()) else {
+        return;
+    };
+    let shell = Shell::on(&node);
+    let cluster = || shell.good("cibadmin -Q | grep -v '<cib \\|<lrm_rsc_op '; ls -R var/backups");
+    let before = cluster();
+    shell.good("cibadmin -Q > shadow.test");
+    // Each command, and an XPath that matches after it.
+    for (command, result) in [
+        (
+            "crm configure primitive p ocf:heartbeat:Dummy",
+            "//primitive[@id='p']",
+        ),
+        (
+            "crm -w resource stop a",
+            "//primitive[@id='a']//nvpair[@value='Stopped']",
+        ),
+        ("crm node standby n1", "//node//nvpair[@name='standby']"),
+        ("crm_resource -r a -p fake -v 1", "//nvpair[@name='fake']"),
+        (
+            "crm_resource -r g --ban -N n1",
+            "//rsc_location[@id='cli-ban-g-on-n1']",
+        ),
+        (
+            "crm_resource -r g --clear",
+            "//constraints[not(rsc_location[@rsc='g'])]",
+        ),
+        (
+            "crm_attribute -n batch-limit -v 3",
+            "//crm_config//nvpair[@name='batch-limit']",
+        ),
+        (
+            "crm_attribute -N n1 -l reboot -n x -v 1",
+            "//status//nvpair[@name='x']",
+        ),
+        (
+            "attrd_updater -N n1 -n y -U 1",
+            "//status//nvpair[@name='y']",
+        ),
+        (
+            "crm_ticket -t site -r -f",
+            "//ticket_state[@granted='false']",
+        ),
+        ("cibadmin -D -X '<tags/>'", "//configuration[not(tags)]"),
+    ] {
+        shell.good(&format!("CIB_file=shadow.test {command}"));
+        shell.good(&format!(
+            "CIB_shadow=test CIB_shadow_dir=. cibadmin -Q -A \"{result}\""
+        ));
+    }
+    for command in [
+        "crm_resource --cleanup -r a",
+        "crm_resource --refresh",
+        "crm resource restart c",
+        "crm_node --remove n1 --force",
+        "stonith_admin --confirm n1",
+    ] {
+        let ended = shell.run(&format!("CIB_file=shadow.test {command}"));
+        assert_ne!(ended.code, 0, "{command}: {ended:?}");
+    }
+    for (variable, what) in [
+        ("CIB_file=missing.xml", "cannot read missing.xml"),
+        ("CIB_file=", "empty"),
+        ("CIB_file=../cluster.crm", "cannot read"),
+        ("CIB_shadow=missing CIB_shadow_dir=.", "shadow.missing"),
+        ("CIB_port=1234", "remote administration"),
+    ] {
+        shell.fails(&format!("{variable} crm_standby -N n1 -v on"), 105, what);
+        shell.fails(&format!("{variable} crm resource stop a"), 1, what);
+    }
+    shell.fails(
+        "CIB_file=<(cibadmin -Q) crm_standby -N n1 -v on",
+        1,
+        "not a regular file",
+    );
+    assert_eq!(cluster(), before);
+}
+
+#[test]
+fn crm_mon_reads_a_dump_as_it_reads_the_cluster() {
+    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let Some(node) = configured(root.path()) else {
+        return;
+    };
+    let shell = Shell::on(&node);
+    let lines = "crm_mon -1 -r --output-as=xml | grep -E '<(resource|node|current_dc|ticket) ' | sed 's/ pending=\"Monitoring\"//'";
+    let live = shell.good(lines);
+    assert!(live.contains("role=\"Started\""), "{live}");
+    // As `crm_mon_no_validation` of the resource agents calls it.
+    let pipe = "CIB_file=<(cibadmin -Q | sed 's/validate-with=\"[^\"]*\"/validate-with=\"none\"/')";
+    assert_eq!(shell.good(&format!("{pipe} {lines}")), live);
+    let renamed = "cibadmin -Q | sed 's/\"n1\"/\"n9\"/g' | CIB_file=/proc/self/fd/0 crm_mon -1";
+    assert!(shell.good(renamed).contains("Started n9"));
+}
