@@ -66,7 +66,7 @@ fn a_nodes_addresses_change_one_after_the_other_and_all_at_once_after_a_drain() 
     };
     let old = nodes[2].addresses.clone();
     for link in 0..2 {
-        let up = [link, 1 - link].map(|link| format!("Link {link} to n3 is up."));
+        let up = [link, 1 - link].map(|link| format!("Link {} to n3 is up.", link + 1));
         let before = up.each_ref().map(|up| nodes[0].log().matches(up).count());
         change(&old[link], &fresh[link]);
         nodes[2].signal("-HUP");
