@@ -124,6 +124,33 @@ mod tests {
             .collect()
     }
 
+    /// The `options` tests of `quorate-core` verify the rest of the table.
+    #[test]
+    fn the_parameters_of_monitors_do_what_the_table_of_options_says() {
+        use quorate_model::options::{Effect, FENCING_PARAMETERS};
+        let plan = |given: &[(&str, &str)]| {
+            let call = quorate_core::event::AgentCall {
+                agent: "fence_apc".to_owned(),
+                action: "monitor".to_owned(),
+                parameters: parameters(given),
+                ..Default::default()
+            };
+            crate::stonith::plan(&crate::Surroundings::default(), &call, None)
+        };
+        for option in FENCING_PARAMETERS
+            .iter()
+            .filter(|it| it.name.starts_with("pcmk_monitor_"))
+        {
+            let has_effect = plan(&[(option.name, "7")]) != plan(&[]);
+            assert_eq!(
+                has_effect,
+                option.effect == Effect::Applied,
+                "{}",
+                option.name
+            );
+        }
+    }
+
     #[test]
     fn map_and_list() {
         let given = parameters(&[

@@ -1,8 +1,15 @@
-//! The names that configurations may use: cluster options, meta attributes, attributes of operations.
+//! The table of options: every cluster option, meta attribute, operation attribute and fence device parameter, with its effect.
+//!
+//! `check` warns from it and `docs/reference/options.md` is generated from it. The `options` tests of `quorate-core` run a
+//! cluster with and without each option to verify what the table claims.
 
 mod cluster;
+mod fencing;
+mod resources;
 
 pub use cluster::CLUSTER;
+pub use fencing::FENCING_PARAMETERS;
+pub use resources::{ALERT, META, OPERATION};
 
 use crate::metadata::is_true;
 use crate::times;
@@ -39,9 +46,49 @@ pub struct KnownOption {
     pub default: &'static str,
     /// One line about it.
     pub about: &'static str,
+    /// What setting it does.
+    pub effect: Effect,
+    /// Where it must be set to have that effect.
+    pub scope: Scope,
 }
 
-const fn option(
+/// What setting an option does. The texts say what to use instead.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Effect {
+    /// It changes what the cluster does.
+    Applied,
+    /// These values are applied; `check` warns about the others.
+    Only(&'static [&'static str], &'static str),
+    /// Free text for the reader.
+    Label,
+    /// Nothing; `check` warns.
+    Ignored(&'static str),
+    /// Nothing: Pacemaker wrote it as a record of its own state. `check` adds a note.
+    Record(&'static str),
+    /// It needs a feature that Quorate lacks; `check` reports an error.
+    Refused(&'static str),
+}
+
+/// Where an option must be set.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    /// Wherever its table applies.
+    Anywhere,
+    /// On a clone.
+    Clones,
+    /// On an operation, not in `op_defaults`.
+    OneOperation,
+}
+
+/// What replaces Pacemaker's remote and guest nodes.
+const REMOTE: &str =
+    "Pacemaker Remote is not supported; make the machine a member with `quorate join --no-vote`";
+
+/// What replaces limits on parallel fencing.
+const STAGGER: &str =
+    "lost nodes are always fenced in parallel; stagger them with `pcmk_delay_base=\"n1:0s;n2:5s\"`";
+
+const fn applied(
     name: &'static str,
     kind: OptionKind,
     default: &'static str,
@@ -52,239 +99,57 @@ const fn option(
         kind,
         default,
         about,
+        effect: Effect::Applied,
+        scope: Scope::Anywhere,
+    }
+}
+
+const fn ignored(
+    name: &'static str,
+    kind: OptionKind,
+    default: &'static str,
+    instead: &'static str,
+) -> KnownOption {
+    applied(name, kind, default, "has no effect").with(Effect::Ignored(instead))
+}
+
+const fn record(
+    name: &'static str,
+    kind: OptionKind,
+    default: &'static str,
+    instead: &'static str,
+) -> KnownOption {
+    ignored(name, kind, default, instead).with(Effect::Record(instead))
+}
+
+const fn refused(
+    name: &'static str,
+    kind: OptionKind,
+    default: &'static str,
+    instead: &'static str,
+) -> KnownOption {
+    applied(name, kind, default, "is not supported").with(Effect::Refused(instead))
+}
+
+const fn label(name: &'static str) -> KnownOption {
+    applied(name, Text, "", "free text").with(Effect::Label)
+}
+
+impl KnownOption {
+    const fn with(self, effect: Effect) -> Self {
+        Self { effect, ..self }
+    }
+
+    const fn only(self, values: &'static [&'static str], instead: &'static str) -> Self {
+        self.with(Effect::Only(values, instead))
+    }
+
+    const fn on(self, scope: Scope) -> Self {
+        Self { scope, ..self }
     }
 }
 
 use OptionKind::{Boolean, Choice, Integer, Percent, Score, Text, Time, TimeOrMinusOne};
-
-/// Meta attributes of resources of any kind.
-pub const META: &[KnownOption] = &[
-    option(
-        "target-role",
-        Choice(&[
-            "Started",
-            "Stopped",
-            "Master",
-            "Slave",
-            "Promoted",
-            "Unpromoted",
-        ]),
-        "Started",
-        "the state to keep",
-    ),
-    option(
-        "is-managed",
-        Boolean,
-        "true",
-        "the cluster may start and stop it",
-    ),
-    option(
-        "maintenance",
-        Boolean,
-        "false",
-        "leave it alone, monitors included",
-    ),
-    option(
-        "resource-stickiness",
-        Score,
-        "0",
-        "how much it prefers to stay",
-    ),
-    option("priority", Score, "0", "who runs when not all can"),
-    option(
-        "critical",
-        Boolean,
-        "true",
-        "its failure moves what it is tied to",
-    ),
-    option(
-        "requires",
-        Choice(&["nothing", "quorum", "fencing", "unfencing"]),
-        "fencing",
-        "what must be true before it starts",
-    ),
-    option(
-        "migration-threshold",
-        Score,
-        "INFINITY",
-        "failures after which it leaves the node",
-    ),
-    option(
-        "failure-timeout",
-        Time,
-        "0",
-        "time after which failures are forgotten",
-    ),
-    option(
-        "multiple-active",
-        Choice(&["block", "stop_only", "stop_start", "stop_unexpected"]),
-        "stop_start",
-        "what to do when it runs twice",
-    ),
-    option(
-        "allow-migrate",
-        Boolean,
-        "false",
-        "it can move without stopping",
-    ),
-    option(
-        "allow-unhealthy-nodes",
-        Boolean,
-        "false",
-        "node health does not matter",
-    ),
-    option(
-        "container-attribute-target",
-        Text,
-        "",
-        "where attributes of a bundle go",
-    ),
-    option("remote-node", Text, "", "the guest node it is"),
-    option("remote-port", Integer, "3121", "the guest's port"),
-    option("remote-addr", Text, "", "the guest's address"),
-    option(
-        "remote-connect-timeout",
-        Time,
-        "60s",
-        "how long to wait for the guest",
-    ),
-    option(
-        "remote-allow-migrate",
-        Boolean,
-        "true",
-        "the guest may migrate",
-    ),
-    option("container", Text, "", "the container it runs in"),
-    option("clone-max", Integer, "", "instances in all"),
-    option("clone-node-max", Integer, "1", "instances on a node"),
-    option(
-        "clone-min",
-        Integer,
-        "0",
-        "instances before anything that depends on it starts",
-    ),
-    option(
-        "notify",
-        Boolean,
-        "false",
-        "tell the instances about each other",
-    ),
-    option("globally-unique", Boolean, "false", "the instances differ"),
-    option(
-        "ordered",
-        Boolean,
-        "false",
-        "start instances one after the other",
-    ),
-    option(
-        "interleave",
-        Boolean,
-        "false",
-        "depend on the instance of the same node only",
-    ),
-    option("promotable", Boolean, "false", "instances can be promoted"),
-    option("promoted-max", Integer, "1", "promoted instances in all"),
-    option(
-        "promoted-node-max",
-        Integer,
-        "1",
-        "promoted instances on a node",
-    ),
-    option("master-max", Integer, "1", "old name of promoted-max"),
-    option(
-        "master-node-max",
-        Integer,
-        "1",
-        "old name of promoted-node-max",
-    ),
-    option(
-        "provides",
-        Choice(&["unfencing"]),
-        "",
-        "what a fence device gives",
-    ),
-    option("description", Text, "", "free text"),
-    option(
-        "resource-discovery-enabled",
-        Boolean,
-        "true",
-        "look for it on the node",
-    ),
-    option("isolation", Text, "", "obsolete"),
-    option("collocated", Boolean, "true", "obsolete, of groups"),
-];
-
-/// Attributes of operations.
-pub const OPERATION: &[KnownOption] = &[
-    option("name", Text, "", "the action"),
-    option("interval", Time, "0", "how often; 0 is once"),
-    option("timeout", Time, "20s", "how long it may take"),
-    option(
-        "on-fail",
-        Choice(&[
-            "ignore",
-            "block",
-            "stop",
-            "restart",
-            "standby",
-            "fence",
-            "restart-container",
-            "demote",
-        ]),
-        "restart",
-        "what a failure leads to",
-    ),
-    option("enabled", Boolean, "true", "it runs"),
-    option("record-pending", Boolean, "true", "its begin is recorded"),
-    option(
-        "role",
-        Choice(&[
-            "Started",
-            "Stopped",
-            "Master",
-            "Slave",
-            "Promoted",
-            "Unpromoted",
-        ]),
-        "",
-        "in which role it runs",
-    ),
-    option("start-delay", Time, "0", "wait before the first run"),
-    option("interval-origin", Text, "", "when the interval begins"),
-    option(
-        "requires",
-        Choice(&["nothing", "quorum", "fencing", "unfencing"]),
-        "",
-        "obsolete here",
-    ),
-    option("description", Text, "", "free text"),
-];
-
-/// Parameters that every fence device takes beside its own.
-pub const FENCING_PARAMETERS: &[KnownOption] = &[
-    option("pcmk_host_list", Text, "", "nodes it fences"),
-    option("pcmk_host_map", Text, "", "nodes and their ports"),
-    option(
-        "pcmk_host_check",
-        Choice(&["static-list", "dynamic-list", "status", "none"]),
-        "",
-        "how its nodes are found",
-    ),
-    option(
-        "pcmk_host_argument",
-        Text,
-        "port",
-        "the parameter that carries the node",
-    ),
-    option("pcmk_delay_max", Time, "0s", "longest random delay"),
-    option("pcmk_delay_base", Text, "0s", "delay before it begins"),
-    option("pcmk_action_limit", Integer, "1", "actions at once"),
-    option("pcmk_on_action_limit", Integer, "1", "actions at once"),
-    option("priority", Integer, "0", "which device is tried first"),
-    option("provides", Text, "", "what it gives"),
-    option("stonith-timeout", Time, "60s", "how long it may take"),
-    option("fencing-timeout", Time, "60s", "how long it may take"),
-];
 
 /// Options with two names: old and new.
 pub const RENAMED: &[(&str, &str)] = &[

@@ -5,6 +5,7 @@ mod dampening;
 mod disks;
 mod limits;
 mod notifications;
+mod options;
 mod overlap;
 mod promotion;
 
@@ -52,6 +53,7 @@ struct Cluster {
     trace: Vec<String>,
     replies: VecDeque<Response>,
     next_client: u64,
+    agents: options::Agents,
     dead_bmcs: BTreeSet<String>,
     /// How long a write takes.
     disk_ms: u64,
@@ -96,6 +98,7 @@ impl Cluster {
             trace: Vec::new(),
             replies: VecDeque::new(),
             next_client: 1,
+            agents: options::Agents::default(),
             dead_bmcs: BTreeSet::new(),
             disk_ms: 1,
             hung_disks: BTreeSet::new(),
@@ -337,6 +340,9 @@ impl Cluster {
     fn perform(&mut self, name: &str, call: &AgentCall) -> i32 {
         if call.action != "monitor" || call.interval_ms == 0 {
             self.say(&format!("{} {} {name}", call.resource, call.action));
+        }
+        if self.agents.fails(self.now, name, call) {
+            return 1;
         }
         if call.class == "stonith" {
             return self.switch(call);

@@ -83,6 +83,7 @@ codes! {
     UnknownMeta, "unknown-meta", Warning, "No such meta attribute is known; it would be stored and ignored.";
     MetaUnderParams, "meta-under-params", Warning, "A clone or group has a meta attribute such as clone-max under params, where it has no effect. check --fix moves it under meta.";
     UnknownOpAttribute, "unknown-op-attribute", Warning, "No such attribute of an operation is known. It is passed to the agent as a parameter of the operation.";
+    NoEffect, "no-effect", Warning, "The option is accepted and stored, but Quorate does not act on it, or not where it is set. The finding says what to use instead. docs/reference/options.md lists every option and its effect.";
     BadValue, "bad-value", Error, "The value is not of the kind that the option takes.";
     ValueCase, "value-case", Warning, "The cluster recognizes this value only in lower case. Values in a file are converted when the file is read; values in a command are not.";
     StraySpace, "stray-space", Note, "The value begins or ends with white space, which agents pass on as it is.";

@@ -99,6 +99,7 @@ impl Code {
             Code::UnknownOpAttribute => {
                 Statements("primitive a Dummy op monitor interval=10s timout=20s\n")
             }
+            Code::NoEffect => Statements("property default-resource-stickiness=100\n"),
             Code::BadValue => Statements("property batch-limit=many\n"),
             Code::StraySpace => Statements("primitive a Dummy params state=\"/run/a \"\n"),
             Code::RenamedOption => Statements(

@@ -6,6 +6,7 @@ mod agents;
 mod brokers;
 mod consequence;
 mod dependencies;
+mod effects;
 mod facts;
 mod forecast;
 mod galera;
@@ -27,8 +28,8 @@ pub use facts::{
     Account, AgentFact, AppArmorProfile, Facts, HostFacts, Member, PROGRAMS, Questions, questions,
 };
 pub(crate) use operations::default_timeout_ms;
-pub use view::agent_name;
 pub(crate) use view::{View, views};
+pub use view::{agent_name, is_promotable};
 
 use crate::cib::{Cib, Configuration};
 use crate::crm::{Document, Spans};
@@ -123,6 +124,7 @@ fn lint_at(
     linter.nodes();
     linter.values();
     linter.options();
+    linter.effects();
     linter.settings();
     linter.patterns();
     linter.protection();

@@ -134,11 +134,9 @@ impl Linter<'_> {
             .resource_defaults
             .iter()
             .flat_map(|set| &set.pairs);
-        let old = self.cluster_option("default-resource-stickiness").is_some();
-        if old
-            || defaults
-                .clone()
-                .any(|pair| pair.name == "resource-stickiness")
+        if defaults
+            .clone()
+            .any(|pair| pair.name == "resource-stickiness")
         {
             return;
         }

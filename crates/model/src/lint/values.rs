@@ -5,7 +5,7 @@ use super::view::{View, pairs};
 use crate::cib::{AttributeSet, CloneChild, Operation, Pair, Resource, SetKind};
 use crate::crm::{MASK, is_in_secret, is_path, is_secret};
 use crate::diag::{Code, Diagnostic, Severity, Span, nearest};
-use crate::options::{self, KnownOption};
+use crate::options::{self, Effect, KnownOption};
 
 impl Linter<'_> {
     pub(super) fn values(&mut self) {
@@ -367,6 +367,26 @@ impl Linter<'_> {
                 );
             }
         }
+        for pair in pairs(&operation.sets, SetKind::Meta) {
+            if !pair.name.is_empty() && options::find(options::OPERATION, &pair.name).is_none() {
+                let span = pair.id.as_deref().and_then(|id| self.spans.get(id, ""));
+                let names = options::OPERATION.iter().map(|option| option.name);
+                let what = "attribute of operations";
+                self.unknown_name(
+                    Code::UnknownOpAttribute,
+                    what,
+                    &pair.name,
+                    names,
+                    span,
+                    owner,
+                );
+            }
+        }
+        // The rule `no-effect` reports these.
+        let is_ignored = |name: &str| {
+            options::find(options::OPERATION, name)
+                .is_some_and(|it| matches!(it.effect, Effect::Ignored(_)))
+        };
         for set in operation
             .sets
             .iter()
@@ -375,7 +395,7 @@ impl Linter<'_> {
             for pair in set
                 .pairs
                 .iter()
-                .filter(|pair| pair.name != "OCF_CHECK_LEVEL")
+                .filter(|pair| pair.name != "OCF_CHECK_LEVEL" && !is_ignored(&pair.name))
             {
                 let names: Vec<&str> = options::OPERATION
                     .iter()

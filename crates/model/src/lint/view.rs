@@ -75,7 +75,7 @@ pub(crate) fn views(configuration: &Configuration) -> Vec<View<'_>> {
 }
 
 /// The clone's instances can be promoted.
-pub(super) fn is_promotable(clone: &CloneResource) -> bool {
+pub fn is_promotable(clone: &CloneResource) -> bool {
     let mut pairs = pairs(&clone.sets, SetKind::Meta);
     let is_said = pairs.any(|pair| {
         pair.name == "promotable" && pair.value.as_deref().and_then(is_true) == Some(true)

@@ -1,289 +1,104 @@
 //! The options of the cluster as a whole.
 
 use super::OptionKind::{Boolean, Choice, Integer, Percent, Score, Text, Time, TimeOrMinusOne};
-use super::{KnownOption, option};
+use super::{KnownOption, OptionKind, applied, ignored, record};
 
-/// Cluster options: Pacemaker's and this project's own.
+const FENCING_ACTIONS: OptionKind = Choice(&["reboot", "off", "poweroff"]);
+const REACTIONS: OptionKind = Choice(&["stop", "panic"]);
+
+const WATCHDOG: &str =
+    "set `watchdog` and `watchdog_s` in node.toml on every server; the wait is derived from them";
+const REACTION: &str = "remove it: a fenced node that still runs stops its resources and takes none until it is rebooted";
+const JOIN: &str =
+    "remove it: Quorate has no join phase; `dc-deadtime` limits the wait for nodes at startup";
+const INPUTS: &str = "use `quorate history` for past decisions, and `cibadmin --query` to save an input for `quorate simulate`";
+const DELAY: &str = "to let attribute changes settle, use `attrd_updater --delay` or the agent's `dampen` parameter";
+const ALERT: &str = "use `alert NAME /path/to/program to RECIPIENT`";
+
+/// Cluster options: Pacemaker's, including those it has dropped, and Quorate's own.
+#[rustfmt::skip]
 pub const CLUSTER: &[KnownOption] = &[
-    option(
-        "detection-time",
-        Time,
-        "1s",
-        "silence after which a node counts as lost",
-    ),
-    option(
-        "fence-delay",
-        Time,
-        "1s",
-        "wait of the weaker side of a pair before it fences",
-    ),
-    option("stonith-enabled", Boolean, "true", "fence failed nodes"),
-    option("fencing-enabled", Boolean, "true", "fence failed nodes"),
-    option(
-        "stonith-action",
-        Choice(&["reboot", "off", "poweroff"]),
-        "reboot",
-        "what fencing does",
-    ),
-    option(
-        "fencing-action",
-        Choice(&["reboot", "off", "poweroff"]),
-        "reboot",
-        "what fencing does",
-    ),
-    option("stonith-timeout", Time, "60s", "how long fencing may take"),
-    option("fencing-timeout", Time, "60s", "how long fencing may take"),
-    option(
-        "stonith-max-attempts",
-        Score,
-        "10",
-        "failures after which a target is not fenced again by itself",
-    ),
-    option(
-        "fencing-max-attempts",
-        Score,
-        "10",
-        "failures after which a target is not fenced again by itself",
-    ),
-    option(
-        "stonith-watchdog-timeout",
-        TimeOrMinusOne,
-        "0",
-        "time after which a watchdog has reset a lost node",
-    ),
-    option(
-        "fencing-watchdog-timeout",
-        TimeOrMinusOne,
-        "0",
-        "time after which a watchdog has reset a lost node",
-    ),
-    option(
-        "concurrent-fencing",
-        Boolean,
-        "true",
-        "fence several nodes at once",
-    ),
-    option(
-        "startup-fencing",
-        Boolean,
-        "true",
-        "fence nodes that were never seen",
-    ),
-    option(
-        "priority-fencing-delay",
-        Time,
-        "0",
-        "head start of the side with the more important resources",
-    ),
-    option(
-        "fence-reaction",
-        Choice(&["stop", "panic"]),
-        "stop",
-        "what a node does that learns it was fenced",
-    ),
-    option(
-        "fencing-reaction",
-        Choice(&["stop", "panic"]),
-        "stop",
-        "what a node does that learns it was fenced",
-    ),
-    option(
-        "no-quorum-policy",
-        Choice(&["stop", "freeze", "ignore", "demote", "fence", "suicide"]),
-        "stop",
-        "what a part without quorum does",
-    ),
-    option(
-        "symmetric-cluster",
-        Boolean,
-        "true",
-        "resources may run anywhere unless a constraint forbids it",
-    ),
-    option(
-        "maintenance-mode",
-        Boolean,
-        "false",
-        "leave all resources alone",
-    ),
-    option(
-        "start-failure-is-fatal",
-        Boolean,
-        "true",
-        "a failed start bans the node",
-    ),
-    option(
-        "enable-startup-probes",
-        Boolean,
-        "true",
-        "look for running resources when a node joins",
-    ),
-    option(
-        "shutdown-lock",
-        Boolean,
-        "false",
-        "a node shut down cleanly keeps its resources",
-    ),
-    option(
-        "shutdown-lock-limit",
-        Time,
-        "0",
-        "for how long it keeps them",
-    ),
-    option(
-        "batch-limit",
-        Integer,
-        "0",
-        "actions at once in the cluster",
-    ),
-    option(
-        "migration-limit",
-        Integer,
-        "-1",
-        "migrations at once on a node",
-    ),
-    option(
-        "node-action-limit",
-        Integer,
-        "0",
-        "actions at once on a node",
-    ),
-    option(
-        "load-threshold",
-        Percent,
-        "80%",
-        "load above which fewer actions run",
-    ),
-    option(
-        "cluster-delay",
-        Time,
-        "60s",
-        "longest round trip of an action's messages",
-    ),
-    option("dc-deadtime", Time, "20s", "wait for other nodes at start"),
-    option(
-        "cluster-ipc-limit",
-        Integer,
-        "500",
-        "messages that may wait for a client",
-    ),
-    option(
-        "cluster-recheck-interval",
-        Time,
-        "15min",
-        "how often time-dependent rules are looked at",
-    ),
-    option("election-timeout", Time, "2min", "advanced"),
-    option("shutdown-escalation", Time, "20min", "advanced"),
-    option("join-integration-timeout", Time, "3min", "advanced"),
-    option("join-finalization-timeout", Time, "30min", "advanced"),
-    option("transition-delay", Time, "0s", "advanced"),
-    option(
-        "node-pending-timeout",
-        Time,
-        "0",
-        "how long a node may stay pending before it is fenced",
-    ),
-    option("stop-all-resources", Boolean, "false", "stop everything"),
-    option(
-        "stop-orphan-resources",
-        Boolean,
-        "true",
-        "stop resources that were removed",
-    ),
-    option(
-        "stop-removed-resources",
-        Boolean,
-        "true",
-        "stop resources that were removed",
-    ),
-    option(
-        "stop-orphan-actions",
-        Boolean,
-        "true",
-        "cancel operations that were removed",
-    ),
-    option(
-        "cancel-removed-actions",
-        Boolean,
-        "true",
-        "cancel operations that were removed",
-    ),
-    option("remove-after-stop", Boolean, "false", "advanced"),
-    option(
-        "pe-error-series-max",
-        Integer,
-        "-1",
-        "inputs with errors to keep",
-    ),
-    option(
-        "pe-warn-series-max",
-        Integer,
-        "5000",
-        "inputs with warnings to keep",
-    ),
-    option("pe-input-series-max", Integer, "4000", "inputs to keep"),
-    option(
-        "placement-strategy",
-        Choice(&["default", "utilization", "minimal", "balanced"]),
-        "default",
-        "how load decides placement",
-    ),
-    option(
-        "node-health-strategy",
-        Choice(&[
-            "none",
-            "migrate-on-red",
-            "only-green",
-            "progressive",
-            "custom",
-        ]),
-        "none",
-        "how health attributes decide placement",
-    ),
-    option("node-health-base", Score, "0", "health score to begin with"),
-    option("node-health-green", Score, "0", "what green adds"),
-    option("node-health-yellow", Score, "0", "what yellow adds"),
-    option("node-health-red", Score, "-INFINITY", "what red adds"),
-    option("enable-acl", Boolean, "false", "enforce access roles"),
-    option("cluster-name", Text, "", "the cluster's name"),
-    option(
-        "cluster-infrastructure",
-        Text,
-        "",
-        "written by the cluster itself",
-    ),
-    option("dc-version", Text, "", "written by the cluster itself"),
-    option(
-        "have-watchdog",
-        Boolean,
-        "false",
-        "written by the cluster itself",
-    ),
-    option(
-        "last-lrm-refresh",
-        Text,
-        "",
-        "written by the cluster itself",
-    ),
-    option("expected-quorum-votes", Integer, "", "obsolete"),
-    option(
-        "default-resource-stickiness",
-        Score,
-        "0",
-        "obsolete: rsc_defaults resource-stickiness",
-    ),
-    option(
-        "is-managed-default",
-        Boolean,
-        "true",
-        "obsolete: rsc_defaults is-managed",
-    ),
-    option(
-        "default-action-timeout",
-        Time,
-        "20s",
-        "obsolete: op_defaults timeout",
-    ),
-    option("notification-agent", Text, "", "obsolete: alert"),
-    option("notification-recipient", Text, "", "obsolete: alert"),
+    // Membership and quorum.
+    applied("detection-time", Time, "1s", "silence after which a node counts as lost"),
+    applied("dc-deadtime", Time, "20s", "how long to wait for other nodes at startup"),
+    applied("no-quorum-policy", Choice(&["stop", "freeze", "ignore", "demote", "fence", "suicide"]), "stop", "what a partition without quorum does")
+        .only(&["stop", "freeze", "ignore", "demote"], "use `stop`, which is what happens; the partition with quorum fences the other one"),
+    applied("cluster-name", Text, "", "the value of `#cluster-name` in rules"),
+    ignored("node-pending-timeout", Time, "0", "use `detection-time` and `dc-deadtime`: a node is either online or lost, never pending"),
+    ignored("cluster-delay", Time, "60s", "use `detection-time` for slow networks and `timeout` for slow operations"),
+    ignored("election-timeout", Time, "2min", "use `detection-time`, from which the election timers are derived"),
+    ignored("join-integration-timeout", Time, "3min", JOIN),
+    ignored("join-finalization-timeout", Time, "30min", JOIN),
+    ignored("crmd-integration-timeout", Text, "", JOIN),
+    ignored("crmd-finalization-timeout", Text, "", JOIN),
+    ignored("shutdown-escalation", Time, "20min", "set `drain_s` in node.toml"),
+    ignored("expected-quorum-votes", Integer, "", "remove it: votes follow the membership (`quorate join`, `quorate remove`)"),
+
+    // Fencing.
+    applied("stonith-enabled", Boolean, "true", "fence failed nodes"),
+    applied("fencing-enabled", Boolean, "true", "newer name of `stonith-enabled`"),
+    applied("stonith-action", FENCING_ACTIONS, "reboot", "whether a fenced node is powered on again"),
+    applied("fencing-action", FENCING_ACTIONS, "reboot", "newer name of `stonith-action`"),
+    applied("stonith-timeout", Time, "60s", "how long one call of a fence device may take"),
+    applied("fencing-timeout", Time, "60s", "newer name of `stonith-timeout`"),
+    applied("stonith-max-attempts", Score, "10", "failed attempts after which fencing is retried only every `cluster-recheck-interval`"),
+    applied("fencing-max-attempts", Score, "10", "newer name of `stonith-max-attempts`"),
+    applied("fence-delay", Time, "1s", "in a two-node cluster, how long the node with the lower priority waits before it fences"),
+    applied("priority-fencing-delay", Time, "0", "head start of the node with the more important resources"),
+    applied("startup-fencing", Boolean, "true", "fence nodes that have never been seen"),
+    applied("have-watchdog", Boolean, "false", "start resources without a fence device; Quorate sets it when every server has a watchdog"),
+    ignored("concurrent-fencing", Boolean, "true", super::STAGGER),
+    ignored("stonith-watchdog-timeout", TimeOrMinusOne, "0", WATCHDOG),
+    ignored("fencing-watchdog-timeout", TimeOrMinusOne, "0", WATCHDOG),
+    ignored("fence-reaction", REACTIONS, "stop", REACTION),
+    ignored("fencing-reaction", REACTIONS, "stop", REACTION),
+    ignored("fence-remote-without-quorum", Text, "false", super::REMOTE),
+
+    // Resources.
+    applied("symmetric-cluster", Boolean, "true", "resources may run anywhere unless a constraint forbids it"),
+    applied("maintenance-mode", Boolean, "false", "do not start, stop or monitor any resource"),
+    applied("stop-all-resources", Boolean, "false", "stop every resource"),
+    applied("start-failure-is-fatal", Boolean, "true", "a failed start bans the resource from the node"),
+    applied("enable-startup-probes", Boolean, "true", "probe for running resources when a node joins"),
+    applied("shutdown-lock", Boolean, "false", "the resources of a cleanly shut down node stay stopped until it returns"),
+    applied("shutdown-lock-limit", Time, "0", "how long `shutdown-lock` holds; 0 is no limit"),
+    applied("stop-orphan-resources", Boolean, "true", "stop resources that were removed from the configuration"),
+    applied("stop-removed-resources", Boolean, "true", "newer name of `stop-orphan-resources`"),
+    applied("stop-orphan-actions", Boolean, "true", "cancel recurring operations that were removed from the configuration"),
+    applied("cancel-removed-actions", Boolean, "true", "newer name of `stop-orphan-actions`"),
+    applied("remove-after-stop", Boolean, "false", "delete a resource's history on a node after it stops there"),
+    applied("cluster-recheck-interval", Time, "15min", "how often `date_spec` rules are evaluated and failed fencing is retried"),
+    ignored("default-resource-stickiness", Score, "0", "use `rsc_defaults resource-stickiness=...`"),
+    ignored("default-migration-threshold", Text, "", "use `rsc_defaults migration-threshold=...`"),
+    ignored("default-resource-failure-stickiness", Text, "", "use `rsc_defaults migration-threshold=...`"),
+    ignored("is-managed-default", Boolean, "true", "use `rsc_defaults is-managed=...`"),
+    ignored("default-action-timeout", Time, "20s", "use `op_defaults timeout=...`"),
+
+    // Placement.
+    applied("placement-strategy", Choice(&["default", "utilization", "minimal", "balanced"]), "default", "how utilization decides placement"),
+    applied("node-health-strategy", Choice(&["none", "migrate-on-red", "only-green", "progressive", "custom"]), "none", "how `#health` attributes decide placement"),
+    applied("node-health-base", Score, "0", "initial health score of a node (`progressive`)"),
+    applied("node-health-green", Score, "0", "score of a green health attribute (`progressive`)"),
+    applied("node-health-yellow", Score, "0", "score of a yellow health attribute (`progressive`)"),
+    applied("node-health-red", Score, "-INFINITY", "score of a red health attribute (`progressive`)"),
+
+    // Load.
+    applied("batch-limit", Integer, "0", "actions that run at once in the cluster; 0 is no limit"),
+    applied("node-action-limit", Integer, "0", "operations that run at once on a node; 0 is twice its cores"),
+    applied("load-threshold", Percent, "80%", "system load above which a node runs fewer operations at once"),
+    ignored("migration-limit", Integer, "-1", "use `node-action-limit` or `batch-limit`, or an order with `kind=Serialize`"),
+    ignored("transition-delay", Time, "0s", DELAY),
+    ignored("crmd-transition-delay", Text, "", DELAY),
+    ignored("cluster-ipc-limit", Integer, "500", "remove it: Quorate is one daemon and has no such queue"),
+
+    // Administration.
+    ignored("enable-acl", Boolean, "false", "ACLs are not enforced; give each operator a role with `quorate client add NAME --role ROLE`"),
+    ignored("pe-error-series-max", Integer, "-1", INPUTS),
+    ignored("pe-warn-series-max", Integer, "5000", INPUTS),
+    ignored("pe-input-series-max", Integer, "4000", INPUTS),
+    ignored("notification-agent", Text, "", ALERT),
+    ignored("notification-recipient", Text, "", ALERT),
+    record("cluster-infrastructure", Text, "", "remove it: Quorate has its own membership layer"),
+    record("dc-version", Text, "", "remove it; `quorate version` shows the versions"),
+    record("last-lrm-refresh", Text, "", "remove it; `quorate reprobe` probes all resources again"),
 ];
