@@ -11,7 +11,9 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::{Pid, PidfdFlags, Signal, WaitOptions, pidfd_open};
+use rustix::process::{
+    Pid, PidfdFlags, Signal, WaitId, WaitIdOptions, WaitOptions, pidfd_open, waitid,
+};
 
 use crate::bounded::Bounded;
 use crate::processes::{self, ProcessId};
@@ -260,24 +262,39 @@ enum Woken {
     Cancelled,
 }
 
+/// Whether the child has exited. Its status is left for whoever reaps it, who may have done so already.
+fn has_exited(child: Pid) -> bool {
+    let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+    matches!(
+        waitid(WaitId::Pid(child), options),
+        Ok(Some(_)) | Err(rustix::io::Errno::CHILD)
+    )
+}
+
+/// The pidfd ends the wait as soon as the child exits; without one the child is polled.
 fn wait_for_end(
     streams: &mut Streams,
-    pidfd: BorrowedFd<'_>,
+    child: Pid,
+    pidfd: Option<BorrowedFd<'_>>,
     deadline: Instant,
     cancel: Option<BorrowedFd<'_>>,
 ) -> Woken {
     loop {
         streams.write_input();
-        let left = deadline.saturating_duration_since(Instant::now());
+        let mut left = deadline.saturating_duration_since(Instant::now());
+        if pidfd.is_none() {
+            left = left.min(processes::POLL_INTERVAL);
+        }
         let timeout = Timespec {
             tv_sec: i64::try_from(left.as_secs()).unwrap_or(i64::MAX),
             tv_nsec: i64::from(left.subsec_nanos()),
         };
-        let (exited, cancelled, expired) = {
-            let mut fds = vec![PollFd::from_borrowed_fd(pidfd, PollFlags::IN)];
-            if let Some(cancel) = cancel {
-                fds.push(PollFd::from_borrowed_fd(cancel, PollFlags::IN));
-            }
+        let (exited, cancelled) = {
+            let mut fds: Vec<PollFd<'_>> = [cancel, pidfd]
+                .into_iter()
+                .flatten()
+                .map(|fd| PollFd::from_borrowed_fd(fd, PollFlags::IN))
+                .collect();
             if let Some(pipe) = &streams.stdout {
                 fds.push(PollFd::new(pipe, PollFlags::IN));
             }
@@ -287,12 +304,14 @@ fn wait_for_end(
             if let Some(pipe) = &streams.stdin {
                 fds.push(PollFd::new(pipe, PollFlags::OUT));
             }
-            let ready = poll(&mut fds, Some(&timeout));
-            (
-                fds[0].revents().contains(PollFlags::IN),
-                cancel.is_some() && fds[1].revents().contains(PollFlags::IN),
-                ready == Ok(0),
-            )
+            // After an interruption nothing is ready, and the loop waits again.
+            let _ = poll(&mut fds, Some(&timeout));
+            let is_ready = |at: usize| fds[at].revents().contains(PollFlags::IN);
+            let exited = match pidfd {
+                Some(_) => is_ready(usize::from(cancel.is_some())),
+                None => has_exited(child),
+            };
+            (exited, cancel.is_some() && is_ready(0))
         };
         streams.read(4);
         if exited {
@@ -301,7 +320,7 @@ fn wait_for_end(
         if cancelled {
             return Woken::Cancelled;
         }
-        if expired || deadline <= Instant::now() {
+        if deadline <= Instant::now() {
             return Woken::Deadline;
         }
     }
@@ -450,20 +469,20 @@ pub fn execute(
         Err(ended) => return nothing(ended),
     };
     let pid = Pid::from_child(&child);
-    let pidfd = match pidfd_open(pid, PidfdFlags::empty()) {
-        Ok(pidfd) => pidfd,
-        Err(error) => {
-            let _ = rustix::process::kill_process_group(pid, Signal::KILL);
-            return nothing(Ended::Unable(format!("no pidfd for the agent: {error}")));
-        }
-    };
+    let pidfd = pidfd_open(pid, PidfdFlags::empty()).ok();
     if let Some(reaper) = &reaper {
         // It waits for nothing else.
         let _ = reaper.begin.send(pid);
     }
     let mut streams = Streams::new(child, invocation);
     let deadline = began + Duration::from_millis(invocation.timeout_ms);
-    let woken = wait_for_end(&mut streams, pidfd.as_fd(), deadline, cancel);
+    let woken = wait_for_end(
+        &mut streams,
+        pid,
+        pidfd.as_ref().map(AsFd::as_fd),
+        deadline,
+        cancel,
+    );
     let mut unkillable = 0;
     if !matches!(woken, Woken::Exited) {
         unkillable = kill_all(pid, reaping);

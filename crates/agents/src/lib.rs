@@ -9,6 +9,7 @@ pub mod digest;
 pub mod execute;
 pub mod fence_device;
 mod fencing;
+pub mod installed;
 pub mod journal;
 pub mod lsb;
 pub mod metadata;

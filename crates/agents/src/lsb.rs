@@ -41,8 +41,9 @@ pub fn to_ocf(action: &str, code: i32) -> (i32, &'static str) {
             1 => (7, "dead, and its pid file exists"),
             2 => (7, "dead, and its lock file exists"),
             3 => (7, "not running"),
-            4 => (4, "status unknown: insufficient privileges"),
             150 => (5, "not installed"),
+            151 => (4, "insufficient privileges"),
+            // This includes 4. The service may be running, so it must be stopped before it starts elsewhere.
             _ => (1, "status unknown"),
         };
     }

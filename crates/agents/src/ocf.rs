@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use quorate_core::event::AgentCall;
 
 use crate::execute::{Invocation, OUTPUT_BYTES_MAX};
+use crate::installed;
 use crate::surroundings::Surroundings;
 use crate::view;
 
@@ -23,7 +24,7 @@ pub const MOVED: &[(&str, &str, &str)] = &[("rabbitmq-server-ha", "rabbitmq", "h
 pub fn path(surroundings: &Surroundings, provider: Option<&str>, agent: &str) -> PathBuf {
     let of = |provider: &str| {
         let directory = surroundings.ocf_root.join("resource.d");
-        directory.join(provider).join(agent)
+        installed::locate(directory.join(provider).join(agent))
     };
     let provider = provider.unwrap_or("heartbeat");
     let named = of(provider);
@@ -39,6 +40,20 @@ pub fn path(surroundings: &Surroundings, provider: Option<&str>, agent: &str) ->
     other.filter(|other| other.exists()).unwrap_or(named)
 }
 
+/// `OCF_ROOT` for an agent: the tree that has the shared shell functions, preferably the agent's own.
+fn root(surroundings: &Surroundings, provider: Option<&str>, agent: &str) -> PathBuf {
+    let agent = path(surroundings, provider, agent);
+    let rank = |root: &PathBuf| {
+        (
+            !root.join("lib/heartbeat").exists(),
+            !agent.starts_with(root),
+        )
+    };
+    let roots = installed::candidates(&surroundings.ocf_root);
+    let best = roots.into_iter().min_by_key(rank);
+    best.unwrap_or_else(|| surroundings.ocf_root.clone())
+}
+
 /// Variables that stand in every OCF call, `meta-data` included.
 #[must_use]
 pub fn common_environment(
@@ -48,7 +63,10 @@ pub fn common_environment(
 ) -> Vec<(String, String)> {
     let mut variables = surroundings.base_environment();
     let mut set = |name: &str, value: &str| variables.push((name.to_owned(), value.to_owned()));
-    set("OCF_ROOT", &surroundings.ocf_root.to_string_lossy());
+    set(
+        "OCF_ROOT",
+        &root(surroundings, provider, agent).to_string_lossy(),
+    );
     set("OCF_RA_VERSION_MAJOR", "1");
     set("OCF_RA_VERSION_MINOR", "1");
     set("OCF_EXIT_REASON_PREFIX", "ocf-exit-reason:");

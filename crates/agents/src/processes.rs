@@ -7,6 +7,9 @@ use std::{fs, io};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open};
 
+/// How often a short wait checks a process when no pidfd is available (Linux before 5.3, some sandboxes).
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
 /// A process that cannot be mistaken for a later one with the same number.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, minicbor::Encode, minicbor::Decode,
@@ -80,6 +83,10 @@ impl ProcessId {
             .number()
             .map(|pid| pidfd_open(pid, PidfdFlags::empty()))
         else {
+            let began = Instant::now();
+            while self.is_alive() && began.elapsed() < limit {
+                std::thread::sleep(POLL_INTERVAL);
+            }
             return !self.is_alive();
         };
         // Only now is it certain that the descriptor is of the one we mean.

@@ -35,7 +35,7 @@ mod reading;
 const FOUND_RUNS_FROM: u64 = 1 << 63;
 
 /// How often a process is looked at whose exit cannot be awaited.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+const LOOK_AGAIN: Duration = Duration::from_millis(250);
 
 /// The runner could not begin its work.
 #[derive(Debug, thiserror::Error)]
@@ -604,7 +604,7 @@ fn forget(directory: RunDirectory) {
 pub(crate) async fn wait_for_exit(process: ProcessId) {
     while !process.is_gone() {
         if exit_of(process).await.is_err() {
-            // No descriptor is left to wait with.
+            // The kernel has no pidfd, or no descriptor is left to wait with.
             tokio::time::sleep(LOOK_AGAIN).await;
         }
     }

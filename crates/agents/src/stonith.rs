@@ -77,11 +77,11 @@ impl<'a> Kind<'a> {
     /// The program that is run.
     #[must_use]
     pub fn program(self, surroundings: &Surroundings) -> PathBuf {
-        match self {
+        crate::installed::locate(match self {
             Self::FenceAgent(name) => surroundings.fence_agents.join(name),
             Self::External(name) => surroundings.stonith_plugins.join("external").join(name),
             Self::Glue(_) => "/usr/sbin/stonith".into(),
-        }
+        })
     }
 
     /// Whether a device of this kind can be asked for a machine's power state.

@@ -227,7 +227,8 @@ fn apparmor(root: &Path) -> Vec<AppArmorProfile> {
 fn ocf_agents(root: &Path) -> BTreeSet<String> {
     let folders = |path: &Path| std::fs::read_dir(path).into_iter().flatten().flatten();
     let mut names = BTreeSet::new();
-    for provider in folders(&below(root, "/usr/lib/ocf/resource.d")) {
+    let trees = quorate_agents::installed::candidates(Path::new("/usr/lib/ocf/resource.d"));
+    for provider in trees.iter().flat_map(|tree| folders(&below(root, tree))) {
         let provider_name = provider.file_name().to_string_lossy().into_owned();
         names.extend(folders(&provider.path()).filter_map(|agent| {
             let name = agent.file_name().to_string_lossy().into_owned();
