@@ -28,6 +28,7 @@ pub mod demo;
 mod disk;
 mod disk_trouble;
 mod error;
+pub mod example;
 pub mod galera;
 mod host;
 mod interrupt;

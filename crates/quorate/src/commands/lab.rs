@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Subcommand;
-use quorate_lab::{BmcMode, Lab, LabError, LabOptions, Link};
+use quorate_lab::{BmcMode, Lab, LabError, LabOptions, Link, example};
 
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
@@ -106,7 +106,17 @@ pub fn run(args: Args, context: &Context) -> Result {
                 ephemeral: false,
             };
             let lab = Lab::up(&options).map_err(failed)?;
-            status(&lab, context)
+            let servers = example::install(&lab).map_err(failed)?;
+            let exit = status(&lab, context)?;
+            if let Some([first, second]) = servers {
+                context.note(&format!(
+                    "Every host has {}: MariaDB on /dev/shared, served by {} or {}.",
+                    example::FILE,
+                    first.name(),
+                    second.name()
+                ));
+            }
+            Ok(exit)
         }
         Verb::Down => {
             Lab::down(&state, &name).map_err(failed)?;
