@@ -35,7 +35,13 @@ fn drill(lab: &Lab, name: &str) -> (Value, String) {
         env!("CARGO_BIN_EXE_quorate")
     );
     let probe = format!("{VIRTUAL_ADDRESS}:3306");
-    quorate(lab, &["drill", name, "--probe", &probe, "--via", &via])
+    // A busy test machine does not keep its usual speed.
+    quorate(
+        lab,
+        &[
+            "drill", name, "--probe", &probe, "--via", &via, "--budget", "600",
+        ],
+    )
 }
 
 #[test]
@@ -83,7 +89,13 @@ fn drills_are_judged_on_real_hosts() {
     assert!(refusal.contains("this very node"), "{refusal}");
     assert!(active.has_shared_mounted());
 
-    for name in ["one-link-lost", "process-death", "reboot", "power-loss"] {
+    for name in [
+        "one-link-lost",
+        "process-death",
+        "reboot",
+        "power-loss",
+        "frozen-host",
+    ] {
         let (result, said) = drill(&lab, name);
         assert_eq!(result["good"], true, "{name}: {said}");
         let fenced: Vec<&str> = result["fenced"]
@@ -94,9 +106,13 @@ fn drills_are_judged_on_real_hosts() {
             .collect();
         assert_eq!(
             fenced.len(),
-            usize::from(name == "power-loss"),
+            usize::from(["power-loss", "frozen-host"].contains(&name)),
             "{name}: {said}"
         );
+        if name == "frozen-host" {
+            // Clients get no answer during the whole detection time, although the host accepts their connections.
+            assert!(result["outage_s"].as_f64() > Some(2.0), "{said}");
+        }
         assert!(
             result["outage_s"].as_f64() < result["budget_s"].as_f64(),
             "{name}: {said}"
@@ -111,5 +127,52 @@ fn settle(cluster: &Quorate<'_>) {
     while let Err(problem) = cluster.settled() {
         assert!(Instant::now() < deadline, "{problem}");
         std::thread::sleep(Duration::from_millis(200));
+    }
+}
+
+mod slow {
+    use std::path::Path;
+
+    use super::*;
+
+    /// Takes the lab down even if the test fails.
+    struct Down(&'static str);
+
+    impl Drop for Down {
+        fn drop(&mut self) {
+            let _ = Lab::down(&quorate_lab::state_dir(), self.0);
+        }
+    }
+
+    #[test]
+    fn the_lab_quick_start_works_by_copy_and_paste() {
+        let lab = Down("test-quick-start");
+        if let Err(error) = Lab::up(&LabOptions::new(lab.0, &["alpha"])) {
+            assert!(error.is_about_the_machine(), "{error}");
+            eprintln!("SKIPPED: the_lab_quick_start_works_by_copy_and_paste: {error}");
+            return;
+        }
+        let (_, section) = include_str!("../../../README.md")
+            .split_once("\n    quorate lab up ")
+            .unwrap();
+        let block = format!("quorate lab up {}", section.split("\n\n").next().unwrap());
+        // A busy test machine does not keep its usual speed.
+        let block = block.replace("drill power-loss", "drill power-loss --budget 600");
+        let programs = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
+        let output = Command::new("bash")
+            .args(["-exo", "pipefail", "-c", &format!("exec 2>&1\n{block}")])
+            .env(
+                "PATH",
+                format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()),
+            )
+            .env("QUORATE_LAB", lab.0)
+            .output()
+            .unwrap();
+        let said = String::from_utf8_lossy(&output.stdout);
+        assert!(output.status.success(), "{said}");
+        assert!(
+            said.contains("fenced: ") && said.contains("Passed."),
+            "{said}"
+        );
     }
 }

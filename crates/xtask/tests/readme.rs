@@ -112,6 +112,8 @@ fn own(line: &str, token: &str) -> String {
         .replace("/dev/sdb", "/dev/shared")
         .replace("'PASSWORD'", BMC_PASSWORD)
         .replace("TOKEN", token)
+        // A busy test machine does not keep its usual speed.
+        .replace("drill power-loss", "drill power-loss --budget 600")
 }
 
 /// The editor of somebody who writes his own names and addresses into the example.

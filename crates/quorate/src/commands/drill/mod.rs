@@ -1,9 +1,11 @@
-//! `quorate drill NAME`: break something on purpose, watch, and judge against what the timers promise.
+//! `quorate drill NAME`: break something on purpose, watch, and judge the failover against its budget.
 
 mod armed;
+mod budget;
 mod deed;
 mod fault;
 mod outlets;
+mod probe;
 mod resource;
 mod watch;
 
@@ -11,11 +13,12 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use quorate_core::state::ClusterState;
-use quorate_policy::budget::{self, Budget};
 
 use self::armed::Armed;
+use self::budget::{Budget, Forecast};
 use self::deed::{Deed, Facts, Via};
 use self::fault::Drill;
+use self::probe::Probe;
 use self::watch::{Seen, Watch};
 
 pub(super) use self::watch::wait_whole;
@@ -24,6 +27,9 @@ use crate::client::Client;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::view::{self, picture::Picture};
+
+/// A drill gives up after a day, whatever the timeouts allow.
+const WATCH_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -41,6 +47,9 @@ pub struct Args {
     /// How a command gets onto another host; `{node}` stands for its name [default: ssh -o BatchMode=yes {node}].
     #[arg(long, value_name = "COMMAND")]
     via: Option<String>,
+    /// The longest failover that passes [default: the sum of this fault's phases as last measured, plus 50%].
+    #[arg(long, value_name = "SECONDS", value_parser = parse_seconds)]
+    budget: Option<Duration>,
     /// Only say what would be done.
     #[arg(long)]
     show: bool,
@@ -50,6 +59,45 @@ pub struct Args {
     /// How long to wait for that, seconds.
     #[arg(long, default_value_t = 600, value_name = "SECONDS")]
     back_within: u64,
+}
+
+fn parse_seconds(text: &str) -> std::result::Result<Duration, &'static str> {
+    let seconds = text
+        .parse()
+        .ok()
+        .and_then(|it| Duration::try_from_secs_f64(it).ok());
+    seconds.ok_or("expected a number of seconds, such as 10 or 2.5")
+}
+
+/// What a failover is judged against.
+enum Limit {
+    /// The service must not be interrupted.
+    NoOutage,
+    /// The operator's `--budget`.
+    Given(Duration),
+    Phases(Budget),
+    /// The configured timeouts, where a phase is not the cluster's to measure: a host's boot.
+    Timeouts(Duration),
+}
+
+impl Limit {
+    fn allowed(&self) -> Duration {
+        match self {
+            Self::NoOutage => watch::GAP_MAX,
+            Self::Given(allowed) | Self::Timeouts(allowed) => *allowed,
+            Self::Phases(budget) => budget.total(),
+        }
+    }
+
+    fn describe(&self) -> String {
+        let source = match self {
+            Self::NoOutage => "the service must not be interrupted".to_owned(),
+            Self::Given(_) => "--budget".to_owned(),
+            Self::Phases(budget) => budget.sum(),
+            Self::Timeouts(_) => "the configured timeouts".to_owned(),
+        };
+        format!("{:.2} s ({source})", self.allowed().as_secs_f64())
+    }
 }
 
 /// Runs one.
@@ -72,7 +120,18 @@ pub fn run(args: Args, context: &Context) -> Result {
             format!("`quorate explain {resource}` says why"),
         )
     })?;
-    let budget = promised(args.name, &state, &resource)?;
+    let timeouts = timeouts(args.name, &state, &resource)?;
+    let forecast = fault::budgeted(args.name)
+        .filter(|_| args.name != Drill::BothReset)
+        .and_then(|fault| Forecast::new(&state, local.wall_ms, fault, &resource, &place.node));
+    let limit = |seen: &Seen| match (args.budget, &forecast) {
+        (Some(given), _) => Limit::Given(given),
+        (None, Some(forecast)) => {
+            Limit::Phases(forecast.budget(seen.state.as_ref().unwrap_or(&state), seen.fencing_ms()))
+        }
+        (None, None) if fault::budgeted(args.name).is_some() => Limit::Timeouts(timeouts),
+        (None, None) => Limit::NoOutage,
+    };
     let facts = Facts {
         context,
         state: &state,
@@ -94,7 +153,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let probe = args
         .probe
         .or_else(|| resource::endpoint(&state.configuration, &resource));
-    let text = announcement(args.name, &deed, &via, budget, probe);
+    let text = announcement(&deed, &via, &limit(&Seen::default()), probe);
     if args.show {
         context.say(&text);
         return Ok(Exit::Done);
@@ -112,68 +171,68 @@ pub fn run(args: Args, context: &Context) -> Result {
         resource: &resource,
         from: &place,
         started_ms: resource::started_ms(&state, &resource, &place.node),
-        probe,
+        probe: probe.map(|address| learn(address, context)).transpose()?,
         victim: deed.victim.as_deref(),
-        budget: Duration::from_millis(budget.total_ms()),
+        timeouts: timeouts.max(args.budget.unwrap_or_default()).min(WATCH_MAX),
     };
     let seen = carry_out(&deed, &via, &watch)?;
     let whole = match args.no_wait {
         true => None,
         false => Some(wait_whole(context, Duration::from_secs(args.back_within))),
     };
-    Ok(report(context, args.name, &watch, budget, seen, whole))
+    Ok(report(
+        context,
+        args.name,
+        &watch,
+        &limit(&seen),
+        seen,
+        whole,
+    ))
 }
 
-/// What the configured timers allow.
-fn promised(drill: Drill, state: &ClusterState, resource: &str) -> Result<Budget> {
+/// The longest outage that the configured timeouts allow.
+fn timeouts(drill: Drill, state: &ClusterState, resource: &str) -> Result<Duration> {
     let Some(fault) = fault::budgeted(drill) else {
-        return Ok(Budget::default());
+        return Ok(Duration::ZERO);
     };
-    budget::budget(&state.configuration, resource, &fault).ok_or_else(|| {
-        Error::new(
-            format!("`{resource}` is no primitive of the configuration"),
-            "`quorate show` lists them",
-        )
-    })
+    let longest = quorate_policy::budget::budget(&state.configuration, resource, &fault)
+        .ok_or_else(|| {
+            Error::new(
+                format!("`{resource}` is no primitive of the configuration"),
+                "`quorate show` lists them",
+            )
+        })?;
+    Ok(Duration::from_millis(longest.total_ms()))
 }
 
-fn announcement(
-    drill: Drill,
-    deed: &Deed,
-    via: &Via<'_>,
-    budget: Budget,
-    probe: Option<SocketAddr>,
-) -> String {
+fn learn(address: SocketAddr, context: &Context) -> Result<Probe> {
+    let probe = Probe::learn(address).map_err(|error| {
+        Error::new(
+            format!("the service does not answer at {address}: {error}"),
+            "nothing was done; give an address that this host can reach with `--probe ADDRESS:PORT`",
+        )
+        .exit(Exit::Attention)
+    })?;
+    if !probe.reaches_process() {
+        context.note(&format!("{address} accepts connections but does not answer, so the probe cannot tell whether its process hangs."));
+    }
+    Ok(probe)
+}
+
+fn announcement(deed: &Deed, via: &Via<'_>, limit: &Limit, probe: Option<SocketAddr>) -> String {
     let mut text = deed.announcement.clone();
     for step in &deed.steps {
         text += &format!("\n  on {}: {}", step.node, via.show(step));
     }
-    text += "\n";
-    text += &match fault::budgeted(drill) {
-        None => "The service must go on without a break.".to_owned(),
-        Some(_) => format!(
-            "By the configured timers the service may be away for up to {} s (detection {}, fencing {}, stop {}, start {}){}.",
-            seconds(budget.total_ms()),
-            seconds(budget.detection_ms),
-            seconds(budget.fencing_ms),
-            seconds(budget.stop_ms),
-            seconds(budget.start_ms),
-            if drill == Drill::BothReset {
-                ", and as long as a host boots"
-            } else {
-                ""
-            },
-        ),
-    };
+    text += &format!("\nBudget: {}.", limit.describe());
+    if matches!(limit, Limit::Phases(_)) {
+        text += " A phase that has not been measured yet is added as it is measured in this drill.";
+    }
     text += &match probe {
-        Some(probe) => format!("\nThe drill watches by connecting to {probe} all the time."),
+        Some(probe) => format!("\nThe drill connects to {probe} continuously, and sends a short request if the service does not speak first."),
         None => "\nThe drill watches the cluster's own word only: `--probe ADDRESS:PORT` would watch the service.".to_owned(),
     };
     text
-}
-
-fn seconds(ms: u64) -> String {
-    format!("{}.{}", ms / 1000, ms % 1000 / 100)
 }
 
 /// Breaks it and watches. The steps run beside the watch: some never come back.
@@ -181,6 +240,7 @@ fn carry_out(deed: &Deed, via: &Via<'_>, watch: &Watch<'_>) -> Result<Seen> {
     // The way back is armed before the way is closed.
     let arm = |verb: &Vec<String>| Armed::verb(verb, watch.context);
     let undo = deed.undo.as_ref().map(arm).transpose()?;
+    let client = watch.probe.map(Probe::start);
     let begun = Instant::now();
     let begun_ms = SystemTime::now()
         .duration_since(UNIX_EPOCH)
@@ -197,7 +257,7 @@ fn carry_out(deed: &Deed, via: &Via<'_>, watch: &Watch<'_>) -> Result<Seen> {
                 .map_err(|problem| Error::new(problem, "nothing else was done"))?,
         );
     }
-    let mut seen = watch.run(begun, begun_ms);
+    let mut seen = watch.run(client.as_ref(), begun, begun_ms);
     for step in running {
         // Of a host that was fenced nobody expects an answer.
         if let Err(problem) = step.end()
@@ -221,20 +281,17 @@ fn report(
     context: &Context,
     drill: Drill,
     watch: &Watch<'_>,
-    budget: Budget,
+    limit: &Limit,
     mut seen: Seen,
     whole: Option<std::result::Result<Duration, String>>,
 ) -> Exit {
-    let allowed = match fault::budgeted(drill) {
-        None => watch::GAP_MAX,
-        Some(_) => Duration::from_millis(budget.total_ms()),
-    };
-    let is_in_budget = seen.outage <= allowed;
+    let allowed = limit.allowed();
+    let is_in_budget = seen.failover <= allowed;
     if !is_in_budget {
         seen.problems.push(format!(
-            "{:.2} s are more than the {} s that the timers allow",
-            seen.outage.as_secs_f64(),
-            allowed.as_secs()
+            "the failover took {:.2} s, more than its budget of {:.2} s; `quorate history` shows each step, and `--budget` sets another limit",
+            seen.failover.as_secs_f64(),
+            allowed.as_secs_f64()
         ));
     }
     if let Some(Err(problem)) = &whole {
@@ -251,9 +308,14 @@ fn report(
             .iter()
             .map(|(name, at)| (format!("{name}_s"), serde_json::json!(at)))
             .collect();
+        let budget_phases: Vec<serde_json::Value> = match limit {
+            Limit::Phases(budget) => budget.0.iter().map(budget::Phase::json).collect(),
+            _ => Vec::new(),
+        };
         println!(
             "{}",
             serde_json::json!({
+                "failover_s": seen.failover.as_secs_f64(), "budget_phases": budget_phases,
                 "drill": drill.name(), "resource": watch.resource, "from": watch.from.node, "to": seen.to,
                 "outage_s": seen.outage.as_secs_f64(), "budget_s": allowed.as_secs_f64(), "in_budget": is_in_budget,
                 "phases": phases, "fenced": seen.fenced, "whole_after_s": whole_s, "problems": seen.problems, "good": is_good,
@@ -261,12 +323,13 @@ fn report(
         );
     } else {
         println!(
-            "{}: {} -> {}, away for {:.2} s of the {:.1} s that are allowed.",
+            "{}: {} -> {}, outage {:.2} s, failover complete after {:.2} s.\n  budget: {}",
             watch.resource,
             watch.from.node,
             seen.to,
             seen.outage.as_secs_f64(),
-            allowed.as_secs_f64(),
+            seen.failover.as_secs_f64(),
+            limit.describe(),
         );
         for (name, at) in &seen.phases {
             println!("  {name} after {at:.2} s");

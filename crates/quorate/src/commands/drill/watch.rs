@@ -1,12 +1,11 @@
 //! Looks at the service and at the cluster until a drill is over.
 
-use std::io::Read;
-use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
 use quorate_core::state::{ClusterState, FenceOutcome};
 
 use super::fault::{self, Drill, Expectation};
+use super::probe::{Client, Gaps, Probe};
 use super::resource::{self, Place};
 use crate::context::Context;
 use crate::view::{self, picture::Picture};
@@ -25,12 +24,29 @@ pub(super) const GAP_MAX: Duration = Duration::from_secs(1);
 /// What was seen.
 #[derive(Debug, Default)]
 pub(super) struct Seen {
+    /// The longest time without service, for a client.
     pub outage: Duration,
+    /// From the beginning of the outage until the cluster has started the resource again; at least the outage.
+    pub failover: Duration,
+    /// The cluster at the end.
+    pub state: Option<ClusterState>,
     pub to: String,
     pub fenced: Vec<String>,
     /// Milestones of the incident, seconds after the fault.
     pub phases: Vec<(String, f64)>,
     pub problems: Vec<String>,
+}
+
+impl Seen {
+    /// Milliseconds from the detection of a loss to the confirmed fencing; 0 if there was none.
+    pub fn fencing_ms(&self) -> u64 {
+        let at = |wanted: &str| Some(self.phases.iter().find(|(name, _)| name == wanted)?.1);
+        let took = at("fenced")
+            .zip(at("detected"))
+            .and_then(|(end, begin)| Duration::try_from_secs_f64(end - begin).ok());
+        took.and_then(|took| u64::try_from(took.as_millis()).ok())
+            .unwrap_or(0)
+    }
 }
 
 /// What is watched.
@@ -41,84 +57,79 @@ pub(super) struct Watch<'a> {
     pub from: &'a Place,
     /// When it was last started, before the drill.
     pub started_ms: i64,
-    pub probe: Option<SocketAddr>,
+    pub probe: Option<Probe>,
     pub victim: Option<&'a str>,
-    pub budget: Duration,
-}
-
-/// One look.
-struct Look {
-    state: Option<ClusterState>,
-    place: Option<Place>,
-    answers: bool,
+    /// The longest outage that the configured timeouts allow.
+    pub timeouts: Duration,
 }
 
 impl Watch<'_> {
     /// Watches from `begun` (and its Unix milliseconds) until the effect is over.
-    pub fn run(&self, begun: Instant, begun_ms: i64) -> Seen {
+    pub fn run(&self, client: Option<&Client>, begun: Instant, begun_ms: i64) -> Seen {
         let mut seen = Seen::default();
-        let mut last_good = begun;
-        let mut gone = false;
+        let mut reported = Gaps::new(begun);
+        let (mut gone, mut over) = (false, None);
         let mut last_state = None;
-        loop {
-            let at = Instant::now();
-            let look = self.look();
-            // Its users decide whether it is there; without a probe, the cluster's word.
-            let is_good = match self.probe {
-                Some(_) => look.answers,
-                None => look.place.is_some(),
-            };
-            let is_placed = look.place.is_some();
-            if let Some(place) = look.place {
+        let has_ended = loop {
+            // A daemon that does not answer says nothing about the service.
+            let fetched = view::fetch(self.context).ok();
+            let place = fetched.as_ref().and_then(|(state, local)| {
+                resource::place(&Picture::new(state, local), self.resource)
+            });
+            last_state = fetched.map(|(state, _)| state).or(last_state);
+            let now = Instant::now();
+            let is_placed = place.is_some();
+            if let Some(place) = place {
                 seen.to = place.node;
+                reported.served(now);
             }
-            last_state = look.state.or(last_state);
-            if is_good {
-                seen.outage = seen.outage.max(at.saturating_duration_since(last_good));
-                last_good = Instant::now();
-                if is_placed && self.is_over(begun, begun_ms, gone, &seen, last_state.as_ref()) {
-                    break;
-                }
-            } else {
-                gone = true;
+            gone |= !is_placed;
+            let is_over =
+                is_placed && self.is_over(begun, begun_ms, gone, &seen, last_state.as_ref());
+            over = over.or(Some(now)).filter(|_| is_over);
+            if over.is_some_and(|over| client.is_none_or(|client| client.gaps().last >= over)) {
+                break true;
             }
-            if begun.elapsed() > BEGIN_MAX + self.budget + PATIENCE {
-                seen.problems.push(if is_good {
-                    "nothing came of it while the drill watched".to_owned()
-                } else {
-                    "the service did not come back while the drill watched".to_owned()
-                });
-                seen.outage = seen.outage.max(last_good.elapsed());
-                break;
+            if begun.elapsed() > BEGIN_MAX + self.timeouts + PATIENCE {
+                break false;
             }
             std::thread::sleep(PERIOD);
+        };
+        // Its clients decide whether the service is there. The cluster's report counts where no probe can tell.
+        let can_tell =
+            self.drill != Drill::FrozenHost || self.probe.is_some_and(Probe::reaches_process);
+        let client = client.filter(|_| can_tell);
+        let mut gaps = client.map_or(reported, Client::gaps);
+        if !has_ended {
+            seen.problems.push(match gaps.last.elapsed() < GAP_MAX {
+                true => "nothing came of it while the drill watched".to_owned(),
+                false => "the service did not come back while the drill watched".to_owned(),
+            });
+            gaps.served(Instant::now());
         }
-        if let Some(state) = last_state {
-            seen.fenced = fenced(&state, begun_ms);
-            seen.phases = phases(&state, begun_ms);
-            self.judge(&state, &mut seen);
+        (seen.outage, seen.failover) = (gaps.longest, gaps.longest);
+        if let Some(state) = &last_state {
+            if let Some(over) = over.filter(|_| self.is_restarted(state, &seen)) {
+                let mut from = gaps.longest_from;
+                if client.is_none() {
+                    // The cluster reports a fault only once it has detected it. Clients lose the service when it happens.
+                    let happened = fault_after(state, &self.from.node, begun_ms);
+                    from = happened.map_or(from, |after| from.min(begun + after));
+                    seen.outage = seen.outage.max(over.saturating_duration_since(from));
+                }
+                seen.failover = seen.outage.max(over.saturating_duration_since(from));
+            }
+            seen.fenced = fenced(state, begun_ms);
+            seen.phases = phases(state, begun_ms);
+            self.judge(state, &mut seen);
         }
+        seen.state = last_state;
         seen
     }
 
-    fn look(&self) -> Look {
-        let answers = self.probe.is_some_and(answers);
-        match view::fetch(self.context) {
-            Ok((state, local)) => {
-                let place = resource::place(&Picture::new(&state, &local), self.resource);
-                Look {
-                    state: Some(state),
-                    place,
-                    answers,
-                }
-            }
-            // A daemon that does not answer says nothing about the service.
-            Err(_) => Look {
-                state: None,
-                place: None,
-                answers,
-            },
-        }
+    fn is_restarted(&self, state: &ClusterState, seen: &Seen) -> bool {
+        seen.to != self.from.node
+            || resource::started_ms(state, self.resource, &seen.to) != self.started_ms
     }
 
     fn is_over(
@@ -151,8 +162,7 @@ impl Watch<'_> {
 
     fn judge(&self, state: &ClusterState, seen: &mut Seen) {
         let has_moved = seen.to != self.from.node;
-        let is_restarted =
-            has_moved || resource::started_ms(state, self.resource, &seen.to) != self.started_ms;
+        let is_restarted = self.is_restarted(state, seen);
         let mut problem = |text: String| seen.problems.push(text);
         match fault::expectation(self.drill) {
             Expectation::Stays if has_moved => problem(format!("the service moved to {}", seen.to)),
@@ -182,21 +192,15 @@ impl Watch<'_> {
     }
 }
 
-/// Whether the service takes a connection and does not drop it at once.
-fn answers(address: SocketAddr) -> bool {
-    let Ok(mut stream) = TcpStream::connect_timeout(&address, Duration::from_millis(200)) else {
-        return false;
-    };
-    // Only a zero duration is refused.
-    let _ = stream.set_read_timeout(Some(Duration::from_millis(200)));
-    match stream.read(&mut [0; 1]) {
-        Ok(bytes) => bytes > 0,
-        // A service that waits for its client to begin.
-        Err(e) => matches!(
-            e.kind(),
-            std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut
-        ),
-    }
+/// How long after `since_ms` the node's first incident began. That of a lost node begins with its last sign of life.
+fn fault_after(state: &ClusterState, node: &str, since_ms: i64) -> Option<Duration> {
+    let incident = state.incidents.iter().find(|incident| {
+        let last_ms = incident.milestones.last().map_or(0, |(_, ms)| *ms);
+        incident.node.0 == node
+            && incident.began_wall_ms.saturating_add_unsigned(last_ms) >= since_ms
+    })?;
+    let after_ms = u64::try_from(incident.began_wall_ms - since_ms).unwrap_or(0);
+    Some(Duration::from_millis(after_ms))
 }
 
 /// Hosts that were confirmed off since then.
