@@ -175,6 +175,18 @@ pub enum Depth {
 /// Runs every fault. `cib` is the cluster before; it settles first.
 #[must_use]
 pub fn matrix(cib: &Cib, options: &Options, surroundings: &Surroundings, depth: Depth) -> Matrix {
+    matrix_with_progress(cib, options, surroundings, depth, &mut |_, _| {})
+}
+
+/// As [`matrix`]. Before each case, `progress` gets the number of cases that are done and of all cases.
+#[must_use]
+pub fn matrix_with_progress(
+    cib: &Cib,
+    options: &Options,
+    surroundings: &Surroundings,
+    depth: Depth,
+    progress: &mut dyn FnMut(usize, usize),
+) -> Matrix {
     let base = settle(cib, options).cib;
     let names = services(&base);
     let before = picture(&base, options.now, &names);
@@ -190,12 +202,20 @@ pub fn matrix(cib: &Cib, options: &Options, surroundings: &Surroundings, depth: 
         pairs_left_out: 0,
     };
     let mut runs = 0;
+    let pairs = faults.len() * faults.len().saturating_sub(1) / 2;
+    let cases = faults.len()
+        + if depth == Depth::Pairs {
+            pairs.min(RUNS_MAX)
+        } else {
+            0
+        };
     for (ix, first) in faults.iter().enumerate() {
         let run = Run {
             options,
             surroundings,
             services: &matrix.services,
         };
+        progress(ix + matrix.pairs.len(), cases);
         let (outcome, after) = run.one(&base, &before, std::slice::from_ref(first));
         if depth == Depth::Pairs {
             for second in &faults[ix + 1..] {
@@ -204,6 +224,7 @@ pub fn matrix(cib: &Cib, options: &Options, surroundings: &Surroundings, depth: 
                     matrix.pairs_left_out += 1;
                     continue;
                 }
+                progress(ix + 1 + matrix.pairs.len(), cases);
                 let (pair, _) = run.one(&after, &before, &[first.clone(), second.clone()]);
                 matrix.pairs.push(pair);
             }

@@ -109,8 +109,16 @@ impl Inputs {
                 )
                 .exit(Exit::Configuration));
             }
-            cib = converge::settle(&converge::all_up(cib), &options(now)).cib;
+            cib = converge::all_up(cib);
+            let clones = crate::promotion_scores::assume(&mut cib, &options(now));
+            cib = converge::settle(&cib, &options(now)).cib;
             notes.push(format!("{name} has no status: every node is supposed up, and everything done that is to be done."));
+            if !clones.is_empty() {
+                notes.push(format!(
+                    "Every instance of {} is assumed to be promotable. In a running cluster the agent decides that with its promotion scores.",
+                    clones.join(", ")
+                ));
+            }
         }
         let state = ClusterState {
             configuration: cib.configuration.clone(),

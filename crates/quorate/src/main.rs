@@ -21,7 +21,9 @@ mod lines;
 mod live_cib;
 mod option_files;
 mod progress;
+mod promotion_scores;
 mod reader;
+mod ticker;
 mod tools;
 mod view;
 

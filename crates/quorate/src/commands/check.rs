@@ -18,8 +18,9 @@ use crate::configure::replace;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::inputs::Inputs;
+use crate::ticker::Ticker;
 use crate::{facts, option_files, reader, view};
-use quorate_policy::faults::{Depth, matrix};
+use quorate_policy::faults::{Depth, matrix_with_progress};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -171,6 +172,7 @@ fn node_settings(source: &reader::Source, context: &Context) -> Result {
 /// Which services survive what.
 fn faults(args: &Args, context: &Context) -> Result {
     let path = &args.files[0];
+    let ticker = Ticker::start("reading the configuration and placing its resources");
     let mut inputs = if path.as_os_str() == "live" {
         Inputs::live(context)?
     } else {
@@ -189,10 +191,22 @@ fn faults(args: &Args, context: &Context) -> Result {
     } else {
         Depth::Single
     };
-    let matrix = matrix(&inputs.cib, &inputs.options, &inputs.surroundings, depth);
+    let mut progress = |done, all| ticker.stage(format!("simulating faults: {done} of {all} done"));
+    let matrix = matrix_with_progress(
+        &inputs.cib,
+        &inputs.options,
+        &inputs.surroundings,
+        depth,
+        &mut progress,
+    );
+    ticker.stage("writing the report");
     if context.json {
-        println!("{:#}", view::matrix::json(&matrix));
+        let mut report = view::matrix::json(&matrix);
+        report["assumptions"] = serde_json::json!(inputs.notes);
+        drop(ticker);
+        println!("{report:#}");
     } else {
+        drop(ticker);
         inputs.notes.iter().for_each(|note| println!("{note}"));
         if inputs.live.is_none() {
             println!(

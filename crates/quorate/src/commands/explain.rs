@@ -10,6 +10,7 @@ use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::inputs::Inputs;
 use crate::lines::Lines;
+use crate::ticker::Ticker;
 use crate::view::explanation::{Report, Scene};
 use crate::view::history;
 use crate::view::picture::Picture;
@@ -33,12 +34,14 @@ pub struct Args {
 
 /// Explains it.
 pub fn run(args: Args, context: &Context) -> Result {
+    let ticker = Ticker::start("reading the configuration and placing its resources");
     let inputs = match &args.cib {
         Some(path) => Inputs::file(path)?,
         None => Inputs::live(context)?,
     };
     let parts = known(&inputs, &args.resource)?;
-    let report = report(&args, &inputs, &parts)?;
+    let report = report(&args, &inputs, &parts, &ticker)?;
+    drop(ticker);
     if context.json {
         println!("{}", report.json());
     } else {
@@ -71,7 +74,8 @@ fn known(inputs: &Inputs, resource: &str) -> Result<Vec<String>> {
     ))
 }
 
-fn report(args: &Args, inputs: &Inputs, parts: &[String]) -> Result<Report> {
+fn report(args: &Args, inputs: &Inputs, parts: &[String], ticker: &Ticker) -> Result<Report> {
+    ticker.stage("collecting the reasons for each placement");
     let lines = Lines::new(&inputs.name, &inputs.text, &inputs.cib);
     let explained = explain(&inputs.cib, &inputs.options);
     let scene = Scene {
@@ -89,14 +93,18 @@ fn report(args: &Args, inputs: &Inputs, parts: &[String]) -> Result<Report> {
             ..scene
         };
         let mut report = Report::new(&scene, &then);
-        report.decisive(&lines, &decisive(args, &changed, inputs, parts, &then));
+        report.decisive(
+            &lines,
+            &decisive(args, &changed, inputs, parts, &then, ticker),
+        );
+        ticker.stage("simulating the events");
         report.what_if(&scene, &explained, &then, events);
         return Ok(report);
     }
     let mut report = Report::new(&scene, &explained);
     report.decisive(
         &lines,
-        &decisive(args, &inputs.cib, inputs, parts, &explained),
+        &decisive(args, &inputs.cib, inputs, parts, &explained, ticker),
     );
     if let Some((state, local)) = &inputs.live {
         report.live(
@@ -115,11 +123,17 @@ fn decisive(
     inputs: &Inputs,
     parts: &[String],
     explained: &Explanation,
+    ticker: &Ticker,
 ) -> Vec<quorate_policy::explain::WithoutLine> {
     if args.quick {
         return Vec::new();
     }
-    without_each(cib, &inputs.options, parts, &explained.lines(parts))
+    let lines = explained.lines(parts);
+    if lines.is_empty() {
+        return Vec::new();
+    }
+    ticker.stage("planning again without each line that matters (--quick skips this)");
+    without_each(cib, &inputs.options, parts, &lines)
 }
 
 /// The inputs with the events applied.

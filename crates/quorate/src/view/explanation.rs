@@ -405,11 +405,17 @@ fn spec(cib: &Cib, id: &str) -> String {
 
 fn until_back(scene: &Scene<'_>, explained: &Explanation) -> Option<u64> {
     let plan = std::slice::from_ref(&explained.plan);
-    let back = scene.parts.iter().filter_map(|part| {
-        let fencing = budget(&scene.cib.configuration, part, &Fault::NodeLost)?.fencing_ms;
-        back_ms(plan, fencing, part)
-    });
-    back.max()
+    // The time for fencing is the same for every part, and each `budget` reads the whole configuration.
+    let mut budgets = scene
+        .parts
+        .iter()
+        .filter_map(|part| budget(&scene.cib.configuration, part, &Fault::NodeLost));
+    let fencing = budgets.next()?.fencing_ms;
+    scene
+        .parts
+        .iter()
+        .filter_map(|part| back_ms(plan, fencing, part))
+        .max()
 }
 
 fn steps(scene: &Scene<'_>, explained: &Explanation, is_part: &impl Fn(&str) -> bool) -> Vec<Step> {

@@ -12,6 +12,7 @@ mod drills;
 mod input_files;
 mod life;
 mod monitoring;
+mod on_paper;
 mod recovery;
 mod remote;
 mod running;
