@@ -1,4 +1,9 @@
 //! What `check` and the manual say about each option in the table.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "the tests read the manual and run Pacemaker"
+)]
 
 use std::fmt::Write;
 use std::path::Path;

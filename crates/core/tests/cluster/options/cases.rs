@@ -89,7 +89,7 @@ const N3_ABSENT: Scenario = ("n3 absent", |cluster, _| {
     cluster.run(4_000);
 });
 const N2_LOST: Scenario = ("n2 lost", |cluster, _| {
-    after_startup(cluster, 3_000, |it| it.cut("n2"))
+    after_startup(cluster, 3_000, |it| it.cut("n2"));
 });
 const TWO_LOST: Scenario = ("two lost", |cluster, _| {
     after_startup(cluster, 7_000, |cluster| {
@@ -98,11 +98,11 @@ const TWO_LOST: Scenario = ("two lost", |cluster, _| {
     });
 });
 const OFF_FAILS: Scenario = ("off fails", |cluster, _| {
-    lose_n2_with_failing(cluster, "off")
+    lose_n2_with_failing(cluster, "off");
 });
 const ON_FAILS: Scenario = ("on fails", |cluster, _| lose_n2_with_failing(cluster, "on"));
 const STATUS_FAILS: Scenario = ("status fails", |cluster, _| {
-    lose_n2_with_failing(cluster, "power-status")
+    lose_n2_with_failing(cluster, "power-status");
 });
 const N2_SHUTS_DOWN: Scenario = ("n2 shuts down", |cluster, _| {
     after_startup(cluster, 6_000, |it| it.step("n2", Event::Shutdown));
@@ -119,10 +119,10 @@ const N2_STANDBY: Scenario = ("n2 standby", |cluster, _| {
     });
 });
 const B_DELETED: Scenario = ("b deleted", |cluster, text| {
-    edit(cluster, text.replace("primitive b Dummy", ""))
+    edit(cluster, text.replace("primitive b Dummy", ""));
 });
 const MONITOR_DELETED: Scenario = ("monitor deleted", |cluster, text| {
-    edit(cluster, text.replace("op monitor interval=2s", ""))
+    edit(cluster, text.replace("op monitor interval=2s", ""));
 });
 
 /// A second resource on `n2`.

@@ -170,7 +170,7 @@ mod tests {
                 .incoming()
                 .flatten()
                 .take(connections)
-                .for_each(serve)
+                .for_each(serve);
         });
         (listener, address)
     }
