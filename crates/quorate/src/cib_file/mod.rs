@@ -11,10 +11,11 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use quorate_model::xml::{self, Element};
+use quorate_model::xml::Element;
 
 use crate::configure::replace;
 use crate::error::{Error, Exit, Result};
+use crate::reader::Source;
 
 /// Where Pacemaker keeps the shadow copies of root.
 const SHADOW_DIRECTORY: &str = "/var/lib/pacemaker/cib";
@@ -93,7 +94,7 @@ impl CibFile {
         if let Some(text) = self.piped.get() {
             return Ok(text.clone());
         }
-        let text = read_xml(&self.path).map_err(|e| self.unreadable(&e))?;
+        let text = read_xml(&self.path).map_err(|reason| self.unusable(reason))?;
         if !self.path.is_file() {
             self.piped.get_or_init(|| text.clone());
         }
@@ -128,11 +129,17 @@ impl CibFile {
         if !self.path.is_file() {
             return Err(failed(&"it is not a regular file"));
         }
+        if !Source::read(&self.path)?.is_plain_utf8() {
+            return Err(failed(&"it is compressed or not in UTF-8"));
+        }
         replace(&self.path, &after.text()).map_err(|e| failed(&e))
     }
 
     fn unreadable(&self, why: &dyn std::fmt::Display) -> Error {
-        let reason = format!("cannot read {}: {why}", self.path.display());
+        self.unusable(format!("{} cannot be read: {why}", self.path.display()))
+    }
+
+    fn unusable(&self, reason: String) -> Error {
         let help = format!(
             "{} names that file: create it with `cibadmin -Q > FILE`, or unset the variable to use the cluster",
             self.variable
@@ -152,15 +159,8 @@ pub fn version(element: &Element) -> [u64; 3] {
 /// The attributes that make up a CIB's version, most significant first.
 pub const VERSION: [&str; 3] = ["admin_epoch", "epoch", "num_updates"];
 
-/// Reads a file of XML, or standard input for `-`. It stops at the size limit, because a pipe may never end.
-pub fn read_xml(path: &Path) -> std::io::Result<String> {
-    use std::io::Read;
-    let source: Box<dyn Read> = match path.as_os_str() == "-" {
-        true => Box::new(std::io::stdin()),
-        false => Box::new(std::fs::File::open(path)?),
-    };
-    let mut text = String::new();
-    let limit = xml::read::TEXT_BYTES_MAX as u64 + 1;
-    source.take(limit).read_to_string(&mut text)?;
-    Ok(text)
+/// Reads a file of XML, which may be compressed, or standard input for `-`. `Err` is the message.
+pub fn read_xml(path: &Path) -> std::result::Result<String, String> {
+    let text = Source::read(path).and_then(|source| source.exact_text().map(str::to_owned));
+    text.map_err(|error| error.reason)
 }

@@ -128,7 +128,6 @@ pub(super) fn xml_input(file: Option<&str>, text: Option<&str>) -> Option<Result
         (Some(file), _) => (file, read_xml(Path::new(file))),
         (None, text) => ("the XML argument", Ok(text?.to_owned())),
     };
-    let text = text.map_err(|e| format!("cannot read {name}: {e}"));
     Some(text.and_then(|text| Element::parse(&text).map_err(|e| format!("{name}: {e}"))))
 }
 

@@ -116,7 +116,7 @@ fn cannot_fence(configuration: &Configuration) -> bool {
 fn source(given: &Given, cluster: &mut dyn Cluster) -> Result<(String, String), Said> {
     let read = |path: &str, name: &str| match read_xml(Path::new(path)) {
         Ok(text) => Ok((name.to_owned(), text)),
-        Err(e) => Err(Said::failed(FAILED, format!("cannot read {name}: {e}"))),
+        Err(reason) => Err(Said::failed(FAILED, reason)),
     };
     let chosen = given.last_of(&["live-check", "xml-file", "xml-pipe", "xml-text"]);
     let value = chosen.and_then(|name| given.get(name)).unwrap_or_default();

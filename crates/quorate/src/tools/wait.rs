@@ -16,6 +16,9 @@ const EVERY: Duration = Duration::from_millis(250);
 
 /// Waits until the cluster is idle twice in a row: a change made on another node a moment ago may not have arrived the first time.
 pub fn until_idle(cluster: &mut dyn Cluster, timeout_ms: Option<u64>) -> Result<Said, Said> {
+    if let Some(file) = crate::cib_file::selected()? {
+        return Err(file.needs_cluster().into());
+    }
     let began = Instant::now();
     let limit = Duration::from_millis(timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS));
     let mut was_idle = false;

@@ -59,6 +59,7 @@ fn no_tool_changes_the_cluster_when_a_file_is_selected() {
     for command in [
         "crm_resource --cleanup -r a",
         "crm_resource --refresh",
+        "crm_resource --wait",
         "crm resource restart c",
         "crm_node --remove n1 --force",
         "stonith_admin --confirm n1",
@@ -67,9 +68,9 @@ fn no_tool_changes_the_cluster_when_a_file_is_selected() {
         assert_ne!(ended.code, 0, "{command}: {ended:?}");
     }
     for (variable, what) in [
-        ("CIB_file=missing.xml", "cannot read missing.xml"),
+        ("CIB_file=missing.xml", "missing.xml cannot be read"),
         ("CIB_file=", "empty"),
-        ("CIB_file=../cluster.crm", "cannot read"),
+        ("CIB_file=../cluster.crm", "cannot be read"),
         ("CIB_shadow=missing CIB_shadow_dir=.", "shadow.missing"),
         ("CIB_port=1234", "remote administration"),
     ] {
@@ -81,6 +82,8 @@ fn no_tool_changes_the_cluster_when_a_file_is_selected() {
         1,
         "not a regular file",
     );
+    shell.good("cibadmin -Q | gzip > cib.gz; CIB_file=cib.gz cibadmin -Q -o tags");
+    shell.fails("CIB_file=cib.gz crm_standby -N n1 -v on", 1, "compressed");
     assert_eq!(cluster(), before);
 }
 
