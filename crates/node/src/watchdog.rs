@@ -93,7 +93,7 @@ impl Watchdog {
         }
         let surroundings = Surroundings {
             path,
-            is_virtual: is_virtual(),
+            is_virtual: crate::virtual_machine::is_virtual(Path::new("/")),
             has_promised: !earlier.is_empty(),
             is_kept: kept.is_some(),
             detection_ms,
@@ -382,16 +382,6 @@ fn keep(device: &dyn WatchdogDevice) -> Result<(), String> {
     ];
     sd_notify::notify_with_fds(&state, &[descriptor])
         .map_err(|e| format!("the service manager does not keep it: {e}"))
-}
-
-/// The processor says so to a guest.
-fn is_virtual() -> bool {
-    let text = files::read(Path::new("/proc/cpuinfo"))
-        .ok()
-        .flatten()
-        .unwrap_or_default();
-    let flags = text.lines().find(|line| line.starts_with("flags"));
-    flags.is_some_and(|line| line.split_whitespace().any(|flag| flag == "hypervisor"))
 }
 
 #[cfg(test)]
