@@ -48,6 +48,7 @@ pub mod standby;
 pub mod start;
 pub mod status;
 pub mod stop;
+pub mod ticket;
 pub mod token;
 pub mod tool;
 pub mod version;
@@ -106,6 +107,8 @@ verbs! {
     Reprobe => reprobe;
     /// Power a node off and on, confirm that it is off, or read its power state.
     Fence => fence;
+    /// Grant, revoke or list the tickets that resources depend on.
+    Ticket => ticket;
     /// Run an agent by hand, exactly as the cluster does.
     Agent => agent;
     /// Find what is wrong with a configuration before anything runs by it.
