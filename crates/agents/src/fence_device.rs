@@ -1,6 +1,6 @@
 //! The parameters that tell the cluster how to use a fence device (`pcmk_*`), as Pacemaker understands them.
 
-use quorate_core::devices::pairs;
+use quorate_model::fence_agents::{is_off_action, pairs};
 use quorate_model::times::milliseconds;
 
 use crate::metadata::Description;
@@ -32,7 +32,11 @@ impl<'a> Device<'a> {
     /// What the agent shall be told in place of this action (`pcmk_reboot_action=off`).
     #[must_use]
     pub fn action(&self, action: &str) -> String {
+        let deprecated = self
+            .value("action")
+            .filter(|it| action == "reboot" && is_off_action(it));
         self.of_action(action, "action")
+            .or(deprecated.map(|_| "off"))
             .unwrap_or(action)
             .to_owned()
     }
@@ -87,6 +91,19 @@ impl<'a> Device<'a> {
         (base, max.max(base))
     }
 
+    /// The plugin's own list decides which nodes it may act on.
+    #[must_use]
+    pub fn checks_its_list(&self) -> bool {
+        self.value("pcmk_host_check") == Some("dynamic-list")
+    }
+
+    /// Whether the call says how targets are named. A node of protocol level 1 may send a mapped name as `port` instead.
+    #[must_use]
+    pub fn names_targets(&self) -> bool {
+        let mut names = self.parameters.iter();
+        names.any(|(name, _)| name.starts_with("pcmk_host_"))
+    }
+
     /// What the device calls this node (`pcmk_host_map`).
     #[must_use]
     pub fn plug(&self, target: &str) -> String {
@@ -104,6 +121,7 @@ impl<'a> Device<'a> {
             (Some(name), _) => vec![name.to_owned()],
             (None, Some(agent)) => ["plug", "port"]
                 .into_iter()
+                .filter(|name| *name != "port" || agent.fencing.port_is_outlet)
                 .find(|name| agent.parameter(name).is_some())
                 .map(str::to_owned)
                 .into_iter()

@@ -5,8 +5,10 @@ use std::time::{Duration, Instant};
 use quorate_core::event::{AgentCall, AgentResult, Outcome};
 use quorate_core::ids::RunId;
 use quorate_model::crm::mask_said;
+use quorate_model::fence_agents::names;
 
 use crate::execute::{Ended, Finished};
+use crate::fence_device::Device;
 use crate::journal::RunDirectory;
 use crate::outcome;
 use crate::runner::{Runner, ended};
@@ -16,13 +18,20 @@ use crate::stonith::{FencePlan, Reading, Step};
 const PAUSE_BEFORE_RETRY: Duration = Duration::from_millis(500);
 
 /// What a step's end means: the code for the core, or why it is a failure.
-fn read(step: &Step, finished: &Finished) -> Option<i32> {
+fn read(call: &AgentCall, step: &Step, finished: &Finished) -> Option<i32> {
     match (step.reading, &finished.ended) {
         (
             Reading::Success | Reading::FenceStatus | Reading::PathStatus | Reading::AnyStatus,
             Ended::Exited(0),
         ) => Some(0),
         (Reading::FenceStatus | Reading::PathStatus, Ended::Exited(2)) => Some(2),
+        (Reading::ListsTarget, Ended::Exited(0)) => {
+            let plug = Device::new(&call.parameters).plug(call.target.as_deref()?);
+            let mut listed = names(&finished.stdout);
+            listed
+                .any(|name| name.eq_ignore_ascii_case(&plug))
+                .then_some(0)
+        }
         (Reading::Ipmitool, Ended::Exited(0)) => {
             let said = finished.stdout.to_ascii_lowercase();
             // Nothing but these words will do: a power state that is not certain is unknown.
@@ -75,12 +84,10 @@ impl Runner {
         let mut result = outcome::exited(0, "", 0);
         for step in &plan.steps {
             let (code, finished) = self
-                .try_step(run, directory, step, plan.attempts, deadline)
+                .try_step(run, directory, call, step, plan.attempts, deadline)
                 .await;
-            if code.is_some() || step.is_required {
-                result = describe(call, step, code, &finished);
-            }
-            if code.is_none() && step.is_required {
+            result = describe(call, step, code, &finished);
+            if code.is_none() {
                 break;
             }
         }
@@ -92,6 +99,7 @@ impl Runner {
         &self,
         run: RunId,
         directory: &RunDirectory,
+        call: &AgentCall,
         step: &Step,
         attempts: u32,
         deadline: Instant,
@@ -112,7 +120,7 @@ impl Runner {
                         "the journal cannot be written: {error}; nothing was started"
                     )))
                 });
-            let code = read(step, &finished);
+            let code = read(call, step, &finished);
             let may_help = matches!(finished.ended, Ended::Exited(_) | Ended::Signaled(_));
             if code.is_some() || !may_help {
                 return (code, finished);
@@ -131,9 +139,24 @@ fn describe(call: &AgentCall, step: &Step, code: Option<i32>, finished: &Finishe
     if step.reading == Reading::PathStatus && code == Some(2) {
         let target = call.target.as_deref().unwrap_or("the node");
         return outcome::not_run(format!(
-            "{} has cut {target} off, which is not to say that its power is off: {} has no `reboot`, so it switches none",
+            "{} has cut {target} off, which is not to say that its power is off: {} does not switch power",
             call.resource, call.agent
         ));
+    }
+    if step.reading == Reading::ListsTarget && code.is_none() && finished.ended == Ended::Exited(0)
+    {
+        let listed: Vec<&str> = names(&finished.stdout).collect();
+        let reason = format!(
+            "{} was not run for {}: the plugin lists only these nodes: {}",
+            call.resource,
+            call.target.as_deref().unwrap_or_default(),
+            if listed.is_empty() {
+                "(none)".to_owned()
+            } else {
+                listed.join(", ")
+            }
+        );
+        return outcome::exited(1, reason, finished.took_ms);
     }
     if let Some(code) = code {
         let mut result = outcome::exited(code, "", finished.took_ms);
@@ -168,6 +191,10 @@ fn describe(call: &AgentCall, step: &Step, code: Option<i32>, finished: &Finishe
             Reading::Success => format!(
                 "{}{node} with {} failed (exit code {code})",
                 call.action, call.resource
+            ),
+            Reading::ListsTarget => format!(
+                "{} could not list the nodes that it controls (exit code {code})",
+                call.resource
             ),
             _ => format!(
                 "{} could not tell whether{node} is on (exit code {code})",

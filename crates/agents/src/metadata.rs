@@ -1,9 +1,11 @@
 //! What agents say of themselves: the XML they print, kept, and the few facts of it that we use.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
+
+use quorate_model::fence_agents::Traits;
 
 use crate::execute::{Ended, Finished, Invocation, Reaping, execute};
 use crate::surroundings::Surroundings;
@@ -94,6 +96,8 @@ pub struct Description {
     pub parameters: Vec<Parameter>,
     /// Its actions in its order.
     pub actions: Vec<Action>,
+    /// What follows from them for a fence agent.
+    pub fencing: Traits,
 }
 
 impl Description {
@@ -141,7 +145,8 @@ impl Cached {
     }
 }
 
-static CACHE: Mutex<BTreeMap<PathBuf, Cached>> = Mutex::new(BTreeMap::new());
+/// By file and agent: the compiled plugins of cluster-glue share one program.
+static CACHE: Mutex<BTreeMap<(PathBuf, String), Cached>> = Mutex::new(BTreeMap::new());
 
 fn version_of(path: &PathBuf) -> Option<(SystemTime, u64)> {
     let file = std::fs::metadata(path).ok()?;
@@ -191,22 +196,22 @@ pub fn describe_if_known(
     agent: &str,
 ) -> Option<Option<Arc<Description>>> {
     let path = program(surroundings, class, provider, agent);
-    let entry = remembered(&path)?;
+    let entry = remembered(&path, agent)?;
     entry
         .is_fresh(version_of(&path))
         .then_some(entry.description)
 }
 
 /// What is known of the file, fresh or not. Nobody looks at a file while he has the lock: one on a dead disk would keep it for good.
-fn remembered(path: &PathBuf) -> Option<Cached> {
+fn remembered(path: &Path, agent: &str) -> Option<Cached> {
     let cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
-    cache.get(path).cloned()
+    cache.get(&(path.to_owned(), agent.to_owned())).cloned()
 }
 
 fn cached(surroundings: &Surroundings, class: &str, provider: Option<&str>, agent: &str) -> Cached {
     let path = program(surroundings, class, provider, agent);
     let file = version_of(&path);
-    let known = remembered(&path).filter(|entry| entry.is_fresh(file));
+    let known = remembered(&path, agent).filter(|entry| entry.is_fresh(file));
     known.unwrap_or_else(|| {
         let question = Question::new(surroundings, class, provider, agent);
         let finished = question
@@ -220,6 +225,7 @@ fn cached(surroundings: &Surroundings, class: &str, provider: Option<&str>, agen
 /// How an agent is asked for its metadata, for whoever runs the program.
 pub struct Question {
     name: String,
+    agent: String,
     /// Cache key: the file whose change makes the answer stale.
     path: PathBuf,
     file: Option<(SystemTime, u64)>,
@@ -258,6 +264,7 @@ impl Question {
             without_job: Ok(String::new()),
             wrapped_for: None,
             name: name.clone(),
+            agent: agent.to_owned(),
             path: path.clone(),
         };
         let needs_file = matches!(class, "ocf" | "stonith" | "lsb");
@@ -281,7 +288,11 @@ impl Question {
                     question.wrapped_for = Some(agent.to_owned());
                 }
                 stonith::Kind::Glue(_) => {
-                    question.without_job = Ok(stonith::wrap_glue_metadata(agent, "<parameters/>"));
+                    question.job = job(
+                        &["-t", agent, "-m"],
+                        stonith::glue_environment(surroundings),
+                    );
+                    question.wrapped_for = Some(agent.to_owned());
                 }
             },
             "lsb" | "service" | "systemd" => question.without_job = Ok(service_metadata(agent)),
@@ -323,7 +334,7 @@ impl Question {
         if cache.len() >= CACHE_ENTRIES_MAX {
             cache.clear();
         }
-        cache.insert(self.path, entry.clone());
+        cache.insert((self.path, self.agent), entry.clone());
         entry
     }
 
@@ -455,7 +466,12 @@ pub fn parse(agent: &str, text: &str) -> Result<Description, MetadataError> {
         text if text.is_empty() => root.attribute("shortdesc").unwrap_or_default().to_owned(),
         text => text,
     };
+    let fencing = agent.strip_prefix("stonith:").map(|agent| {
+        let metadata = quorate_model::metadata::parse(text);
+        metadata.map_or_else(|_| Traits::assumed(agent), |it| Traits::of(agent, &it))
+    });
     Ok(Description {
+        fencing: fencing.unwrap_or_default(),
         summary,
         parameters,
         actions,

@@ -22,6 +22,7 @@ use crate::metadata::{Description, Question};
 use crate::outcome;
 use crate::prepare::{Prepared, depends_on_agent};
 use crate::processes::{self, ProcessId};
+use crate::secrets;
 use crate::supervisors::Supervisors;
 use crate::surroundings::Surroundings;
 use crate::systemd::{self, Systemd};
@@ -185,7 +186,9 @@ impl Runner {
             killed = self.inner.watcher.kill_respawners(&call.resource);
         }
         // What a power state means depends on whether the agent switches power at all: a pair's quorum may rest on it.
-        let mut asked = Some(match is_urgent && call.action != "power-status" {
+        // So does whether `on` is safe.
+        let needs_metadata = matches!(call.action.as_str(), "power-status" | "on");
+        let mut asked = Some(match is_urgent && !needs_metadata {
             true => self.recall(&call),
             false => self.describe(&call),
         });
@@ -195,7 +198,9 @@ impl Runner {
         {
             agent = asked.answer(Duration::from_secs(10)).await;
         }
-        let (mut result, left) = self.carry_out(run, &directory, &call, agent.clone()).await;
+        let (mut result, left) = self
+            .carry_out_with_secrets(run, &directory, &call, agent.clone())
+            .await;
         if call.interval_ms > 0
             && !matches!(result.outcome, Outcome::Lost | Outcome::NotRun)
             && self.inner.is_blind.swap(false, Ordering::Relaxed)
@@ -287,6 +292,25 @@ impl Runner {
         ));
         result.outcome = Outcome::TimedOut;
         Some(result)
+    }
+
+    async fn carry_out_with_secrets(
+        &self,
+        run: RunId,
+        directory: &RunDirectory,
+        call: &AgentCall,
+        agent: Option<Arc<Description>>,
+    ) -> (AgentResult, Vec<ProcessId>) {
+        if !secrets::are_used(call) {
+            return self.carry_out(run, directory, call, agent).await;
+        }
+        let resolved = match self.resolve_secrets(call).await {
+            Ok(resolved) => resolved,
+            Err(result) => return (*result, Vec::new()),
+        };
+        let (mut result, left) = self.carry_out(run, directory, &resolved, agent).await;
+        secrets::mask(&mut result, call, &resolved);
+        (result, left)
     }
 
     async fn carry_out(

@@ -6,7 +6,9 @@
 
 use std::path::{Path, PathBuf};
 
+use quorate_core::devices::POWER_ONLY;
 use quorate_core::event::AgentCall;
+use quorate_model::fence_agents::Role;
 
 use crate::execute::{Invocation, OUTPUT_BYTES_MAX};
 use crate::fence_device::Device;
@@ -37,6 +39,8 @@ pub enum Reading {
     AnyStatus,
     /// `ipmitool power status`: the words tell.
     Ipmitool,
+    /// A plugin's `gethosts`: success only if it names the target.
+    ListsTarget,
 }
 
 /// One program of a fence action.
@@ -46,8 +50,6 @@ pub struct Step {
     pub job: Invocation,
     /// What its end means.
     pub reading: Reading,
-    /// The action fails if this step does (the `on` after an `off` is not needed for safety).
-    pub is_required: bool,
 }
 
 /// A fence action, ready to be carried out.
@@ -109,6 +111,18 @@ pub fn glue_environment(surroundings: &Surroundings) -> Vec<(String, String)> {
     variables
 }
 
+/// Without `PCMK_service`, fence agents apply short timeouts of their own instead of the configured one.
+fn fence_agent_environment(surroundings: &Surroundings) -> Vec<(String, String)> {
+    let mut variables = surroundings.base_environment();
+    variables.push(("PCMK_service".into(), "pacemaker-fenced".into()));
+    variables
+}
+
+/// fence-agents give `reboot` to all agents that switch power, and to no other.
+fn switches_power(agent: &Description) -> bool {
+    agent.has_action("reboot") && agent.fencing.role != Role::Fabric
+}
+
 /// Plugins print their parameters only; the rest is what all of them have in common.
 #[must_use]
 pub fn wrap_glue_metadata(agent: &str, parameters: &str) -> String {
@@ -117,6 +131,11 @@ pub fn wrap_glue_metadata(agent: &str, parameters: &str) -> String {
         Some(at) => &parameters[at..],
         None => "<parameters/>",
     };
+    // `stonith -m` prints a whole document.
+    let parameters = parameters
+        .split_inclusive("</parameters>")
+        .next()
+        .unwrap_or_default();
     format!(
         "<?xml version=\"1.0\"?>\n<resource-agent name=\"{agent}\">\n<version>1.0</version>\n\
          <shortdesc lang=\"en\">STONITH plugin {agent}</shortdesc>\n{parameters}\n<actions>\n\
@@ -146,11 +165,30 @@ pub fn plan(
         // Nothing runs on this node for a device: to stop it is to stop using it.
         return Ok(plan);
     }
-    plan.steps = match Kind::of(&call.agent) {
-        Kind::FenceAgent(_) => fence_agent_steps(surroundings, call, &device, agent)?,
-        Kind::External(name) => external_steps(surroundings, call, &device, name)?,
-        Kind::Glue(name) => glue_steps(surroundings, call, &device, name)?,
+    let kind = Kind::of(&call.agent);
+    let steps = |call| match kind {
+        Kind::FenceAgent(_) => fence_agent_steps(surroundings, call, &device, agent),
+        Kind::External(name) => external_steps(surroundings, call, &device, name, agent),
+        Kind::Glue(name) => glue_steps(surroundings, call, &device, name, agent),
     };
+    plan.steps = steps(call)?;
+    let is_plugin = !matches!(kind, Kind::FenceAgent(_));
+    let list = AgentCall {
+        action: "list".to_owned(),
+        ..call.clone()
+    };
+    let has_target = matches!(
+        call.action.as_str(),
+        "off" | "on" | "reboot" | "reset" | "power-status"
+    );
+    if is_plugin && has_target && device.checks_its_list() {
+        // Many plugins ignore the target and act on the one machine that they are configured for.
+        let check = steps(&list)?.into_iter().map(|step| Step {
+            reading: Reading::ListsTarget,
+            ..step
+        });
+        plan.steps.splice(..0, check);
+    }
     for step in &mut plan.steps {
         step.job.timeout_ms = plan.timeout_ms;
     }
@@ -169,10 +207,17 @@ fn needs_target(call: &AgentCall) -> Result<&str, String> {
         })
 }
 
-/// What the device calls the target; looked up before, it stands in `port`.
-fn plug_of(call: &AgentCall, device: &Device<'_>) -> Result<String, String> {
+/// What a plugin calls the target. A `port` that the plugin declares is its own, for example the SNMP port.
+fn plug_of(
+    call: &AgentCall,
+    device: &Device<'_>,
+    agent: Option<&Description>,
+) -> Result<String, String> {
     let target = needs_target(call)?;
+    let is_mapped_name =
+        !device.names_targets() && agent.is_some_and(|agent| agent.parameter("port").is_none());
     let port = call.parameters.iter().find(|(name, _)| name == "port");
+    let port = port.filter(|_| is_mapped_name);
     Ok(port.map_or_else(|| device.plug(target), |(_, port)| port.clone()))
 }
 
@@ -215,16 +260,14 @@ fn fence_agent_steps(
             ..job(
                 &Kind::of(&call.agent).program(surroundings),
                 Vec::new(),
-                surroundings.base_environment(),
+                fence_agent_environment(surroundings),
             )
         },
         reading,
-        is_required: true,
     };
     Ok(match call.action.as_str() {
         "power-status" | "status" if call.target.is_some() => {
-            // fence-agents give `reboot` to all that switch power, and to no other.
-            let reading = match agent.map(|agent| agent.has_action("reboot")) {
+            let reading = match agent.map(switches_power) {
                 Some(true) => Reading::FenceStatus,
                 Some(false) => Reading::PathStatus,
                 None => Reading::AnyStatus,
@@ -244,11 +287,8 @@ fn fence_agent_steps(
             if supports("reboot") || device.has_own_action("reboot") {
                 vec![one("reboot", Reading::Success)]
             } else {
-                let on = Step {
-                    is_required: false,
-                    ..one("on", Reading::Success)
-                };
-                vec![one("off", Reading::Success), on]
+                // A fabric device: `on` would give the running node its storage back.
+                vec![one("off", Reading::Success)]
             }
         }
         "off" => {
@@ -256,8 +296,25 @@ fn fence_agent_steps(
             vec![one("off", Reading::Success)]
         }
         "on" => {
-            needs_target(call)?;
-            vec![one("on", Reading::Success)]
+            let target = needs_target(call)?;
+            let is_power_only = call.meta.iter().any(|(name, _)| name == POWER_ONLY);
+            match agent.map(switches_power) {
+                // The coordinator took it for a power switch: no node had reported its metadata yet.
+                Some(false) if is_power_only => {
+                    tracing::info!(
+                        "{} does not switch power: {target} stays cut off until it has rebooted.",
+                        call.resource
+                    );
+                    Vec::new()
+                }
+                None if is_power_only => {
+                    return Err(format!(
+                        "{} printed no metadata, so `on` might unfence {target} while it is running",
+                        call.agent
+                    ));
+                }
+                _ => vec![one("on", Reading::Success)],
+            }
         }
         other => vec![one(other, Reading::Success)],
     })
@@ -273,14 +330,19 @@ fn fence_agent_input(
     let mut lines = vec![format!("action={action}")];
     let value_of = |name: &str| call.parameters.iter().find(|(known, _)| known == name);
     // What is given stands, as with Pacemaker: a device for one plug, or a plug that was looked up before.
+    let port_is_outlet = agent.is_none_or(|agent| agent.fencing.port_is_outlet);
     let is_fixed = ["plug", "port"]
         .iter()
+        .filter(|name| port_is_outlet || **name != "port")
         .filter_map(|name| value_of(name))
         .any(|(_, value)| value != "dynamic");
     if let Some(target) = &call.target {
         lines.push(format!("nodename={target}"));
         if !is_fixed {
-            for argument in device.plug_arguments(agent) {
+            let arguments = device.plug_arguments(agent).into_iter();
+            for argument in
+                arguments.filter(|name| value_of(name).is_none_or(|(_, it)| it == "dynamic"))
+            {
                 lines.push(format!("{argument}={}", device.plug(target)));
             }
         }
@@ -312,6 +374,7 @@ fn external_steps(
     call: &AgentCall,
     device: &Device<'_>,
     name: &str,
+    agent: Option<&Description>,
 ) -> Result<Vec<Step>, String> {
     if call.action == "power-status" {
         if Kind::External(name).has_power_state() {
@@ -325,7 +388,7 @@ fn external_steps(
     let (action, wants_target) = glue_action(call, device)?;
     let mut arguments = vec![action];
     if wants_target {
-        arguments.push(plug_of(call, device)?);
+        arguments.push(plug_of(call, device, agent)?);
     }
     let mut environment = glue_environment(surroundings);
     environment.extend(own_parameters(call).cloned());
@@ -339,7 +402,6 @@ fn external_steps(
     Ok(vec![Step {
         job: job(&program, arguments, environment),
         reading: Reading::Success,
-        is_required: true,
     }])
 }
 
@@ -348,6 +410,7 @@ fn glue_steps(
     call: &AgentCall,
     device: &Device<'_>,
     name: &str,
+    agent: Option<&Description>,
 ) -> Result<Vec<Step>, String> {
     if call.action == "power-status" {
         return Err(format!(
@@ -357,7 +420,7 @@ fn glue_steps(
     let (action, wants_target) = glue_action(call, device)?;
     let mut arguments: Vec<String> = ["-t", name, "-E"].map(str::to_owned).to_vec();
     if wants_target {
-        arguments.extend(["-T".to_owned(), action, plug_of(call, device)?]);
+        arguments.extend(["-T".to_owned(), action, plug_of(call, device, agent)?]);
     } else {
         arguments.push(if action == "gethosts" { "-l" } else { "-S" }.to_owned());
     }
@@ -367,7 +430,6 @@ fn glue_steps(
     Ok(vec![Step {
         job: job(&program, arguments, environment),
         reading: Reading::Success,
-        is_required: true,
     }])
 }
 
@@ -406,6 +468,5 @@ fn ipmitool_step(surroundings: &Surroundings, call: &AgentCall) -> Result<Step, 
     Ok(Step {
         job: job(program.as_ref(), arguments, environment),
         reading: Reading::Ipmitool,
-        is_required: true,
     })
 }

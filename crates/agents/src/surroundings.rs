@@ -17,6 +17,8 @@ pub struct Surroundings {
     pub stonith_plugins: PathBuf,
     /// Fence agents.
     pub fence_agents: PathBuf,
+    /// The files behind `lrm://` parameters.
+    pub secrets: PathBuf,
     /// Our binary under the names of Pacemaker's tools; first in the agents' `PATH`, and their `HA_SBIN_DIR`.
     pub tools: Option<PathBuf>,
     /// The daemon's socket, for our helper tools (`QUORATE_SOCKET`).
@@ -42,6 +44,7 @@ impl Default for Surroundings {
             init_scripts: "/etc/init.d".into(),
             stonith_plugins: "/usr/lib/stonith/plugins".into(),
             fence_agents: "/usr/sbin".into(),
+            secrets: quorate_model::stored_secrets::DIRECTORY.into(),
             tools: None,
             socket: None,
             runs: "/run/quorate/runs".into(),

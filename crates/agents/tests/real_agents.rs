@@ -1,6 +1,7 @@
 //! Agents as Debian installs them, unmodified.
 
 mod common;
+mod fence_sweep;
 
 use std::path::Path;
 

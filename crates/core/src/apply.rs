@@ -147,6 +147,8 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             let mut matters = !what.is_empty();
             let may_end_rest = changes.iter().any(|change| change.name == "maintenance");
             let to_hands = may_end_rest.then(|| hands::LeftToHands::of(state));
+            let is_report = |change: &AttributeChange| devices::reported::is_report(&change.name);
+            let guarded = changes.iter().any(is_report).then(|| nodes::guarded(state));
             for change in changes {
                 let ends_rest = change.name == "maintenance"
                     && !change
@@ -162,6 +164,7 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             if let Some(to_hands) = to_hands {
                 to_hands.look_at_what_is_back(state);
             }
+            nodes::note_undeviced(state, index, &guarded.unwrap_or_default());
             note(state, index, who, what, wall_ms);
             vec![if matters {
                 Change::Status
@@ -355,22 +358,13 @@ fn configure(
     let was_resting = crate::facts::is_in_maintenance(state);
     let was_fenced = crate::facts::is_fencing_enabled(state);
     let failing = failing(state);
-    let is_guarded = |name: &&NodeName| {
-        state.nodes[*name].watchdog_ms.is_some() && !devices::levels(state, name).is_empty()
-    };
-    let guarded: Vec<NodeName> = state.nodes.keys().filter(is_guarded).cloned().collect();
+    let guarded = nodes::guarded(state);
     let to_hands = hands::LeftToHands::of(state);
     let before = std::mem::replace(&mut state.configuration, crate::document::derive(&text));
     histories::name_orphans(state, &before);
     unheard::ended(state, index, &before);
     unheard::timeouts_end(state, index, before, wall_ms);
-    for name in guarded {
-        if devices::levels(state, &name).is_empty()
-            && let Some(status) = state.nodes.get_mut(&name)
-        {
-            status.undeviced_at = index;
-        }
-    }
+    nodes::note_undeviced(state, index, &guarded);
     if was_resting && !crate::facts::is_in_maintenance(state) {
         // Hands have been at work meanwhile.
         look_anew(state);

@@ -1,21 +1,31 @@
 //! Which fence devices can fence a node, in which levels, and from where.
 
+mod coverage;
+pub mod reported;
 mod topology;
 
+pub use coverage::{Gap, gap, gaps};
 pub use topology::attribute_of;
 
 use quorate_model::cib::{
     AttributeSet, CloneChild, Configuration, Constraint, Primitive, Resource, SetKind,
 };
-use quorate_model::fence_agents::{TARGETS, unfit};
+use quorate_model::fence_agents::{
+    Role, SBD_PLUGIN, TARGETS, Targets, Traits, is_off_action, pairs, unfit,
+};
 
 use crate::document;
 use crate::event::AgentCall;
 use crate::facts;
 use crate::ids::NodeName;
+use crate::level::Level;
 use crate::retries::Retries;
 use crate::running::{is_stopped, role_in};
 use crate::state::{ClusterState, Presence};
+use reported::Reports;
+
+/// The name in [`AgentCall::meta`] that marks an `on` which is meant to restore power. It must not reach a fabric device.
+pub const POWER_ONLY: &str = "power_only";
 
 /// Milliseconds for one call of a device where nothing is configured (`stonith-timeout`).
 const TIMEOUT_MS: u64 = 60_000;
@@ -31,8 +41,14 @@ pub struct Device {
     pub parameters: Vec<(String, String)>,
     /// Parameters of the manager.
     pub own: Vec<(String, String)>,
-    /// A node must be let in by it before anything that needs that may start there (`provides=unfencing`).
+    /// It cuts a node off, and must unfence it before resources start there: the configuration or the agent's metadata says so.
     pub unfences: bool,
+    /// The configuration has `provides=unfencing`.
+    pub declares_unfencing: bool,
+    /// What kind of agent it has.
+    pub traits: Traits,
+    /// The nodes that it can fence.
+    pub targets: Targets,
     /// An operator has taken it out of service (`target-role=Stopped`): it is not asked.
     pub is_stopped: bool,
 }
@@ -54,33 +70,70 @@ impl Device {
         names.iter().find_map(said)
     }
 
-    /// The operator wants a machine that was to be rebooted to stay off (`pcmk_reboot_action=off`).
+    /// The operator wants a machine that was to be rebooted to stay off (`pcmk_reboot_action=off`, or the deprecated `action=off`).
     #[must_use]
     pub fn stays_off(&self) -> bool {
-        self.own("pcmk_reboot_action") == Some("off")
+        let action = self.own("pcmk_reboot_action");
+        let action = action.or_else(|| find(&self.parameters, "action"));
+        action.is_some_and(is_off_action)
+    }
+
+    /// It only tests whether the rest of its level may run.
+    #[must_use]
+    pub fn is_precondition(&self) -> bool {
+        self.traits.role == Role::Heuristic
+    }
+
+    /// Its `off` powers the target off.
+    #[must_use]
+    pub fn switches_power(&self) -> bool {
+        !self.unfences && !self.is_precondition()
+    }
+
+    /// It is a plugin whose own list decides which nodes it can fence.
+    #[must_use]
+    pub fn lists_its_targets(&self) -> bool {
+        let lists = ["pcmk_host_list", "pcmk_host_map"];
+        self.traits.is_plugin && lists.iter().all(|name| self.own(name).is_none())
     }
 
     /// It switches the power, and after a reboot that is to be on again.
     #[must_use]
     pub fn is_switched_back(&self) -> bool {
-        !self.unfences && !self.stays_off()
+        self.switches_power() && !self.stays_off()
     }
 
     /// It lets in the machine on which it runs, whatever target it is given: the agents that say `on_target` of themselves.
     #[must_use]
     pub fn registers_its_runner(&self) -> bool {
-        matches!(self.agent.as_str(), "fence_scsi" | "fence_mpath")
+        self.traits.unfences_locally
     }
 
     /// The call of an action on a target.
     #[must_use]
     pub fn call(&self, target: &NodeName, action: &str, default_ms: u64) -> AgentCall {
         let mut parameters = self.parameters.clone();
-        if let Some(port) = self.mapped(target) {
-            let argument = self.own("pcmk_host_argument").unwrap_or("port");
-            if argument != "none" && find(&parameters, argument).is_none() {
-                parameters.push((argument.to_owned(), port));
-            }
+        let outlet = match self.traits.port_is_outlet {
+            true => "port",
+            false if self.traits.is_plugin => "none",
+            false => "plug",
+        };
+        let argument = self.own("pcmk_host_argument").unwrap_or(outlet);
+        if let Some(port) = self.mapped(target)
+            && argument != "none"
+            && find(&parameters, argument).is_none()
+        {
+            parameters.push((argument.to_owned(), port));
+        }
+        // The node that runs the agent needs these to name the target, and to check a plugin's own list.
+        let naming = ["pcmk_host_argument", "pcmk_host_list", "pcmk_host_map"];
+        let own = self.own.iter();
+        parameters.extend(
+            own.filter(|(name, _)| naming.contains(&name.as_str()))
+                .cloned(),
+        );
+        if self.lists_its_targets() {
+            parameters.push(("pcmk_host_check".to_owned(), "dynamic-list".to_owned()));
         }
         let own_action = self
             .own(&format!("pcmk_{action}_action"))
@@ -106,6 +159,15 @@ impl Device {
         }
     }
 
+    /// The call that restores a target's power. The node that runs it checks the agent's metadata first.
+    #[must_use]
+    pub fn power_on_call(&self, target: &NodeName, default_ms: u64) -> AgentCall {
+        AgentCall {
+            meta: vec![(POWER_ONLY.to_owned(), "true".to_owned())],
+            ..self.call(target, "on", default_ms)
+        }
+    }
+
     /// The target's name as the device knows it, where a map gives one.
     fn mapped(&self, target: &NodeName) -> Option<String> {
         of_node(self.own("pcmk_host_map")?, target)
@@ -114,40 +176,13 @@ impl Device {
     /// Whether it can fence this node.
     #[must_use]
     pub fn can_fence(&self, target: &NodeName) -> bool {
-        let is_it = |name: &str| name.trim().eq_ignore_ascii_case(&target.0);
-        if self.mapped(target).is_some() {
-            return true;
-        }
-        let blanks = [',', ';', ' ', '\t', '\n'];
-        if let Some(list) = self.own("pcmk_host_list") {
-            return list.split(blanks).any(is_it);
-        }
-        if let Some(list) = find(&self.parameters, "hostlist") {
-            // `external/libvirt` takes a node's domain after a colon.
-            let mut names = list.split(blanks).filter_map(|it| it.split(':').next());
-            return names.any(is_it);
-        }
-        if self.own("pcmk_host_map").is_some() {
-            return false;
-        }
-        if let Some(name) = find(&self.parameters, "hostname") {
-            return is_it(name);
-        }
-        for argument in ["port", "plug"] {
-            if let Some(name) = find(&self.parameters, argument) {
-                return is_it(name);
-            }
-        }
-        true
+        self.targets.include(&target.0)
     }
 
     /// Whether its configuration names the nodes that it can fence, and not this one. A topology may vouch for one that names an outlet only.
     #[must_use]
     pub fn is_for_others(&self, target: &NodeName) -> bool {
-        let own = ["pcmk_host_list", "pcmk_host_map"].map(|name| self.own(name));
-        let name = find(&self.parameters, "hostname").filter(|_| self.agent == "external/ipmi");
-        let named = [name, find(&self.parameters, "hostlist")];
-        own.iter().chain(&named).any(Option::is_some) && !self.can_fence(target)
+        self.targets.exclude(&target.0)
     }
 
     /// Whether both do the same when they are asked for this node.
@@ -188,44 +223,6 @@ fn of_node(map: &str, node: &NodeName) -> Option<String> {
         .map(|(_, value)| value)
 }
 
-/// What a parameter says of each node, as `a:1;b:2,3 c=4`; a backslash takes the next character as it is. A comma is part of
-/// a value: `b` has two power supplies, and is off when both are.
-pub fn pairs(text: &str) -> impl Iterator<Item = (String, String)> {
-    let mut found = Vec::new();
-    let (mut name, mut value, mut in_value) = (String::new(), String::new(), false);
-    let mut chars = text.chars();
-    loop {
-        let char = chars.next();
-        match char {
-            None | Some(';' | ' ' | '\t' | '\n') => {
-                if in_value && !name.is_empty() {
-                    found.push((std::mem::take(&mut name), std::mem::take(&mut value)));
-                }
-                name.clear();
-                value.clear();
-                in_value = false;
-                if char.is_none() {
-                    break;
-                }
-            }
-            Some(':' | '=') if !in_value => in_value = true,
-            Some(other) => {
-                let taken = if other == '\\' {
-                    chars.next()
-                } else {
-                    Some(other)
-                };
-                if in_value {
-                    value.extend(taken);
-                } else {
-                    name.extend(taken);
-                }
-            }
-        }
-    }
-    found.into_iter()
-}
-
 fn find<'a>(pairs: &'a [(String, String)], name: &str) -> Option<&'a str> {
     pairs
         .iter()
@@ -233,9 +230,28 @@ fn find<'a>(pairs: &'a [(String, String)], name: &str) -> Option<&'a str> {
         .map(|(_, value)| value.as_str())
 }
 
-/// All fence devices, in the order of the configuration.
+/// All fence devices, in the order of the configuration, without what nodes have reported about their agents.
 #[must_use]
 pub fn all(configuration: &Configuration) -> Vec<Device> {
+    read(configuration, Some(&Reports::default()))
+}
+
+/// All fence devices of a cluster, in the order of the configuration.
+#[must_use]
+pub fn of(state: &ClusterState) -> Vec<Device> {
+    read(&state.configuration, Some(&Reports::of(state)))
+}
+
+/// The devices as a log entry's effect depends on them. At protocol level 1 that effect must be the same as on nodes that read no metadata.
+pub(crate) fn for_log(state: &ClusterState) -> Vec<Device> {
+    match state.level {
+        Level::FIRST => read(&state.configuration, None),
+        _ => of(state),
+    }
+}
+
+/// Without `reports`, every agent counts as an ordinary power switch.
+fn read(configuration: &Configuration, reports: Option<&Reports<'_>>) -> Vec<Device> {
     let mut devices = Vec::new();
     for resource in &configuration.resources {
         let wholes: Vec<&[AttributeSet]> = match resource {
@@ -248,7 +264,8 @@ pub fn all(configuration: &Configuration) -> Vec<Device> {
             Resource::Template(_) | Resource::Bundle(_) => continue,
         };
         let members = resource.primitives().iter();
-        devices.extend(members.filter_map(|member| device(configuration, member, &wholes)));
+        devices
+            .extend(members.filter_map(|member| device(configuration, member, &wholes, reports)));
     }
     devices
 }
@@ -257,6 +274,7 @@ fn device(
     configuration: &Configuration,
     primitive: &Primitive,
     wholes: &[&[AttributeSet]],
+    reports: Option<&Reports<'_>>,
 ) -> Option<Device> {
     let template = primitive.template.as_deref().and_then(|id| {
         configuration
@@ -294,9 +312,13 @@ fn device(
     let is_unknown_whose = TARGETS.iter().any(|name| find(&by_rule, name).is_some())
         && TARGETS.iter().all(|name| value(name).is_none());
     // Both are refused by `check` and `apply`, but for those who insist.
-    if is_unknown_whose || unfit(&agent, value).is_some_and(|it| it.would_lie) {
+    let is_sbd = reports.is_some() && agent == SBD_PLUGIN;
+    if is_unknown_whose || is_sbd || unfit(&agent, value).is_some_and(|it| it.would_lie) {
         own = vec![("pcmk_host_list".to_owned(), String::new())];
     }
+    let traits = reports.map_or_else(Traits::default, |reports| reports.traits(&agent));
+    let value = |name: &str| find(&own, name).or_else(|| find(&parameters, name));
+    let targets = Targets::of(&agent, traits, value);
     let meta = first_values(configuration, &said(SetKind::Meta));
     // What is said closest to it counts.
     let of_template = template.map(|template| template.sets.as_slice());
@@ -304,14 +326,22 @@ fn device(
         .chain(of_template)
         .chain(wholes.iter().copied())
         .chain([configuration.resource_defaults.as_slice()]);
-    Some(Device {
+    let declares_unfencing = find(&meta, "provides") == Some("unfencing");
+    let mut device = Device {
         id: primitive.id.clone(),
         agent,
         parameters,
         own,
-        unfences: find(&meta, "provides") == Some("unfencing"),
+        unfences: declares_unfencing || traits.role == Role::Fabric,
+        declares_unfencing,
+        traits,
+        targets,
         is_stopped: is_stopped(sets.find_map(role_in)),
-    })
+    };
+    if let Some(nodes) = reports.and_then(|reports| reports.targets(&device)) {
+        device.targets = Targets::Listed(nodes);
+    }
+    Some(device)
 }
 
 /// Each name with the first value that these sets have for it.
@@ -329,13 +359,22 @@ fn first_values(configuration: &Configuration, sets: &[&AttributeSet]) -> Vec<(S
 /// topology each device that can fence it is a level of its own.
 #[must_use]
 pub fn levels(state: &ClusterState, target: &NodeName) -> Vec<Vec<Device>> {
-    let mut levels = topology::levels(state, target).unwrap_or_default();
+    levels_among(&of(state), state, target)
+}
+
+/// The same for devices that were read before.
+pub(crate) fn levels_among(
+    devices: &[Device],
+    state: &ClusterState,
+    target: &NodeName,
+) -> Vec<Vec<Device>> {
+    let mut levels = topology::levels(devices, state, target).unwrap_or_default();
     if let Some(node) = state.nodes.get(target) {
         // A device that lied about this boot is not asked about it again.
         levels.retain(|level| {
             !level
                 .iter()
-                .any(|device| node.distrusted.contains(&device.id))
+                .any(|device| !device.is_precondition() && node.distrusted.contains(&device.id))
         });
     }
     levels
@@ -344,7 +383,7 @@ pub fn levels(state: &ClusterState, target: &NodeName) -> Vec<Vec<Device>> {
 /// Why a node has no levels, in words for an operator.
 #[must_use]
 pub fn why_none(state: &ClusterState, target: &NodeName) -> String {
-    match topology::levels(state, target) {
+    match topology::levels(&of(state), state, target) {
         Err(why) => why.to_string(),
         Ok(_) => "no device that can fence it and did not lie about it is configured".to_owned(),
     }
@@ -355,7 +394,7 @@ pub fn why_none(state: &ClusterState, target: &NodeName) -> String {
 pub fn switches(state: &ClusterState, target: &NodeName) -> Vec<Vec<Device>> {
     let mut levels = levels(state, target);
     for level in &mut levels {
-        level.retain(|device| !device.unfences);
+        level.retain(Device::switches_power);
     }
     levels.retain(|level| !level.is_empty());
     levels
@@ -365,7 +404,7 @@ pub fn switches(state: &ClusterState, target: &NodeName) -> Vec<Vec<Device>> {
 /// operator wants to stay off.
 #[must_use]
 pub fn rebooting(state: &ClusterState, ids: &[String]) -> Vec<Device> {
-    let mut devices = all(&state.configuration);
+    let mut devices = of(state);
     devices.retain(|device| {
         ids.contains(&device.id) && device.is_switched_back() && !device.is_stopped
     });
@@ -384,10 +423,16 @@ pub fn is_out_of_service(state: &ClusterState, id: &str) -> bool {
 /// nobody is let in.
 #[must_use]
 pub fn unfencing(state: &ClusterState, target: &NodeName) -> Vec<Device> {
-    all(&state.configuration)
-        .into_iter()
-        .filter(|device| device.unfences && device.can_fence(target))
-        .collect()
+    unfencing_among(&of(state), target)
+}
+
+/// The same for devices that were read before. A stopped device blocks unfencing only if the configuration has `provides=unfencing`.
+pub(crate) fn unfencing_among(devices: &[Device], target: &NodeName) -> Vec<Device> {
+    let is_needed = |device: &&Device| {
+        let unfences = device.declares_unfencing || (device.unfences && !device.is_stopped);
+        unfences && device.can_fence(target)
+    };
+    devices.iter().filter(is_needed).cloned().collect()
 }
 
 /// Milliseconds for one call.
@@ -458,7 +503,9 @@ pub fn runners(
     nodes.into_iter().map(|(_, name)| name).collect()
 }
 
-fn is_banned(state: &ClusterState, device: &str, node: &NodeName) -> bool {
+/// Whether a constraint forbids the device on this node.
+#[must_use]
+pub fn is_banned(state: &ClusterState, device: &str, node: &NodeName) -> bool {
     let in_configuration = state.configuration.constraints.iter().any(|constraint| {
         matches!(constraint, Constraint::Location(location)
             if location.resource.as_deref() == Some(device)

@@ -2,6 +2,7 @@
 
 mod alone;
 mod retry;
+mod unfencing;
 mod unknown;
 mod witness;
 
@@ -45,7 +46,7 @@ pub const MISSED_AFTER_MS: &str = "#host-galera-misses-after-ms";
 
 /// Whether an attribute is a host's own word, and nothing that the scheduler or an operator works with.
 fn is_host_word(name: &str) -> bool {
-    [HOST_FACTS, MISSED_AFTER_MS].contains(&name)
+    [HOST_FACTS, MISSED_AFTER_MS].contains(&name) || crate::devices::reported::is_report(name)
 }
 
 /// What the deciding node knows beyond the log.
@@ -157,7 +158,7 @@ fn cib_with(state: &ClusterState, quorum: Quorum, wall_ms: i64, histories: &mut 
         set_option(&mut configuration, "have-watchdog", "true");
     }
     let have_quorum = if quorum == Quorum::Has { "1" } else { "0" };
-    Cib {
+    let mut cib = Cib {
         attributes: vec![
             ("validate-with".to_owned(), "pacemaker-3.9".to_owned()),
             ("epoch".to_owned(), state.document.revision.to_string()),
@@ -184,7 +185,9 @@ fn cib_with(state: &ClusterState, quorum: Quorum, wall_ms: i64, histories: &mut 
                 })
                 .collect(),
         },
-    }
+    };
+    unfencing::add(&mut cib, state);
+    cib
 }
 
 /// The same for a new plan. An intent that is open still was not begun, or its result is lost: what is known of its

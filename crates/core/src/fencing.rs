@@ -402,10 +402,15 @@ impl FencingCoordinator {
             false => u64::from(job.failures) * u64::from(device.tries("off")),
         };
         let runner = reading::runner(job, action, runners, before);
-        let call = device.call(target, action, devices::timeout_ms(context.state));
+        let timeout_ms = devices::timeout_ms(context.state);
+        let is_power_on = action == "on" && !job.is_unfencing;
+        let call = match is_power_on {
+            true => device.power_on_call(target, timeout_ms),
+            false => device.call(target, action, timeout_ms),
+        };
         job.run = id;
         job.overdue = context.now.mono.plus(call.timeout_ms + GRACE_MS);
-        if action == "on" && !job.is_unfencing {
+        if is_power_on {
             self.switching_on
                 .begins(id, target, job.overdue, context.now.mono);
         }
@@ -489,7 +494,8 @@ impl FencingCoordinator {
             return self.was_switched_on(&target, result, context, executor, out);
         }
         match job.phase {
-            Phase::Acting if job.is_unfencing => {
+            // Neither has a power state to read back.
+            Phase::Acting if job.is_unfencing || current(job).is_precondition() => {
                 if is_success {
                     return self.next_in_level(&target, context, executor, out);
                 }

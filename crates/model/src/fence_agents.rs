@@ -1,6 +1,22 @@
 //! What is known of particular fence agents (fence-agents 4.12, cluster-glue 1.0), from what they do with `off` and `status`.
 
+mod targets;
+mod traits;
+
+pub use targets::{Targets, names, pairs};
+pub use traits::{Role, Traits, takes_target};
+
 use crate::metadata::is_true;
+
+/// SBD's cluster-glue plugin. It reports success once its message is on the disk, whether or not the target's `sbd` daemon runs, so it is never used.
+pub const SBD_PLUGIN: &str = "external/sbd";
+
+/// Whether the value of `pcmk_reboot_action`, or of the deprecated `action`, leaves a fenced machine off.
+#[must_use]
+pub fn is_off_action(action: &str) -> bool {
+    let names = ["off", "poweroff"];
+    names.iter().any(|name| name.eq_ignore_ascii_case(action))
+}
 
 /// The parameters that say which nodes a device can fence. One that has none of them counts as everybody's.
 pub const TARGETS: [&str; 6] = [
@@ -11,6 +27,9 @@ pub const TARGETS: [&str; 6] = [
     "port",
     "plug",
 ];
+
+/// What to use instead of SBD.
+pub const SBD_HELP: &str = "use a device that switches power; with three or more voters, a hardware watchdog on every server also works (`watchdog` in node.toml) and needs no shared disk";
 
 /// Why a device cannot do its work as it is configured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,7 +51,7 @@ pub fn unfit<'p>(agent: &str, value: impl Fn(&str) -> Option<&'p str>) -> Option
     let (why, help, would_lie) = match agent {
         "fence_sbd" => (
             "it reads \"off\" as soon as the message is on the disk, while the machine may run until its watchdog ends it",
-            "use a device that switches power, or let every server arm its watchdog: Quorate then needs no shared disk for that",
+            SBD_HELP,
             true,
         ),
         _ if missing_is_off && !has_any(&TARGETS) => (

@@ -18,6 +18,7 @@ pub mod score;
 pub mod services;
 pub mod sets;
 pub mod status;
+pub mod stored_secrets;
 pub mod text;
 pub mod times;
 pub mod xml;

@@ -37,6 +37,8 @@ pub struct Parameter {
     pub is_deprecated: bool,
     /// Old names of it.
     pub obsoletes: Option<String>,
+    /// The command-line option that it corresponds to (`getopt` of fence agents).
+    pub option: Option<String>,
     /// What values it takes.
     pub kind: ValueKind,
     /// The value when it is not set.
@@ -204,6 +206,11 @@ fn parameter(node: roxmltree::Node<'_, '_>) -> Option<Parameter> {
                 .children()
                 .any(|child| child.has_tag_name("deprecated")),
         obsoletes: node.attribute("obsoletes").map(str::to_owned),
+        option: node
+            .children()
+            .find(|child| child.has_tag_name("getopt"))
+            .and_then(|getopt| getopt.attribute("mixed"))
+            .map(str::to_owned),
         kind,
         default: content
             .and_then(|content| content.attribute("default"))
@@ -234,6 +241,23 @@ impl AgentMetadata {
         self.parameters
             .iter()
             .find(|parameter| parameter.name == name)
+    }
+
+    /// A parameter's name with its deprecated and its newer names.
+    pub fn synonyms<'m>(&'m self, name: &'m str) -> Vec<&'m str> {
+        let renamed = self.parameters.iter().filter_map(|new| {
+            let old = new.obsoletes.as_deref()?;
+            Some([(old, new.name.as_str()), (new.name.as_str(), old)])
+        });
+        let renamed: Vec<(&str, &str)> = renamed.flatten().collect();
+        let mut names = vec![name];
+        while let Some((_, other)) = renamed
+            .iter()
+            .find(|(one, other)| names.contains(one) && !names.contains(other))
+        {
+            names.push(other);
+        }
+        names
     }
 
     /// The advice for an action, a role's own before the general one.

@@ -121,6 +121,10 @@ fn facts() -> Facts {
              <action name='monitor' timeout='30s' interval='20s'/></actions></resource-agent>",
         ),
     );
+    facts.agents.insert(
+        "stonith:fence_ilo".to_owned(),
+        agent("<resource-agent name='fence_ilo'/>"),
+    );
     facts
         .agents
         .insert("ocf:heartbeat:Mising".to_owned(), AgentFact::Missing);
@@ -143,7 +147,12 @@ fn facts() -> Facts {
             text: "/var/lib/mysql/** rwk,\n".to_owned(),
         }],
         missing_programs: ["modprobe".to_owned()].into_iter().collect(),
-        missing_paths: ["/usr/sbin/mysqld".to_owned()].into_iter().collect(),
+        missing_paths: [
+            "/usr/sbin/mysqld",
+            "/var/lib/pacemaker/lrm/secrets/f/password",
+        ]
+        .map(str::to_owned)
+        .into(),
         ocf_agents: None,
         other_managers: ["pacemaker.service".to_owned()].into(),
     });

@@ -58,6 +58,17 @@ pub struct DaemonOptions {
     pub tools: Vec<String>,
     /// The program that those links point to.
     pub program: PathBuf,
+    /// Receives an event whenever this node has started or used a fence device.
+    pub device_events: std::sync::mpsc::Sender<DeviceEvent>,
+}
+
+/// This node has run a fence agent, other than for a recurring monitor.
+#[derive(Debug, Clone)]
+pub enum DeviceEvent {
+    /// To start the device with this id.
+    Started(String),
+    /// For a target.
+    Used,
 }
 
 /// The daemon could not begin.
@@ -198,6 +209,7 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
     report_exits(&work, &agents, events.clone());
     work.spawn(crate::load::report(events.clone()));
     let mut shell = Shell {
+        device_events: options.device_events.clone(),
         hub,
         links: links.clone(),
         work: work.handle().clone(),

@@ -13,6 +13,7 @@ use tokio::runtime::Handle;
 use crate::alert::Alerts;
 use crate::boot::Memory;
 use crate::clock;
+use crate::daemon::DeviceEvent;
 use crate::driver::{Ending, World};
 use crate::link::Hub;
 use crate::local::Clients;
@@ -59,6 +60,7 @@ pub(crate) struct Shell {
     pub(crate) gathered: Vec<Batch>,
     pub(crate) agents: Runner,
     pub(crate) events: Sender<Event>,
+    pub(crate) device_events: Sender<DeviceEvent>,
     pub(crate) planning: Planning,
     pub(crate) clients: Arc<Clients>,
     pub(crate) memory: Memory,
@@ -96,12 +98,21 @@ impl World for Shell {
                     let _ = self.events.send(Event::AgentDone { run, result });
                     return None;
                 }
+                let is_device = call.class == "stonith" && call.interval_ms == 0;
+                let used = is_device.then(|| match call.target {
+                    Some(_) => DeviceEvent::Used,
+                    None => DeviceEvent::Started(call.resource.clone()),
+                });
+                let device_events = self.device_events.clone();
                 // Before the task has its turn: the next effect may be to kill it.
                 let running = self.agents.run(run, call);
                 let events = self.events.clone();
                 self.work.spawn(async move {
                     let result = running.await;
                     let _ = events.send(Event::AgentDone { run, result });
+                    if let Some(used) = used {
+                        let _ = device_events.send(used);
+                    }
                 });
             }
             Effect::Plan(request) => self.planning.make(request),

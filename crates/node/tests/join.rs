@@ -205,7 +205,7 @@ async fn a_token_lets_one_node_in_once() {
     let cluster = Cluster::start().await;
     let root = tempfile::tempdir().unwrap();
     let joined = paths(root.path());
-    let config = join(&joined, &cluster.plan("n2")).await.unwrap();
+    let config = join(&joined, &cluster.plan("n2")).await.unwrap().config;
     assert_eq!(
         (config.cluster.as_str(), config.timing.detection_ms),
         ("test", 60_000)

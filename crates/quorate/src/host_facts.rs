@@ -2,16 +2,18 @@
 //! starts, agents and programs; and how long its database needs to miss another that died. It does so through the daemon's own socket, as any client, whenever it changed.
 
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
 use quorate_core::admin::{Access, Lifetime, Request, Response};
 use quorate_core::facts::{HOST_FACTS, MISSED_AFTER_MS};
 use quorate_core::ids::NodeName;
 use quorate_model::services;
+use quorate_node::daemon::DeviceEvent;
 
 use crate::client::Client;
 use crate::context::Context;
+use crate::fence_reports::Reporter;
 use crate::{facts, option_files};
 
 /// Between two looks at the host.
@@ -21,9 +23,8 @@ const RETRY: Duration = Duration::from_secs(2);
 /// Longest text; a host with more agents than that tells nothing.
 const BYTES_MAX: usize = 64 << 10;
 
-/// Keeps the cluster told as long as the result lives.
-pub fn keep_told(socket: PathBuf) -> Option<Sender<()>> {
-    let (alive, end) = channel();
+/// Keeps the cluster informed until the daemon drops its end of `devices`.
+pub fn keep_told(socket: PathBuf, devices: Receiver<DeviceEvent>) {
     let context = Context {
         json: false,
         socket,
@@ -31,27 +32,33 @@ pub fn keep_told(socket: PathBuf) -> Option<Sender<()>> {
         remote: None,
     };
     let tell_all = move || {
+        let mut reporter = Reporter::default();
+        let mut started = Vec::new();
         loop {
-            let pause = if tell(&context).is_some() {
+            let pause = if tell(&context, &mut reporter, &std::mem::take(&mut started)).is_some() {
                 LOOK
             } else {
                 RETRY
             };
-            if end.recv_timeout(pause) != Err(RecvTimeoutError::Timeout) {
+            let event = devices.recv_timeout(pause);
+            if matches!(event, Err(RecvTimeoutError::Disconnected)) {
                 return;
+            }
+            for event in event.into_iter().chain(devices.try_iter()) {
+                if let DeviceEvent::Started(id) = event {
+                    started.push(id);
+                }
             }
         }
     };
-    // Without it `check` knows less, that is all.
-    std::thread::Builder::new()
+    // Without it `check` knows less. Fencing stays safe: the node that runs an agent checks its metadata again.
+    let _ = std::thread::Builder::new()
         .name("host-facts".into())
-        .spawn(tell_all)
-        .ok()?;
-    Some(alive)
+        .spawn(tell_all);
 }
 
 /// Tells what the cluster does not know yet; nothing where it could not.
-fn tell(context: &Context) -> Option<()> {
+fn tell(context: &Context, reporter: &mut Reporter, started: &[String]) -> Option<()> {
     let host = facts::of_this_host();
     let text = facts::to_json(&host).to_string();
     let mut client = Client::connect(context).ok()?;
@@ -73,16 +80,19 @@ fn tell(context: &Context) -> Option<()> {
         (MISSED_AFTER_MS, missed_after_ms.map(|ms| ms.to_string())),
     ];
     let known = state.nodes.get(&node).map(|status| &status.transient);
-    for (name, word) in words {
-        let Some(word) = word else { continue };
-        if known.and_then(|known| known.get(name)) == Some(&word) {
+    let words = words.into_iter().filter(|(_, word)| word.is_some());
+    let words = words.map(|(name, word)| (name.to_owned(), word));
+    reporter.log_gap(&state, &node);
+    let reports = reporter.changes(&state, &node, started);
+    for (name, word) in reports.into_iter().chain(words) {
+        if known.and_then(|known| known.get(&name)) == word.as_ref() {
             continue;
         }
         let request = Request::Attribute {
             who: format!("quorate@{node}"),
             node: node.clone(),
-            name: name.to_owned(),
-            access: Access::Set(word),
+            name,
+            access: word.map_or(Access::Delete, Access::Set),
             lifetime: Lifetime::Reboot,
         };
         client.ask(&request).ok()?;

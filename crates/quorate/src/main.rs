@@ -15,6 +15,7 @@ mod error;
 mod facts;
 #[cfg(test)]
 mod fake_daemon;
+mod fence_reports;
 mod host_facts;
 mod inputs;
 mod lines;

@@ -1,6 +1,7 @@
 //! `quorate check` as an operator runs it, on the appendix of the document that the project began with. That text is
 //! not part of the source tree: the tests look for it beside the workspace and say so when it is absent.
 
+mod fencing_files;
 mod input_files;
 
 use std::os::unix::fs::PermissionsExt;

@@ -102,6 +102,28 @@ impl Runner {
         })
     }
 
+    /// The call with its `lrm://` parameters read from their files, or its result if that fails.
+    pub(super) async fn resolve_secrets(
+        &self,
+        call: &AgentCall,
+    ) -> Result<AgentCall, Box<AgentResult>> {
+        let (directory, owned) = (self.inner.surroundings.secrets.clone(), call.clone());
+        let reading = apart(move || crate::secrets::resolve(&directory, &owned));
+        let result = match tokio::time::timeout(Duration::from_millis(call.timeout_ms), reading)
+            .await
+        {
+            Ok(Ok(Ok(resolved))) => return Ok(resolved),
+            Ok(Ok(Err(why))) => crate::secrets::unreadable(call, why),
+            Ok(Err(error)) => outcome::unable(call, format!("cannot read the secrets: {error}")),
+            Err(_) => outcome::exited(
+                1,
+                "timed out while reading the secret files",
+                call.timeout_ms,
+            ),
+        };
+        Err(Box::new(result))
+    }
+
     /// Decides what to run, within the call's time.
     pub(super) async fn prepared(
         &self,

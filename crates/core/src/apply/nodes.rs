@@ -249,7 +249,7 @@ pub(super) fn node_lost(
     left_alone.extend(held.iter().filter(stays).map(|id| (*id).to_owned()));
     let detection_ms = unheard::detection_ms(state, &node, heard);
     let undeviced_at = state.node(&node).map(|status| status.undeviced_at);
-    let had_device = !devices::levels(state, &node).is_empty() || heard < undeviced_at;
+    let had_device = has_device(state, &node) || heard < undeviced_at;
     let has_heard = heard >= Some(state.stops_since);
     // What it stops while it counts on being fenced is up to `no-quorum-policy`, `requires`, and much else.
     let goes_on = facts::is_fencing_enabled(state) || !has_heard;
@@ -331,13 +331,36 @@ pub(super) fn node_left(
     vec![Change::Node(node)]
 }
 
+fn has_device(state: &ClusterState, node: &NodeName) -> bool {
+    !devices::levels_among(&devices::for_log(state), state, node).is_empty()
+}
+
+/// Nodes that have both a watchdog and a fence device. They keep feeding the watchdog after their lease has ended.
+pub(super) fn guarded(state: &ClusterState) -> Vec<NodeName> {
+    let is_guarded =
+        |name: &&NodeName| state.nodes[*name].watchdog_ms.is_some() && has_device(state, name);
+    state.nodes.keys().filter(is_guarded).cloned().collect()
+}
+
+/// Notes which of the nodes that were `guarded` have lost their last device with this entry.
+pub(super) fn note_undeviced(state: &mut ClusterState, index: LogIndex, guarded: &[NodeName]) {
+    for name in guarded {
+        if !has_device(state, name)
+            && let Some(status) = state.nodes.get_mut(name)
+        {
+            status.undeviced_at = index;
+        }
+    }
+}
+
 /// Nodes that could not be fenced, or not be let in again, with the devices that did not do it.
 pub(crate) fn failing(state: &ClusterState) -> Vec<(NodeName, Vec<Vec<Device>>)> {
     let has_failed = |status: &NodeStatus| status.fence_failures > 0 || status.unfence_failures > 0;
     let failing = state.nodes.iter().filter(|(_, status)| has_failed(status));
     let with_devices = failing.map(|(node, _)| {
-        let mut levels = devices::levels(state, node);
-        levels.push(devices::unfencing(state, node));
+        let all = devices::for_log(state);
+        let mut levels = devices::levels_among(&all, state, node);
+        levels.push(devices::unfencing_among(&all, node));
         (node.clone(), levels)
     });
     with_devices.collect()
@@ -399,7 +422,7 @@ pub(super) fn fencing(state: &mut ClusterState, mut record: FenceRecord) -> Vec<
     }
     let target = record.target.clone();
     let applied = state.applied;
-    let gates = devices::unfencing(state, &target);
+    let gates = devices::unfencing_among(&devices::for_log(state), &target);
     let is_used = |gate: &Device| record.devices.contains(&gate.id);
     let may_be_kept_out = gates.iter().any(is_used);
     // Who is powered on, by whatever switches its power, is not let in to its storage by that.

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use quorate_model::cib::{FencingLevel, Node, SetKind};
+use quorate_model::fence_agents::Role;
 use quorate_model::pattern::Pattern;
 
-use super::{Device, all};
+use super::Device;
 use crate::document;
 use crate::ids::NodeName;
 use crate::state::ClusterState;
@@ -26,17 +27,17 @@ pub enum NoLevels {
     Pattern(String),
     /// What its topology says cannot be done.
     #[error(
-        "each of its fencing levels has a device that is stopped, not configured, or for other nodes"
+        "each of its fencing levels has a device that is stopped, not configured, or for other nodes, or has only heuristics"
     )]
     Devices,
 }
 
 /// The levels for a node, in order. Without a topology that is for it each device that can fence it is a level of its own.
 pub(super) fn levels(
+    devices: &[Device],
     state: &ClusterState,
     target: &NodeName,
 ) -> Result<Vec<Vec<Device>>, NoLevels> {
-    let devices = all(&state.configuration);
     let topology = topology(state, target)?;
     if topology.is_empty() {
         let general = for_all(state);
@@ -48,11 +49,12 @@ pub(super) fn levels(
         // One device alone is no more than what the node has anyway, which may be better.
         let has_several = general.iter().any(|level| level.devices.len() > 1);
         if has_several && general.iter().flat_map(|level| &level.devices).all(is_able) {
-            return ready(general, &devices, target);
+            return ready(general, devices, target);
         }
         let able = devices
-            .into_iter()
-            .filter(|device| device.can_fence(target));
+            .iter()
+            .filter(|device| device.can_fence(target) && !device.is_precondition())
+            .cloned();
         let (stopped, ready): (Vec<Device>, Vec<Device>) =
             able.partition(|device| device.is_stopped);
         let without = match stopped.into_iter().next() {
@@ -62,7 +64,7 @@ pub(super) fn levels(
         let each = ready.into_iter().map(|device| vec![device]);
         return some(each.collect(), without);
     }
-    ready(topology, &devices, target)
+    ready(topology, devices, target)
 }
 
 /// A topology that names no target is written out for the nodes that have a `node` line. It is meant for those that have joined without one,
@@ -107,8 +109,22 @@ fn ready(
     };
     let members = |ids: Vec<&str>| ids.into_iter().map(&ready).collect::<Option<Vec<Device>>>();
     let mut levels: Vec<Vec<Device>> = levels.into_values().filter_map(members).collect();
-    levels.retain(|members| !members.is_empty());
+    for members in &mut levels {
+        preconditions_first(members);
+    }
+    levels.retain(|members| !members.iter().all(Device::is_precondition));
     some(levels, NoLevels::Devices)
+}
+
+/// A precondition that ran after the power device could prevent nothing.
+fn preconditions_first(level: &mut [Device]) {
+    let all: Vec<_> = level.iter().map(|device| device.traits).collect();
+    for device in &mut *level {
+        if device.traits.is_precondition(all.iter().copied()) {
+            device.traits.role = Role::Heuristic;
+        }
+    }
+    level.sort_by_key(|device| !device.is_precondition());
 }
 
 fn some(levels: Vec<Vec<Device>>, without: NoLevels) -> Result<Vec<Vec<Device>>, NoLevels> {
@@ -191,7 +207,7 @@ primitive apc2 stonith:fence_apc params pcmk_host_list=node1
             ..ClusterState::default()
         };
         let ids = |level: Vec<Device>| level.into_iter().map(|device| device.id).collect();
-        let found = levels(&state, &"node1".into())?;
+        let found = levels(&crate::devices::of(&state), &state, &"node1".into())?;
         Ok(found.into_iter().map(ids).collect())
     }
 
@@ -254,7 +270,8 @@ primitive apc2 stonith:fence_apc params pcmk_host_list=node1
             ..ClusterState::default()
         };
         let levels = |state: &ClusterState| {
-            let found = levels(state, &"node1".into()).expect("a level");
+            let found =
+                levels(&crate::devices::of(state), state, &"node1".into()).expect("a level");
             let ids = found.into_iter().flatten().map(|device| device.id);
             ids.collect::<Vec<_>>()
         };
@@ -283,7 +300,7 @@ primitive apc2 stonith:fence_apc params pcmk_host_list=node1
             ..ClusterState::default()
         };
         state.configuration.fencing_levels = vec![level("a", "apc1"), level("b", "apc2")];
-        let found = levels(&state, &"node1".into()).expect("a level");
+        let found = levels(&crate::devices::of(&state), &state, &"node1".into()).expect("a level");
         assert_eq!(found.iter().map(Vec::len).collect::<Vec<_>>(), [2]);
     }
 }

@@ -71,7 +71,7 @@ impl FencingCoordinator {
 fn first_to_repeat(level: &[Device]) -> usize {
     let outlet = level
         .iter()
-        .position(|device| !device.unfences && has_its_like_in(level, device));
-    let last = || level.iter().rposition(|device| !device.unfences);
+        .position(|device| device.switches_power() && has_its_like_in(level, device));
+    let last = || level.iter().rposition(Device::switches_power);
     outlet.or_else(last).unwrap_or(0)
 }

@@ -34,6 +34,12 @@ pub(super) fn wanted(
         FenceAction::On => switch_on::one_by_one(devices::switches(state, target)),
         FenceAction::Off | FenceAction::Reboot => ending(state, target),
     };
+    if levels.is_empty() && !devices::levels(state, target).is_empty() {
+        return Err(
+            "its fence devices do not switch power; reboot it, and it is unfenced when it rejoins"
+                .to_owned(),
+        );
+    }
     if levels.is_empty() {
         return Err(devices::why_none(state, target));
     }
@@ -50,7 +56,7 @@ fn ending(state: &ClusterState, target: &NodeName) -> Vec<Vec<Device>> {
         for level in &mut levels {
             level.sort_by_key(|device| device.unfences);
         }
-        levels.sort_by_key(|level| level.iter().all(|device| device.unfences));
+        levels.sort_by_key(|level| !level.iter().any(Device::switches_power));
     }
     levels
 }
@@ -60,7 +66,7 @@ fn ending(state: &ClusterState, target: &NodeName) -> Vec<Vec<Device>> {
 fn would_only_cut_off(job: &Job) -> bool {
     let is_for_quorum = job.waiters.iter().any(|w| matches!(w, Waiter::Pair(_)));
     let next = job.levels.get(job.level + 1);
-    is_for_quorum && next.is_some_and(|level| level.iter().all(|device| device.unfences))
+    is_for_quorum && next.is_some_and(|level| !level.iter().any(Device::switches_power))
 }
 
 /// A machine with two power supplies is off when both are off at the same time. The second one may take half a minute, and
@@ -72,7 +78,7 @@ fn next_to_reread(job: &Job) -> Option<usize> {
     }
     let members = &job.levels[job.level];
     let switches: Vec<usize> = (0..members.len())
-        .filter(|place| !members[*place].unfences)
+        .filter(|place| members[*place].switches_power())
         .collect();
     let (_, earlier) = switches.split_last()?;
     let from = job.reread.map_or(0, |place| place + 1);
@@ -138,7 +144,11 @@ impl FencingCoordinator {
             // It runs on the other outlet; or nobody wants the rest any more.
             let is_unwanted =
                 !job.waiters.is_empty() && is_from_before_a_maintenance(job, context.state);
-            if (has_its_like(job) || is_unwanted || is_corrected(job, context.state))
+            let has_done_nothing = current(job).is_precondition();
+            if (has_done_nothing
+                || has_its_like(job)
+                || is_unwanted
+                || is_corrected(job, context.state))
                 && let Some(over) = self.spare(target, context, executor, out)
             {
                 return Some(over);
@@ -177,7 +187,7 @@ impl FencingCoordinator {
         }
         let job = self.jobs.remove(target)?;
         // Who was only cut off from its storage runs all the same.
-        let has_switched_power = job.levels[job.level].iter().any(|device| !device.unfences);
+        let has_switched_power = job.levels[job.level].iter().any(Device::switches_power);
         let evidence = if has_switched_power {
             job.evidence
         } else {
@@ -195,6 +205,10 @@ impl FencingCoordinator {
             (_, Evidence::PowerOff) => {
                 (LogLevel::Warn, "is fenced: its power was read back as off")
             }
+            _ if !has_switched_power => (
+                LogLevel::Warn,
+                "is fenced: it may still run, and stays cut off until it has rebooted; done",
+            ),
             _ => (
                 LogLevel::Warn,
                 "is fenced: the device said so and cannot read the power state,",

@@ -233,7 +233,7 @@ impl FencingCoordinator {
         // What a device leaves off after reboots (`pcmk_reboot_action=off`), an operator may want on all the same.
         let is_wanted_on = job.ordered == Some(FenceAction::On);
         let is_switched_back =
-            |device: &Device| device.is_switched_back() || is_wanted_on && !device.unfences;
+            |device: &Device| device.is_switched_back() || is_wanted_on && device.switches_power();
         let mut used: Vec<&Device> = Vec::new();
         for device in job.used.iter().chain(&job.switched_off).chain(own) {
             if is_switched_back(device) && !used.contains(&device) {
@@ -314,7 +314,7 @@ impl FencingCoordinator {
             self.next_run += 1;
             let (id, term) = (on.run, self.term);
             let timeout_ms = devices::timeout_ms(context.state);
-            let call = on.device.call(&on.target, "on", timeout_ms);
+            let call = on.device.power_on_call(&on.target, timeout_ms);
             // The message may get lost, or who runs it.
             let overdue = context.now.mono.plus(call.timeout_ms + GRACE_MS);
             on.again = Some(overdue);

@@ -45,7 +45,7 @@ fn used<'j>(job: &'j Job, outcome: &FenceOutcome) -> Vec<&'j Device> {
     if used.is_empty() {
         // What keeps a node from its storage did not do so: it would have to be let in again.
         let all = job.levels.iter().flatten();
-        used = all.filter(|device| !device.unfences).collect();
+        used = all.filter(|device| device.switches_power()).collect();
     }
     used
 }

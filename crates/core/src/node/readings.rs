@@ -68,7 +68,8 @@ impl Node {
             readers: Vec::new(),
         };
         let now = self.now.mono;
-        for device in levels.into_iter().flatten() {
+        let devices = levels.into_iter().flatten();
+        for device in devices.filter(|device| !device.is_precondition()) {
             let mut runners = self.readers(&device.id, &target).into_iter();
             let reader = Reader {
                 node: runners.next(),

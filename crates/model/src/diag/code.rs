@@ -96,6 +96,13 @@ codes! {
     FencingOff, "fencing-off", Warning, "Fencing is switched off: after a lost contact a resource may run twice, which destroys shared data. Two servers without a third voter then survive no loss: the one that is left has no quorum.";
     NoFenceDevice, "no-fence-device", Error, "Fencing is required, but no device is configured: after a failure everything of the lost node stays blocked.";
     UnfitDevice, "unfit-device", Error, "A fencing here is an `off` whose effect is read back. With these parameters the agent cannot do that. Where it would call a machine off that runs this is an error, and the device is never asked.";
+    SbdUnsupported, "sbd-unsupported", Error, "SBD relies on the sbd daemon, which runs together with Corosync and Pacemaker. Without it a node ignores the message that should reset it, so Quorate never uses this device.";
+    PairWithoutPowerFencing, "pair-without-power-fencing", Error, "One node of two has quorum only after its peer's power was read back as off. Fabric devices and agents without a power status cannot confirm that. Add a power device or a witness.";
+    DeprecatedFenceAction, "deprecated-fence-action", Note, "The cluster chooses a fence agent's action. `action=off` is treated as `pcmk_reboot_action=off`; other values are ignored.";
+    FenceTargetIgnored, "fence-target-ignored", Warning, "The agent controls the one machine at its address, but the device is used for several nodes. Fencing one of the others would power off the wrong machine.";
+    HeuristicAlone, "heuristic-alone", Warning, "A heuristic agent tests a condition and fences nothing. It has an effect only in a fencing level that also has a device that fences.";
+    NeedsCorosync, "needs-corosync", Error, "DLM gets its membership from Corosync, which does not run next to Quorate. So controld, lvmlockd with DLM, clvmd, GFS2 and OCFS2 cannot start.";
+    MissingSecret, "missing-secret", Error, "The value `lrm://` stands for the content of /var/lib/pacemaker/lrm/secrets/RESOURCE/PARAMETER on the node that runs the agent. That file does not exist.";
     NodeWithoutFencing, "node-without-fencing", Warning, "No fence device covers the node: when it fails its resources stay blocked.";
     FenceDeviceAtHome, "fence-device-at-home", Warning, "Nothing keeps the fence device off the node it powers off. It works (another node runs it when needed), but its monitor then tests the way from the wrong machine.";
     FenceCycle, "fence-cycle", Warning, "A power cycle is one command: the management board may report success before the power was off, and the survivor starts on a disk that the other still writes to.";

@@ -120,6 +120,23 @@ impl Code {
             Code::UnfitDevice => {
                 Statements("primitive f stonith:fence_virsh params ip=10.0.0.1 missing_as_off=1\n")
             }
+            Code::SbdUnsupported => Statements("primitive f stonith:external/sbd\n"),
+            Code::PairWithoutPowerFencing => Statements(two!(
+                "primitive f stonith:fence_brocade params pcmk_host_map=\"n1:1;n2:2\"\n"
+            )),
+            Code::DeprecatedFenceAction => {
+                Statements("primitive f stonith:fence_apc params action=off\n")
+            }
+            Code::FenceTargetIgnored => OnHost(
+                "fence_ilo is installed",
+                two!("primitive f stonith:fence_ilo params ip=10.0.0.1\n"),
+            ),
+            Code::HeuristicAlone => Statements("primitive h stonith:fence_heuristics_ping\n"),
+            Code::NeedsCorosync => Statements("primitive dlm ocf:pacemaker:controld\n"),
+            Code::MissingSecret => OnHost(
+                "there is no /var/lib/pacemaker/lrm/secrets/f/password",
+                "node n1\nprimitive f stonith:fence_apc params password=\"lrm://\"\n",
+            ),
             Code::NodeWithoutFencing => Statements(two!(
                 "primitive f stonith:fence_ipmilan params ip=10.0.0.1 pcmk_host_list=n1\n"
             )),

@@ -3,9 +3,12 @@
 use super::view::pairs;
 use super::{AgentFact, Linter};
 use crate::cib::{Pair, SetKind};
+use crate::crm::is_secret;
 use crate::diag::{Code, Diagnostic, Severity, nearest};
+use crate::fence_agents::SBD_PLUGIN;
 use crate::metadata::{AgentMetadata, Parameter, ValueKind, is_true};
 use crate::options;
+use crate::stored_secrets::PLACEHOLDER;
 use crate::times;
 use std::collections::BTreeMap;
 
@@ -73,6 +76,8 @@ impl Linter<'_> {
                 found.push(diagnostic.about(id.clone()));
             }
             match self.facts.agents.get(&name) {
+                // Installing it would not help; `sbd-unsupported` says so.
+                Some(AgentFact::Missing) if view.agent_type() == SBD_PLUGIN => {}
                 Some(AgentFact::Missing) => {
                     let installed = self
                         .facts
@@ -103,6 +108,7 @@ impl Linter<'_> {
                     found.push(diagnostic.about(id.clone()));
                 }
                 Some(AgentFact::Known(metadata)) => {
+                    let first = found.len();
                     let own: Vec<&Pair> = pairs(&view.primitive.sets, SetKind::Instance).collect();
                     let all: Vec<&Pair> = view.parameters().collect();
                     self.parameters(id, view.is_fence_device(), metadata, &own, &mut found);
@@ -111,6 +117,16 @@ impl Linter<'_> {
                         self.required(id, view.is_fence_device(), metadata, &all, &mut found);
                     }
                     self.supported(id, view, metadata, &mut found);
+                    // The compiled plugins of cluster-glue mark optional parameters as required, and omit some.
+                    let agent = view.agent_type();
+                    if view.is_fence_device()
+                        && !agent.starts_with("fence_")
+                        && !agent.contains('/')
+                    {
+                        for diagnostic in &mut found[first..] {
+                            diagnostic.severity = diagnostic.severity.min(Severity::Warning);
+                        }
+                    }
                 }
                 None => {}
             }
@@ -137,6 +153,7 @@ impl Linter<'_> {
                 if let Some(objection) = pair
                     .value
                     .as_deref()
+                    .filter(|value| *value != PLACEHOLDER)
                     .and_then(|value| objection(parameter, value))
                 {
                     let diagnostic = Diagnostic::new(
@@ -149,7 +166,7 @@ impl Linter<'_> {
                 }
                 continue;
             }
-            if (is_device && options::is_fencing_parameter(&pair.name))
+            if (is_device && (options::is_fencing_parameter(&pair.name) || pair.name == "action"))
                 || pair.name.starts_with("crmd_")
                 || pair.name.starts_with("CRM_meta")
                 // The shell library that most agents share takes these.
@@ -224,11 +241,30 @@ impl Linter<'_> {
                 all.iter()
                     .any(|pair| pair.name == name || pair.id_ref.is_some() && pair.name.is_empty())
             };
-            // `action` comes from the cluster, and a port or plug from the node that is to be fenced.
-            let is_given =
-                is_device && matches!(parameter.name.as_str(), "action" | "port" | "plug");
-            let old_name = parameter.obsoletes.as_deref().is_some_and(has);
-            if has(&parameter.name) || old_name || is_given {
+            let names = metadata.synonyms(&parameter.name);
+            // The cluster passes the action and the target; fence agents apply their own defaults.
+            let is_given = |name: &&str| {
+                let is_argument = |pair: &&Pair| {
+                    pair.name == "pcmk_host_argument" && pair.value.as_deref() == Some(name)
+                };
+                matches!(*name, "action" | "port" | "plug" | "nodename")
+                    || all.iter().any(is_argument)
+            };
+            let is_fence_agent = is_device && metadata.name.starts_with("fence_");
+            let has_default = parameter
+                .default
+                .as_deref()
+                .is_some_and(|it| !it.is_empty());
+            let is_supplied = match is_fence_agent {
+                true => has_default || names.iter().any(is_given),
+                false => is_device && matches!(parameter.name.as_str(), "action" | "port" | "plug"),
+            };
+            // One finding for a renamed parameter, under its current name.
+            let is_superseded = metadata
+                .parameters
+                .iter()
+                .any(|new| new.is_required && new.obsoletes.as_ref() == Some(&parameter.name));
+            if names.iter().copied().any(has) || is_supplied || is_superseded {
                 continue;
             }
             let diagnostic = Diagnostic::new(
@@ -302,11 +338,18 @@ impl Linter<'_> {
                         .count()
                         == 1
             });
-            for parameter in alone {
+            // Plugins mark every parameter as unique, but devices may share an account.
+            let is_account =
+                |name: &str| name.contains("user") || name == "login" || is_secret(name);
+            for parameter in alone.filter(|it| !(view.is_fence_device() && is_account(&it.name))) {
                 let Some(pair) = view.parameter(&parameter.name) else {
                     continue;
                 };
-                let Some(value) = pair.value.clone().filter(|value| !value.is_empty()) else {
+                let Some(value) = pair
+                    .value
+                    .clone()
+                    .filter(|value| !value.is_empty() && value != PLACEHOLDER)
+                else {
                     continue;
                 };
                 let key = (name.clone(), parameter.name.clone(), value);

@@ -105,8 +105,21 @@ pub fn questions(configuration: &Configuration) -> Questions {
         questions
             .paths
             .extend(paths(&view).into_iter().map(|(_, path)| path.to_owned()));
+        let secrets = secret_files(&view).into_iter();
+        questions.paths.extend(secrets.map(|(_, path)| path));
     }
     questions
+}
+
+/// Parameters whose value is stored in a file on each host, with that file.
+pub(super) fn secret_files<'a>(view: &View<'a>) -> Vec<(&'a crate::cib::Pair, String)> {
+    use crate::stored_secrets::{DIRECTORY, PLACEHOLDER, file};
+    let pairs = view.parameters();
+    let stored = pairs.filter(|pair| pair.value.as_deref() == Some(PLACEHOLDER));
+    let with_file = stored.filter_map(|pair| Some((pair, file(&view.primitive.id, &pair.name)?)));
+    with_file
+        .map(|(pair, file)| (pair, format!("{DIRECTORY}/{file}")))
+        .collect()
 }
 
 /// Units that run what the resource runs.

@@ -1,6 +1,6 @@
 //! The configuration against the hosts that shall run it.
 
-use super::facts::{Account, account, is_mysql, paths, programs, units};
+use super::facts::{Account, account, is_mysql, paths, programs, secret_files, units};
 use super::{AgentFact, HostFacts, Linter, brokers};
 use crate::diag::{Code, Diagnostic, Severity};
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,6 +11,7 @@ impl Linter<'_> {
         self.other_managers(&mut found);
         self.started_by_init(&mut found);
         self.missing(&mut found);
+        self.missing_secrets(&mut found);
         for host in &self.facts.hosts {
             self.missing_agents(host, &mut found);
             self.apparmor(host, &mut found);
@@ -123,6 +124,30 @@ impl Linter<'_> {
                     diagnostic = diagnostic.help("MariaDB's server is /usr/sbin/mariadbd");
                 }
                 found.push(diagnostic);
+            }
+        }
+    }
+
+    fn missing_secrets(&self, found: &mut Vec<Diagnostic>) {
+        for view in self.views.iter().filter(|view| !view.is_template) {
+            let id = &view.primitive.id;
+            for (pair, path) in secret_files(view) {
+                let Some(hosts) = self.hosts_where(|host| host.missing_paths.contains(&path))
+                else {
+                    continue;
+                };
+                let span = pair
+                    .id
+                    .as_deref()
+                    .and_then(|id| self.spans.near(id, "value"));
+                let message = format!(
+                    "the secret file `{path}` does not exist on `{}`",
+                    hosts.join("`, `")
+                );
+                let diagnostic = Diagnostic::new(Code::MissingSecret, message)
+                    .at(span, format!("`{}` of `{id}` is read from that file", pair.name))
+                    .help("write the value to that file on every node, readable by root only, or copy the directory from a Pacemaker node");
+                found.push(diagnostic.about(id.clone()));
             }
         }
     }

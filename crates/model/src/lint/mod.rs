@@ -5,9 +5,11 @@
 mod agents;
 mod brokers;
 mod consequence;
+mod corosync;
 mod dependencies;
 mod effects;
 mod facts;
+mod fence_devices;
 mod forecast;
 mod galera;
 mod habits;
@@ -128,6 +130,8 @@ fn lint_at(
     linter.settings();
     linter.patterns();
     linter.protection();
+    linter.fence_agents();
+    linter.corosync();
     linter.operations();
     linter.agents();
     linter.structure();
@@ -149,6 +153,7 @@ fn lint_at(
                 diagnostic.code,
                 Code::MissingAgent
                     | Code::MissingProgram
+                    | Code::MissingSecret
                     | Code::OtherManager
                     | Code::StartedByInit
                     | Code::AppArmor

@@ -1,9 +1,11 @@
 //! Fencing and quorum: what keeps data from two owners.
 
 use super::Linter;
+use super::fence_devices::Device;
 use super::view::View;
-use crate::cib::{Constraint, SetKind};
+use crate::cib::Constraint;
 use crate::diag::{Code, Diagnostic, Severity, Span};
+use crate::fence_agents::Targets;
 use crate::metadata::is_true;
 
 /// Both names of the option that switches fencing.
@@ -59,6 +61,7 @@ impl Linter<'_> {
         }
         if members == 2 && !is_off && !has_third {
             self.quorum_of_two(fencing.is_some());
+            self.pair_can_confirm();
         }
         if let Some((value, id)) = self.cluster_option("no-quorum-policy")
             && value == "ignore"
@@ -149,30 +152,15 @@ impl Linter<'_> {
     /// Which nodes no device covers, devices that may run at home, single levels.
     fn coverage(&mut self) {
         let members: Vec<String> = self.servers().into_iter().map(str::to_owned).collect();
-        let of = |view: &View<'_>| {
-            let (targets, any) = targets(view);
-            (view.primitive.id.clone(), targets, any)
-        };
-        let devices = self
-            .views
-            .iter()
-            .filter(|view| view.is_fence_device() && !view.is_template);
-        let (stopped, devices): (Vec<&View<'_>>, Vec<&View<'_>>) =
-            devices.partition(|view| view.is_stopped(self.configuration));
-        let stopped: Vec<(String, Vec<String>, bool)> = stopped.into_iter().map(of).collect();
-        let devices: Vec<(String, Vec<String>, bool)> = devices.into_iter().map(of).collect();
-        let covers = |device: &(String, Vec<String>, bool), node: &str| {
-            device.2
-                || device
-                    .1
-                    .iter()
-                    .any(|target| target.eq_ignore_ascii_case(node))
-        };
+        let (stopped, devices): (Vec<_>, Vec<_>) = self
+            .read_devices()
+            .into_iter()
+            .partition(|device| device.is_stopped);
         let mut single = Vec::new();
         for node in &members {
             let by: Vec<_> = devices
                 .iter()
-                .filter(|device| covers(device, node))
+                .filter(|device| self.covers(device, node))
                 .collect();
             if by.is_empty() {
                 let diagnostic = Diagnostic::new(
@@ -184,8 +172,8 @@ impl Linter<'_> {
                     "when it fails its resources stay blocked",
                 )
                 .about(node.clone());
-                let diagnostic = match stopped.iter().find(|device| covers(device, node)) {
-                    Some((device, ..)) => diagnostic
+                let diagnostic = match stopped.iter().find(|device| self.covers(device, node)) {
+                    Some(Device { id: device, .. }) => diagnostic
                         .because(format!("`{device}`, which covers it, is stopped, and a stopped device is not asked"))
                         .help(format!("let it work again: `quorate start {device}`, or without `target-role=Stopped` in the text")),
                     None => diagnostic
@@ -195,8 +183,9 @@ impl Linter<'_> {
             } else if by.len() == 1 {
                 single.push(node.clone());
             }
-            for device in by.iter().filter(|device| device.1.len() == 1) {
-                self.device_at_home(&device.0, node);
+            let has_one = |device: &&&Device<'_>| matches!(&device.targets, Targets::Listed(nodes) if nodes.len() == 1);
+            for device in by.iter().filter(has_one) {
+                self.device_at_home(device.id, node);
             }
         }
         if !single.is_empty() {
@@ -243,40 +232,4 @@ impl Linter<'_> {
         .about(device);
         self.push(diagnostic);
     }
-}
-
-/// The nodes that a device names, and whether it may cover any.
-fn targets(view: &View<'_>) -> (Vec<String>, bool) {
-    let mut targets = Vec::new();
-    for name in ["pcmk_host_list", "hostlist", "hostname", "hosts"] {
-        if let Some(value) = view.parameter(name).and_then(|pair| pair.value.as_deref()) {
-            let words = value.split(|c: char| c.is_whitespace() || c == ',' || c == ';');
-            // `external/libvirt` takes a node's domain after a colon.
-            let words = words.map(|word| match word.split_once(':') {
-                Some((node, _)) if name == "hostlist" => node,
-                _ => word,
-            });
-            targets.extend(words.filter(|word| !word.is_empty()).map(str::to_owned));
-        }
-    }
-    if let Some(map) = view
-        .parameter("pcmk_host_map")
-        .and_then(|pair| pair.value.as_deref())
-    {
-        let entries = map.split(|c: char| c.is_whitespace() || c == ';');
-        targets.extend(
-            entries
-                .filter_map(|entry| entry.split([':', '=']).next())
-                .filter(|name| !name.is_empty())
-                .map(str::to_owned),
-        );
-    }
-    let any = targets.is_empty()
-        && view
-            .primitive
-            .sets
-            .iter()
-            .any(|set| set.kind == SetKind::Instance || set.id_ref.is_some())
-        || targets.is_empty();
-    (targets, any)
 }

@@ -95,7 +95,8 @@ impl Linter<'_> {
         let is_secret = is_secret(&name);
         let value = pair.value.as_deref().unwrap_or("");
         // What `show` has masked is no password any more; the cluster puts its own in when it is applied.
-        if !is_secret || value.is_empty() || value == MASK || is_path(value) {
+        let is_elsewhere = is_path(value) || value == crate::stored_secrets::PLACEHOLDER;
+        if !is_secret || value.is_empty() || value == MASK || is_elsewhere {
             return;
         }
         let view = &self.views[at];
@@ -126,7 +127,7 @@ impl Linter<'_> {
         diagnostic = match alternative {
             Some(help) => diagnostic.help(help),
             None => diagnostic.help(
-                "the agent takes it no other way; give the account no more rights than it needs",
+                "write `lrm://` instead, and keep the value in /var/lib/pacemaker/lrm/secrets/RESOURCE/PARAMETER on every node",
             ),
         };
         self.push(diagnostic);

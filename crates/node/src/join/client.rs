@@ -66,8 +66,17 @@ pub enum JoinError {
     },
 }
 
+/// The result of joining.
+#[derive(Debug, Clone)]
+pub struct Joined {
+    /// This node's settings.
+    pub config: NodeConfig,
+    /// Why this node cannot be fenced, and the fix.
+    pub fencing_gap: Option<(String, String)>,
+}
+
 /// Enters the cluster. Blocks until it is in or refused.
-pub async fn join(paths: &Paths, plan: &JoinPlan) -> Result<NodeConfig, JoinError> {
+pub async fn join(paths: &Paths, plan: &JoinPlan) -> Result<Joined, JoinError> {
     let mut config = NodeConfig {
         name: plan.name.clone(),
         cluster: "unknown".into(),
@@ -111,6 +120,7 @@ pub async fn join(paths: &Paths, plan: &JoinPlan) -> Result<NodeConfig, JoinErro
                 authority_key,
                 identity,
                 detection_ms,
+                fencing_gap,
             }) => {
                 config.cluster.clone_from(&identity.cluster);
                 config.timing = Timing::near(detection_ms);
@@ -121,7 +131,10 @@ pub async fn join(paths: &Paths, plan: &JoinPlan) -> Result<NodeConfig, JoinErro
                     key,
                 };
                 establish(paths, &config, &identity, &keys)?;
-                return Ok(config);
+                return Ok(Joined {
+                    config,
+                    fencing_gap,
+                });
             }
             Err(problem) => problems.push(format!("{address}: {problem}")),
         }

@@ -68,5 +68,8 @@ pub enum JoinReply {
         /// The cluster's detection time.
         #[n(4)]
         detection_ms: u64,
+        /// Why the new server cannot be fenced, and the fix. Sent from protocol level 2.
+        #[n(5)]
+        fencing_gap: Option<(String, String)>,
     },
 }

@@ -222,12 +222,18 @@ impl JoinDesk {
             other => return Err(Refusal::new(format!("the cluster answered {other:?}"), "")),
         };
         // What the cluster is configured for counts more than what this node was made with.
-        let detection_ms = match self.ask(stream, Request::State).await {
-            Ok(Response::State { state, .. }) => ClusterState::decode(&state)
-                .ok()
-                .and_then(|state| milliseconds(state.option("detection-time")?)),
+        let state = match self.ask(stream, Request::State).await {
+            Ok(Response::State { state, .. }) => ClusterState::decode(&state).ok(),
             _ => None,
         };
+        let state = state.as_ref();
+        let detection_ms = state.and_then(|state| milliseconds(state.option("detection-time")?));
+        let gap = state
+            .filter(|_| !request.is_witness)
+            .and_then(|state| quorate_core::devices::gap(state, &NodeName(name.clone())));
+        if let Some(gap) = &gap {
+            tracing::warn!("Node {name}: {}. Fix: {}.", gap.why, gap.help);
+        }
         let reply = JoinReply::Accepted {
             certificate,
             // Everything that is trusted: a rotation may be under way.
@@ -239,6 +245,11 @@ impl JoinDesk {
                 .then(|| authority.key_pem().to_owned()),
             identity,
             detection_ms: detection_ms.unwrap_or(self.detection_ms),
+            fencing_gap: gap
+                .filter(|_| {
+                    state.is_some_and(|state| state.level > quorate_core::level::Level::FIRST)
+                })
+                .map(|gap| (gap.why, gap.help)),
         };
         Ok((name.clone(), reply))
     }

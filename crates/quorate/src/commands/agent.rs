@@ -168,6 +168,17 @@ fn call(cib: &Cib, now: i64, node: Option<&str>, args: &Args) -> Result<AgentCal
         set(&mut call.meta, "timeout", call.timeout_ms.to_string());
     }
     call.target.clone_from(&args.target);
+    let devices = quorate_core::devices::all(&cib.configuration);
+    if devices
+        .iter()
+        .any(|it| it.id == args.resource && it.lists_its_targets())
+    {
+        set(
+            &mut call.parameters,
+            "pcmk_host_check",
+            "dynamic-list".to_owned(),
+        );
+    }
     Ok(call)
 }
 

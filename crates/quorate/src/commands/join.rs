@@ -67,7 +67,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         .enable_all()
         .build()
         .map_err(|e| Error::new(format!("cannot begin: {e}"), ""))?;
-    let config = runtime.block_on(join(&paths, &plan)).map_err(|e| match e {
+    let joined = runtime.block_on(join(&paths, &plan)).map_err(|e| match e {
         JoinError::Refused { reason, help } => {
             Error::new(format!("the cluster refuses this node: {reason}"), help)
         }
@@ -77,10 +77,17 @@ pub fn run(args: Args, context: &Context) -> Result {
         ),
         other => Error::new(other.to_string(), ""),
     })?;
+    let config = joined.config;
+    let warning = joined
+        .fencing_gap
+        .map(|(why, help)| format!("node {}: {why}\n  help: {help}", config.name));
+    if let Some(warning) = &warning {
+        eprintln!("warning: {warning}");
+    }
     if context.json {
         println!(
             "{}",
-            serde_json::json!({"node": config.name, "cluster": config.cluster, "links": config.links})
+            serde_json::json!({"node": config.name, "cluster": config.cluster, "links": config.links, "warning": warning})
         );
         return Ok(Exit::Done);
     }

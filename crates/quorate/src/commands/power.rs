@@ -52,7 +52,7 @@ pub fn read(context: &Context, state: &ClusterState, node: &NodeName) -> Result<
 
 /// The first device that reads the power as on. What only guards a disk knows nothing of the power.
 pub(super) fn says_on<'a>(state: &ClusterState, readings: &'a [Reading]) -> Option<&'a str> {
-    let devices = devices::all(&state.configuration);
+    let devices = devices::of(state);
     let guards_disk = |id: &str| {
         devices
             .iter()

@@ -178,7 +178,11 @@ mod tests {
     /// Nobody would have taken over what the drill took down.
     #[test]
     fn each_reason_is_told_with_what_to_do() {
-        assert_eq!(refusal(&cluster()), "well");
+        // The fixture's histories are too sparse for a plan without actions, unless its resources are unmanaged.
+        let (mut idle, local) = cluster();
+        idle.document.text += "rsc_defaults is-managed=false\n";
+        let idle = ClusterState::decode(&idle.encode()).unwrap();
+        assert_eq!(refusal(&(idle, local)), "well");
         let mut all = Vec::new();
         let mut tell = |name: &str, change: &dyn Fn(&mut ClusterState)| {
             let (mut state, local) = cluster();

@@ -41,7 +41,9 @@ pub fn run(args: Args, context: &Context) -> Result {
 fn serve(args: Args) -> Result {
     let program = std::env::current_exe()
         .map_err(|e| Error::new(format!("cannot find this program's own file: {e}"), ""))?;
+    let (device_events, used_devices) = std::sync::mpsc::channel();
     let options = DaemonOptions {
+        device_events,
         paths: args.directories.paths(),
         supervisor: vec!["/proc/self/exe".into(), "agent-supervise".into()],
         tools: tools::list().map(str::to_owned).collect(),
@@ -55,7 +57,7 @@ fn serve(args: Args) -> Result {
             Vec::from_iter(others).join(" ")
         ));
     }
-    let _told = crate::host_facts::keep_told(options.paths.socket());
+    crate::host_facts::keep_told(options.paths.socket(), used_devices);
     let begun = Instant::now();
     let ended = daemon::run(&options);
     let is_clean = ended.as_ref().is_ok_and(|ending| ending.is_clean);

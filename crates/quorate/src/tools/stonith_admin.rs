@@ -201,7 +201,7 @@ fn is_fenced(state: &ClusterState, node: &NodeName) -> bool {
 }
 
 fn enabled(state: &ClusterState) -> impl Iterator<Item = Device> {
-    devices::all(&state.configuration)
+    devices::of(state)
         .into_iter()
         .filter(|device| !device.is_stopped)
 }

@@ -487,6 +487,13 @@ fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
             });
         }
     }
+    for (name, gap) in quorate_core::devices::gaps(state) {
+        all.push(Blocked {
+            what: format!("node {name}"),
+            why: gap.why,
+            way_out: gap.help,
+        });
+    }
     all
 }
 

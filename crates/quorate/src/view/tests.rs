@@ -58,6 +58,8 @@ fn node(presence: Presence) -> NodeStatus {
     NodeStatus {
         presence,
         has_history: true,
+        // The configuration has no fence device.
+        watchdog_ms: Some(10_000),
         since_wall_ms: NOW - 12_000,
         ..NodeStatus::default()
     }

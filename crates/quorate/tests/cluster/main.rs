@@ -9,6 +9,7 @@ mod command_line;
 mod daemons;
 mod daily;
 mod drills;
+mod fencing;
 mod input_files;
 mod life;
 mod monitoring;

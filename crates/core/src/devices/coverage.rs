@@ -1,0 +1,73 @@
+//! Servers whose loss the cluster could not recover from, because nothing can fence them.
+
+use super::{Device, of, topology};
+use crate::facts;
+use crate::ids::NodeName;
+use crate::state::{ClusterState, Member, MemberRole};
+
+/// Why a server is not protected, and the fix.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Gap {
+    /// The cause and its consequence.
+    pub why: String,
+    /// What the operator can do.
+    pub help: String,
+}
+
+/// All servers that are not protected.
+#[must_use]
+pub fn gaps(state: &ClusterState) -> Vec<(&NodeName, Gap)> {
+    let devices = of(state);
+    let servers = state.members.iter();
+    servers
+        .filter(|(_, member)| !member.is_witness)
+        .filter_map(|(name, _)| Some((name, gap_among(&devices, state, name)?)))
+        .collect()
+}
+
+/// The same for one server, which need not be a member yet.
+#[must_use]
+pub fn gap(state: &ClusterState, server: &NodeName) -> Option<Gap> {
+    gap_among(&of(state), state, server)
+}
+
+fn gap_among(devices: &[Device], state: &ClusterState, server: &NodeName) -> Option<Gap> {
+    let is_empty = state.configuration.primitives().next().is_none();
+    // A single node has no peer that could fence it or take over.
+    if is_empty || state.members.len() < 2 || !facts::is_fencing_enabled(state) {
+        return None;
+    }
+    let is_voter = |member: &Member| member.role == MemberRole::Voter;
+    let lasting = state.members.values().filter(|member| !member.is_remote);
+    let is_of_pair = lasting.count() == 2 && state.members.get(server).is_some_and(is_voter);
+    let status = state.node(server);
+    let has_watchdog = status.is_some_and(|status| status.watchdog_ms.is_some());
+    match topology::levels(devices, state, server) {
+        Err(_) if has_watchdog && !is_of_pair => None,
+        Err(why) => Some(Gap {
+            why: format!(
+                "it cannot be fenced: {why}. If it fails, its resources stay blocked"
+            ),
+            help: format!(
+                "add a fence device for {server}, or add {server} to `pcmk_host_list` or `pcmk_host_map` of a device that controls it \
+                 (`quorate edit`); then run `quorate fence check {server}`"
+            ),
+        }),
+        Ok(levels) if is_of_pair && !levels.iter().any(|level| confirms_power_off(level)) => {
+            Some(Gap {
+                why: "no fence device can confirm that it is powered off. If it fails, the other node has no quorum"
+                    .to_owned(),
+                help: "add a device that reads the power state (such as fence_ipmilan), or a third voter: `quorate join --witness`"
+                    .to_owned(),
+            })
+        }
+        Ok(_) => None,
+    }
+}
+
+/// Rule R4: every power device of the level reads the power state back, and there is one.
+fn confirms_power_off(level: &[Device]) -> bool {
+    let switches = level.iter().filter(|device| device.switches_power());
+    let mut switches = switches.peekable();
+    switches.peek().is_some() && switches.all(|device| device.traits.reads_power)
+}

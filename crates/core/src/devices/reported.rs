@@ -1,0 +1,81 @@
+//! What nodes report about the fence agents that are installed on them.
+//!
+//! The core runs no program, so each daemon reads the agents' metadata and the host lists of plugins, and publishes the result in transient
+//! node attributes. It publishes only what differs from what the cluster assumes anyway.
+
+use std::collections::BTreeMap;
+
+use quorate_model::crm::is_secret;
+use quorate_model::fence_agents::{Traits, names};
+
+use super::Device;
+use crate::state::ClusterState;
+
+const PREFIX: &str = "#fence-";
+
+/// Whether a node attribute is such a report.
+#[must_use]
+pub fn is_report(attribute: &str) -> bool {
+    attribute.starts_with(PREFIX)
+}
+
+/// The attribute that holds an agent's [`Traits`].
+#[must_use]
+pub fn traits_attribute(agent: &str) -> String {
+    format!("{PREFIX}agent-{agent}")
+}
+
+/// The attribute that holds the nodes that a plugin lists. Its name depends on the parameters, so a list is ignored once they change.
+#[must_use]
+pub fn targets_attribute(device: &Device) -> String {
+    let public = device.parameters.iter();
+    let mut public: BTreeMap<String, String> = public
+        .filter(|(name, _)| !is_secret(name))
+        .cloned()
+        .collect();
+    public.insert("pcmk_agent".to_owned(), device.agent.clone());
+    let digest = quorate_policy::digest_of(&public);
+    format!("{PREFIX}targets-{}-{digest}", device.id)
+}
+
+/// The reports of all nodes, by attribute.
+#[derive(Debug, Default)]
+pub struct Reports<'s>(BTreeMap<&'s str, Vec<&'s str>>);
+
+impl<'s> Reports<'s> {
+    /// Collects them.
+    #[must_use]
+    pub fn of(state: &'s ClusterState) -> Self {
+        let mut all = Self::default();
+        let from = (
+            std::ops::Bound::Included(PREFIX),
+            std::ops::Bound::Unbounded,
+        );
+        for node in state.nodes.values() {
+            let attributes = node.transient.range::<str, _>(from);
+            for (name, value) in attributes.take_while(|(name, _)| is_report(name)) {
+                all.0.entry(name).or_default().push(value);
+            }
+        }
+        all
+    }
+
+    /// The traits of an agent. If nodes disagree, the report that rules out more wins: fabric over power.
+    #[must_use]
+    pub fn traits(&self, agent: &str) -> Traits {
+        let reports = self.0.get(traits_attribute(agent).as_str());
+        let reported = reports.into_iter().flatten().copied().map(Traits::parse);
+        reported.max().unwrap_or_else(|| Traits::assumed(agent))
+    }
+
+    /// The nodes that a plugin lists on any node. It is asked again before each action.
+    #[must_use]
+    pub fn targets(&self, device: &Device) -> Option<Vec<String>> {
+        if self.0.is_empty() || !device.lists_its_targets() {
+            return None;
+        }
+        let lists = self.0.get(targets_attribute(device).as_str())?;
+        let nodes = lists.iter().copied().flat_map(names);
+        Some(nodes.map(str::to_owned).collect())
+    }
+}
