@@ -603,6 +603,9 @@ impl Node {
                 }
                 let lease = self.lease();
                 for order in orders {
+                    if crate::orders::is_ahead_of_log(&self.state, &order) {
+                        continue;
+                    }
                     self.executor.order(order, lease, now, out);
                 }
             }

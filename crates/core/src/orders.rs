@@ -12,7 +12,7 @@ use crate::event::AgentCall;
 use crate::facts;
 use crate::ids::{Lineage, NodeName, Session, Term, base};
 use crate::message::{Order, OrderKind};
-use crate::runner::runs_on;
+use crate::runner::{runs_on, transition_of};
 use crate::state::ClusterState;
 use crate::view;
 
@@ -256,6 +256,16 @@ pub fn order(
     Some((node, order))
 }
 
+/// Whether a probe has reached a node before the configuration of its resource has. Agents read the configuration from their own node,
+/// and would report the resource as misconfigured. The leader repeats the order.
+#[must_use]
+pub fn is_ahead_of_log(state: &ClusterState, order: &Order) -> bool {
+    let mut primitives = state.configuration.primitives();
+    order.kind == OrderKind::Look
+        && transition_of(&order.name).is_some_and(|number| number >= state.next_transition)
+        && !primitives.any(|primitive| primitive.id == base(&order.call.resource))
+}
+
 fn order_kind(kind: ActionKind) -> Option<OrderKind> {
     Some(match kind {
         ActionKind::Probe => OrderKind::Look,
@@ -404,4 +414,46 @@ pub fn for_target(
         ..order.clone()
     };
     Some((target.clone(), notice))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ids::Boot;
+
+    #[test]
+    fn a_probe_waits_until_the_node_has_its_resource_or_its_transition() {
+        let probe = Order {
+            name: "1.5.0".to_owned(),
+            term: Term(1),
+            boot: Boot(1),
+            kind: OrderKind::Look,
+            call: AgentCall {
+                resource: "db".to_owned(),
+                ..AgentCall::default()
+            },
+            key: String::new(),
+            transition_key: String::new(),
+            expected_rc: 7,
+            failure: FailureWeight::None,
+            migration: Vec::new(),
+        };
+        let state = |text: &str, next_transition| ClusterState {
+            configuration: quorate_model::crm::parse(text).0.into_configuration(),
+            next_transition,
+            ..ClusterState::default()
+        };
+        assert!(is_ahead_of_log(&state("", 5), &probe));
+        assert!(!is_ahead_of_log(
+            &state("primitive db ocf:test:db\n", 5),
+            &probe
+        ));
+        // The leader probes a resource that was removed.
+        assert!(!is_ahead_of_log(&state("", 6), &probe));
+        let stop = Order {
+            kind: OrderKind::End,
+            ..probe
+        };
+        assert!(!is_ahead_of_log(&state("", 5), &stop));
+    }
 }
