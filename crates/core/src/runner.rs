@@ -229,7 +229,7 @@ impl Runner {
     pub fn close(&mut self, why: &str) {
         if self.aborted.is_none() {
             self.aborted = Some(why.to_owned());
-            self.is_closing = true;
+            self.is_closing = !crate::seeded::has(crate::seeded::Bug::OwedNotAwaited);
         }
     }
 

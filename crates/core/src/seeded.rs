@@ -111,7 +111,7 @@ pub enum Bug {
     BroughtForgotten,
     /// A plan that replaces a running transition promotes although operations of that clone are still running.
     PromotesWhileBusy,
-    /// What is ordered after a clone does not wait for the notifications that an earlier transition left undelivered.
+    /// A void transition leaves its notifications to the next one, where what is ordered after the clone does not wait for them.
     OwedNotAwaited,
     /// A departure stays in the history of a node on which a look has found nothing since (too rare in the simulator: a test has it).
     DepartureKept,

@@ -6,20 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_core::event::Outcome;
 
 use super::Checker;
-use crate::time::{SECOND, Time};
+use crate::time::Time;
 use crate::truth::{Demand, Fact, Host, Part, Truth};
-
-/// For so long after a fault the leader may still take a machine for lost.
-const RETURN_TIME: Time = 4 * SECOND;
 
 /// Whether the leader had to count on the machine during all the time since then.
 fn was_reachable(truth: &Truth, host: Host, since: Time) -> bool {
     let machine = &truth.machines[host.0];
     let mut faults = machine.apart.values().chain([&machine.disturbed]);
-    machine.daemon
-        && !machine.belied
-        && machine.began < since
-        && faults.all(|at| *at == 0 || at + RETURN_TIME < since)
+    machine.daemon && !machine.belied && machine.began < since && faults.all(|at| *at < since)
 }
 
 /// The term and the number of the transition that ordered a run.
@@ -222,6 +216,7 @@ impl Notified {
 mod tests {
     use super::super::bad_worlds::{begins, ends, world};
     use super::*;
+    use crate::time::SECOND;
     use crate::truth::Constraint;
 
     fn calm_world() -> Truth {

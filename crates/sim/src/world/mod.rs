@@ -419,7 +419,8 @@ impl<'m> World<'m> {
                 // Seed 1798316686320: nobody waits for what a machine that is out of reach could not stop.
                 let may_pass =
                     self.truth.is_unfenced && matches!(action.as_str(), "stop" | "demote");
-                is_local(name) || may_pass || !self.truth.wishes.is_empty()
+                let begins = matches!(action.as_str(), "start" | "promote");
+                is_local(name) || may_pass || begins || !self.truth.wishes.is_empty()
             }
             Fact::StateShown { .. } | Fact::End => self.truth.quiet,
             _ => false,
