@@ -57,6 +57,9 @@ pub const GUEST_PACKAGES: [&str; 2] = ["qemu-system-x86", "xz-utils"];
 /// Packages for the comparison with the peer.
 pub const PEER_PACKAGES: [&str; 3] = ["pacemaker", "corosync", "crmsh"];
 
+/// Packages for the test of PostgreSQL. Its agent depends on Pacemaker.
+pub const POSTGRESQL_PACKAGES: [&str; 2] = ["postgresql", "resource-agents-paf"];
+
 /// What the packages' daemons are told when they want to start while being installed.
 const POLICY: &str = "#!/bin/sh\n# While a task of this project installs packages: no daemon starts by itself.\nexit 101\n";
 

@@ -50,6 +50,7 @@ pub fn test(arguments: &Test) -> ExitCode {
     let mut packages = [&install::PACKAGES[..], &install::GALERA_PACKAGES].concat();
     if arguments.all {
         packages.extend(install::PEER_PACKAGES);
+        packages.extend(install::POSTGRESQL_PACKAGES);
     }
     if let Err(problem) = install::ensure(&packages) {
         // Those tests say themselves that they were skipped, and why.
