@@ -25,6 +25,8 @@ pub(super) fn cleanup(
     node: Option<NodeName>,
     who: String,
 ) -> Result<Option<(String, Entry)>, Box<Response>> {
+    // `status` names the instances of a clone by number.
+    let resource = resource.map(base);
     let leaves = match resource {
         Some(resource) => {
             known_resource(world, resource)?;

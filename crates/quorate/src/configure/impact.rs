@@ -61,10 +61,11 @@ impl Impact {
         };
         let before = decided(&current.state);
         // What an agent refused is probed again once it is corrected.
-        for (node, resource) in corrected(&state, now_ms, &refusals(&state)) {
-            without_failures(&mut state, &node, &resource);
-            if let Some(status) = state.nodes.get_mut(&node) {
-                status.resources.remove(&resource);
+        let corrected = corrected(&state, now_ms, &refusals(&state));
+        for (node, resource) in &corrected {
+            without_failures(&mut state, node, resource);
+            if let Some(status) = state.nodes.get_mut(node) {
+                status.resources.remove(resource);
             }
         }
         let mut plan = decided(&state);
@@ -133,6 +134,7 @@ impl Impact {
                 _ => {}
             }
         }
+        stale.retain(|name| corrected.iter().all(|(_, id)| base(id) != name));
         let running: BTreeSet<String> = running.into_iter().cloned().collect();
         // What happens anyway is not this change's doing.
         let whole = plan.clone();

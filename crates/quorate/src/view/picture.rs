@@ -365,7 +365,9 @@ fn active(state: &ClusterState, nodes: &[NodeLine], line: &resources::Line) -> V
         if !node.is_online && !node.is_unclean {
             continue;
         }
-        for (id, record) in &status.resources {
+        // Its instances sort right behind its id.
+        let records = status.resources.range(line.id.clone()..);
+        for (id, record) in records.take_while(|(id, _)| id.starts_with(&line.id)) {
             if !resources::is_instance(id, &line.id) {
                 continue;
             }

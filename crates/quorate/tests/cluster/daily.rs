@@ -6,10 +6,10 @@ use serde_json::Value;
 
 use crate::daemons::{Node, alone, one_resource, single, single_with_resource, three, where_is};
 
-fn apply(node: &Node, text: &str) {
+fn apply(node: &Node, text: &str) -> String {
     let file = node.root.join("site.crm");
     std::fs::write(&file, format!("{text}property stonith-enabled=false\n")).unwrap();
-    node.good(&["apply", file.to_str().unwrap(), "--yes", "--force"]);
+    node.good(&["apply", file.to_str().unwrap(), "--yes", "--force"])
 }
 
 fn wait(node: &Node) {
@@ -52,10 +52,12 @@ fn a_resource_starts_when_its_parameters_are_corrected() {
         node.until("the agent's reason", |s| blocked(s, reason).is_some());
         wait(&node);
         assert_eq!(node.quorate(&["status"]).status.code(), Some(6), "{agent}");
-        apply(
+        let told = apply(
             &node,
             &format!("primitive {id} ocf:heartbeat:{agent}{right}\n"),
         );
+        assert!(told.contains(&format!("{id} starts on n1")), "{told}");
+        assert!(!told.contains("present parameters"), "{told}");
         node.until("it started", |s| {
             where_is(s, &id).is_some() && s["failures"] == serde_json::json!([])
         });

@@ -128,6 +128,7 @@ fn a_request_that_changes_nothing_says_so() {
             ("resume n2", "nothing changed"),
             ("resume", "not in maintenance"),
             ("cleanup db", "db has no failures to clear"),
+            ("cleanup db:0", "db has no failures to clear"),
             ("move db n1", "db is already on n1"),
             ("move db n1", "nothing changed"),
             ("clear db", "db: removed the move to n1"),
