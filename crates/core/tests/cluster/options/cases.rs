@@ -29,9 +29,9 @@ fn case(setting: &'static str, scenario: Scenario, text: &str) -> Case {
     }
 }
 
-/// Options that other tests verify: those of fence agents' monitors in `quorate-agents`, and the limits in `limits.rs`.
+/// The runner of fence agents applies these, and the tests of `quorate-agents` verify them.
 pub fn is_verified_elsewhere(name: &str) -> bool {
-    name.starts_with("pcmk_monitor_") || ["node-action-limit", "load-threshold"].contains(&name)
+    name.starts_with("pcmk_monitor_")
 }
 
 /// Time for a cluster to form and start its resources.
@@ -67,6 +67,10 @@ fn edit(cluster: &mut Cluster, text: String) {
 
 const START: Scenario = ("start", |cluster, _| cluster.run(STARTUP_MS));
 const RUN: Scenario = ("run", |cluster, _| cluster.run(3 * STARTUP_MS));
+const LOADED: Scenario = ("loaded", |cluster, _| {
+    cluster.step("n2", Event::Load(5_000));
+    cluster.run(STARTUP_MS);
+});
 const START_FAILS: Scenario = ("start fails", |cluster, _| {
     cluster.agents.failing.insert("a start".to_owned());
     cluster.run(STARTUP_MS);
@@ -173,6 +177,8 @@ pub fn cluster() -> Vec<Case> {
         health("node-health-yellow=-1000", "yellow"),
         health("node-health-red=0", "red"),
         case("batch-limit=1", START, ""),
+        case("node-action-limit=1", START, "primitive b Dummy\nprimitive c Dummy"),
+        case("load-threshold=0%", LOADED, "primitive b Dummy\nprimitive c Dummy"),
     ]
 }
 
