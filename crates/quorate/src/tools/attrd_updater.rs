@@ -7,8 +7,10 @@ use quorate_core::{dampening, document};
 
 use super::attribute::access;
 use super::cluster::{Cluster, Said, change, usage};
-use super::options::{self, Opt, flag, value};
+use super::options::{self, Given, Opt, flag, value};
+use super::output::{self, Output};
 use crate::client::who;
+use crate::view::xml::Element;
 
 /// `CRM_EX_CONFIG`: what the tool ends with where there is no such attribute.
 const NOT_SET: u8 = 78;
@@ -41,13 +43,12 @@ pub(super) const OPTIONS: &[Opt] = &[
     flag('p', &["private"]).help("Keep the value from the scheduler"),
     flag('q', &["quiet"]).help("Accepted; has no effect"),
     flag('V', &["verbose"]).help("Accepted; has no effect"),
-    value(' ', &["output-as"])
-        .named("FORMAT")
-        .help("Accepted; the output is text"),
+    output::FORMAT,
+    output::DESTINATION,
 ];
 
 /// The attribute on one node or on all that have it.
-fn query(state: &ClusterState, name: &str, node: Option<&str>) -> String {
+fn query(state: &ClusterState, name: &str, node: Option<&str>, output: &Output) -> String {
     state
         .nodes
         .iter()
@@ -56,13 +57,25 @@ fn query(state: &ClusterState, name: &str, node: Option<&str>) -> String {
             let private = status.private.get(name).map(String::as_str);
             Some((host, private.or_else(|| dampening::latest(status, name))?))
         })
-        .map(|(host, value)| format!("name=\"{name}\" host=\"{host}\" value=\"{value}\"\n"))
+        .map(|(host, value)| {
+            let element = Element::new("attribute")
+                .attr("name", name)
+                .attr("value", value)
+                .attr("host", host);
+            let line = format!("name=\"{name}\" host=\"{host}\" value=\"{value}\"\n");
+            output.either(line, &element).out
+        })
         .collect()
 }
 
 /// The tool.
 pub fn run(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Said, Said> {
     let given = options::parse(arguments, OPTIONS).map_err(usage)?;
+    let output = Output::of(&given)?;
+    output.finish("attrd_updater", arguments, answer(&given, &output, cluster))
+}
+
+fn answer(given: &Given, output: &Output, cluster: &mut dyn Cluster) -> Result<Said, Said> {
     let command = given.last_of(&[
         "query",
         "delete",
@@ -98,7 +111,7 @@ pub fn run(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Said, Said
             let node = NodeName(named.map_or(local.name, str::to_owned));
             if command == "query" {
                 let node = (!given.has("all")).then_some(node.0.as_str());
-                return match query(&state, name, node) {
+                return match query(&state, name, node, output) {
                     lines if lines.is_empty() => {
                         Err(Said::failed(NOT_SET, format!("{name} is not set")))
                     }

@@ -247,6 +247,15 @@ fn metadata(given: &Given, output: &Output) -> Result<Said, Said> {
     let agent = given
         .get("agent")
         .ok_or_else(|| usage("--metadata needs --agent"))?;
+    // cluster-glue describes a compiled plugin of any name, installed or not.
+    let is_compiled = !agent.starts_with("fence_") && !agent.starts_with("external/");
+    let plugins = quorate_agents::Surroundings::default().stonith_plugins;
+    if is_compiled && !plugins.join(format!("stonith2/{agent}.so")).exists() {
+        return Err(Said::failed(
+            NO_SUCH,
+            format!("unknown fence agent `{agent}`"),
+        ));
+    }
     let text = quorate_agents::metadata("stonith", None, agent)
         .map_err(|e| Said::failed(NO_SUCH, e.to_string()))?;
     Ok(output.either(

@@ -1,6 +1,6 @@
 //! The tools that monitoring and fencing scripts call. The expected output is that of Pacemaker 2.1.5 and Corosync 3.1.7.
 
-use super::super::{corosync, crmadmin, stonith_admin};
+use super::super::{attrd_updater, corosync, crmadmin, stonith_admin};
 use super::{Played, call, check, played};
 use crate::view::tests::schema;
 use quorate_core::ids::Boot;
@@ -91,6 +91,8 @@ fn stonith_admin_answers_queries() {
         ("-ql N3", "a\n", 0),
         ("-s a", "n2\nn3\n2 fence targets found\n", 0),
         ("-s b", "", 105),
+        ("-M -a no-such-agent", "", 105),
+        ("-M -a fence_no_such_agent", "", 105),
         ("-qH n3", "1799999997\n", 0),
         ("-H n2", "0 events found\n", 0),
         ("-h n2", "Node n2 has never been fenced\n", 0),
@@ -182,4 +184,21 @@ fn quorumtool_counts_the_members_in_contact() {
         refused.code != 0 && refused.err.contains("quorate recover"),
         "{refused:?}"
     );
+}
+
+#[test]
+fn attrd_updater_xml_is_valid() {
+    for (line, expected) in [
+        (
+            "-n rabbit-master -QA",
+            r#"<attribute name="rabbit-master" value="true" host="n1"/>"#,
+        ),
+        ("-n unset -Q", r#"<status code="78""#),
+        ("-n x -U 1", r#"<status code="0""#),
+    ] {
+        let line = format!("{line} --output-as=xml");
+        let said = call(&mut played(), attrd_updater::run, &line);
+        assert!(said.out.contains(expected), "{line}: {}", said.out);
+        schema::assert_valid(&said.out);
+    }
 }
