@@ -15,6 +15,9 @@ use crate::outbox::Outbox;
 /// Where it is remembered, by resource.
 const PREFIX: &str = "runs-with/";
 
+/// The parameters with which the OCF shell library traces an agent.
+const TRACING: [&str; 3] = ["trace_ra", "trace_dir", "trace_file"];
+
 /// Stands for a digest where nobody knows the parameters.
 pub(crate) const OF_NOBODY: &str = "unknown";
 
@@ -45,7 +48,13 @@ impl Running {
     /// An order is about to run: the call that it comes to.
     pub(super) fn call_for(&mut self, order: &mut Order) -> AgentCall {
         if matches!(order.call.action.as_str(), "stop" | "demote") {
+            // Tracing identifies nothing, so it follows the current configuration.
+            let is_tracing = |(name, _): &(String, String)| TRACING.contains(&name.as_str());
+            let mut tracing = order.call.parameters.clone();
+            tracing.retain(is_tracing);
             self.fit(&mut order.call);
+            order.call.parameters.retain(|pair| !is_tracing(pair));
+            order.call.parameters.extend(tracing);
         }
         let mut call = order.call.clone();
         call.name.clone_from(&order.name);
