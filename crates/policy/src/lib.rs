@@ -51,6 +51,7 @@ mod world;
 pub use by_hand::action_by_hand;
 pub use digest::of as digest_of;
 use quorate_model::cib::Cib;
+pub use rule::{Facts as RuleFacts, holds as rule_holds};
 
 /// When the decision is taken, and what the caller wants overridden.
 #[derive(Debug, Clone, Default)]

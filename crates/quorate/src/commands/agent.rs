@@ -58,9 +58,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     };
     let scratch = std::env::temp_dir().join(format!("quorate-agent-{}", std::process::id()));
     if args.trace {
-        let place = scratch.join("trace").to_string_lossy().into_owned();
-        set(&mut call.parameters, "trace_ra", "1".to_owned());
-        set(&mut call.parameters, "trace_dir", place);
+        trace_into(&mut call, &scratch);
     }
     let tools = args.directories.paths().tools();
     let surroundings = Surroundings {
@@ -96,6 +94,34 @@ pub fn run(args: Args, context: &Context) -> Result {
     // Only this run's journal stands there.
     let _ = std::fs::remove_dir_all(&scratch);
     show(&call, &result?, &trace, context)
+}
+
+/// Runs a call on this host for a compatibility tool. Returns the result and, if requested, the agent's trace.
+pub fn run_here(mut call: AgentCall, is_traced: bool) -> Result<(AgentResult, String)> {
+    let scratch = std::env::temp_dir().join(format!("quorate-agent-{}", std::process::id()));
+    if is_traced {
+        trace_into(&mut call, &scratch);
+    }
+    // The daemon keeps the helper tools next to its socket.
+    let socket = Context::of_tool().socket;
+    let tools = socket.with_file_name("tools");
+    let surroundings = Surroundings {
+        tools: tools.is_dir().then_some(tools),
+        socket: Some(socket),
+        runs: scratch.join("runs"),
+        watched: scratch.join("watched"),
+        ..Surroundings::default()
+    };
+    let result = execute(surroundings, call);
+    let trace = read_trace(&scratch.join("trace"));
+    let _ = std::fs::remove_dir_all(&scratch);
+    Ok((result?, trace))
+}
+
+fn trace_into(call: &mut AgentCall, scratch: &Path) {
+    let place = scratch.join("trace").to_string_lossy().into_owned();
+    set(&mut call.parameters, "trace_ra", "1".to_owned());
+    set(&mut call.parameters, "trace_dir", place);
 }
 
 fn read(path: &Path) -> Result<Cib> {
@@ -134,7 +160,7 @@ fn changes_something(call: &AgentCall) -> bool {
 }
 
 /// In place of what the configuration says, or beside it.
-fn set(pairs: &mut Vec<(String, String)>, name: &str, value: String) {
+pub fn set(pairs: &mut Vec<(String, String)>, name: &str, value: String) {
     match pairs.iter_mut().find(|(known, _)| known == name) {
         Some((_, known)) => *known = value,
         None => pairs.push((name.to_owned(), value)),

@@ -1,13 +1,17 @@
 //! `quorate configure ...`: statements one at a time, with the words of `crm configure`.
 
+mod external;
+mod review;
+
 use quorate_core::ids::base;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use quorate_model::crm::{self, Document, OnExisting, Verb};
 use serde_json::json;
 
+use self::external::Program;
 use super::show::shown;
-use crate::configure::{Change, Current, apply, read_file, unreadable, write_private};
+use crate::configure::{Change, Current, Impact, apply, read_file, unreadable, write_private};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::reader::Source;
@@ -19,7 +23,7 @@ pub struct Args {
     #[arg(long, short = 'F')]
     force: bool,
     /// A statement (`primitive ...`, `property a=b`) or a command: show, delete, rename, load, save, modgroup,
-    /// verify, erase. Without any, or for `-`, they are read from standard input: best for passwords, since everybody
+    /// edit, verify, erase. Without any, or for `-`, they are read from standard input: best for passwords, since everybody
     /// on this host may see a program's arguments.
     #[arg(
         trailing_var_arg = true,
@@ -47,18 +51,7 @@ pub fn run(mut args: Args, context: &Context) -> Result {
 
 /// Runs one command, or those on standard input.
 pub fn configure(words: &[String], force: bool, context: &Context) -> Result {
-    let current = Current::fetch(context)?;
-    let held = current.state.holders.keys();
-    let mut session = Session {
-        text: current.text.clone(),
-        notes: Vec::new(),
-        running: held.map(|id| base(id).to_owned()).collect(),
-        force,
-        name: "configure".to_owned(),
-        part: String::new(),
-        has_answered: false,
-        context: context.clone(),
-    };
+    let mut session = Pending::open(force, context)?;
     if matches!(words, [] | [_]) && words.first().is_none_or(|word| word == "-") {
         let input = Source::read(Path::new("-"))?.script()?;
         for line in logical_lines(&input) {
@@ -78,19 +71,137 @@ pub fn configure(words: &[String], force: bool, context: &Context) -> Result {
             }
         }
     }
-    if session.text == current.text {
-        if context.json && !session.has_answered {
-            context.say("nothing changes");
-        }
-        return Ok(Exit::Done);
+    session.commit()
+}
+
+/// Changes that are applied as one.
+pub struct Pending {
+    /// What they are based on.
+    current: Current,
+    session: Session,
+    /// The files that the editor wrote. They are kept until their content is applied.
+    edited_files: Vec<PathBuf>,
+}
+
+impl Pending {
+    /// Starts from the cluster's configuration.
+    pub fn open(force: bool, context: &Context) -> Result<Self> {
+        let current = Current::fetch(context)?;
+        let held = current.state.holders.keys();
+        let session = Session {
+            text: current.text.clone(),
+            notes: Vec::new(),
+            running: held.map(|id| base(id).to_owned()).collect(),
+            force,
+            name: "configure".to_owned(),
+            part: String::new(),
+            has_answered: false,
+            context: context.clone(),
+        };
+        Ok(Self {
+            current,
+            session,
+            edited_files: Vec::new(),
+        })
     }
-    let change = Change {
-        notes: session.notes,
-        force: session.force,
-        part: (!session.part.is_empty()).then_some(session.part),
-        ..Change::new(session.text, &session.name)
-    };
-    apply(context, &current, &change)
+
+    /// Whether the text differs from the cluster's.
+    pub fn has_changes(&self) -> bool {
+        self.session.text != self.current.text
+    }
+
+    /// Runs one command or statement. `commit` only notes its `force`: the caller decides when to commit.
+    pub fn run(&mut self, line: &str, words: &[String]) -> Result<()> {
+        let parts: Vec<&str> = words.iter().map(String::as_str).collect();
+        let session = &mut self.session;
+        match parts[..] {
+            ["commit", ref rest @ ..]
+                if rest.iter().all(|word| matches!(*word, "force" | "replace")) =>
+            {
+                session.force |= rest.contains(&"force");
+            }
+            ["commit", ..] => return Err(usage("commit [force]")),
+            ["refresh"] => *self = Self::open(session.force, &session.context)?,
+            ["verify"] => review::verify(&self.current, &session.text)?,
+            ["simulate" | "ptest", ..] => {
+                session.answer(&Impact::of(&self.current, &session.text).text());
+            }
+            ["get_property" | "get-property", ref rest @ ..] => {
+                session.answer(&review::properties(&session.document(), rest)?);
+            }
+            ["show", .., "changed"] => {
+                let ids = review::changed(&self.current.document(), &session.document());
+                if !ids.is_empty() {
+                    session.answer(&crm::mask(&shown(
+                        &session.document(),
+                        &ids,
+                        parts[1] == "xml",
+                    )?));
+                }
+            }
+            ["edit", ..] => self.pass(&words[1..], Program::Editor)?,
+            ["filter", command, ..] => self.pass(&words[2..], Program::Filter(command))?,
+            [
+                word @ ("cib" | "cibstatus" | "template" | "assist" | "history" | "graph"
+                | "rsctest" | "default-timeouts" | "schema"),
+                ..,
+            ] => {
+                let help = "`crm configure help` lists the commands; to try a change without applying it: quorate plan FILE";
+                return Err(
+                    Error::new(format!("`configure {word}` is not supported"), help)
+                        .exit(Exit::Usage),
+                );
+            }
+            _ => session.run(line, words)?,
+        }
+        Ok(())
+    }
+
+    /// `edit` and `filter`, with `[xml] [changed | ID...]`.
+    fn pass(&mut self, words: &[String], program: Program<'_>) -> Result<()> {
+        let as_xml = words.first().is_some_and(|word| word == "xml");
+        let document = self.session.document();
+        let mut ids = words[usize::from(as_xml)..].to_vec();
+        if ids == ["changed"] {
+            ids = review::changed(&self.current.document(), &document);
+            if ids.is_empty() {
+                return Ok(());
+            }
+        }
+        let (text, file) = external::pass(&document, &ids, as_xml, program)?;
+        if text == self.session.text {
+            let _ = std::fs::remove_file(file);
+        } else if file.exists() {
+            self.edited_files.push(file);
+        }
+        self.session.text = text;
+        Ok(())
+    }
+
+    /// Applies the changes, with the checks of `quorate apply`.
+    pub fn commit(&self) -> Result {
+        let session = &self.session;
+        if !self.has_changes() {
+            if session.context.json && !session.has_answered {
+                session.context.say("nothing changes");
+            }
+            return Ok(Exit::Done);
+        }
+        let change = Change {
+            notes: session.notes.clone(),
+            force: session.force,
+            part: (!session.part.is_empty()).then(|| session.part.clone()),
+            ..Change::new(session.text.clone(), &session.name)
+        };
+        let result = apply(&session.context, &self.current, &change);
+        for file in &self.edited_files {
+            match result {
+                Ok(_) => drop(std::fs::remove_file(file)),
+                Err(_) => eprintln!("The edited text is kept in {}.", file.display()),
+            }
+        }
+        result
+    }
 }
 
 struct Session {
@@ -119,8 +230,8 @@ impl Session {
         };
         let rest: Vec<&str> = rest.iter().map(String::as_str).collect();
         match first.as_str() {
-            "commit" | "verify" | "refresh" | "ptest" | "simulate" | "_regtest" | "_test"
-            | "upgrade" => Ok(()),
+            // There is no schema version to upgrade.
+            "_regtest" | "_test" | "upgrade" => Ok(()),
             "show" => self.show(&rest),
             // A name alone is a question.
             "property" if !rest.is_empty() && rest.iter().all(|word| is_name(word)) => {
@@ -203,7 +314,6 @@ impl Session {
         let ids: Vec<String> = rest
             .iter()
             .skip(usize::from(as_xml))
-            .filter(|id| **id != "changed")
             .map(|id| (*id).to_owned())
             .collect();
         let text = crm::mask(&shown(&self.document(), &ids, as_xml)?);
@@ -309,7 +419,7 @@ fn usage(text: &str) -> Error {
 }
 
 /// Lines with their continuations, comments and blank lines left out.
-fn logical_lines(text: &str) -> Vec<String> {
+pub fn logical_lines(text: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let mut line = String::new();
     for part in text.lines() {

@@ -72,7 +72,7 @@ fn advice(path: &Path) -> String {
 }
 
 /// Runs the operator's editor on a file, to its end.
-fn run_editor(path: &Path) -> Result<()> {
+pub(super) fn run_editor(path: &Path) -> Result<()> {
     let editor = std::env::var("VISUAL")
         .or_else(|_| std::env::var("EDITOR"))
         .unwrap_or_else(|_| "vi".to_owned());

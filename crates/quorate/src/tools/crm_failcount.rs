@@ -1,102 +1,83 @@
 //! `crm_failcount`: how often a resource failed on a node.
 
-use quorate_core::admin::Request;
-use quorate_core::ids::NodeName;
+use quorate_policy::score;
 
-use super::cluster::{Cluster, Said, change, usage};
+use super::attribute::{member, without_instance};
+use super::cluster::{Cluster, Said, usage};
+use super::crm_resource::{Filter, cleanup, fail_counts};
 use super::options::{self, Opt, flag, value};
-use crate::client::who;
 
 pub(super) const OPTIONS: &[Opt] = &[
-    flag('G', &["query", "get-value"]),
-    flag('D', &["delete", "delete-attr"]),
-    value('r', &["resource", "resource-id"]),
-    value('n', &["operation"]),
-    value('I', &["interval"]),
-    value('N', &["node"]),
-    value('U', &["uname"]),
-    value('v', &["update", "attr-value"]),
-    value('l', &["lifetime"]),
-    value('i', &["id", "attr-id"]),
-    flag('q', &["quiet"]),
-    flag('Q', &["quiet-too"]),
-    flag('V', &["verbose"]),
+    flag('G', &["query", "get-value"]).help("Print the fail count (default)"),
+    flag('D', &["delete", "delete-attr"]).help("Clear the failures"),
+    value('v', &["update", "attr-value"])
+        .named("0")
+        .help("Older form of --delete"),
+    value('r', &["resource", "resource-id"])
+        .named("ID")
+        .help("The resource"),
+    value('n', &["operation"])
+        .named("NAME")
+        .help("Only failures of this operation"),
+    value('I', &["interval"])
+        .named("TIME")
+        .help("Its interval (default 0)"),
+    value('N', &["node"])
+        .named("NODE")
+        .help("The node (default: this one)"),
+    value('U', &["uname"])
+        .named("NODE")
+        .help("Older name of --node"),
+    value('l', &["lifetime"]).help("Obsolete; prints a warning"),
+    value('i', &["id", "attr-id"]).help("Obsolete; prints a warning"),
+    flag('q', &["quiet"]).help("Print only the value"),
+    flag('Q', &["quiet-too"]).help("Older name of --quiet"),
+    flag('V', &["verbose"]).help("Accepted; there is no debug output"),
 ];
-
-/// Fail counts are numbers up to a million, which is `INFINITY`.
-fn sum<'a>(counts: impl Iterator<Item = &'a String>) -> String {
-    let mut sum = 0_u64;
-    for count in counts {
-        sum += match count.as_str() {
-            "INFINITY" | "+INFINITY" => 1_000_000,
-            number => number.parse().unwrap_or(0),
-        };
-    }
-    if sum >= 1_000_000 {
-        "INFINITY".to_owned()
-    } else {
-        sum.to_string()
-    }
-}
 
 /// The tool.
 pub fn run(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Said, Said> {
     let given = options::parse(arguments, OPTIONS).map_err(usage)?;
+    if let Some(extra) = given.rest.first() {
+        return Err(usage(format!("unexpected argument `{extra}`")));
+    }
     let resource = given
         .get("resource")
-        .ok_or_else(|| usage("-r RESOURCE is missing"))?
-        .to_owned();
+        .ok_or_else(|| usage("-r RESOURCE is missing"))?;
     let (state, local) = cluster.state()?;
-    let node = given
-        .get("node")
-        .or(given.get("uname"))
-        .map_or(local.name, str::to_owned);
-    match given.last_of(&["query", "delete", "update"]) {
-        Some("delete") => {
-            let request = Request::Cleanup {
-                resource: Some(resource),
-                node: Some(NodeName(node)),
-                who: who(),
-            };
-            return change(cluster, &request);
-        }
-        Some("update") if given.get("update") != Some("0") => {
-            return Err(usage("a fail count can only be deleted (-D)"));
-        }
-        Some("update") => {
-            let request = Request::Cleanup {
-                resource: Some(resource),
-                node: Some(NodeName(node)),
-                who: who(),
-            };
-            return change(cluster, &request);
-        }
-        _ => {}
-    }
-    let base = format!("fail-count-{resource}");
-    let name = match given.get("operation") {
-        Some(operation) => {
-            let interval = given
-                .get("interval")
-                .and_then(quorate_core::document::milliseconds);
-            format!("{base}#{operation}_{}", interval.unwrap_or(0))
-        }
-        None => base.clone(),
+    let node = given.get("node").or(given.get("uname"));
+    let mut filter = Filter {
+        resource: Some(resource.to_owned()),
+        node: Some(member(&state, node.unwrap_or(&local.name))?),
+        operation: Filter::operation_of(&given)?,
     };
-    let status = state
-        .nodes
-        .iter()
-        .find(|(known, _)| known.0.eq_ignore_ascii_case(&node));
-    let counts = status.into_iter().flat_map(|(_, status)| &status.transient);
-    let is_meant =
-        |known: &str| known == name || (name == base && known.starts_with(&format!("{base}#")));
-    let count = sum(counts
-        .filter(|(known, _)| is_meant(known))
-        .map(|(_, count)| count));
-    Ok(Said::out(
-        match given.has("quiet") || given.has("quiet-too") {
-            true => format!("{count}\n"),
-            false => format!("scope=status  name={name} value={count}\n"),
-        },
-    ))
+    let mut said = match given.last_of(&["query", "delete", "update"]) {
+        Some("update") if given.get("update") != Some("0") => {
+            return Err(usage(
+                "crm_failcount only deletes fail counts; to set one: crm resource failcount RESOURCE set NODE COUNT",
+            ));
+        }
+        Some("delete" | "update") => {
+            filter.resource = Some(without_instance(resource).to_owned());
+            cleanup(cluster, &state, &filter)?
+        }
+        _ => {
+            let counts = fail_counts(&state, &filter).into_iter();
+            let sum = score::text(counts.map(|it| score::parse(it.value)).fold(0, score::add));
+            let operation = filter
+                .operation
+                .map(|it| format!("#{it}"))
+                .unwrap_or_default();
+            Said::out(match given.has("quiet") || given.has("quiet-too") {
+                true => format!("{sum}\n"),
+                false => {
+                    format!("scope=status  name=fail-count-{resource}{operation} value={sum}\n")
+                }
+            })
+        }
+    };
+    if let Some(option) = given.last_of(&["lifetime", "id"]) {
+        said.err += &format!("--{option} is obsolete and has no effect\n");
+    }
+    Ok(said)
 }

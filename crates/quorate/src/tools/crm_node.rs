@@ -4,22 +4,27 @@ use quorate_core::admin::{LocalView, Request};
 use quorate_core::ids::NodeName;
 use quorate_core::state::{ClusterState, Presence};
 
+use super::attribute::member;
 use super::cluster::{Cluster, NO_SUCH, Said, change, usage};
 use super::options::{self, Opt, flag, value};
 use crate::client::who;
 
 pub(super) const OPTIONS: &[Opt] = &[
-    flag('i', &["cluster-id"]),
-    flag('l', &["list"]),
-    flag('n', &["name"]),
-    flag('p', &["partition"]),
-    flag('q', &["quorum"]),
-    value('N', &["name-for-id"]),
-    value('R', &["remove"]),
-    flag('f', &["force"]),
-    flag('V', &["verbose"]),
-    flag('Q', &["quiet"]),
-    flag('C', &["corosync"]),
+    flag('i', &["cluster-id"]).help("Print this node's ID"),
+    flag('l', &["list"]).help("List all nodes with their ID and state"),
+    flag('n', &["name"]).help("Print this node's name"),
+    flag('p', &["partition"]).help("List the nodes that are online"),
+    flag('q', &["quorum"]).help("Print 1 if this node has quorum, else 0"),
+    value('N', &["name-for-id"])
+        .named("ID")
+        .help("Print the name of the node with this ID"),
+    value('R', &["remove"])
+        .named("NODE")
+        .help("Remove a node, given by name or ID"),
+    flag('f', &["force"]).help("With -R: also if the node is online"),
+    flag('V', &["verbose"]).help("Accepted; there is no debug output"),
+    flag('Q', &["quiet"]).help("Accepted; only values are printed in any case"),
+    flag('C', &["corosync"]).help("Accepted; there is only one cluster stack"),
 ];
 
 /// Members of this node's partition.
@@ -34,6 +39,9 @@ fn is_present(state: &ClusterState, local: &LocalView, name: &NodeName) -> bool 
 /// The tool. Of several commands the last one counts.
 pub fn run(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Said, Said> {
     let given = options::parse(arguments, OPTIONS).map_err(usage)?;
+    if let Some(extra) = given.rest.first() {
+        return Err(usage(format!("unexpected argument `{extra}`")));
+    }
     let commands = [
         "cluster-id",
         "list",
@@ -47,7 +55,17 @@ pub fn run(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Said, Said
         .last_of(&commands)
         .ok_or_else(|| usage("one of -i, -l, -n, -p, -q, -N ID, -R NAME is missing"))?;
     if command == "remove" {
-        let node = NodeName(given.get("remove").unwrap_or_default().to_owned());
+        let (state, local) = cluster.state()?;
+        let named = given.get("remove").unwrap_or_default();
+        let mut members = state.members.iter();
+        let by_id = members.find(|(_, member)| member.raft_id.to_string() == named);
+        let node = member(&state, named)
+            .or_else(|unknown| by_id.map(|(name, _)| name.clone()).ok_or(unknown))?;
+        if is_present(&state, &local, &node) && !given.has("force") {
+            return Err(usage(format!(
+                "{node} is online; stop it first, add --force, or run: quorate remove {node}"
+            )));
+        }
         return change(cluster, &Request::remove(node, who()));
     }
     // An agent was told where it runs: its call needs no daemon, which may just be starting.

@@ -50,6 +50,12 @@ pub(super) fn with_hint(tool: &Tool, mut said: Said) -> Said {
     said
 }
 
+/// The help text of a tool that adds to it.
+pub(super) fn of(name: &str) -> String {
+    let tool = super::TOOLS.iter().find(|tool| tool.name == name);
+    tool.map(text).unwrap_or_default()
+}
+
 fn text(tool: &Tool) -> String {
     let mut text = format!("{}: {}\n\nUsage:\n", tool.name, tool.summary);
     for line in tool.usage {

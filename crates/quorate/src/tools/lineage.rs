@@ -1,7 +1,9 @@
 //! A resource with the group, clone or bundle around it, and the attribute values that it inherits from them.
 
+use quorate_core::document::is_true;
 use quorate_model::cib::{
-    AttributeSet, CloneChild, Configuration, Group, Primitive, Resource, Rule, SetKind,
+    AttributeSet, CloneChild, CloneResource, Configuration, Group, Primitive, Resource, Rule,
+    SetKind,
 };
 
 /// A primitive, group, clone or bundle, wherever it is in the configuration.
@@ -61,6 +63,22 @@ impl<'c> Item<'c> {
         }
     }
 
+    /// The resources inside it at any depth, each before its own children.
+    pub fn descendants(self) -> Vec<Self> {
+        let with_own = |child: Self| [child].into_iter().chain(child.descendants());
+        self.children().into_iter().flat_map(with_own).collect()
+    }
+
+    /// The name of its XML element.
+    pub fn element(self) -> &'static str {
+        match self {
+            Self::Primitive(_) => "primitive",
+            Self::Group(_) => "group",
+            Self::Multiple(Resource::Clone(_)) => "clone",
+            Self::Multiple(_) => "bundle",
+        }
+    }
+
     /// The path from the resource `id` outwards to this one.
     fn path_from(self, id: &str) -> Option<Vec<Self>> {
         if self.id() == id {
@@ -95,6 +113,44 @@ impl<'c> Lineage<'c> {
     /// The resource itself.
     pub fn item(&self) -> Item<'c> {
         self.path[0]
+    }
+
+    /// What directly contains it.
+    pub fn parent(&self) -> Option<Item<'c>> {
+        self.path.get(1).copied()
+    }
+
+    /// The top-level resource that it is, or is part of.
+    pub fn outermost(&self) -> Item<'c> {
+        self.path[self.path.len() - 1]
+    }
+
+    /// The clone that it is, or is part of.
+    pub fn clone_around(&self) -> Option<&'c CloneResource> {
+        match self.outermost() {
+            Item::Multiple(Resource::Clone(clone)) => Some(clone),
+            _ => None,
+        }
+    }
+
+    /// Whether it is a promotable clone or part of one.
+    pub fn is_promotable(&self) -> bool {
+        let promotable = self.value(SetKind::Meta, "promotable", &|_| false);
+        self.clone_around()
+            .is_some_and(|clone| clone.is_master_element || promotable.is_some_and(is_true))
+    }
+
+    /// Class, provider and type of a primitive.
+    pub fn agent(&self) -> Option<(&'c str, Option<&'c str>, &'c str)> {
+        let Item::Primitive(primitive) = self.item() else {
+            return None;
+        };
+        let source = self.template().unwrap_or(primitive);
+        Some((
+            source.class.as_deref()?,
+            source.provider.as_deref(),
+            source.agent.as_deref()?,
+        ))
     }
 
     /// The template of a primitive.

@@ -24,10 +24,14 @@ mod crmadmin;
 #[cfg(test)]
 pub(crate) mod fixed;
 mod help;
+mod installed;
 mod lineage;
 mod options;
 pub(crate) mod output;
 mod patchset;
+mod properties;
+mod report;
+mod rewrite;
 mod stonith_admin;
 #[cfg(test)]
 mod tests;
@@ -66,10 +70,14 @@ const TOOLS: &[Tool] = &[
     Tool {
         name: "crm",
         summary: "Configure and manage the cluster with crmsh's commands",
-        usage: &["[-F] [-w] configure|resource|node|status ARGUMENTS..."],
+        usage: &[
+            "[OPTIONS] COMMAND...",
+            "[OPTIONS] [LEVEL] < FILE",
+            "LEVEL help",
+        ],
         native: "quorate --help",
-        options: &[],
-        run: Run::Main(crm::run),
+        options: crm::OPTIONS,
+        run: Run::MainWithHelp(crm::run),
     },
     Tool {
         name: "crm_mon",
@@ -92,7 +100,7 @@ const TOOLS: &[Tool] = &[
         summary: "Read and change a resource's promotion score",
         usage: &["[-G | -v SCORE | -D] [OPTIONS]"],
         native: "quorate explain RESOURCE",
-        options: attribute::OPTIONS,
+        options: attribute::MASTER_OPTIONS,
         run: Run::Body(attribute::crm_master),
     },
     Tool {
@@ -100,7 +108,7 @@ const TOOLS: &[Tool] = &[
         summary: "Read and change a node's standby mode",
         usage: &["[-G | -v on|off | -D] [-N NODE]"],
         native: "quorate standby NODE",
-        options: attribute::OPTIONS,
+        options: attribute::STANDBY_OPTIONS,
         run: Run::Body(attribute::crm_standby),
     },
     Tool {

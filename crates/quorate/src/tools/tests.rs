@@ -2,6 +2,7 @@
 
 mod by_hand;
 mod monitoring;
+mod runbooks;
 
 use quorate_core::admin::{Access, Lifetime, LocalView, Request, Response};
 use quorate_core::facts::{self, Quorum};
@@ -289,7 +290,10 @@ fn galera_reads_bare_values_and_sets_its_score() {
 fn crm_master_scores_the_resource_that_it_is_called_for() {
     let ask = |line: &str| {
         let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        attribute::parse_master(&arguments, Some("p_rabbit:2"))
+        attribute::parse(
+            &attribute::master_arguments(&arguments, Some("p_rabbit:2"))?,
+            None,
+        )
     };
     let given = ask("-N n2 -l reboot -v 1000").unwrap();
     assert_eq!(
@@ -298,7 +302,7 @@ fn crm_master_scores_the_resource_that_it_is_called_for() {
     );
     assert_eq!(ask("-v 10").unwrap().scope, attribute::Scope::Nodes);
     assert_eq!(ask("-r other -Q -G").unwrap().name, "master-other");
-    assert!(attribute::parse_master(&["-D".to_owned()], None).is_err());
+    assert!(attribute::master_arguments(&["-D".to_owned()], None).is_err());
 }
 
 #[test]
@@ -327,8 +331,8 @@ fn options_of_the_cluster() {
         "--type crm_config --name db_REPL_INFO -s mysql_replication -v n1|mysql-bin.1|107",
     ) {
         Request::Apply { text, based_on, .. } => {
-            let line = "property stonith-enabled=false db_REPL_INFO=\"n1|mysql-bin.1|107\"\n";
-            assert!(text.starts_with(line), "{text}");
+            let line = "property mysql_replication: db_REPL_INFO=\"n1|mysql-bin.1|107\"\n";
+            assert!(text.ends_with(line), "{text}");
             assert_eq!(based_on, Some(0));
         }
         other => panic!("{other:?}"),
@@ -475,7 +479,7 @@ fn crm_resource_locates_and_reads() {
     insta::assert_snapshot!(call(&mut played(), tool, "-L").out, @r"
     Full List of Resources:
       * Resource Group: g:
-        * db	(ocf:heartbeat:Dummy):	 Started n1
+        * db	(ocf:heartbeat:Dummy):	 Started n1 (reached migration-threshold on n1)
         * ip	(ocf:heartbeat:IPaddr2):	 Stopped
     ");
 }

@@ -281,7 +281,8 @@ fn node_list(out: &mut String, picture: &Picture) {
     }
 }
 
-fn resource_list(out: &mut String, report: &Report<'_>) {
+/// The section that lists the resources.
+pub fn resource_list(out: &mut String, report: &Report<'_>) {
     let selection = report.selection;
     let title = if selection.inactive {
         "Full List of Resources"

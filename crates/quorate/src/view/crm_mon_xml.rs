@@ -159,7 +159,8 @@ fn node(report: &Report<'_>, line: &NodeLine, running: usize) -> Element {
         .attr("type", if line.is_remote { "remote" } else { "member" })
 }
 
-fn resources(report: &Report<'_>, items: &[Item<'_>]) -> Element {
+/// The element `<resources>`.
+pub fn resources(report: &Report<'_>, items: &[Item<'_>]) -> Element {
     // By node, the active ones are inside their nodes already.
     let is_listed = |item: &&Item<'_>| {
         !report.selection.by_node || item.primitives().iter().any(|one| one.active.is_empty())
@@ -168,7 +169,8 @@ fn resources(report: &Report<'_>, items: &[Item<'_>]) -> Element {
     Element::new("resources").children(listed.filter_map(|item| resource(report, item)))
 }
 
-fn resource(report: &Report<'_>, item: &Item<'_>) -> Option<Element> {
+/// The element of one resource, if the report includes it.
+pub fn resource(report: &Report<'_>, item: &Item<'_>) -> Option<Element> {
     let line = item.line;
     let management = item.management();
     let collective = |name| Element::new(name).attr("id", &item.id);

@@ -36,7 +36,7 @@ fn refresh_forgets_what_is_known_of_a_resource() {
     for command in ["--refresh", "--reprobe"] {
         match changes(crm_resource::run, &format!("{command} -r db -N n1")) {
             Request::Cleanup { resource, node, .. } => {
-                assert_eq!(resource.as_deref(), Some("db"));
+                assert_eq!(resource.as_deref(), Some("g"), "its whole group");
                 assert_eq!(node, Some(NodeName::from("n1")));
             }
             other => panic!("{command}: {other:?}"),

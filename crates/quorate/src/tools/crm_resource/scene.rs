@@ -1,0 +1,95 @@
+//! The cluster state that one call of `crm_resource` works with.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+
+use quorate_core::admin::LocalView;
+use quorate_core::facts::{self, Quorum};
+use quorate_core::ids::NodeName;
+use quorate_core::running::known;
+use quorate_core::state::ClusterState;
+use quorate_model::cib::{Cib, Rule, SetKind};
+use quorate_policy::{RuleFacts, rule_holds};
+
+use crate::tools::attribute::{Scope, member, node_attributes, without_instance};
+use crate::tools::cluster::{Cluster, NO_SUCH, Said, usage};
+use crate::tools::lineage::Lineage;
+use crate::tools::options::Given;
+use crate::view::picture::{Active, Picture};
+
+/// The state, with `--resource` and `--node` checked against it.
+pub struct Scene {
+    pub state: ClusterState,
+    pub local: LocalView,
+    /// As it was given, possibly with an instance number.
+    pub resource: Option<String>,
+    /// As the cluster spells it.
+    pub node: Option<NodeName>,
+}
+
+impl Scene {
+    pub fn fetch(cluster: &mut dyn Cluster, given: &Given) -> Result<Self, Said> {
+        let (state, local) = cluster.state()?;
+        let node = given.get("node").or(given.get("host-uname"));
+        Ok(Self {
+            node: node.map(|name| member(&state, name)).transpose()?,
+            resource: given.get("resource").map(str::to_owned),
+            state,
+            local,
+        })
+    }
+
+    /// The resource of `--resource`, which the command requires.
+    pub fn lineage(&self) -> Result<Lineage<'_>, Said> {
+        let resource = self.resource.as_deref();
+        let id = without_instance(resource.ok_or_else(|| usage("-r RESOURCE is missing"))?);
+        let configuration = &self.state.configuration;
+        Lineage::of(configuration, id).ok_or_else(|| {
+            let help = known(configuration, id).err().unwrap_or_default().1;
+            Said::failed(NO_SUCH, format!("unknown resource `{id}`; {help}"))
+        })
+    }
+
+    pub fn picture(&self) -> Picture {
+        Picture::new(&self.state, &self.local)
+    }
+
+    /// The scheduler's input, which has moves and bans as constraints.
+    pub fn cib(&self) -> Cib {
+        facts::cib(&self.state, Quorum::Has, self.local.wall_ms)
+    }
+
+    /// The active instances of a resource, or of the primitives in it.
+    pub fn active<'p>(&self, picture: &'p Picture, id: &str) -> Vec<&'p Active> {
+        let leaves = quorate_core::view::leaves(&self.state.configuration, id);
+        let lines = picture.resources.iter();
+        let lines = lines.filter(|line| leaves.contains(&line.id));
+        lines.flat_map(|line| &line.active).collect()
+    }
+
+    /// A node's attributes as rules see them.
+    pub fn attributes(&self, node: &NodeName) -> BTreeMap<String, String> {
+        let mut all = node_attributes(&self.state, node, Scope::Nodes);
+        all.extend(node_attributes(&self.state, node, Scope::Status));
+        all.insert("#uname".to_owned(), node.0.clone());
+        all.insert("#kind".to_owned(), "cluster".to_owned());
+        all
+    }
+
+    /// Whether a rule holds now for a resource, on a node or regardless of nodes.
+    pub fn holds(&self, rule: &Rule, lineage: &Lineage<'_>, node: Option<&NodeName>) -> bool {
+        let attributes = node.map(|node| self.attributes(node));
+        let next_change = Cell::new(None);
+        let facts = RuleFacts {
+            node: attributes.as_ref(),
+            agent: lineage.agent(),
+            ..RuleFacts::new(self.local.wall_ms / 1000, &next_change)
+        };
+        rule_holds(rule, &facts)
+    }
+
+    /// The effective value of a meta attribute.
+    pub fn meta<'c>(&self, lineage: &Lineage<'c>, name: &str) -> Option<&'c str> {
+        lineage.value(SetKind::Meta, name, &|rule| self.holds(rule, lineage, None))
+    }
+}
