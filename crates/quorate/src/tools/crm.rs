@@ -138,7 +138,9 @@ impl Settings {
     /// With `--wait`, waits for the effects of a successful change.
     fn settle(&self, exit: Exit) -> Result {
         match exit {
-            Exit::Done if self.waits => self.tool("crm_resource", &["--wait"]),
+            Exit::Done if self.waits && !crate::cib_file::is_selected() => {
+                self.tool("crm_resource", &["--wait"])
+            }
             other => Ok(other),
         }
     }

@@ -126,10 +126,7 @@ pub fn run_action(scene: &Scene, command: &str, given: &Given) -> Result<Report,
         "force-check" => "monitor",
         other => other.trim_start_matches("force-"),
     };
-    let is_dry_run = ["CIB_file", "CIB_shadow"]
-        .iter()
-        .any(|name| std::env::var_os(name).is_some());
-    if is_dry_run && !matches!(action, "validate-all" | "monitor") {
+    if crate::cib_file::is_selected() && !matches!(action, "validate-all" | "monitor") {
         return Err(usage(format!(
             "--{command} acts on this host, not on a file; unset CIB_file and CIB_shadow"
         )));
