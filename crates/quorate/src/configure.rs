@@ -2,6 +2,7 @@
 
 pub mod backups;
 mod impact;
+pub mod inherited;
 pub mod kept;
 mod merge;
 mod running;
@@ -141,9 +142,14 @@ pub fn new_findings(current: &Current, change: &Change) -> Vec<Diagnostic> {
         all.extend(lint::lint(document.configuration(), Some(document), facts));
         all
     };
-    let old = known(&all(&before, &facts));
+    let running = all(&before, &facts);
+    let old = known(&running);
     let mut found = all(&after, &facts);
-    found.retain(|d| !old.contains(&(d.code.as_str().to_owned(), d.message.clone())));
+    found.retain(|d| {
+        inherited::may_be_inherited(d)
+            || !old.contains(&(d.code.as_str().to_owned(), d.message.clone()))
+    });
+    inherited::excuse(&mut found, &running);
     if !change.force {
         crm::keep_root_cause(&mut found);
     }

@@ -109,6 +109,15 @@ pub fn run(args: Args, context: &Context) -> Result {
     if !is_alone {
         checked.lint(&facts);
         checked.know_masks(context);
+        if checked
+            .found
+            .iter()
+            .any(crate::configure::inherited::may_be_inherited)
+            && let Ok(current) = crate::configure::Current::fetch(context)
+        {
+            let running = lint::check(&current.text, &facts).1;
+            crate::configure::inherited::excuse(&mut checked.found, &running);
+        }
         if !args.force {
             crm::keep_root_cause(&mut checked.found);
         }

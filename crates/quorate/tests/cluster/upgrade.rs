@@ -93,3 +93,24 @@ fn a_store_of_the_first_release_is_upgraded_and_can_be_taken_back() {
     node.good(&["stop", "d2", "--yes"]);
     node.until("d2 stopped", |s| where_is(s, "d2").is_none());
 }
+
+#[test]
+fn an_error_that_the_first_release_accepted_is_a_warning_in_its_cluster() {
+    let _alone = alone();
+    let root = tempfile::tempdir().unwrap();
+    let Some(node) = upgraded(root.path()) else {
+        return;
+    };
+    let path = root.path().join("site.crm");
+    let file = path.to_str().unwrap();
+    let changed = node.good(&["show"]).replace("interval=60s", "interval=70s");
+    fs::write(&path, &changed).unwrap();
+    let checked = node.good(&["check", "--no-host", file]);
+    assert!(checked.contains("warning[needs-corosync]"), "{checked}");
+    node.good(&["apply", "--no-host", "--yes", file]);
+    assert!(node.good(&["show"]).contains("interval=70s"));
+
+    fs::write(&path, changed + "primitive dlm2 ocf:pacemaker:controld\n").unwrap();
+    let refused = node.quorate(&["apply", "--no-host", "--yes", file]);
+    assert_eq!(refused.status.code(), Some(3));
+}
