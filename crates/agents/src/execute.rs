@@ -262,7 +262,7 @@ enum Woken {
     Cancelled,
 }
 
-/// Whether the child has exited. Its status is left for whoever reaps it, who may have done so already.
+/// Whether the child has exited, even if it was already reaped. This call does not reap it.
 fn has_exited(child: Pid) -> bool {
     let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
     matches!(

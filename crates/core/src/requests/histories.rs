@@ -17,7 +17,7 @@ fn nodes_meant(world: &World<'_>, node: Option<NodeName>) -> Result<Vec<NodeName
     }
 }
 
-/// Forgets what has failed (or what is named, failed or not), so that it is probed anew. With a member of a group the failures of the
+/// Forgets what has failed (or what is named, failed or not), so that it is probed again. With a member of a group the failures of the
 /// other members go, too: they would keep it from starting.
 pub(super) fn cleanup(
     world: &World<'_>,

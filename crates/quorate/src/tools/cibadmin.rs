@@ -141,7 +141,7 @@ fn empty() -> Element {
 }
 
 fn query(given: &Given, file: Option<&CibFile>, cluster: &mut dyn Cluster) -> Result<Said, Said> {
-    // Whoever can read the file has its passwords already.
+    // A user who can read the file can already read its passwords.
     let shown = |text: String| match file.is_some() || given.has("secrets") {
         true => Said::out(text),
         false => Said::out(mask(&text)),
