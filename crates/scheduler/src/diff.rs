@@ -1,0 +1,1 @@
+//! Lists the steps from the current state to the desired one.

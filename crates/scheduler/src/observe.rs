@@ -1,0 +1,1 @@
+//! Reads the current state from the recorded history.

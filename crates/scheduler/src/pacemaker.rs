@@ -1,0 +1,1 @@
+//! Renders a plan in the formats of `crm_simulate`.

@@ -1,0 +1,1 @@
+//! Assigns units and roles to nodes.

@@ -1,0 +1,1 @@
+//! Orders the steps into a plan.
