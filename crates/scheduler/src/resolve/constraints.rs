@@ -336,7 +336,10 @@ impl<'c> Expansion<'c> {
             require_all: truth(written.require_all.as_ref()),
         };
         for (index, side) in sides.iter().enumerate() {
-            let own = order_kind(side.extra("kind"), side.set.and_then(|it| it.score.as_ref()));
+            let own = order_kind(
+                side.extra("kind"),
+                side.set.and_then(|it| it.score.as_ref()),
+            );
             let own = own.unwrap_or(kind);
             let both = (actions[index], actions[index]);
             for (at, member) in side.members.iter().enumerate() {

@@ -49,7 +49,9 @@ impl<'c> Lowering<'c> {
             _ => None,
         });
         let templates: BTreeMap<_, _> = templates.collect();
-        let all = configuration.primitives().chain(templates.values().copied());
+        let all = configuration
+            .primitives()
+            .chain(templates.values().copied());
         let operations = all.filter_map(|it| Some((it.operations.id.as_deref()?, &it.operations)));
         Lowering {
             catalog,
@@ -453,7 +455,10 @@ pub(super) fn orphan_instance(
 ) -> Option<ScopeId> {
     let scope = catalog.scope(clone);
     let pattern = scope.copies()?.pattern.clone()?;
-    let taken = scope.units.iter().filter_map(|it| catalog.unit(*it).instance);
+    let taken = scope
+        .units
+        .iter()
+        .filter_map(|it| catalog.unit(*it).instance);
     let next = taken.max().map_or(0, |it| it.saturating_add(1));
     let first = catalog.units.len();
     let instance = instantiate(catalog, &pattern, Some(clone), number.or(Some(next)));

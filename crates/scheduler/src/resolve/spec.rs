@@ -80,7 +80,9 @@ impl Agent {
     /// Whether it is `ocf:pacemaker:remote`.
     #[must_use]
     pub fn is_connection(&self) -> bool {
-        self.name == "remote" && self.class == "ocf" && self.provider.as_deref() == Some("pacemaker")
+        self.name == "remote"
+            && self.class == "ocf"
+            && self.provider.as_deref() == Some("pacemaker")
     }
 }
 
@@ -229,7 +231,9 @@ impl Operation {
     #[must_use]
     pub fn timeout_ms_on(&self, node: &Attributes) -> u64 {
         let meta = self.meta.on(node);
-        meta.get("timeout").and_then(|it| ms(it)).unwrap_or(TIMEOUT_MS)
+        meta.get("timeout")
+            .and_then(|it| ms(it))
+            .unwrap_or(TIMEOUT_MS)
     }
 
     pub(super) fn read(op: &cib::Operation, agent: &Agent, context: &Context<'_>) -> Self {
