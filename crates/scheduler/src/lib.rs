@@ -5,6 +5,7 @@
 #![forbid(unsafe_code)]
 
 pub mod budget;
+pub mod definition;
 pub mod diff;
 pub mod digest;
 pub mod observe;

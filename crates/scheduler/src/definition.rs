@@ -1,0 +1,120 @@
+//! Compares the parameters with which an operation ran with those that are configured now.
+
+use quorate_model::status::OperationHistory;
+
+use crate::digest;
+use crate::resolve::{Attributes, Catalog, UnitId};
+
+/// The parameters that a secure digest leaves out if the history does not list them.
+const PRIVATE: &str = "passwd password user";
+
+/// How the configured parameters differ from the recorded ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Drift {
+    /// They are equal, or the recorded ones are unknown.
+    Same,
+    /// Only parameters differ that the agent can reload.
+    Reload,
+    /// The operation must be run again.
+    Restart,
+}
+
+/// Compares a recorded result with the configuration, for a node with these attributes.
+///
+/// Without `own_rules`, a history that differs only in private parameters counts as equal, because reports have their
+/// passwords replaced.
+#[must_use]
+pub fn compare(
+    catalog: &Catalog,
+    unit: UnitId,
+    node: &Attributes,
+    result: &OperationHistory,
+    own_rules: bool,
+) -> Drift {
+    let Some(recorded) = result.digest.as_deref().filter(|it| !it.is_empty()) else {
+        return Drift::Same;
+    };
+    let call = |name: &str| parameters(catalog, unit, node, name, result.interval_ms);
+    let mut now = call(&result.operation);
+    if digest_of(&now, |_| true) == recorded {
+        return Drift::Same;
+    }
+    // Whatever showed that the resource is active stands for its start.
+    if result.interval_ms == 0 && result.operation != "start" {
+        now = call("start");
+        if digest_of(&now, |_| true) == recorded {
+            return Drift::Same;
+        }
+    }
+    let lists = |list: &str, name: &str| list.split_whitespace().any(|it| it == name);
+    if let Some(secure) = result.secure_digest.as_deref().filter(|_| !own_rules) {
+        let private = result.secure_params.as_deref().unwrap_or(PRIVATE);
+        let is_device = catalog.unit(unit).spec.agent.is_fence_device();
+        let is_public = |name: &str| !(lists(private, name) || is_device && is_for_fencer(name));
+        let without_timeout = |name: &str| is_public(name) && name != "CRM_meta_timeout";
+        if digest_of(&now, is_public) == secure || digest_of(&now, without_timeout) == secure {
+            return Drift::Same;
+        }
+    }
+    let fixed = result.force_restart.as_deref();
+    let counts = |name: &str| fixed.is_none_or(|list| lists(list, name));
+    match &result.restart_digest {
+        Some(restart) if result.interval_ms == 0 && digest_of(&now, counts) == restart.as_str() => {
+            Drift::Reload
+        }
+        _ => Drift::Restart,
+    }
+}
+
+/// The digests of a fence device's parameters on a node, as unfencing records them: of all, and of the public ones.
+#[must_use]
+pub fn of_device(catalog: &Catalog, device: UnitId, node: &Attributes) -> [String; 2] {
+    let all = catalog.parameters(device, node);
+    let is_public = |name: &str| !PRIVATE.split(' ').any(|it| it == name) && !is_for_fencer(name);
+    [digest_of(&all, |_| true), digest_of(&all, is_public)]
+}
+
+/// Whether a parameter of a fence device is read by the cluster instead of the agent.
+fn is_for_fencer(name: &str) -> bool {
+    name.starts_with("pcmk_") || name == "provides"
+}
+
+/// What an executor puts into the digest of a call.
+fn parameters(
+    catalog: &Catalog,
+    unit: UnitId,
+    node: &Attributes,
+    name: &str,
+    interval_ms: u64,
+) -> Attributes {
+    let spec = &catalog.unit(unit).spec;
+    let mut all = spec.parameters.on(node).into_owned();
+    if let Some(operation) = spec.configured(name, interval_ms) {
+        all.extend(operation.parameters.on(node).into_owned());
+    }
+    if interval_ms > 0 {
+        let timeout = catalog.operation(unit, name, interval_ms).timeout_ms_on(node);
+        all.insert("CRM_meta_timeout".into(), timeout.to_string().into());
+    }
+    if spec.agent.is_connection()
+        && let Some(address) = all.get_mut("addr").filter(|it| *it == "#uname")
+        && let Some(host) = node.get("#uname")
+    {
+        address.clone_from(host);
+    }
+    all
+}
+
+fn digest_of(parameters: &Attributes, counts: impl Fn(&str) -> bool) -> String {
+    /// Names that describe the call, not the resource.
+    const IGNORED: [&str; 6] = [
+        "id",
+        "crm_feature_set",
+        "op-digest",
+        "on_node",
+        "on_node_uuid",
+        "pcmk_external_ip",
+    ];
+    let pairs = parameters.iter().map(|it| (it.0.as_str(), it.1.as_str()));
+    digest::of_sorted(pairs.filter(|(name, _)| !IGNORED.contains(name) && counts(name)))
+}
