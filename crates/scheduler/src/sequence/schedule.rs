@@ -1,5 +1,6 @@
 //! The result of sequencing: the steps that can run, what each waits for, and why.
 
+use crate::diff::{Cause, Phase, Relation, Task};
 use crate::resolve::{NodeId, Role, ScopeId, UnitId};
 
 /// What will be done, in which order, and what cannot be done.
@@ -18,10 +19,6 @@ pub struct Schedule {
 /// Index into [`Schedule::steps`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StepId(pub u32);
-
-/// Index into [`Schedule::facts`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct FactId(pub u32);
 
 /// One node of the graph.
 #[derive(Debug, Clone, PartialEq)]
@@ -58,176 +55,12 @@ pub enum Work {
     Barrier,
 }
 
-/// Something that is done to a unit on a node.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Task {
-    /// Find out whether it is active. The role is the expected result.
-    Probe(Role),
-    /// Start, stop, promote or demote it.
-    Change(Phase),
-    /// Begin a live migration to that node.
-    MigrateTo(NodeId),
-    /// Complete a live migration from that node.
-    MigrateFrom(NodeId),
-    /// Apply changed parameters without a restart.
-    Reload,
-    /// Begin a recurring operation. The role is the expected result.
-    Monitor(Recurring, Role),
-    /// End a recurring operation.
-    Cancel(Recurring),
-    /// Announce a phase of the unit's clone.
-    Notify(Moment, Phase),
-    /// Send the notification at this index of [`crate::Options::owed`].
-    NotifyOwed(Phase, usize),
-    /// Delete its history.
-    Forget,
-    /// Clear its fail count.
-    ClearFailures,
-    /// End its shutdown lock.
-    DropLock,
-}
-
-/// Identifies a recurring operation of a unit.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Recurring {
-    /// Usually `monitor`.
-    pub name: String,
-    /// The interval.
-    pub interval_ms: u64,
-}
-
-/// The four changes of role, in the order in which a restart passes them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Phase {
-    /// From promoted to unpromoted.
-    Demote,
-    /// From active to stopped.
-    Stop,
-    /// From stopped to active.
-    Start,
-    /// From unpromoted to promoted.
-    Promote,
-}
-
-impl Phase {
-    /// All phases, in order.
-    pub const ALL: [Phase; 4] = [Phase::Demote, Phase::Stop, Phase::Start, Phase::Promote];
-
-    /// The name of the agent's action.
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        match self {
-            Phase::Demote => "demote",
-            Phase::Stop => "stop",
-            Phase::Start => "start",
-            Phase::Promote => "promote",
-        }
-    }
-
-    /// The phase that undoes this one.
-    #[must_use]
-    pub fn inverse(self) -> Phase {
-        Phase::ALL[3 - self as usize]
-    }
-
-    /// Whether it leads to a higher role.
-    #[must_use]
-    pub fn rises(self) -> bool {
-        self >= Phase::Start
-    }
-}
-
-/// When a notification is sent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Moment {
-    /// Before the phase.
-    Pre,
-    /// After it.
-    Post,
-}
-
 /// What the instances of one clone are told.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Notice {
     /// Variables without the `CRM_meta_` prefix (`notify_start_resource` ...). An empty list is one blank.
     /// `notify_type` and `notify_operation` follow from the task.
     pub variables: Vec<(String, String)>,
-}
-
-/// Why one thing waits for or depends on another.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Relation {
-    /// The order constraint at this index of the catalog's orders.
-    Order(usize),
-    /// The colocation at this index of the catalog's colocations.
-    Colocation(usize),
-    /// Both belong to this group, clone or bundle.
-    Within(ScopeId),
-    /// The unit's own sequence: demote, stop, start, promote, monitor.
-    Lifecycle,
-    /// One runs inside the other, or on the node that the other connects.
-    Host,
-    /// The state of a resource must be known first.
-    Probe,
-    /// A node must be fenced first.
-    Fencing,
-    /// A node must be unfenced first.
-    Unfencing,
-    /// Capacity must be freed first.
-    Capacity,
-    /// Instances are notified before and after a phase.
-    Notification,
-    /// A node shuts down after its resources have stopped.
-    Shutdown,
-    /// A removed resource stops before a new one with the same agent starts: it may be the same service.
-    Rename,
-}
-
-/// Why something must be done, or cannot be.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Cause {
-    /// Placement chose another node or role, or none.
-    Placement,
-    /// It failed.
-    Failure,
-    /// A resource inside it failed.
-    ContentFailed(UnitId),
-    /// It is active on several nodes.
-    MultiplyActive,
-    /// Its parameters changed.
-    ParametersChanged,
-    /// Its agent changed.
-    AgentChanged,
-    /// An operator requested the restart.
-    Requested,
-    /// It is no longer configured.
-    Removed,
-    /// An earlier start or migration has not completed.
-    Unfinished,
-    /// Its state on the node is unknown.
-    Unknown,
-    /// The configuration asks for it in the unit's role: a monitor, a cancellation or a notification.
-    Configured,
-    /// A failure or lock has expired.
-    Expired,
-    /// The cluster has no quorum.
-    NoQuorum,
-    /// It is unmanaged, in maintenance or blocked by a failure.
-    Unmanaged,
-    /// The node is unclean.
-    Unclean(NodeId),
-    /// The node is offline or has not joined yet.
-    Unreachable(NodeId),
-    /// The node must be unfenced.
-    Unfencing(NodeId),
-    /// The node is shutting down.
-    Shutdown(NodeId),
-    /// The clone that this order interleaves it with has no instance on its node.
-    Unpaired(usize),
-    /// Order constraints form a cycle.
-    Cycle,
-    /// It follows from another fact through a relation.
-    Follows(FactId, Relation),
 }
 
 /// Something that was derived about a phase of a primitive, group, clone or bundle.

@@ -1,0 +1,89 @@
+//! Clears failures, histories and locks that no longer mean anything, and recognizes renamed resources.
+
+use super::{Cause, Chore, Course, Inputs, NodeCourse, Phase, Rename, Task};
+use crate::definition::Drift;
+use crate::observe::Lapse;
+use crate::resolve::UnitId;
+
+pub(super) fn add(
+    inputs: Inputs<'_>,
+    courses: &[Course],
+    nodes: &[NodeCourse],
+    chores: &mut Vec<Chore>,
+) {
+    let Inputs {
+        catalog, observed, ..
+    } = inputs;
+    let mut add = |unit, node, task, cause| {
+        let cause = Some(cause);
+        chores.push(Chore { unit, node, task, cause });
+    };
+    for (unit, node, lapse) in observed.to_clear.iter().copied() {
+        let cause = match lapse {
+            Lapse::Expired => Cause::Expired,
+            Lapse::ParametersChanged => Cause::ParametersChanged,
+        };
+        add(unit, node, Task::ClearFailures, cause);
+    }
+    for (unit, node) in observed.to_unlock.iter().copied() {
+        add(unit, node, Task::DropLock, Cause::Expired);
+    }
+    for (unit, course) in catalog.unit_ids().zip(courses) {
+        let entry = catalog.unit(unit);
+        let is_removed = entry.is_orphan && entry.instance.is_none();
+        let records = observed.records(unit).iter().filter(|it| it.unit == unit);
+        for record in records.filter(|it| nodes[it.node.index()].reachable) {
+            let is_cleared = || observed.to_clear.iter().any(|it| (it.0, it.1) == (unit, record.node));
+            if is_removed && record.fail_count > 0 && !is_cleared() {
+                add(unit, record.node, Task::ClearFailures, Cause::Removed);
+            }
+            if !is_removed && record.agent != entry.spec.agent && course.managed {
+                add(unit, record.node, Task::Forget, Cause::AgentChanged);
+            }
+        }
+        if !course.managed {
+            continue;
+        }
+        for node in observed.unit(unit).left_behind.iter().copied() {
+            if nodes[node.index()].reachable {
+                add(unit, node, Task::Change(Phase::Stop), Cause::Unfinished);
+            }
+        }
+        if is_removed && !course.from.is_empty() {
+            for node in catalog.node_ids().filter(|it| nodes[it.index()].reachable) {
+                if observed.has_history(unit, node) {
+                    add(unit, node, Task::Forget, Cause::Removed);
+                }
+            }
+        }
+    }
+}
+
+/// Pairs each removed resource that is still active with the stopped ones that have its agent. Without `own_rules`, only with
+/// those that have its parameters too.
+pub(super) fn renames(inputs: Inputs<'_>, courses: &[Course]) -> Vec<Rename> {
+    let Inputs {
+        catalog, observed, ..
+    } = inputs;
+    let is_removed = |it: &UnitId| catalog.unit(*it).is_orphan && catalog.unit(*it).instance.is_none();
+    let is_leaving = |it: &Course| it.has(Phase::Stop) && (it.managed || it.stuck);
+    let old = catalog.unit_ids().filter(is_removed);
+    let old: Vec<_> = old.filter(|it| is_leaving(&courses[it.index()])).collect();
+    let mut renames = Vec::new();
+    for (new, course) in catalog.unit_ids().zip(courses) {
+        if course.has(Phase::Stop) || !course.has(Phase::Start) {
+            continue;
+        }
+        let agent = &catalog.unit(new).spec.agent;
+        for old in old.iter().copied().filter(|it| catalog.unit(*it).spec.agent == *agent) {
+            let is_identical = observed.records(old).iter().any(|record| {
+                let mut results = record.activations.iter().filter(|it| it.digest.is_some());
+                results.any(|it| inputs.drift(new, record.node, it) == Drift::Same)
+            });
+            if is_identical || inputs.options.own_rules {
+                renames.push(Rename { old, new, is_identical });
+            }
+        }
+    }
+    renames
+}

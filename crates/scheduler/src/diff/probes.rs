@@ -1,0 +1,164 @@
+//! Probes: where the state of a unit must be found out.
+
+use std::collections::BTreeMap;
+
+use super::{Cause, Chore, Course, Inputs, NodeCourse, Phase, Task};
+use crate::observe::Presence;
+use crate::resolve::{NodeId, NodeKind, Part, Requires, UnitId};
+
+/// The probes to run. A unit whose state cannot be found out on some node is blocked from starting.
+pub(super) fn needed(
+    inputs: Inputs<'_>,
+    nodes: &[NodeCourse],
+    courses: &mut [Course],
+) -> Vec<Chore> {
+    let catalog = inputs.catalog;
+    let access = catalog.node_ids();
+    let access: Vec<_> = access.map(|it| Access::of(inputs, it, nodes, courses)).collect();
+    let requests = requests(inputs);
+    let mut probes = Vec::new();
+    for unit in catalog.unit_ids() {
+        let Some(peers) = sharing_history(inputs, &unit) else {
+            continue;
+        };
+        let is_enabled = catalog.cluster.startup_probes;
+        let unknown = inputs.observed.unknown_on(unit);
+        let unknown = unknown.filter(|it| access[it.index()] != Access::None);
+        let mut wanted: Vec<_> = unknown
+            .filter(|node| fits(inputs, unit, *node) && inputs.desired.may_probe(unit, *node))
+            .filter(|node| is_enabled || access[node.index()] == Access::Fenced)
+            .collect();
+        if let Some(requested) = requests.get(&unit) {
+            wanted.extend(requested.iter().filter(|it| access[it.index()] == Access::Open));
+            wanted.sort_unstable();
+            wanted.dedup();
+        }
+        if wanted.is_empty() {
+            continue;
+        }
+        // The instance that is or will be on a node stands for all.
+        let mut resident = BTreeMap::new();
+        for peer in peers.iter().copied() {
+            resident.extend(courses[peer.index()].target().map(|node| (node, peer)));
+        }
+        for peer in peers.iter().copied() {
+            resident.extend(courses[peer.index()].from.iter().map(|it| (it.0, peer)));
+        }
+        let mut silent = None;
+        for node in wanted {
+            match access[node.index()] {
+                Access::Open => {
+                    let unit = resident.get(&node).copied().unwrap_or(unit);
+                    probes.push(Chore {
+                        unit,
+                        node,
+                        task: Task::Probe(inputs.observed.unit(unit).role_on(node)),
+                        cause: Some(Cause::Unknown),
+                    });
+                }
+                Access::Joining => silent = Some(node),
+                Access::Fenced if catalog.unit(unit).spec.requires < Requires::Fencing => {
+                    (peers.iter()).for_each(|it| courses[it.index()].unknown_on.push(node));
+                }
+                Access::Fenced | Access::None => {}
+            }
+        }
+        if let Some(node) = silent {
+            for peer in peers {
+                courses[peer.index()].block(Phase::Start, Cause::Unreachable(node));
+            }
+        }
+    }
+    probes
+}
+
+/// Whether a node can be probed in this transition.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Access {
+    /// It can, at the latest when its connection has started.
+    Open,
+    /// It may run resources, but cannot report them yet.
+    Joining,
+    /// Fencing will settle what runs there.
+    Fenced,
+    /// Nothing runs there, or it is about to be stopped as a whole.
+    None,
+}
+
+impl Access {
+    fn of(inputs: Inputs<'_>, node: NodeId, nodes: &[NodeCourse], courses: &[Course]) -> Self {
+        let (entry, own) = (inputs.catalog.node(node), &nodes[node.index()]);
+        let state = inputs.observed.node(node);
+        if own.fence.is_some() {
+            return Access::Fenced;
+        }
+        let course = |unit: Option<UnitId>| unit.map(|it| &courses[it.index()]);
+        let is_open = match (course(entry.container), course(entry.connection)) {
+            _ if state.unclean.is_some() || entry.kind == NodeKind::Ping => false,
+            // A guest that is about to start or stop runs nothing afterwards.
+            (Some(container), _) => {
+                container.source().is_some() && container.source() == container.target()
+            }
+            (None, Some(connection)) => own.reachable || connection.to.is_some(),
+            (None, None) if state.presence == Presence::Pending => return Access::Joining,
+            (None, None) => own.reachable,
+        };
+        if is_open { Access::Open } else { Access::None }
+    }
+}
+
+/// The units that one probe answers for. `None` if another unit is probed instead, or none.
+fn sharing_history<'a>(inputs: Inputs<'a>, unit: &'a UnitId) -> Option<&'a [UnitId]> {
+    let catalog = inputs.catalog;
+    let entry = catalog.unit(*unit);
+    let is_anonymous = entry.part.is_none() && catalog.copies_of(*unit).is_some_and(|it| !it.unique);
+    // What runs inside a container resource is as active as the container.
+    if entry.is_orphan || entry.container.is_some() && entry.connects.is_none() {
+        return None;
+    }
+    if !is_anonymous {
+        return Some(std::slice::from_ref(unit));
+    }
+    let instances = catalog.instances_named(&entry.spec.id)?;
+    (instances.first() == Some(unit)).then_some(instances)
+}
+
+/// Whether a unit of this kind can be active on a node of that kind.
+fn fits(inputs: Inputs<'_>, unit: UnitId, node: NodeId) -> bool {
+    let (entry, there) = (inputs.catalog.unit(unit), inputs.catalog.node(node));
+    if entry.part == Some(Part::Primitive) || there.kind == NodeKind::Bundle {
+        let replica = |unit| inputs.catalog.scope(inputs.catalog.unit(unit).scope).parent;
+        return entry.part == Some(Part::Primitive)
+            && there.connection.is_some_and(|it| replica(it) == replica(unit));
+    }
+    let agent = &entry.spec.agent;
+    let is_guest = entry.hosts.is_some() && entry.part.is_none();
+    !there.kind.is_remote() || !(agent.is_fence_device() || agent.is_connection() || is_guest)
+}
+
+/// The probes that [`crate::Options::to_probe`] asks for, by the unit that is probed.
+fn requests(inputs: Inputs<'_>) -> BTreeMap<UnitId, Vec<NodeId>> {
+    let catalog = inputs.catalog;
+    let mut requests = BTreeMap::<_, Vec<_>>::new();
+    for request in &inputs.options.to_probe {
+        let Some(node) = catalog.node_named(&request.node) else {
+            continue;
+        };
+        let named = catalog.unit_named(&request.resource);
+        let id = named.map_or(request.resource.as_str(), |it| &catalog.unit(it).spec.id);
+        let is_unique = |unit: &UnitId| catalog.copies_of(*unit).is_none_or(|it| it.unique);
+        let units = match named.filter(is_unique) {
+            Some(unit) => &[unit],
+            None => catalog.instances_named(id).unwrap_or_default(),
+        };
+        for unit in units.iter().copied() {
+            if (request.is_outdated || !inputs.observed.is_known(unit, node))
+                && (request.may_run || inputs.desired.may_probe(unit, node))
+                && fits(inputs, unit, node)
+            {
+                requests.entry(unit).or_default().push(node);
+            }
+        }
+    }
+    requests
+}

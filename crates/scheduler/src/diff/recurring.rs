@@ -1,0 +1,113 @@
+//! Recurring operations: which must begin, and which must end.
+
+use super::{Cause, Chore, Course, Inputs, NodeCourse, Recurring, Task};
+use crate::definition::Drift;
+use crate::observe;
+use crate::resolve::{NodeId, Operation, Role, Spec, UnitId};
+
+/// Adds the monitors that a unit needs in its next state, and cancels those that do not fit it.
+pub(super) fn adjust(
+    inputs: Inputs<'_>,
+    unit: UnitId,
+    course: &Course,
+    nodes: &[NodeCourse],
+    chores: &mut Vec<Chore>,
+) {
+    let Inputs {
+        catalog, observed, ..
+    } = inputs;
+    let (entry, state) = (catalog.unit(unit), observed.unit(unit));
+    let is_paused = |node| state.maintenance || observed.node(node).maintenance;
+    let records = observed.records(unit).iter().filter(|it| it.unit == unit);
+    for record in records.filter(|it| nodes[it.node.index()].reachable) {
+        let node = record.node;
+        for running in record.recurring.iter().map(|it| &it.result) {
+            let configured = entry.spec.configured(&running.operation, running.interval_ms);
+            let cause = match configured {
+                _ if is_paused(node) => Some(Cause::Unmanaged),
+                None => catalog.cluster.cancel_orphan_operations.then_some(Cause::Removed),
+                Some(operation) => is_misplaced(operation, course, node).then_some(Cause::Configured),
+            };
+            let task = Task::Cancel(Recurring {
+                name: running.operation.to_string(),
+                interval_ms: running.interval_ms,
+            });
+            chores.extend(cause.map(|_| Chore { unit, node, task, cause }));
+        }
+    }
+    if state.maintenance || state.blocked {
+        return;
+    }
+    let mut begin = |operation: &Operation, node, role| {
+        let running = running(inputs, unit, node, operation);
+        let cause = match running {
+            None => Some(Cause::Configured),
+            Some(it) if it.must_renew => Some(Cause::Unfinished),
+            Some(it) => (inputs.drift(unit, node, &it.result) != Drift::Same)
+                .then_some(Cause::ParametersChanged),
+        };
+        let recurring = Recurring {
+            name: operation.name.to_string(),
+            interval_ms: operation.interval_ms,
+        };
+        let task = Task::Monitor(recurring, role);
+        chores.push(Chore { unit, node, task, cause });
+    };
+    for operation in recurring(&entry.spec) {
+        if let Some((node, role)) = course.to.filter(|it| suits(operation, it.1)) {
+            if !is_paused(node) {
+                begin(operation, node, role);
+            }
+        } else if operation.role == Some(Role::Stopped) && entry.instance.is_none() {
+            let others = catalog.node_ids().filter(|it| Some(*it) != course.target());
+            for node in others.filter(|it| nodes[it.index()].reachable && !is_paused(*it)) {
+                // An unmanaged resource will not stop there.
+                if course.managed || !course.is_on(node) {
+                    begin(operation, node, Role::Stopped);
+                }
+            }
+        }
+    }
+}
+
+/// The enabled operations that recur. Of several with one name and interval, the first counts.
+fn recurring(spec: &Spec) -> impl Iterator<Item = &Operation> {
+    const ONE_TIME: [&str; 7] = [
+        "start",
+        "stop",
+        "promote",
+        "demote",
+        "reload-agent",
+        "migrate_to",
+        "migrate_from",
+    ];
+    spec.operations.iter().filter(|it| {
+        let first = spec.configured(&it.name, it.interval_ms);
+        it.interval_ms > 0
+            && !ONE_TIME.contains(&it.name.as_str())
+            && first.is_some_and(|first| std::ptr::eq(first, *it))
+    })
+}
+
+/// An operation without a role is for every active role except promoted.
+fn suits(operation: &Operation, role: Role) -> bool {
+    operation.role.map_or(role != Role::Promoted, |it| it == role)
+}
+
+/// Whether a running operation is for another role than the unit will have on a node. A stop ends monitors by itself.
+fn is_misplaced(operation: &Operation, course: &Course, node: NodeId) -> bool {
+    match course.to {
+        Some((target, role)) if target == node => !suits(operation, role),
+        _ => course.managed && course.from.contains(&(node, Role::Promoted)),
+    }
+}
+
+fn running<'a>(
+    inputs: Inputs<'a>,
+    unit: UnitId,
+    node: NodeId,
+    operation: &Operation,
+) -> Option<&'a observe::Recurring> {
+    let mut all = inputs.observed.record(unit, node)?.recurring.iter();
+    all.find(|it| it.result.interval_ms == operation.interval_ms && it.result.operation == operation.name)
+}

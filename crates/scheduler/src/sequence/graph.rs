@@ -1,0 +1,178 @@
+//! A graph of steps under construction: finds and breaks cycles, sorts it, and drops needless barriers.
+
+use super::{Cause, Relation, Step, StepId, Work};
+
+/// A position in [`Graph::steps`].
+pub(super) type Vertex = usize;
+
+/// What may be given up to break a cycle, cheapest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Firmness {
+    /// The edge avoids needless work.
+    Precaution,
+    /// The edge keeps resources apart or in sequence, but neither depends on the other.
+    Advisory,
+    /// The edge is never given up.
+    Firm,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Edge {
+    from: Vertex,
+    to: Vertex,
+    relation: Relation,
+    firmness: Firmness,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Graph {
+    /// Their `after` lists stay empty until [`Graph::into_steps`].
+    pub steps: Vec<Step>,
+    edges: Vec<Edge>,
+}
+
+impl Graph {
+    pub fn add(&mut self, work: Work, cause: Cause) -> Vertex {
+        self.steps.push(Step {
+            work,
+            cause,
+            after: Vec::new(),
+            router: None,
+            notice: None,
+        });
+        self.steps.len() - 1
+    }
+
+    pub fn barrier(&mut self) -> Vertex {
+        self.add(Work::Barrier, Cause::Configured)
+    }
+
+    /// Makes `to` wait for `from`.
+    pub fn edge(&mut self, from: Vertex, to: Vertex, relation: Relation) {
+        self.edge_as(Firmness::Firm, from, to, relation);
+    }
+
+    pub fn edge_as(&mut self, firmness: Firmness, from: Vertex, to: Vertex, relation: Relation) {
+        if from != to {
+            self.edges.push(Edge { from, to, relation, firmness });
+        }
+    }
+
+    /// Drops the edges on cycles that are not firm, the least firm first. Returns the work that is still on a cycle.
+    pub fn break_cycles(&mut self) -> Vec<Work> {
+        let mut is_cyclic = vec![false; self.steps.len()];
+        for limit in [Firmness::Precaution, Firmness::Advisory, Firmness::Firm] {
+            let component = self.components();
+            let is_on_cycle = |edge: &Edge| component[edge.from] == component[edge.to];
+            if !self.edges.iter().any(is_on_cycle) {
+                break;
+            }
+            if limit == Firmness::Firm {
+                (self.edges.iter().filter(|it| is_on_cycle(it))).for_each(|it| is_cyclic[it.to] = true);
+            } else {
+                self.edges.retain(|it| it.firmness > limit || !is_on_cycle(it));
+            }
+        }
+        let cyclic = self.steps.iter().zip(is_cyclic).filter(|it| it.1);
+        cyclic.map(|it| it.0.work.clone()).collect()
+    }
+
+    /// By vertex: the positions of the edges that `end` assigns to it.
+    fn adjacency(&self, end: fn(&Edge) -> Vertex) -> Vec<Vec<usize>> {
+        let mut lists = vec![Vec::new(); self.steps.len()];
+        for (position, edge) in self.edges.iter().enumerate() {
+            lists[end(edge)].push(position);
+        }
+        lists
+    }
+
+    /// The vertices, each after those that it waits for unless they form a cycle.
+    fn sorted(&self, incoming: &[Vec<usize>]) -> Vec<Vertex> {
+        let mut sorted = Vec::with_capacity(self.steps.len());
+        let mut is_seen = vec![false; self.steps.len()];
+        let mut path = Vec::new();
+        for root in 0..self.steps.len() {
+            if !std::mem::replace(&mut is_seen[root], true) {
+                path.push((root, incoming[root].iter()));
+            }
+            while let Some((vertex, rest)) = path.last_mut() {
+                match rest.next().map(|it| self.edges[*it].from) {
+                    Some(next) if is_seen[next] => {}
+                    Some(next) => {
+                        is_seen[next] = true;
+                        path.push((next, incoming[next].iter()));
+                    }
+                    None => {
+                        sorted.push(*vertex);
+                        path.pop();
+                    }
+                }
+            }
+        }
+        sorted
+    }
+
+    /// By vertex: a representative of its strongly connected component (Kosaraju's algorithm).
+    fn components(&self) -> Vec<Vertex> {
+        let outgoing = self.adjacency(|it| it.from);
+        let mut component = vec![Vertex::MAX; self.steps.len()];
+        let mut open = Vec::new();
+        for root in self.sorted(&self.adjacency(|it| it.to)).into_iter().rev() {
+            open.push(root);
+            while let Some(vertex) = open.pop() {
+                if component[vertex] == Vertex::MAX {
+                    component[vertex] = root;
+                    open.extend(outgoing[vertex].iter().map(|it| self.edges[*it].to));
+                }
+            }
+        }
+        component
+    }
+
+    /// The steps in an order in which they can run. What is on a cycle or waits for one is left out. A barrier stays only if it
+    /// has several steps on both sides.
+    pub fn into_steps(mut self) -> Vec<Step> {
+        let incoming = self.adjacency(|it| it.to);
+        let sorted = self.sorted(&incoming);
+        let mut users = vec![0_usize; self.steps.len()];
+        for vertex in sorted.iter().rev().copied() {
+            if self.steps[vertex].work != Work::Barrier || users[vertex] > 0 {
+                incoming[vertex].iter().for_each(|it| users[self.edges[*it].from] += 1);
+            }
+        }
+        // By vertex: the steps that stand for it.
+        let mut stand_ins: Vec<Option<Vec<(StepId, Relation)>>> = vec![None; self.steps.len()];
+        let mut steps = Vec::new();
+        for vertex in sorted {
+            let edges = incoming[vertex].iter().map(|it| self.edges[*it]);
+            if edges.clone().any(|it| stand_ins[it.from].is_none()) {
+                continue;
+            }
+            let step = &mut self.steps[vertex];
+            let is_barrier = step.work == Work::Barrier;
+            let mut after = Vec::new();
+            for edge in edges.filter(|_| !is_barrier || users[vertex] > 0) {
+                let earlier = stand_ins[edge.from].iter().flatten();
+                after.extend(earlier.map(|(id, relation)| match relation {
+                    Relation::Within(_) | Relation::Lifecycle => (*id, telling(*relation, edge.relation)),
+                    _ => (*id, *relation),
+                }));
+            }
+            after.sort_by_key(|it| it.0);
+            after.dedup_by_key(|it| it.0);
+            if is_barrier && (after.len() <= 1 || users[vertex] <= 1) {
+                stand_ins[vertex] = Some(after);
+                continue;
+            }
+            stand_ins[vertex] = Some(vec![(StepId(steps.len() as u32), Relation::Lifecycle)]);
+            let work = std::mem::replace(&mut step.work, Work::Barrier);
+            steps.push(Step { work, after, ..*step });
+        }
+        steps
+    }
+}
+
+/// Of two relations on a path, the one that explains more.
+fn telling(earlier: Relation, later: Relation) -> Relation {
+    if later == Relation::Lifecycle { earlier } else { later }
+}
