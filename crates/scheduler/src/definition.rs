@@ -93,7 +93,9 @@ fn parameters(
         all.extend(operation.parameters.on(node).into_owned());
     }
     if interval_ms > 0 {
-        let timeout = catalog.operation(unit, name, interval_ms).timeout_ms_on(node);
+        let timeout = catalog
+            .operation(unit, name, interval_ms)
+            .timeout_ms_on(node);
         all.insert("CRM_meta_timeout".into(), timeout.to_string().into());
     }
     if spec.agent.is_connection()

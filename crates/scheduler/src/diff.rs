@@ -32,7 +32,10 @@ pub fn diff(catalog: &Catalog, observed: &Observed, desired: &Desired, options: 
         desired,
         options,
     };
-    let mut courses: Vec<_> = catalog.unit_ids().map(|it| course::of(inputs, it)).collect();
+    let mut courses: Vec<_> = catalog
+        .unit_ids()
+        .map(|it| course::of(inputs, it))
+        .collect();
     let mut nodes = nodes::courses(inputs, &courses);
     course::restrict(inputs, &nodes, &mut courses);
     let mut chores = probes::needed(inputs, &nodes, &mut courses);
@@ -65,6 +68,12 @@ impl Inputs<'_> {
         let container = entry.container.filter(|_| entry.part.is_some());
         let host = container.and_then(|it| self.observed.unit(it).node());
         let attributes = &self.observed.node(host.unwrap_or(node)).attributes;
-        definition::compare(self.catalog, unit, attributes, result, self.options.own_rules)
+        definition::compare(
+            self.catalog,
+            unit,
+            attributes,
+            result,
+            self.options.own_rules,
+        )
     }
 }

@@ -68,13 +68,19 @@ struct Inputs<'a> {
 /// The facts that dissolve cycles: a stop and start instead of each live migration in them, or else none of their phases.
 fn concede(inputs: Inputs<'_>, facts: &Facts<'_>, cycles: &[Work]) -> Vec<Atom> {
     let phases = cycles.iter().filter_map(|work| match *work {
-        Work::Task(unit, _, Task::Change(phase)) | Work::Implied(unit, _, phase) => Some((unit, phase)),
-        Work::Task(unit, _, Task::MigrateTo(_) | Task::MigrateFrom(_)) => Some((unit, Phase::Start)),
+        Work::Task(unit, _, Task::Change(phase)) | Work::Implied(unit, _, phase) => {
+            Some((unit, phase))
+        }
+        Work::Task(unit, _, Task::MigrateTo(_) | Task::MigrateFrom(_)) => {
+            Some((unit, Phase::Start))
+        }
         _ => None,
     });
     let atom = |unit, phase, claim| Atom::new(inputs.catalog.unit(unit).scope, phase, claim);
     let migrating = phases.clone().filter(|it| facts.migration(it.0).is_some());
-    let cold: Vec<_> = migrating.map(|it| atom(it.0, Phase::Start, Claim::Cold)).collect();
+    let cold: Vec<_> = migrating
+        .map(|it| atom(it.0, Phase::Start, Claim::Cold))
+        .collect();
     if !cold.is_empty() {
         return cold;
     }

@@ -81,4 +81,3 @@ pub enum Cause {
     /// It follows from another fact through a relation.
     Follows(FactId, Relation),
 }
-

@@ -16,7 +16,12 @@ pub(super) fn add(
     } = inputs;
     let mut add = |unit, node, task, cause| {
         let cause = Some(cause);
-        chores.push(Chore { unit, node, task, cause });
+        chores.push(Chore {
+            unit,
+            node,
+            task,
+            cause,
+        });
     };
     for (unit, node, lapse) in observed.to_clear.iter().copied() {
         let cause = match lapse {
@@ -33,7 +38,12 @@ pub(super) fn add(
         let is_removed = entry.is_orphan && entry.instance.is_none();
         let records = observed.records(unit).iter().filter(|it| it.unit == unit);
         for record in records.filter(|it| nodes[it.node.index()].reachable) {
-            let is_cleared = || observed.to_clear.iter().any(|it| (it.0, it.1) == (unit, record.node));
+            let is_cleared = || {
+                observed
+                    .to_clear
+                    .iter()
+                    .any(|it| (it.0, it.1) == (unit, record.node))
+            };
             if is_removed && record.fail_count > 0 && !is_cleared() {
                 add(unit, record.node, Task::ClearFailures, Cause::Removed);
             }
@@ -65,7 +75,8 @@ pub(super) fn renames(inputs: Inputs<'_>, courses: &[Course]) -> Vec<Rename> {
     let Inputs {
         catalog, observed, ..
     } = inputs;
-    let is_removed = |it: &UnitId| catalog.unit(*it).is_orphan && catalog.unit(*it).instance.is_none();
+    let is_removed =
+        |it: &UnitId| catalog.unit(*it).is_orphan && catalog.unit(*it).instance.is_none();
     let is_leaving = |it: &Course| it.has(Phase::Stop) && (it.managed || it.stuck);
     let old = catalog.unit_ids().filter(is_removed);
     let old: Vec<_> = old.filter(|it| is_leaving(&courses[it.index()])).collect();
@@ -75,13 +86,21 @@ pub(super) fn renames(inputs: Inputs<'_>, courses: &[Course]) -> Vec<Rename> {
             continue;
         }
         let agent = &catalog.unit(new).spec.agent;
-        for old in old.iter().copied().filter(|it| catalog.unit(*it).spec.agent == *agent) {
+        for old in old
+            .iter()
+            .copied()
+            .filter(|it| catalog.unit(*it).spec.agent == *agent)
+        {
             let is_identical = observed.records(old).iter().any(|record| {
                 let mut results = record.activations.iter().filter(|it| it.digest.is_some());
                 results.any(|it| inputs.drift(new, record.node, it) == Drift::Same)
             });
             if is_identical || inputs.options.own_rules {
-                renames.push(Rename { old, new, is_identical });
+                renames.push(Rename {
+                    old,
+                    new,
+                    is_identical,
+                });
             }
         }
     }

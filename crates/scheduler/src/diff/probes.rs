@@ -14,7 +14,9 @@ pub(super) fn needed(
 ) -> Vec<Chore> {
     let catalog = inputs.catalog;
     let access = catalog.node_ids();
-    let access: Vec<_> = access.map(|it| Access::of(inputs, it, nodes, courses)).collect();
+    let access: Vec<_> = access
+        .map(|it| Access::of(inputs, it, nodes, courses))
+        .collect();
     let requests = requests(inputs);
     let mut probes = Vec::new();
     for unit in catalog.unit_ids() {
@@ -29,7 +31,11 @@ pub(super) fn needed(
             .filter(|node| is_enabled || access[node.index()] == Access::Fenced)
             .collect();
         if let Some(requested) = requests.get(&unit) {
-            wanted.extend(requested.iter().filter(|it| access[it.index()] == Access::Open));
+            wanted.extend(
+                requested
+                    .iter()
+                    .filter(|it| access[it.index()] == Access::Open),
+            );
             wanted.sort_unstable();
             wanted.dedup();
         }
@@ -111,7 +117,8 @@ impl Access {
 fn sharing_history<'a>(inputs: Inputs<'a>, unit: &'a UnitId) -> Option<&'a [UnitId]> {
     let catalog = inputs.catalog;
     let entry = catalog.unit(*unit);
-    let is_anonymous = entry.part.is_none() && catalog.copies_of(*unit).is_some_and(|it| !it.unique);
+    let is_anonymous =
+        entry.part.is_none() && catalog.copies_of(*unit).is_some_and(|it| !it.unique);
     // What runs inside a container resource is as active as the container.
     if entry.is_orphan || entry.container.is_some() && entry.connects.is_none() {
         return None;
@@ -129,7 +136,9 @@ fn fits(inputs: Inputs<'_>, unit: UnitId, node: NodeId) -> bool {
     if entry.part == Some(Part::Primitive) || there.kind == NodeKind::Bundle {
         let replica = |unit| inputs.catalog.scope(inputs.catalog.unit(unit).scope).parent;
         return entry.part == Some(Part::Primitive)
-            && there.connection.is_some_and(|it| replica(it) == replica(unit));
+            && there
+                .connection
+                .is_some_and(|it| replica(it) == replica(unit));
     }
     let agent = &entry.spec.agent;
     let is_guest = entry.hosts.is_some() && entry.part.is_none();

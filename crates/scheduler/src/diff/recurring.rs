@@ -22,17 +22,29 @@ pub(super) fn adjust(
     for record in records.filter(|it| nodes[it.node.index()].reachable) {
         let node = record.node;
         for running in record.recurring.iter().map(|it| &it.result) {
-            let configured = entry.spec.configured(&running.operation, running.interval_ms);
+            let configured = entry
+                .spec
+                .configured(&running.operation, running.interval_ms);
             let cause = match configured {
                 _ if is_paused(node) => Some(Cause::Unmanaged),
-                None => catalog.cluster.cancel_orphan_operations.then_some(Cause::Removed),
-                Some(operation) => is_misplaced(operation, course, node).then_some(Cause::Configured),
+                None => catalog
+                    .cluster
+                    .cancel_orphan_operations
+                    .then_some(Cause::Removed),
+                Some(operation) => {
+                    is_misplaced(operation, course, node).then_some(Cause::Configured)
+                }
             };
             let task = Task::Cancel(Recurring {
                 name: running.operation.to_string(),
                 interval_ms: running.interval_ms,
             });
-            chores.extend(cause.map(|_| Chore { unit, node, task, cause }));
+            chores.extend(cause.map(|_| Chore {
+                unit,
+                node,
+                task,
+                cause,
+            }));
         }
     }
     if state.maintenance || state.blocked {
@@ -51,7 +63,12 @@ pub(super) fn adjust(
             interval_ms: operation.interval_ms,
         };
         let task = Task::Monitor(recurring, role);
-        chores.push(Chore { unit, node, task, cause });
+        chores.push(Chore {
+            unit,
+            node,
+            task,
+            cause,
+        });
     };
     for operation in recurring(&entry.spec) {
         if let Some((node, role)) = course.to.filter(|it| suits(operation, it.1)) {
@@ -91,7 +108,9 @@ fn recurring(spec: &Spec) -> impl Iterator<Item = &Operation> {
 
 /// An operation without a role is for every active role except promoted.
 fn suits(operation: &Operation, role: Role) -> bool {
-    operation.role.map_or(role != Role::Promoted, |it| it == role)
+    operation
+        .role
+        .map_or(role != Role::Promoted, |it| it == role)
 }
 
 /// Whether a running operation is for another role than the unit will have on a node. A stop ends monitors by itself.
@@ -109,5 +128,7 @@ fn running<'a>(
     operation: &Operation,
 ) -> Option<&'a observe::Recurring> {
     let mut all = inputs.observed.record(unit, node)?.recurring.iter();
-    all.find(|it| it.result.interval_ms == operation.interval_ms && it.result.operation == operation.name)
+    all.find(|it| {
+        it.result.interval_ms == operation.interval_ms && it.result.operation == operation.name
+    })
 }

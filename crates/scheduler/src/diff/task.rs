@@ -89,4 +89,3 @@ pub enum Moment {
     /// After it.
     Post,
 }
-

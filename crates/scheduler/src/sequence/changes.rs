@@ -19,7 +19,10 @@ fn describe(inputs: Inputs<'_>, facts: &Facts<'_>, unit: UnitId, changes: &mut V
     let obstacle = |phase: Phase| due[phase as usize].and(facts.cause(unit, phase, Claim::Blocked));
     let migration = facts.migration(unit);
     let from = course.from.iter().copied();
-    let from = from.clone().find(|it| migration.is_some_and(|migration| migration.source == it.0)).or(from.clone().next());
+    let from = from
+        .clone()
+        .find(|it| migration.is_some_and(|migration| migration.source == it.0))
+        .or(from.clone().next());
     let change = |verb, cause, blocked| Change {
         unit,
         verb,
@@ -30,7 +33,9 @@ fn describe(inputs: Inputs<'_>, facts: &Facts<'_>, unit: UnitId, changes: &mut V
     };
     if let Some(cause) = stop.filter(|_| !facts.runs(unit, Phase::Start)) {
         let blocked = obstacle(Phase::Stop);
-        let cause = obstacle(Phase::Start).filter(|_| blocked.is_none()).unwrap_or(cause);
+        let cause = obstacle(Phase::Start)
+            .filter(|_| blocked.is_none())
+            .unwrap_or(cause);
         changes.extend(course.from.iter().map(|it| Change {
             from: Some(*it),
             to: None,
@@ -43,11 +48,21 @@ fn describe(inputs: Inputs<'_>, facts: &Facts<'_>, unit: UnitId, changes: &mut V
     let (verb, cause, blocked) = match (stop, start, promote, demote) {
         (Some(cause), ..) if migration.is_some() => (Verb::Migrate, cause, None),
         (Some(cause), ..) if course.failed => (Verb::Recover, cause, None),
-        (Some(cause), ..) if is_moved => (Verb::Move, facts.cause(unit, Phase::Start, Claim::Cold).unwrap_or(cause), None),
-        (Some(cause), ..) if is_promoted == course.has(Phase::Promote) => (Verb::Restart, cause, None),
+        (Some(cause), ..) if is_moved => (
+            Verb::Move,
+            facts
+                .cause(unit, Phase::Start, Claim::Cold)
+                .unwrap_or(cause),
+            None,
+        ),
+        (Some(cause), ..) if is_promoted == course.has(Phase::Promote) => {
+            (Verb::Restart, cause, None)
+        }
         (_, _, Some(cause), _) if !is_promoted => (Verb::Promote, cause, obstacle(Phase::Promote)),
         (_, Some(cause), ..) if from.is_none() => (Verb::Start, cause, obstacle(Phase::Start)),
-        (_, _, Some(cause), Some(_)) if facts.runs(unit, Phase::Promote) => (Verb::Repromote, cause, None),
+        (_, _, Some(cause), Some(_)) if facts.runs(unit, Phase::Promote) => {
+            (Verb::Repromote, cause, None)
+        }
         (_, _, _, Some(cause)) => (Verb::Demote, cause, obstacle(Phase::Demote)),
         _ if course.reload => (Verb::Reload, Cause::ParametersChanged, None),
         _ => return,

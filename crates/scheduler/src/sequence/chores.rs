@@ -44,11 +44,19 @@ pub(super) fn add(layout: &mut Layout<'_>, links: &[Link]) -> Vec<(UnitId, Verte
     }
     probes.precede_starts(layout);
     probes.precede_stops(layout, links);
-    for link in links.iter().filter(|it| it.first.1.rises() && it.then.1 == Phase::Start) {
+    for link in links
+        .iter()
+        .filter(|it| it.first.1.rises() && it.then.1 == Phase::Start)
+    {
         let Some(first) = layout.span(link.first) else {
             continue;
         };
-        for reload in catalog.scope(link.then.0).units.iter().filter_map(|it| reloads[it.index()]) {
+        for reload in catalog
+            .scope(link.then.0)
+            .units
+            .iter()
+            .filter_map(|it| reloads[it.index()])
+        {
             (layout.graph).edge_as(Firmness::Precaution, first.end, reload, link.relation);
         }
     }
@@ -61,7 +69,11 @@ pub(super) fn reloads_in_place(layout: &Layout<'_>, unit: UnitId) -> bool {
 
 /// Why a chore is done. `None` if it is not needed, or cannot run.
 fn cause(layout: &Layout<'_>, chore: &Chore) -> Option<Cause> {
-    let Inputs { catalog, steps, options } = layout.inputs;
+    let Inputs {
+        catalog,
+        steps,
+        options,
+    } = layout.inputs;
     let (facts, unit) = (layout.facts, chore.unit);
     let connection = catalog.node(chore.node).connection;
     let is_reconnected = connection.is_some_and(|it| facts.runs(it, Phase::Start));
@@ -72,9 +84,12 @@ fn cause(layout: &Layout<'_>, chore: &Chore) -> Option<Cause> {
         // A bundle's connection can be probed only while its container is active.
         Task::Probe(_) if catalog.unit(unit).part == Some(Part::Connection) => {
             let container = catalog.unit(unit).container;
-            container.is_some_and(|it| steps.course(it).has(Phase::Stop) || facts.runs(it, Phase::Start))
+            container
+                .is_some_and(|it| steps.course(it).has(Phase::Stop) || facts.runs(it, Phase::Start))
         }
-        Task::Monitor(_, Role::Stopped) => !(is_held(Phase::Stop) && steps.course(unit).is_on(chore.node)),
+        Task::Monitor(_, Role::Stopped) => {
+            !(is_held(Phase::Stop) && steps.course(unit).is_on(chore.node))
+        }
         Task::Monitor(..) => !Phase::ALL.into_iter().any(is_held),
         Task::Forget => !is_held(Phase::Stop),
         // The monitor of the present role is still needed if the role does not change.
@@ -133,8 +148,15 @@ pub(super) fn order_monitors(layout: &mut Layout<'_>, monitors: &[(UnitId, Verte
     for (unit, monitor) in monitors.iter().copied() {
         let entry = layout.inputs.catalog.unit(unit);
         let notified = layout.notified[entry.root.index()];
-        if let Some(notified) = notified.filter(|_| matches!(entry.part, None | Some(Part::Primitive))) {
-            (layout.graph).edge_as(Firmness::Advisory, notified, monitor, Relation::Notification);
+        if let Some(notified) =
+            notified.filter(|_| matches!(entry.part, None | Some(Part::Primitive)))
+        {
+            (layout.graph).edge_as(
+                Firmness::Advisory,
+                notified,
+                monitor,
+                Relation::Notification,
+            );
         }
     }
 }
@@ -151,14 +173,19 @@ impl Probes {
         let catalog = layout.inputs.catalog;
         let entry = catalog.unit(chore.unit);
         self.by_unit[chore.unit.index()].push((chore.node, probe));
-        let container = entry.container.filter(|_| entry.part == Some(Part::Connection));
+        let container = entry
+            .container
+            .filter(|_| entry.part == Some(Part::Connection));
         if let Some(start) = container.and_then(|it| layout.span_of(it, Phase::Start)) {
             layout.graph.edge(start.end, probe, Relation::Host);
         }
         // The probes inside a replica follow the start of its container, so the bundle cannot wait for them.
         let is_inside = matches!(entry.part, Some(Part::Connection | Part::Primitive));
         let mut inner = probe;
-        for scope in catalog.lineage(entry.scope).take(if is_inside { 1 } else { usize::MAX }) {
+        for scope in catalog
+            .lineage(entry.scope)
+            .take(if is_inside { 1 } else { usize::MAX })
+        {
             let known = self.done[scope.index()];
             let done = known.unwrap_or_else(|| layout.graph.barrier());
             layout.graph.edge(inner, done, Relation::Probe);
@@ -182,7 +209,13 @@ impl Probes {
             }
         }
         // Under its new name, a resource would be found active until it has stopped under the old one.
-        for rename in layout.inputs.steps.renames.iter().filter(|it| it.is_identical) {
+        for rename in layout
+            .inputs
+            .steps
+            .renames
+            .iter()
+            .filter(|it| it.is_identical)
+        {
             let Some(stop) = layout.span_of(rename.old, Phase::Stop) else {
                 continue;
             };
@@ -237,7 +270,10 @@ impl Probes {
                     }
                 }
                 (Phase::Start, Phase::Start) if link.is_mandatory => {
-                    let (first, then) = (needed_by(layout, link.first.0), needed_by(layout, link.then.0));
+                    let (first, then) = (
+                        needed_by(layout, link.first.0),
+                        needed_by(layout, link.then.0),
+                    );
                     for from in done.into_iter().chain([first]) {
                         wait(layout, from, then);
                     }
@@ -246,18 +282,32 @@ impl Probes {
             }
         }
         for unit in catalog.unit_ids() {
-            let (Some(stop), Some(_)) = (layout.span_of(unit, Phase::Stop), layout.span_of(unit, Phase::Start)) else {
+            let (Some(stop), Some(_)) = (
+                layout.span_of(unit, Phase::Stop),
+                layout.span_of(unit, Phase::Start),
+            ) else {
                 continue;
             };
-            for from in catalog.lineage(catalog.unit(unit).scope).filter_map(|it| needed[it.index()]) {
+            for from in catalog
+                .lineage(catalog.unit(unit).scope)
+                .filter_map(|it| needed[it.index()])
+            {
                 wait(layout, from, stop.begin);
             }
         }
         // The connection to a node stops after everything on it, wherever that may still be found.
         for (unit, course) in catalog.unit_ids().zip(&layout.inputs.steps.courses) {
-            let connections = course.from.iter().filter_map(|it| catalog.node(it.0).connection);
-            let stops: Vec<_> = connections.filter_map(|it| layout.span_of(it, Phase::Stop)).collect();
-            for (done, stop) in self.done[catalog.unit(unit).scope.index()].into_iter().zip(stops) {
+            let connections = course
+                .from
+                .iter()
+                .filter_map(|it| catalog.node(it.0).connection);
+            let stops: Vec<_> = connections
+                .filter_map(|it| layout.span_of(it, Phase::Stop))
+                .collect();
+            for (done, stop) in self.done[catalog.unit(unit).scope.index()]
+                .into_iter()
+                .zip(stops)
+            {
                 wait(layout, done, stop.begin);
             }
         }

@@ -21,7 +21,11 @@ pub(super) struct Atom {
 
 impl Atom {
     pub fn new(scope: ScopeId, phase: Phase, claim: Claim) -> Self {
-        Atom { scope, phase, claim }
+        Atom {
+            scope,
+            phase,
+            claim,
+        }
     }
 
     fn index(self) -> usize {
@@ -69,7 +73,8 @@ impl Rules {
     fn resting_on(&self, atom: Atom) -> impl Iterator<Item = usize> {
         let from = self.premises.partition_point(|it| it.0 < atom.index());
         let rest = self.premises[from..].iter();
-        rest.take_while(move |it| it.0 == atom.index()).map(|it| it.1)
+        rest.take_while(move |it| it.0 == atom.index())
+            .map(|it| it.1)
     }
 }
 
@@ -164,7 +169,11 @@ impl<'a> Facts<'a> {
     }
 
     fn add(&mut self, atom: Atom, cause: Cause) {
-        let Atom { scope, phase, claim } = atom;
+        let Atom {
+            scope,
+            phase,
+            claim,
+        } = atom;
         if self.positions[atom.index()] != 0 {
             return;
         }
@@ -180,7 +189,12 @@ impl<'a> Facts<'a> {
                 return;
             }
         }
-        self.list.push(Fact { scope, phase, claim, cause });
+        self.list.push(Fact {
+            scope,
+            phase,
+            claim,
+            cause,
+        });
         self.positions[atom.index()] = self.list.len() as u32;
     }
 
@@ -222,16 +236,26 @@ impl<'a> Facts<'a> {
         if matches!(atom.claim, Claim::Due | Claim::Blocked | Claim::Cold) {
             let cause = self.list[id.0 as usize].cause;
             for child in scope.children.iter().copied() {
-                self.add(Atom { scope: child, ..atom }, cause);
+                self.add(
+                    Atom {
+                        scope: child,
+                        ..atom
+                    },
+                    cause,
+                );
             }
         } else if let Some(parent) = scope.parent {
-            let whole = Atom { scope: parent, ..atom };
+            let whole = Atom {
+                scope: parent,
+                ..atom
+            };
             self.tallies[whole.index()] += 1;
             // One instance is enough for a clone to be active, but a group needs all members.
             let needs_all = catalog.scope(parent).copies().is_some()
                 && atom.phase.rises()
                 && atom.claim != Claim::Passes;
-            let is_all = self.tallies[whole.index()] as usize == catalog.scope(parent).children.len();
+            let is_all =
+                self.tallies[whole.index()] as usize == catalog.scope(parent).children.len();
             if is_all || !needs_all {
                 self.add(whole, Cause::Follows(id, Relation::Within(parent)));
             }
@@ -295,7 +319,10 @@ impl<'a> Facts<'a> {
             // The role stays taken, so no other instance may have it.
             Phase::Demote if matches!(entry.part, None | Some(Part::Primitive)) => {
                 let promotion = Atom::new(entry.root, Phase::Promote, Claim::Blocked);
-                self.add(promotion, Cause::Follows(obstacle, Relation::Within(entry.root)));
+                self.add(
+                    promotion,
+                    Cause::Follows(obstacle, Relation::Within(entry.root)),
+                );
             }
             Phase::Demote => {}
         }

@@ -54,7 +54,12 @@ impl Graph {
 
     pub fn edge_as(&mut self, firmness: Firmness, from: Vertex, to: Vertex, relation: Relation) {
         if from != to {
-            self.edges.push(Edge { from, to, relation, firmness });
+            self.edges.push(Edge {
+                from,
+                to,
+                relation,
+                firmness,
+            });
         }
     }
 
@@ -68,9 +73,11 @@ impl Graph {
                 break;
             }
             if limit == Firmness::Firm {
-                (self.edges.iter().filter(|it| is_on_cycle(it))).for_each(|it| is_cyclic[it.to] = true);
+                (self.edges.iter().filter(|it| is_on_cycle(it)))
+                    .for_each(|it| is_cyclic[it.to] = true);
             } else {
-                self.edges.retain(|it| it.firmness > limit || !is_on_cycle(it));
+                self.edges
+                    .retain(|it| it.firmness > limit || !is_on_cycle(it));
             }
         }
         let cyclic = self.steps.iter().zip(is_cyclic).filter(|it| it.1);
@@ -137,7 +144,9 @@ impl Graph {
         let mut users = vec![0_usize; self.steps.len()];
         for vertex in sorted.iter().rev().copied() {
             if self.steps[vertex].work != Work::Barrier || users[vertex] > 0 {
-                incoming[vertex].iter().for_each(|it| users[self.edges[*it].from] += 1);
+                incoming[vertex]
+                    .iter()
+                    .for_each(|it| users[self.edges[*it].from] += 1);
             }
         }
         // By vertex: the steps that stand for it.
@@ -154,7 +163,9 @@ impl Graph {
             for edge in edges.filter(|_| !is_barrier || users[vertex] > 0) {
                 let earlier = stand_ins[edge.from].iter().flatten();
                 after.extend(earlier.map(|(id, relation)| match relation {
-                    Relation::Within(_) | Relation::Lifecycle => (*id, telling(*relation, edge.relation)),
+                    Relation::Within(_) | Relation::Lifecycle => {
+                        (*id, telling(*relation, edge.relation))
+                    }
                     _ => (*id, *relation),
                 }));
             }
@@ -166,7 +177,11 @@ impl Graph {
             }
             stand_ins[vertex] = Some(vec![(StepId(steps.len() as u32), Relation::Lifecycle)]);
             let work = std::mem::replace(&mut step.work, Work::Barrier);
-            steps.push(Step { work, after, ..*step });
+            steps.push(Step {
+                work,
+                after,
+                ..*step
+            });
         }
         steps
     }
@@ -174,5 +189,9 @@ impl Graph {
 
 /// Of two relations on a path, the one that explains more.
 fn telling(earlier: Relation, later: Relation) -> Relation {
-    if later == Relation::Lifecycle { earlier } else { later }
+    if later == Relation::Lifecycle {
+        earlier
+    } else {
+        later
+    }
 }

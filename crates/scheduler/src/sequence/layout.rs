@@ -74,7 +74,13 @@ impl<'a> Layout<'a> {
     }
 
     /// Makes the start of a scope wait for a vertex, including the migrations that stand for it.
-    pub fn delay_start(&mut self, firmness: Firmness, from: Vertex, scope: ScopeId, relation: Relation) {
+    pub fn delay_start(
+        &mut self,
+        firmness: Firmness,
+        from: Vertex,
+        scope: ScopeId,
+        relation: Relation,
+    ) {
         let transfers = self.transfers[scope.index()].iter().map(|it| it.1);
         for span in transfers.chain(self.spans[scope.index()][Phase::Start as usize]) {
             self.graph.edge_as(firmness, from, span.begin, relation);
@@ -92,8 +98,14 @@ impl<'a> Layout<'a> {
         let Inputs { catalog, steps, .. } = self.inputs;
         let (course, scope) = (steps.course(unit), catalog.unit(unit).scope);
         let migration = self.facts.migration(unit);
-        for phase in Phase::ALL.into_iter().filter(|it| self.facts.runs(unit, *it)) {
-            let cause = self.facts.cause(unit, phase, Claim::Due).unwrap_or(Cause::Placement);
+        for phase in Phase::ALL
+            .into_iter()
+            .filter(|it| self.facts.runs(unit, *it))
+        {
+            let cause = self
+                .facts
+                .cause(unit, phase, Claim::Due)
+                .unwrap_or(Cause::Placement);
             let nodes = course.from.iter().filter(|it| match phase {
                 Phase::Demote => it.1 == Role::Promoted,
                 _ => migration.is_none_or(|migration| migration.source == it.0),
@@ -103,32 +115,42 @@ impl<'a> Layout<'a> {
                 false => nodes.map(|it| it.0).collect(),
             };
             let vertices = nodes.into_iter().map(|node| {
-                let is_kept = course.keeps_running && course.target() == Some(node) && course.is_on(node);
+                let is_kept =
+                    course.keeps_running && course.target() == Some(node) && course.is_on(node);
                 let is_implied = match phase {
                     Phase::Demote | Phase::Stop => steps.node(node).fence.is_some(),
                     Phase::Start => migration.is_some(),
                     Phase::Promote => false,
                 };
                 let keeps_role = course.has(Phase::Demote) == course.has(Phase::Promote);
-                let is_kept = is_kept && (keeps_role || matches!(phase, Phase::Stop | Phase::Start));
+                let is_kept =
+                    is_kept && (keeps_role || matches!(phase, Phase::Stop | Phase::Start));
                 let work = match (is_kept, is_implied) {
                     (true, _) => Work::Barrier,
                     (_, true) => Work::Implied(unit, node, phase),
                     _ => Work::Task(unit, node, Task::Change(phase)),
                 };
                 let vertex = self.graph.add(work, cause);
-                Span { begin: vertex, end: vertex }
+                Span {
+                    begin: vertex,
+                    end: vertex,
+                }
             });
             let parts: Vec<_> = vertices.collect();
             self.spans[scope.index()][phase as usize] = self.join(&parts, Relation::Lifecycle);
         }
-        if let (Some(migration), Some(target), Some(stop)) = (migration, course.target(), self.span((scope, Phase::Stop))) {
+        if let (Some(migration), Some(target), Some(stop)) =
+            (migration, course.target(), self.span((scope, Phase::Stop)))
+        {
             let cause = self.graph.steps[stop.begin].cause;
             let arrive = Work::Task(unit, target, Task::MigrateFrom(migration.source));
             let end = self.graph.add(arrive, cause);
             let begin = match migration.is_resumed {
                 true => end,
-                false => (self.graph).add(Work::Task(unit, migration.source, Task::MigrateTo(target)), cause),
+                false => (self.graph).add(
+                    Work::Task(unit, migration.source, Task::MigrateTo(target)),
+                    cause,
+                ),
             };
             self.graph.edge(begin, end, Relation::Lifecycle);
             self.graph.edge(end, stop.begin, Relation::Lifecycle);
@@ -157,7 +179,10 @@ impl<'a> Layout<'a> {
     fn enclose(&mut self, scope: ScopeId) {
         let children = &self.inputs.catalog.scope(scope).children;
         for phase in Phase::ALL.into_iter().filter(|_| !children.is_empty()) {
-            let parts: Vec<_> = children.iter().filter_map(|it| self.span((*it, phase))).collect();
+            let parts: Vec<_> = children
+                .iter()
+                .filter_map(|it| self.span((*it, phase)))
+                .collect();
             self.spans[scope.index()][phase as usize] = self.join(&parts, Relation::Within(scope));
         }
     }
@@ -171,10 +196,14 @@ impl<'a> Layout<'a> {
         let spans = self.spans[scope.index()];
         let mut spans = spans.into_iter().flatten().peekable();
         while let (Some(earlier), Some(later)) = (spans.next(), spans.peek()) {
-            self.graph.edge_as(firmness, earlier.end, later.begin, relation);
+            self.graph
+                .edge_as(firmness, earlier.end, later.begin, relation);
         }
         // Whatever else gives way, a role is given up before another instance takes it.
-        if let (Some(demote), Some(promote)) = (self.span((scope, Phase::Demote)), self.span((scope, Phase::Promote))) {
+        if let (Some(demote), Some(promote)) = (
+            self.span((scope, Phase::Demote)),
+            self.span((scope, Phase::Promote)),
+        ) {
             self.graph.edge(demote.end, promote.begin, relation);
         }
     }
@@ -188,7 +217,10 @@ impl<'a> Layout<'a> {
             ScopeKind::Group { ordered: true, .. } => &scope.children,
             ScopeKind::Clone(copies) if copies.ordered => &scope.children,
             ScopeKind::Bundle { copies, .. } if copies.ordered => {
-                let units = scope.children.iter().filter_map(|it| catalog.part_of(*it, Part::Primitive));
+                let units = scope
+                    .children
+                    .iter()
+                    .filter_map(|it| catalog.part_of(*it, Part::Primitive));
                 primitives = units.map(|it| catalog.unit(it).scope).collect();
                 &primitives
             }
@@ -201,7 +233,11 @@ impl<'a> Layout<'a> {
                     continue;
                 }
                 if let Some(previous) = previous.replace(member) {
-                    let (first, then) = if phase.rises() { (previous, member) } else { (member, previous) };
+                    let (first, then) = if phase.rises() {
+                        (previous, member)
+                    } else {
+                        (member, previous)
+                    };
                     self.order(Firmness::Firm, first, then, Relation::Within(id));
                 }
             }
@@ -225,7 +261,8 @@ impl<'a> Layout<'a> {
             true => Firmness::Precaution,
             false => firmness,
         };
-        self.graph.edge_as(firmness, earlier.end, later.begin, relation);
+        self.graph
+            .edge_as(firmness, earlier.end, later.begin, relation);
         if behind.is_empty() {
             return;
         }
@@ -234,9 +271,16 @@ impl<'a> Layout<'a> {
         if !ahead.is_empty() {
             let units = self.inputs.catalog.scope(first.0).units.iter().copied();
             let others = units.filter(|it| self.facts.migration(*it).is_none());
-            ready = others.filter_map(|it| Some(self.span_of(it, first.1)?.end)).collect();
+            ready = others
+                .filter_map(|it| Some(self.span_of(it, first.1)?.end))
+                .collect();
             let is_arrival_needed = first.1 == Phase::Start || then.1 == Phase::Start;
-            ready.extend(ahead.iter().filter(|_| is_arrival_needed).map(|it| it.1.end));
+            ready.extend(
+                ahead
+                    .iter()
+                    .filter(|_| is_arrival_needed)
+                    .map(|it| it.1.end),
+            );
         }
         for (_, transfer) in behind.into_iter().filter(|it| !it.0.is_resumed) {
             for from in ready.iter().copied() {

@@ -68,19 +68,32 @@ impl<'a> Links<'a> {
     }
 
     fn link(&mut self, first: Event, then: Event, relation: Relation, is_mandatory: bool) {
-        self.links.push(Link { first, then, relation, is_mandatory });
+        self.links.push(Link {
+            first,
+            then,
+            relation,
+            is_mandatory,
+        });
     }
 
     /// `then` cannot begin unless the state that `first` leads to is certain.
     fn require(&mut self, first: Event, then: Event, relation: Relation) {
-        (self.rules).add(atom(first, Claim::Unconfirmed), atom(then, Claim::Blocked), relation);
+        (self.rules).add(
+            atom(first, Claim::Unconfirmed),
+            atom(then, Claim::Blocked),
+            relation,
+        );
     }
 
     /// `then` requires `first`, and is undone and repeated whenever `first` is.
     fn sustain(&mut self, first: Event, then: Event, relation: Relation) {
         self.require(first, then, relation);
         if then.1.rises() {
-            (self.rules).add(atom(first, Claim::Interrupted), atom(then, Claim::Due), relation);
+            (self.rules).add(
+                atom(first, Claim::Interrupted),
+                atom(then, Claim::Due),
+                relation,
+            );
         }
     }
 
@@ -99,7 +112,11 @@ impl<'a> Links<'a> {
             };
             let cold = Atom::new(catalog.unit(unit).scope, Phase::Start, Claim::Cold);
             // One that has arrived is only concerned if nothing of `first` stays.
-            let up = if migration.is_resumed { Claim::Interrupted } else { Claim::Passes };
+            let up = if migration.is_resumed {
+                Claim::Interrupted
+            } else {
+                Claim::Passes
+            };
             let premises = [atom(inverse(first), Claim::Passes), atom(first, up)];
             self.rules.add_threshold(premises, 2, cold, relation);
         }
@@ -116,7 +133,12 @@ impl<'a> Links<'a> {
 
     fn event(&self, scope: ScopeId, verb: resolve::Verb) -> Option<Event> {
         let catalog = self.inputs.catalog;
-        let is_promotable = || catalog.scope(catalog.root_of(scope)).copies().is_some_and(|it| it.promotable);
+        let is_promotable = || {
+            catalog
+                .scope(catalog.root_of(scope))
+                .copies()
+                .is_some_and(|it| it.promotable)
+        };
         match verb {
             resolve::Verb::Start => Some((scope, Phase::Start)),
             resolve::Verb::Stop => Some((scope, Phase::Stop)),
@@ -128,7 +150,10 @@ impl<'a> Links<'a> {
     fn order(&mut self, index: usize, order: &Order) {
         let catalog = self.inputs.catalog;
         let relation = Relation::Order(index);
-        let firsts = order.first.iter().filter_map(|it| self.event(*it, order.first_action));
+        let firsts = order
+            .first
+            .iter()
+            .filter_map(|it| self.event(*it, order.first_action));
         let firsts: Vec<_> = firsts.collect();
         let Some(then) = self.event(order.then, order.then_action) else {
             return;
@@ -164,7 +189,14 @@ impl<'a> Links<'a> {
     }
 
     /// `then` needs at least `minimum` of `firsts`. It is not restarted with any of them.
-    fn quota(&mut self, firsts: &[Event], minimum: usize, then: Event, is_symmetrical: bool, relation: Relation) {
+    fn quota(
+        &mut self,
+        firsts: &[Event],
+        minimum: usize,
+        then: Event,
+        is_symmetrical: bool,
+        relation: Relation,
+    ) {
         let too_many = (firsts.len() + 1).saturating_sub(minimum);
         let premises = |claim| firsts.iter().map(move |it| atom(*it, claim));
         let (blocked, due) = (atom(then, Claim::Blocked), atom(then, Claim::Due));
@@ -198,7 +230,9 @@ impl<'a> Links<'a> {
         let (catalog, relation) = (self.inputs.catalog, Relation::Order(index));
         let residents = |links: &Self, phase| -> BTreeMap<NodeId, ScopeId> {
             let instances = catalog.scope(first.0).children.iter().rev();
-            instances.filter_map(|it| Some((links.location(*it, phase)?, *it))).collect()
+            instances
+                .filter_map(|it| Some((links.location(*it, phase)?, *it)))
+                .collect()
         };
         let (ahead, behind) = (residents(self, first.1), residents(self, first.1.inverse()));
         for instance in catalog.scope(then.0).children.iter().copied() {
@@ -215,7 +249,9 @@ impl<'a> Links<'a> {
                     None => {}
                 }
             }
-            let partner = self.location(instance, then.1.inverse()).and_then(|it| behind.get(&it));
+            let partner = self
+                .location(instance, then.1.inverse())
+                .and_then(|it| behind.get(&it));
             if let Some(partner) = partner.filter(|_| is_symmetrical) {
                 self.pin((*partner, first.1), own, relation);
             }
@@ -226,7 +262,8 @@ impl<'a> Links<'a> {
     fn location(&self, instance: ScopeId, phase: Phase) -> Option<NodeId> {
         let Inputs { catalog, steps, .. } = self.inputs;
         let units = catalog.scope(instance).units.iter().copied();
-        let mut units = units.filter(|it| matches!(catalog.unit(*it).part, None | Some(Part::Container)));
+        let mut units =
+            units.filter(|it| matches!(catalog.unit(*it).part, None | Some(Part::Container)));
         units.find_map(|it| match phase.rises() {
             true => steps.course(it).target(),
             false => steps.course(it).source(),
@@ -244,8 +281,13 @@ impl<'a> Links<'a> {
         let primary = entering(colocation.primary, colocation.primary_role);
         if colocation.score <= -INF {
             // Each leaves its role before the other takes its own. An instance is also unpromoted after a demotion.
-            let sides = [(dependent, colocation.dependent_role), (primary, colocation.primary_role)];
-            for ((one, one_role), (other, other_role)) in [(sides[0], sides[1]), (sides[1], sides[0])] {
+            let sides = [
+                (dependent, colocation.dependent_role),
+                (primary, colocation.primary_role),
+            ];
+            for ((one, one_role), (other, other_role)) in
+                [(sides[0], sides[1]), (sides[1], sides[0])]
+            {
                 let also = |role, event| (role == Some(Role::Unpromoted)).then_some(event);
                 let leaving = [Some(inverse(one)), also(one_role, (one.0, Phase::Promote))];
                 let taking = [Some(other), also(other_role, (other.0, Phase::Demote))];
@@ -258,11 +300,21 @@ impl<'a> Links<'a> {
         } else if colocation.binds() {
             // Placement has dealt with a primary that has no node. This is about one that has a node and cannot start there.
             let units = catalog.scope(primary.0).units.iter();
-            let placed = units.filter(|it| steps.course(**it).managed && steps.course(**it).has(Phase::Start));
-            let premises = placed.map(|it| Atom::new(catalog.unit(*it).scope, Phase::Start, Claim::Unmet));
+            let placed = units
+                .filter(|it| steps.course(**it).managed && steps.course(**it).has(Phase::Start));
+            let premises =
+                placed.map(|it| Atom::new(catalog.unit(*it).scope, Phase::Start, Claim::Unmet));
             let count = premises.clone().count();
-            for claim in [Claim::Blocked, Claim::Due].into_iter().filter(|_| count > 0) {
-                (self.rules).add_threshold(premises.clone(), count, atom(dependent, claim), relation);
+            for claim in [Claim::Blocked, Claim::Due]
+                .into_iter()
+                .filter(|_| count > 0)
+            {
+                (self.rules).add_threshold(
+                    premises.clone(),
+                    count,
+                    atom(dependent, claim),
+                    relation,
+                );
             }
         }
     }
@@ -273,15 +325,22 @@ impl<'a> Links<'a> {
         let (scope, relation) = (catalog.scope(id), Relation::Within(id));
         if matches!(scope.kind, ScopeKind::Replica) {
             let start = |part| Some((catalog.unit(catalog.part_of(id, part)?).scope, Phase::Start));
-            if let (Some(address), Some(container)) = (start(Part::Address), start(Part::Container)) {
+            if let (Some(address), Some(container)) = (start(Part::Address), start(Part::Container))
+            {
                 self.depend(address, container, relation);
             }
         }
         if !matches!(scope.kind, ScopeKind::Group { ordered: true, .. }) {
             return;
         }
-        let is_promotable = scope.units.first().is_some_and(|it| catalog.is_promotable(*it));
-        for phase in [Phase::Start, Phase::Promote].into_iter().take(1 + usize::from(is_promotable)) {
+        let is_promotable = scope
+            .units
+            .first()
+            .is_some_and(|it| catalog.is_promotable(*it));
+        for phase in [Phase::Start, Phase::Promote]
+            .into_iter()
+            .take(1 + usize::from(is_promotable))
+        {
             for pair in scope.children.windows(2) {
                 self.sustain((pair[0], phase), (pair[1], phase), relation);
                 self.limit_migration((pair[0], phase), pair[1], relation);
@@ -317,7 +376,8 @@ impl<'a> Links<'a> {
             if let Some(connection) = node.connection {
                 let gone = atom(start(connection), Claim::Unmet);
                 for claim in [Claim::Blocked, Claim::Due] {
-                    self.rules.add(gone, atom(start(unit), claim), Relation::Host);
+                    self.rules
+                        .add(gone, atom(start(unit), claim), Relation::Host);
                 }
             }
         }
@@ -327,12 +387,20 @@ impl<'a> Links<'a> {
             };
             let (stop, own) = (inverse(start(unit)), steps.node(node));
             match (own.fence, catalog.node(node).container) {
-                (Some(_), Some(container)) => self.require(inverse(start(container)), stop, Relation::Host),
+                (Some(_), Some(container)) => {
+                    self.require(inverse(start(container)), stop, Relation::Host)
+                }
                 (Some(_), None) => {}
-                (None, _) if own.reachable => self.pin(start(connection), start(unit), Relation::Host),
+                (None, _) if own.reachable => {
+                    self.pin(start(connection), start(unit), Relation::Host)
+                }
                 (None, _) => {
                     self.require(start(connection), stop, Relation::Host);
-                    self.require(start(connection), (entry.scope, Phase::Demote), Relation::Host);
+                    self.require(
+                        start(connection),
+                        (entry.scope, Phase::Demote),
+                        Relation::Host,
+                    );
                 }
             }
         }

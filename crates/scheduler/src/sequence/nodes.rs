@@ -29,7 +29,9 @@ pub(super) fn fence(layout: &mut Layout<'_>) -> Fences {
     };
     let mut queue = Vec::new();
     for (node, course) in catalog.node_ids().zip(&steps.nodes) {
-        let unfence = course.unfence.map(|it| layout.graph.add(Work::Unfence(node), it));
+        let unfence = course
+            .unfence
+            .map(|it| layout.graph.add(Work::Unfence(node), it));
         fences.unfence[node.index()] = unfence;
         let Some((method, cause)) = course.fence else {
             continue;
@@ -51,7 +53,12 @@ pub(super) fn fence(layout: &mut Layout<'_>) -> Fences {
         }
     }
     // The leader is fenced last, because the transition ends with it.
-    queue.sort_by_cached_key(|it| (steps.node(it.0).is_leader, sort_key(&catalog.node(it.0).name)));
+    queue.sort_by_cached_key(|it| {
+        (
+            steps.node(it.0).is_leader,
+            sort_key(&catalog.node(it.0).name),
+        )
+    });
     for (position, (node, vertex)) in queue.iter().copied().enumerate() {
         let from = match catalog.cluster.concurrent_fencing {
             true if steps.node(node).is_leader => 0,
@@ -68,8 +75,15 @@ pub(super) fn fence(layout: &mut Layout<'_>) -> Fences {
 /// Sorts `node9` before `node10`.
 fn sort_key(name: &str) -> String {
     let mut key = String::new();
-    for run in name.as_bytes().chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit()) {
-        let padding = if run[0].is_ascii_digit() { 20_usize.saturating_sub(run.len()) } else { 0 };
+    for run in name
+        .as_bytes()
+        .chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit())
+    {
+        let padding = if run[0].is_ascii_digit() {
+            20_usize.saturating_sub(run.len())
+        } else {
+            0
+        };
         key.extend(std::iter::repeat_n('0', padding));
         key += &String::from_utf8_lossy(run).to_lowercase();
     }
@@ -102,20 +116,32 @@ pub(super) fn order(layout: &mut Layout<'_>, fences: &Fences) {
             Task::MigrateTo(target) => arrivals.push((target, vertex, Firmness::Precaution)),
             _ => {}
         }
-        if matches!(task, Task::Change(Phase::Start | Phase::Promote) | Task::MigrateTo(_) | Task::MigrateFrom(_)) {
+        if matches!(
+            task,
+            Task::Change(Phase::Start | Phase::Promote) | Task::MigrateTo(_) | Task::MigrateFrom(_)
+        ) {
             after_all_fencing(layout, fences, vertex, unit);
         }
     }
     for (node, vertex, firmness) in arrivals {
-        if let Some(all) = vacated[node.index()].filter(|_| catalog.cluster.strategy != Strategy::Default) {
-            layout.graph.edge_as(firmness, all, vertex, Relation::Capacity);
+        if let Some(all) =
+            vacated[node.index()].filter(|_| catalog.cluster.strategy != Strategy::Default)
+        {
+            layout
+                .graph
+                .edge_as(firmness, all, vertex, Relation::Capacity);
         }
     }
     shut_down(layout, fences, &vacated);
 }
 
 /// Fencing is what stops or demotes a unit on an unclean node.
-fn after_fencing(layout: &mut Layout<'_>, fences: &Fences, vertex: Vertex, (unit, node, phase): (UnitId, NodeId, Phase)) {
+fn after_fencing(
+    layout: &mut Layout<'_>,
+    fences: &Fences,
+    vertex: Vertex,
+    (unit, node, phase): (UnitId, NodeId, Phase),
+) {
     let catalog = layout.inputs.catalog;
     let entry = catalog.unit(unit);
     let is_guest = catalog.node(node).container.is_some();
@@ -127,7 +153,10 @@ fn after_fencing(layout: &mut Layout<'_>, fences: &Fences, vertex: Vertex, (unit
     // The other members or instances stop only when it is certain that this one has.
     let parent = catalog.scope(entry.scope).parent;
     let parent = parent.filter(|it| !matches!(catalog.scope(*it).kind, ScopeKind::Replica));
-    if let Some(whole) = parent.and_then(|it| layout.span((it, phase))).filter(|_| phase == Phase::Stop) {
+    if let Some(whole) = parent
+        .and_then(|it| layout.span((it, phase)))
+        .filter(|_| phase == Phase::Stop)
+    {
         (layout.graph).edge_as(Firmness::Precaution, fence, whole.begin, Relation::Fencing);
     }
 }
@@ -136,18 +165,39 @@ fn after_fencing(layout: &mut Layout<'_>, fences: &Fences, vertex: Vertex, (unit
 fn after_all_fencing(layout: &mut Layout<'_>, fences: &Fences, vertex: Vertex, unit: UnitId) {
     let Inputs { catalog, steps, .. } = layout.inputs;
     if catalog.unit(unit).spec.requires >= Requires::Fencing {
-        layout.graph.edge(fences.by_devices, vertex, Relation::Fencing);
-        (layout.graph).edge_as(Firmness::Advisory, fences.of_guests, vertex, Relation::Fencing);
+        layout
+            .graph
+            .edge(fences.by_devices, vertex, Relation::Fencing);
+        (layout.graph).edge_as(
+            Firmness::Advisory,
+            fences.of_guests,
+            vertex,
+            Relation::Fencing,
+        );
     }
-    for fence in steps.course(unit).unknown_on.iter().filter_map(|it| fences.fence[it.index()]) {
+    for fence in steps
+        .course(unit)
+        .unknown_on
+        .iter()
+        .filter_map(|it| fences.fence[it.index()])
+    {
         (layout.graph).edge_as(Firmness::Advisory, fence, vertex, Relation::Fencing);
     }
 }
 
 /// What needs unfencing stops before it, and is probed and started after it.
-fn around_unfencing(layout: &mut Layout<'_>, fences: &Fences, vertex: Vertex, (unit, node, task): (UnitId, NodeId, &Task)) {
+fn around_unfencing(
+    layout: &mut Layout<'_>,
+    fences: &Fences,
+    vertex: Vertex,
+    (unit, node, task): (UnitId, NodeId, &Task),
+) {
     let spec = &layout.inputs.catalog.unit(unit).spec;
-    let node = if let Task::MigrateTo(target) = task { *target } else { node };
+    let node = if let Task::MigrateTo(target) = task {
+        *target
+    } else {
+        node
+    };
     let Some(unfence) = fences.unfence[node.index()] else {
         return;
     };
@@ -156,7 +206,9 @@ fn around_unfencing(layout: &mut Layout<'_>, fences: &Fences, vertex: Vertex, (u
         Task::Change(Phase::Stop) if requires => {
             (layout.graph).edge_as(Firmness::Advisory, vertex, unfence, Relation::Unfencing);
         }
-        Task::Probe(_) | Task::Change(Phase::Start) | Task::MigrateTo(_) if requires || spec.provides_unfencing => {
+        Task::Probe(_) | Task::Change(Phase::Start) | Task::MigrateTo(_)
+            if requires || spec.provides_unfencing =>
+        {
             layout.graph.edge(unfence, vertex, Relation::Unfencing);
         }
         _ => {}
@@ -164,10 +216,17 @@ fn around_unfencing(layout: &mut Layout<'_>, fences: &Fences, vertex: Vertex, (u
 }
 
 /// Work on a remote node needs its connection: what winds down uses the old one if that works, everything else the new one.
-fn around_connection(layout: &mut Layout<'_>, vertex: Vertex, (unit, node, task): (UnitId, NodeId, &Task)) {
+fn around_connection(
+    layout: &mut Layout<'_>,
+    vertex: Vertex,
+    (unit, node, task): (UnitId, NodeId, &Task),
+) {
     let Inputs { catalog, steps, .. } = layout.inputs;
     // A unit does not leave its node before the way to the next one is open.
-    let next = steps.course(unit).target().filter(|it| *it != node && !steps.node(*it).reachable);
+    let next = steps
+        .course(unit)
+        .target()
+        .filter(|it| *it != node && !steps.node(*it).reachable);
     let next = next.and_then(|it| layout.span_of(catalog.node(it).connection?, Phase::Start));
     if let (Some(start), Task::Change(Phase::Stop) | Task::MigrateTo(_)) = (next, task) {
         (layout.graph).edge_as(Firmness::Precaution, start.end, vertex, Relation::Host);
@@ -175,7 +234,10 @@ fn around_connection(layout: &mut Layout<'_>, vertex: Vertex, (unit, node, task)
     let Some(connection) = catalog.node(node).connection else {
         return;
     };
-    let (stop, start) = (layout.span_of(connection, Phase::Stop), layout.span_of(connection, Phase::Start));
+    let (stop, start) = (
+        layout.span_of(connection, Phase::Stop),
+        layout.span_of(connection, Phase::Start),
+    );
     let winds_down = match task {
         Task::ClearFailures | Task::DropLock => return,
         Task::Change(phase) | Task::Notify(Moment::Pre, phase) => !phase.rises(),
@@ -191,8 +253,14 @@ fn around_connection(layout: &mut Layout<'_>, vertex: Vertex, (unit, node, task)
         }
         _ => {
             if let Some(stop) = stop {
-                let firmness = if winds_down { Firmness::Firm } else { Firmness::Advisory };
-                layout.graph.edge_as(firmness, vertex, stop.begin, Relation::Host);
+                let firmness = if winds_down {
+                    Firmness::Firm
+                } else {
+                    Firmness::Advisory
+                };
+                layout
+                    .graph
+                    .edge_as(firmness, vertex, stop.begin, Relation::Host);
             }
             layout.graph.steps[vertex].router = course.source();
         }
@@ -212,16 +280,22 @@ fn shut_down(layout: &mut Layout<'_>, fences: &Fences, vacated: &[Option<Vertex>
     }
     let leader = catalog.node_ids().find(|it| steps.node(*it).is_leader);
     let mut add = |node: NodeId| {
-        let vertex = layout.graph.add(Work::Shutdown(node), Cause::Shutdown(node));
+        let vertex = layout
+            .graph
+            .add(Work::Shutdown(node), Cause::Shutdown(node));
         if let Some(all) = vacated[node.index()] {
             layout.graph.edge(all, vertex, Relation::Shutdown);
         }
         vertex
     };
     let ready = catalog.node_ids().filter(|it| is_ready[it.index()]);
-    let (last, others): (Vec<_>, Vec<_>) = ready.map(|it| (it, add(it))).partition(|it| Some(it.0) == leader);
+    let (last, others): (Vec<_>, Vec<_>) = ready
+        .map(|it| (it, add(it)))
+        .partition(|it| Some(it.0) == leader);
     for (_, last) in last {
-        layout.graph.edge(fences.by_devices, last, Relation::Fencing);
+        layout
+            .graph
+            .edge(fences.by_devices, last, Relation::Fencing);
         for (_, other) in &others {
             layout.graph.edge(*other, last, Relation::Shutdown);
         }

@@ -11,7 +11,9 @@ type Site = (UnitId, NodeId);
 
 /// Adds the notifications of all clones, and returns their variables.
 pub(super) fn add(layout: &mut Layout<'_>) -> Vec<Notice> {
-    let Inputs { catalog, options, .. } = layout.inputs;
+    let Inputs {
+        catalog, options, ..
+    } = layout.inputs;
     let mut notices = Vec::new();
     let mut announced = vec![None; catalog.scopes.len()];
     for root in catalog.roots.iter().copied() {
@@ -54,19 +56,31 @@ impl Roster {
     fn new(layout: &Layout<'_>, root: ScopeId) -> Self {
         let Inputs { catalog, steps, .. } = layout.inputs;
         let units = catalog.scope(root).units.iter().copied();
-        let instances: Vec<_> = units.filter(|it| catalog.copies_of(*it).is_some()).collect();
+        let instances: Vec<_> = units
+            .filter(|it| catalog.copies_of(*it).is_some())
+            .collect();
         let mut passing: [Vec<Site>; 4] = Default::default();
         let (mut present, mut staying) = (Vec::new(), Vec::new());
         for unit in instances.iter().copied() {
             let course = steps.course(unit);
-            for phase in Phase::ALL.into_iter().filter(|it| layout.facts.runs(unit, *it)) {
-                let sites = if phase.rises() { course.to.as_slice() } else { &course.from };
-                let sites = sites.iter().filter(|it| phase != Phase::Demote || it.1 == Role::Promoted);
+            for phase in Phase::ALL
+                .into_iter()
+                .filter(|it| layout.facts.runs(unit, *it))
+            {
+                let sites = if phase.rises() {
+                    course.to.as_slice()
+                } else {
+                    &course.from
+                };
+                let sites = sites
+                    .iter()
+                    .filter(|it| phase != Phase::Demote || it.1 == Role::Promoted);
                 passing[phase as usize].extend(sites.map(|it| (unit, it.0)));
             }
             for (node, _) in course.from.iter().copied() {
                 let connection = catalog.node(node).connection;
-                let is_reconnected = connection.is_some_and(|it| layout.facts.runs(it, Phase::Start));
+                let is_reconnected =
+                    connection.is_some_and(|it| layout.facts.runs(it, Phase::Start));
                 let own = steps.node(node);
                 if (own.reachable || is_reconnected) && own.fence.is_none() && course.managed {
                     present.push((unit, node));
@@ -74,7 +88,13 @@ impl Roster {
                 }
             }
         }
-        Roster { root, instances, passing, present, staying }
+        Roster {
+            root,
+            instances,
+            passing,
+            present,
+            staying,
+        }
     }
 
     /// The instances that are active at a moment.
@@ -94,14 +114,22 @@ impl Roster {
     fn notice(&self, Inputs { catalog, steps, .. }: Inputs<'_>) -> Notice {
         let mut variables = Vec::new();
         let mut set = |name: &str, kind: &str, words: Vec<&str>| {
-            let value = if words.is_empty() { " ".to_owned() } else { words.join(" ") };
+            let value = if words.is_empty() {
+                " ".to_owned()
+            } else {
+                words.join(" ")
+            };
             variables.push((format!("notify_{name}_{kind}"), value));
         };
         let unit_name = |unit: UnitId| catalog.unit(unit).name.as_str();
         let node_name = |node: NodeId| catalog.node(node).name.as_str();
         let having = |is_wanted: fn(Role) -> bool| -> Vec<Site> {
             let sites = self.instances.iter().flat_map(|unit| {
-                let active = steps.course(*unit).from.iter().filter(move |it| is_wanted(it.1));
+                let active = steps
+                    .course(*unit)
+                    .from
+                    .iter()
+                    .filter(move |it| is_wanted(it.1));
                 active.map(|it| (*unit, it.0))
             });
             sites.collect()
@@ -118,14 +146,32 @@ impl Roster {
         ];
         let changes = Phase::ALL.map(|it| (it.name(), &self.passing[it as usize]));
         for (name, sites) in states.into_iter().chain(changes) {
-            set(name, "resource", sites.iter().map(|it| unit_name(it.0)).collect());
-            set(name, "uname", sites.iter().map(|it| node_name(it.1)).collect());
+            set(
+                name,
+                "resource",
+                sites.iter().map(|it| unit_name(it.0)).collect(),
+            );
+            set(
+                name,
+                "uname",
+                sites.iter().map(|it| node_name(it.1)).collect(),
+            );
         }
-        let inactive = self.instances.iter().filter(|it| steps.course(**it).from.is_empty());
-        set("inactive", "resource", inactive.map(|it| unit_name(*it)).collect());
+        let inactive = self
+            .instances
+            .iter()
+            .filter(|it| steps.course(**it).from.is_empty());
+        set(
+            "inactive",
+            "resource",
+            inactive.map(|it| unit_name(*it)).collect(),
+        );
         let mut all: Vec<_> = catalog.node_ids().map(node_name).collect();
         all.sort_unstable();
-        let available = self.instances.iter().filter_map(|it| steps.course(*it).target());
+        let available = self
+            .instances
+            .iter()
+            .filter_map(|it| steps.course(*it).target());
         let mut available: Vec<_> = available.map(node_name).collect();
         available.sort_unstable();
         available.dedup();
@@ -138,11 +184,17 @@ impl Roster {
 /// Adds the two rounds of notifications around each phase.
 fn announce(layout: &mut Layout<'_>, roster: &Roster, notice: usize) {
     let mut previous = None;
-    for phase in Phase::ALL.into_iter().filter(|it| !roster.passing[*it as usize].is_empty()) {
+    for phase in Phase::ALL
+        .into_iter()
+        .filter(|it| !roster.passing[*it as usize].is_empty())
+    {
         let [ready, told, passed, confirmed] = [(); 4].map(|()| layout.graph.barrier());
         let mut edges: Vec<(Vertex, Vertex)> = vec![(ready, told), (passed, confirmed)];
         edges.extend(previous.map(|it| (it, ready)));
-        for (moment, begin, end) in [(Moment::Pre, ready, told), (Moment::Post, passed, confirmed)] {
+        for (moment, begin, end) in [
+            (Moment::Pre, ready, told),
+            (Moment::Post, passed, confirmed),
+        ] {
             for (unit, node) in roster.audience(moment, phase) {
                 let work = Work::Task(unit, node, Task::Notify(moment, phase));
                 let vertex = layout.graph.add(work, Cause::Configured);
@@ -154,7 +206,11 @@ fn announce(layout: &mut Layout<'_>, roster: &Roster, notice: usize) {
         for span in spans.filter_map(|it| layout.span_of(it.0, phase)) {
             edges.extend([(told, span.begin), (span.end, passed)]);
         }
-        edges.extend(layout.span((roster.root, phase)).map(|it| (confirmed, it.end)));
+        edges.extend(
+            layout
+                .span((roster.root, phase))
+                .map(|it| (confirmed, it.end)),
+        );
         for (from, to) in edges {
             (layout.graph).edge_as(Firmness::Firm, from, to, Relation::Notification);
         }
@@ -164,12 +220,27 @@ fn announce(layout: &mut Layout<'_>, roster: &Roster, notice: usize) {
 }
 
 /// Adds a notification that an earlier transition did not deliver, if it concerns this clone.
-fn repeat(layout: &mut Layout<'_>, roster: &Roster, (index, owed): (usize, &Owed), notice: usize) -> Option<Notice> {
+fn repeat(
+    layout: &mut Layout<'_>,
+    roster: &Roster,
+    (index, owed): (usize, &Owed),
+    notice: usize,
+) -> Option<Notice> {
     let catalog = layout.inputs.catalog;
-    let phase = Phase::ALL.into_iter().find(|it| it.name() == owed.operation)?;
+    let phase = Phase::ALL
+        .into_iter()
+        .find(|it| it.name() == owed.operation)?;
     let subject = subject(catalog, owed).filter(|it| catalog.unit(*it).root == roster.root)?;
-    let has_heard = |node: NodeId| owed.heard.iter().any(|it| *it == catalog.node(node).name.as_str());
-    let audience: Vec<_> = roster.present.iter().filter(|it| !has_heard(it.1)).collect();
+    let has_heard = |node: NodeId| {
+        owed.heard
+            .iter()
+            .any(|it| *it == catalog.node(node).name.as_str())
+    };
+    let audience: Vec<_> = roster
+        .present
+        .iter()
+        .filter(|it| !has_heard(it.1))
+        .collect();
     for (unit, node) in audience.iter().copied().copied() {
         let work = Work::Task(unit, node, Task::NotifyOwed(phase, index));
         let vertex = layout.graph.add(work, Cause::Unfinished);
@@ -181,11 +252,17 @@ fn repeat(layout: &mut Layout<'_>, roster: &Roster, (index, owed): (usize, &Owed
     };
     let mut notice = (!audience.is_empty()).then(|| past.notice(layout.inputs))?;
     let is_numbered = owed.resource.contains(':');
-    let resource = if is_numbered { &owed.resource } else { catalog.unit(subject).name.as_str() };
+    let resource = if is_numbered {
+        &owed.resource
+    } else {
+        catalog.unit(subject).name.as_str()
+    };
     for (kind, word) in [("resource", resource), ("uname", &owed.node)] {
         let name = format!("notify_{}_{kind}", phase.name());
         let variables = notice.variables.iter_mut();
-        variables.filter(|it| it.0 == name).for_each(|it| word.clone_into(&mut it.1));
+        variables
+            .filter(|it| it.0 == name)
+            .for_each(|it| word.clone_into(&mut it.1));
     }
     Some(notice)
 }
