@@ -1,7 +1,265 @@
 //! Third stage: which node and role each unit should have.
+//!
+//! Every choice is made from a score sheet. The sheets begin with the terms that an item has on its own. An agenda, which depends
+//! only on the colocations and priorities, then says when an item chooses and when its dependents learn the result. A choice is
+//! never revised.
 
+mod capacity;
+mod colocation;
 mod desired;
+mod instances;
+mod links;
+mod own;
+mod roles;
+mod room;
 mod scores;
+mod tally;
+
+use std::collections::BTreeMap;
 
 pub use desired::{Cause, Desired, Sheet, Sheets, Target, Term, Tie};
 pub use scores::Scores;
+
+use crate::Options;
+use crate::observe::Observed;
+use crate::resolve::{Catalog, NodeId, NodeKind, Role, ScopeId, UnitId};
+use crate::score::Score;
+use colocation::Reach;
+use links::{Links, Task};
+use room::Room;
+use tally::Tally;
+
+/// Chooses a node and a role for every unit.
+#[must_use]
+pub fn place(catalog: &Catalog, observed: &Observed, options: &Options) -> Desired {
+    run(catalog, observed, options, false)
+}
+
+/// The same choices as [`place`], with their score sheets.
+#[must_use]
+pub fn place_with_sheets(catalog: &Catalog, observed: &Observed, options: &Options) -> Desired {
+    run(catalog, observed, options, true)
+}
+
+fn run(catalog: &Catalog, observed: &Observed, options: &Options, explains: bool) -> Desired {
+    let links = Links::new(catalog);
+    let own = own::Own::new(catalog, observed);
+    let mut promoted_locations: BTreeMap<ScopeId, Vec<usize>> = BTreeMap::new();
+    for (index, location) in catalog.locations.iter().enumerate() {
+        if location.role == Some(Role::Promoted) {
+            let of_clone = promoted_locations.entry(location.scope);
+            of_clone.or_default().push(index);
+        }
+    }
+    let mut placer = Placer {
+        catalog,
+        observed,
+        links: &links,
+        own_rules: options.own_rules,
+        explains,
+        promoted_locations,
+        room: Room::new(catalog, observed),
+        tallies: own.tallies,
+        is_decided: vec![false; catalog.scopes.len()],
+        chosen: vec![Choice::default(); catalog.units.len()],
+        sheets: vec![Sheets::default(); if explains { catalog.units.len() } else { 0 }],
+    };
+    for task in links.agenda(catalog, &placer.turns()) {
+        match task {
+            Task::Follow(link) => placer.follow(&links.all[link]),
+            Task::Decide(item) => placer.place_item(item),
+        }
+    }
+    Desired {
+        units: catalog.unit_ids().map(|it| placer.target(it)).collect(),
+        discovery: own.discovery,
+        sheets: placer.sheets,
+    }
+}
+
+/// Where a unit went, as its dependents see it.
+#[derive(Debug, Clone, Copy, Default)]
+struct Choice {
+    node: Option<NodeId>,
+    role: Role,
+    /// Its score on that node.
+    score: Score,
+    cause: Option<Cause>,
+}
+
+/// One run of placement.
+struct Placer<'a> {
+    catalog: &'a Catalog,
+    observed: &'a Observed,
+    links: &'a Links,
+    own_rules: bool,
+    explains: bool,
+    /// The entries of `Catalog::locations` for the promoted role, by clone.
+    promoted_locations: BTreeMap<ScopeId, Vec<usize>>,
+    room: Room,
+    /// By item: its own terms, and those for the primaries that it has followed.
+    tallies: Vec<Tally>,
+    /// By item.
+    is_decided: Vec<bool>,
+    /// By unit.
+    chosen: Vec<Choice>,
+    /// By unit, if they were requested.
+    sheets: Vec<Sheets>,
+}
+
+impl Placer<'_> {
+    fn place_item(&mut self, item: ScopeId) {
+        let scope = self.catalog.scope(item);
+        if let Some(unit) = scope.unit() {
+            self.place_unit(unit);
+        } else if let Some(copies) = scope.copies() {
+            self.place_instances(item, copies);
+            if copies.promotable {
+                self.promote(item, copies);
+            }
+        }
+        self.is_decided[item.index()] = true;
+    }
+
+    fn place_unit(&mut self, unit: UnitId) {
+        let item = self.catalog.unit(unit).scope;
+        let mut tally = self.tallies[item.index()].clone();
+        // Dependents cannot close the last node or open another, so they matter only if there is a choice.
+        if self.room.open(&tally.total).nth(1).is_some() {
+            let links = self.links.dependents(item);
+            let mandatory = links.clone().filter(|it| it.is_mandatory());
+            let links = mandatory.chain(links.filter(|it| !it.is_mandatory()));
+            self.consider(&mut tally, item, links, Reach::Exclude);
+        }
+        self.decide(unit, tally);
+    }
+
+    /// A setting that keeps a unit from running. It is not among its own terms, so its primaries still make room for it.
+    fn veto(&self, unit: UnitId) -> Option<Cause> {
+        if self.catalog.unit(unit).spec.target_role == Some(Role::Stopped) {
+            Some(Cause::TargetRole)
+        } else {
+            self.catalog.cluster.stop_all.then_some(Cause::StopAll)
+        }
+    }
+
+    /// Gives a unit the best node of its sheet.
+    fn decide(&mut self, unit: UnitId, mut tally: Tally) -> Option<NodeId> {
+        let state = self.observed.unit(unit);
+        let current = state.node();
+        if !state.managed {
+            // Nothing is placed beside what has failed and will not be recovered.
+            let node = current.filter(|_| !state.failed);
+            let mut tally = Tally::default();
+            tally.add(Cause::Unmanaged, Scores::only(current));
+            self.record(unit, node, 0, tally, None);
+            return node;
+        }
+        match self.veto(unit) {
+            Some(cause) => tally.forbid(cause),
+            None => self.fit(&mut tally, unit),
+        }
+        let stays = self.own_rules && self.is_needed(unit);
+        let best = self.room.best(&tally.total, current, stays);
+        let node = best.map(|it| it.0);
+        let cause = match (current, node) {
+            (_, None) => Some(self.closing_cause(&tally, current)),
+            (Some(from), Some(to)) if from != to => Some(match self.room.is_usable(from) {
+                true => tally.drawn_by(from, to).unwrap_or(Cause::Balance),
+                false => Cause::Unavailable,
+            }),
+            _ => None,
+        };
+        let score = node.map_or(0, |node| tally.total.on(node));
+        self.record(unit, node, score, tally, best.and_then(|it| it.1));
+        self.chosen[unit.index()].cause = cause;
+        node
+    }
+
+    /// Why a unit has no node.
+    fn closing_cause(&self, tally: &Tally, current: Option<NodeId>) -> Cause {
+        let is_veto = |term: &&Term| matches!(term.cause, Cause::TargetRole | Cause::StopAll);
+        let veto = tally.terms.last().filter(is_veto).map(|term| term.cause);
+        let here = current.filter(|node| self.room.is_usable(*node));
+        veto.or_else(|| match here {
+            Some(node) => tally.closed_by(|sum| sum.on(node) >= 0),
+            None if self.room.is_open(&Scores::default()) => {
+                tally.closed_by(|sum| self.room.is_open(sum))
+            }
+            None => None,
+        })
+        .unwrap_or(Cause::Unavailable)
+    }
+
+    /// Whether moving a unit would disturb others.
+    fn is_needed(&self, unit: UnitId) -> bool {
+        self.links.is_needed(self.catalog.unit(unit).scope)
+    }
+
+    /// Leaves an instance on its node.
+    fn keep(&mut self, unit: UnitId, node: NodeId, score: Score, tally: Tally) {
+        self.record(unit, Some(node), score, tally, Some(Tie::Current));
+    }
+
+    fn record(
+        &mut self,
+        id: UnitId,
+        node: Option<NodeId>,
+        score: Score,
+        mut tally: Tally,
+        tie: Option<Tie>,
+    ) {
+        let unit = self.catalog.unit(id);
+        let role = match node {
+            None => Role::Stopped,
+            Some(_) if self.catalog.is_promotable(id) => Role::Unpromoted,
+            Some(_) => Role::Started,
+        };
+        self.chosen[id.index()] = Choice {
+            node,
+            role,
+            score,
+            cause: None,
+        };
+        self.is_decided[unit.scope.index()] = true;
+        if let Some(node) = node {
+            self.room.take(node, &unit.spec.utilization);
+        }
+        if self.explains {
+            if self.observed.unit(id).managed {
+                tally.add(Cause::Unavailable, self.room.unusable());
+            }
+            self.sheets[id.index()].node = Sheet {
+                tie,
+                ..tally.into_sheet()
+            };
+        }
+        if let Some(remote) = unit.connects {
+            self.connect(remote, node.is_some());
+        }
+    }
+
+    /// A remote node is usable if its connection will run. A guest that has failed is usable again once its container has restarted.
+    fn connect(&mut self, node: NodeId, is_connected: bool) {
+        let state = self.observed.node(node);
+        let is_sound = state.unclean.is_none() || self.catalog.node(node).kind != NodeKind::Remote;
+        let is_willing = !state.standby && !state.maintenance && state.shutdown.is_none();
+        (self.room).set_usable(node, is_connected && is_sound && is_willing);
+    }
+
+    fn target(&self, unit: UnitId) -> Target {
+        let (state, chosen) = (self.observed.unit(unit), self.chosen[unit.index()]);
+        match (state.managed, state.node()) {
+            (true, _) => Target {
+                node: chosen.node,
+                role: chosen.role,
+                cause: chosen.cause,
+            },
+            (false, node) => Target {
+                node,
+                role: node.map_or(Role::Stopped, |_| state.role.max(Role::Started)),
+                cause: node.is_none().then_some(Cause::Unmanaged),
+            },
+        }
+    }
+}

@@ -1,5 +1,7 @@
 //! A score for every node, stored sparsely: most nodes have the same one.
 
+use std::sync::Arc;
+
 use crate::resolve::NodeId;
 use crate::score::{self, INF, Score};
 
@@ -8,8 +10,8 @@ use crate::score::{self, INF, Score};
 pub struct Scores {
     /// The score of the nodes that are not listed.
     rest: Score,
-    /// Sorted by node.
-    listed: Vec<(NodeId, Score)>,
+    /// Sorted by node. Shared, because many units have the same term.
+    listed: Arc<[(NodeId, Score)]>,
 }
 
 impl Scores {
@@ -18,7 +20,7 @@ impl Scores {
     pub fn all(score: Score) -> Self {
         Scores {
             rest: score,
-            listed: Vec::new(),
+            listed: Arc::default(),
         }
     }
 
@@ -27,7 +29,7 @@ impl Scores {
     pub fn one(node: NodeId, score: Score) -> Self {
         Scores {
             rest: 0,
-            listed: vec![(node, score)],
+            listed: Arc::new([(node, score)]),
         }
     }
 
@@ -37,6 +39,7 @@ impl Scores {
         listed.sort_unstable_by_key(|(node, score)| (*node, -score));
         listed.dedup_by_key(|it| it.0);
         listed.retain(|it| it.1 != rest);
+        let listed = listed.into();
         Scores { rest, listed }
     }
 
@@ -75,7 +78,9 @@ impl Scores {
 
     /// Adds other scores, node by node.
     pub fn add(&mut self, other: &Scores) {
-        if other.rest != 0 || !other.listed.is_empty() {
+        if self.is_zero() {
+            self.clone_from(other);
+        } else if !other.is_zero() {
             *self = self.zip(other, score::add);
         }
     }
@@ -106,6 +111,7 @@ impl Scores {
                 listed.push((node, score));
             }
         }
+        let listed = listed.into();
         Scores { rest, listed }
     }
 

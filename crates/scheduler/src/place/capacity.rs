@@ -1,0 +1,111 @@
+//! Utilization: which resources are placed first, and which nodes have room for one.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use super::colocation::Reach;
+use super::links::priority;
+use super::tally::Tally;
+use super::{Cause, Placer, Scores};
+use crate::resolve::{NodeId, ScopeId, ScopeKind, Strategy, UnitId};
+use crate::score::{INF, Score};
+
+impl Placer<'_> {
+    /// The resources in the order in which they choose. Connections are first: they decide which remote nodes are usable.
+    pub(super) fn turns(&self) -> Vec<ScopeId> {
+        let catalog = self.catalog;
+        let mut by_name: Vec<_> = catalog.node_ids().collect();
+        by_name.sort_by_key(|node| self.room.rank(*node));
+        let mut roots = catalog.roots.clone();
+        roots.sort_by_cached_key(|root| {
+            let unit = catalog.scope(*root).unit();
+            let is_connection = unit.is_some_and(|it| catalog.unit(it).connects.is_some());
+            // A connection that is halfway through a migration must not lose its target to another.
+            let is_migrating = unit.is_some_and(|it| self.observed.unit(it).migration.is_some());
+            let claim = match catalog.cluster.strategy {
+                Strategy::Default => None,
+                _ => self.claim(*root, &by_name),
+            };
+            let kind = (is_connection, is_connection && is_migrating);
+            Reverse((kind, priority(catalog, *root), claim))
+        });
+        roots
+    }
+
+    /// Where capacity is limited, the resource with the highest score on its current node chooses first, "to prevent resource
+    /// shuffling"; then the one with the highest scores on the nodes in order.
+    fn claim(&self, root: ScopeId, nodes: &[NodeId]) -> Option<(Score, Vec<Score>)> {
+        let scope = self.catalog.scope(root);
+        let item = match scope.kind {
+            ScopeKind::Group { .. } => *scope.children.first()?,
+            _ => root,
+        };
+        let mut tally = self.tallies[item.index()].clone();
+        self.consider(&mut tally, item, self.links.dependents(item), Reach::Exclude);
+        let current = (scope.units.iter()).find_map(|unit| self.observed.unit(*unit).node());
+        let here = current.map_or(0, |node| tally.total.on(node));
+        Some((here, nodes.iter().map(|it| tally.total.on(*it)).collect()))
+    }
+
+    /// Closes the nodes that lack the capacity for a unit. If some node can hold it together with all that must run beside it,
+    /// only such nodes stay open; otherwise it prefers the largest.
+    pub(super) fn fit(&self, tally: &mut Tally, unit: UnitId) {
+        if self.catalog.cluster.strategy == Strategy::Default {
+            return;
+        }
+        let together = self.need_with_companions(unit);
+        if together.iter().all(|it| *it == 0) {
+            return;
+        }
+        let mut open: Vec<_> = self.room.open(&tally.total).map(|it| it.0).collect();
+        open.sort_unstable_by_key(|node| self.room.rank(*node));
+        let fits = (open.iter()).any(|node| self.room.lacks(*node, &together).is_none());
+        let own = &self.catalog.unit(unit).spec.utilization;
+        let need = if fits { &together } else { own };
+        for kind in 0..need.len() {
+            let short = open.iter().filter(|it| self.room.lacks(**it, need) == Some(kind));
+            tally.add(Cause::Capacity(kind), Scores::of(short.map(|it| (*it, -INF)), 0));
+        }
+        let larger = |a, b| match self.room.by_capacity(a, b).is_gt() {
+            true => b,
+            false => a,
+        };
+        if let Some(largest) = open.into_iter().reduce(larger)
+            && let Some(kind) = self.room.lacks(largest, &together).filter(|_| !fits)
+            && self.room.lacks(largest, own).is_none()
+        {
+            tally.add(Cause::Capacity(kind), Scores::one(largest, INF));
+        }
+    }
+
+    /// The utilization of a unit and of all unplaced units that mandatory colocations tie to it.
+    fn need_with_companions(&self, unit: UnitId) -> Vec<i64> {
+        let catalog = self.catalog;
+        let unit = catalog.unit(unit);
+        let mut need = vec![0_i64; catalog.capacities.len()];
+        let mut open = vec![unit.scope];
+        let mut seen = BTreeSet::from([unit.scope]);
+        let own_clone = catalog.scope(unit.root).copies().map(|_| unit.root);
+        open.extend(own_clone);
+        seen.extend(own_clone);
+        while let Some(item) = open.pop() {
+            let scope = catalog.scope(item);
+            // Of a clone, one instance has to fit.
+            let instance = scope.children.first().map_or(scope, |it| catalog.scope(*it));
+            for unit in instance.units.iter().filter(|_| Some(item) != own_clone) {
+                for (sum, part) in need.iter_mut().zip(&catalog.unit(*unit).spec.utilization) {
+                    *sum = sum.saturating_add(*part);
+                }
+            }
+            let links = self.links.primaries(item).chain(self.links.dependents(item));
+            for link in links.filter(|link| link.score >= INF && link.attribute.is_none()) {
+                let other = if link.primary == item { link.dependent } else { link.primary };
+                let is_tied = link.dependent_role.is_none() && !self.is_decided[other.index()];
+                if is_tied && seen.insert(other) {
+                    open.push(other);
+                }
+            }
+        }
+        need
+    }
+}

@@ -1,0 +1,199 @@
+//! What a colocation adds to the sheets of its two ends.
+//!
+//! The dependent follows the primary once that is placed. Before that, the primary considers the preferences of its dependents,
+//! "to maximize the chance that both resources can run".
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::links::Link;
+use super::tally::Tally;
+use super::{Cause, Placer, Scores};
+use crate::resolve::{NodeId, Part, Role, ScopeId, UnitId};
+use crate::score::{self, INF, Score};
+
+/// A dependent counts once for each way that leads to it, until a primary has considered this many. After that it counts once.
+const WAYS_MAX: usize = 4_096;
+
+/// How far the preferences of dependents may lower a node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Reach {
+    /// They may rule it out, as long as another is left.
+    Exclude,
+    /// They only rank the nodes. A clone does not give up an instance for what depends on it.
+    Rank,
+}
+
+impl Placer<'_> {
+    /// The node on which a unit counts for colocations: for the primitive of a bundle, the host of its container.
+    pub(super) fn site(&self, unit: UnitId) -> Option<NodeId> {
+        let node = self.chosen[unit.index()].node?;
+        match self.catalog.unit(unit).part {
+            Some(Part::Primitive) => self.chosen[self.catalog.node(node).container?.index()].node,
+            _ => Some(node),
+        }
+    }
+
+    /// Where an item will be active in a role, with the score that it has there.
+    pub(super) fn sites(&self, item: ScopeId, role: Option<Role>) -> Vec<(NodeId, Score)> {
+        let scope = self.catalog.scope(item);
+        let role = role.filter(|_| scope.copies().is_some_and(|it| it.promotable));
+        let site = |instance: &ScopeId| {
+            let units = &self.catalog.scope(*instance).units;
+            let lead = self.lead(*instance)?;
+            let is_blocked = |it: &UnitId| self.observed.unit(*it).blocked;
+            let is_placed = |it: &UnitId| self.chosen[it.index()].node.is_some();
+            let is_bundled = self.catalog.unit(lead).part.is_some();
+            let has_role = self.chosen[units.last()?.index()].role;
+            let counts = role.is_none_or(|role| role == has_role)
+                && (is_bundled || units.iter().all(is_placed))
+                && (*instance == item || !units.iter().any(is_blocked));
+            let site = self.site(lead).filter(|_| counts)?;
+            Some((site, self.chosen[lead.index()].score))
+        };
+        match scope.unit() {
+            Some(_) => site(&item).into_iter().collect(),
+            None => scope.children.iter().filter_map(site).collect(),
+        }
+    }
+
+    /// Gives each node the best score among the usable nodes that a link regards as the same place.
+    pub(super) fn spread(&self, link: &Link, scores: Scores) -> Scores {
+        let Some(name) = &link.attribute else {
+            return scores;
+        };
+        let value = |node| {
+            let value = self.observed.node(node).attributes.get(name);
+            value.map(|it| it.to_ascii_lowercase())
+        };
+        let mut best = BTreeMap::new();
+        for node in self.catalog.node_ids().filter(|it| self.room.is_usable(*it)) {
+            let entry = best.entry(value(node)).or_insert(-INF);
+            *entry = scores.on(node).max(*entry);
+        }
+        let nodes = self.catalog.node_ids();
+        let nodes = nodes.filter_map(|node| Some((node, *best.get(&value(node))?)));
+        Scores::of(nodes, -INF)
+    }
+
+    /// 0 or more on the nodes that are the same place as the link's primary, `-INFINITY` on the others.
+    pub(super) fn beside(&self, link: &Link) -> Scores {
+        let sites = self.sites(link.primary, link.primary_role).into_iter();
+        // Among several promoted instances, the dependent prefers the best placed.
+        let inherits = link.primary_role.is_some() && link.attribute.is_none();
+        let sites = sites.map(|(node, score)| (node, if inherits { score.max(0) } else { 0 }));
+        self.spread(link, Scores::of(sites, -INF))
+    }
+
+    /// Whether a link decides the role of its dependent, not its node.
+    pub(super) fn is_about_role(&self, link: &Link) -> bool {
+        let copies = self.catalog.scope(link.dependent).copies();
+        link.dependent_role.is_some() && copies.is_some_and(|it| it.promotable)
+    }
+
+    /// Adds the term for a primary that has been placed.
+    pub(super) fn follow(&mut self, link: &Link) {
+        let primary = self.catalog.scope(link.primary);
+        let lacks_roles = link.dependent_role.is_some()
+            || link.primary_role.is_some() && primary.unit().is_some();
+        if !self.is_decided[link.primary.index()] || lacks_roles {
+            return;
+        }
+        let mut scores = self.beside(link).map(|it| match (it >= 0, link.score >= INF) {
+            (true, true) => it,
+            (true, false) => link.score,
+            (false, true) => -INF,
+            (false, false) => 0,
+        });
+        // A connection cannot run on a remote node, so it is free if its container does.
+        let dependent = self.catalog.scope(link.dependent).unit();
+        let connects = dependent.is_some_and(|it| self.catalog.unit(it).connects.is_some());
+        let host = primary.unit().and_then(|it| self.site(it));
+        if connects && link.origin.is_none() && host.is_some_and(|it| self.catalog.node(it).kind.is_remote()) {
+            scores = Scores::default();
+        }
+        let tally = &mut self.tallies[link.dependent.index()];
+        // A preference is dropped if it would keep the dependent from running.
+        if link.is_mandatory() || self.room.is_open(&tally.total.zip(&scores, score::add)) {
+            let cause = Cause::Primary {
+                colocation: link.origin,
+                scope: link.primary,
+            };
+            tally.add(cause, scores);
+        }
+    }
+
+    /// Whether the preferences of a link's dependent count for its primary.
+    fn has_influence(&self, link: &Link) -> bool {
+        let is_active = |scope| {
+            let mut units = self.catalog.scope(scope).units.iter();
+            units.any(|unit| !self.observed.unit(*unit).active.is_empty())
+        };
+        // Reconnecting interrupts everything on a guest, so a healthy connection asks for no move.
+        let dependent = self.catalog.scope(link.dependent).unit();
+        let is_settled_connection = dependent.is_some_and(|it| {
+            let state = self.observed.unit(it);
+            self.catalog.unit(it).part == Some(Part::Connection)
+                && !state.failed
+                && state.active.len() == 1
+        });
+        !is_settled_connection && (link.influence || !is_active(link.primary))
+    }
+
+    /// Adds the preferences of the dependents that `first` leads to, and of their dependents, each weighted by the scores of the
+    /// links on the way. One that would leave no node is dropped together with what depends on it.
+    pub(super) fn consider<'l>(
+        &'l self,
+        tally: &mut Tally,
+        item: ScopeId,
+        first: impl DoubleEndedIterator<Item = &'l Link>,
+        reach: Reach,
+    ) {
+        let mut open: Vec<_> = first.rev().map(|link| (link, link, 1.0, 1)).collect();
+        let mut way = vec![item];
+        let mut on_way = BTreeSet::from([item]);
+        let (mut seen, mut steps) = (BTreeSet::new(), 0);
+        while let Some((link, outermost, weight, depth)) = open.pop() {
+            for left in way.drain(depth..) {
+                on_way.remove(&left);
+            }
+            steps += 1;
+            let is_new = seen.insert(link.dependent) || steps <= WAYS_MAX;
+            if on_way.contains(&link.dependent) || !is_new || !self.has_influence(link) {
+                continue;
+            }
+            let weight: f64 = weight * f64::from(link.score) / f64::from(INF);
+            let wanted = self.tallies[link.dependent.index()].total.clone();
+            let by = if link.attribute.is_some() { link } else { outermost };
+            let wanted = self.spread(by, wanted);
+            let term = (tally.total).zip(&wanted, |own, wanted| share(own, wanted, weight, reach));
+            if !term.is_zero() && !self.room.is_open(&tally.total.zip(&term, score::add)) {
+                continue;
+            }
+            let cause = Cause::Dependent {
+                colocation: link.origin,
+                scope: link.dependent,
+            };
+            tally.add(cause, term);
+            way.push(link.dependent);
+            on_way.insert(link.dependent);
+            let next = self.links.dependents(link.dependent).rev();
+            open.extend(next.map(|link| (link, outermost, weight, depth + 1)));
+        }
+    }
+}
+
+/// What a dependent's score on a node adds to the primary's `own`.
+fn share(own: Score, wanted: Score, weight: f64, reach: Reach) -> Score {
+    // A dependent cannot open a node, and one that must stay away does not attract the primary to where it cannot run itself.
+    if own < 0 || weight < 0.0 && wanted < 0 || wanted == 0 {
+        return 0;
+    }
+    let exact = weight * f64::from(wanted);
+    // However weak the link, it still breaks a tie.
+    #[expect(clippy::cast_possible_truncation, reason = "at most INFINITY")]
+    let share = exact.abs().round().max(1.0).copysign(exact) as Score;
+    match reach {
+        Reach::Rank if score::add(own, share) < 0 => own.min(1) - own,
+        _ => share,
+    }
+}

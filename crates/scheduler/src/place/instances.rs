@@ -1,0 +1,183 @@
+//! Places the instances of a clone or the replicas of a bundle.
+//!
+//! The question is which nodes get an instance. An active instance stays unless the better nodes have room for all instances that
+//! are still to be placed; the others then take the best places that are left.
+
+use std::cmp::Reverse;
+
+use super::colocation::Reach;
+use super::tally::Tally;
+use super::{Cause, Placer, Scores};
+use crate::resolve::{Copies, NodeId, Part, ScopeId, UnitId};
+use crate::score::{self, INF};
+
+/// One instance that waits for a node.
+struct Candidate {
+    scope: ScopeId,
+    lead: UnitId,
+    /// The terms that it does not share with the other instances.
+    own: Tally,
+}
+
+/// The instances that have a node.
+struct Census {
+    by_node: Vec<u32>,
+    total: u32,
+}
+
+impl Census {
+    fn count(&mut self, node: Option<NodeId>) {
+        if let Some(node) = node {
+            self.by_node[node.index()] += 1;
+            self.total += 1;
+        }
+    }
+}
+
+impl Placer<'_> {
+    /// The unit of an instance that chooses the node for the others.
+    pub(super) fn lead(&self, instance: ScopeId) -> Option<UnitId> {
+        let first = self.catalog.scope(instance).units.first().copied();
+        self.catalog.part_of(instance, Part::Container).or(first)
+    }
+
+    pub(super) fn place_instances(&mut self, root: ScopeId, copies: &Copies) {
+        let shared = self.shared_terms(root, copies);
+        let mut candidates = self.candidates(root, copies);
+        candidates.sort_by_cached_key(|it| {
+            let state = self.observed.unit(it.lead);
+            let node = state.node().filter(|node| self.room.is_usable(*node));
+            let on = |scores: &Scores| node.map(|node| scores.on(node));
+            let units = &self.catalog.scope(it.scope).units;
+            let has_failed = units.iter().any(|unit| self.observed.unit(*unit).failed);
+            let sum = on(&shared.total).zip(on(&it.own.total));
+            (
+                state.managed,
+                state.active.is_empty(),
+                state.active.len() > 1,
+                Reverse(on(&self.tallies[root.index()].total)),
+                has_failed,
+                Reverse(sum.map(|(shared, own)| score::add(shared, own))),
+            )
+        });
+        let mut census = Census {
+            by_node: vec![0; self.catalog.nodes.len()],
+            total: 0,
+        };
+        let nodes = u32::try_from(self.room.open(&shared.total).count()).unwrap_or(u32::MAX);
+        let mut waiting = Vec::new();
+        for mut candidate in candidates {
+            if !self.observed.unit(candidate.lead).managed {
+                census.count(self.decide(candidate.lead, Tally::default()));
+            } else if let Some(node) = self.staying(&candidate, &shared, copies, &census, nodes) {
+                let score = score::add(shared.total.on(node), candidate.own.total.on(node));
+                let terms = shared.terms.iter().filter(|_| self.explains).cloned();
+                candidate.own.terms.splice(..0, terms);
+                self.keep(candidate.lead, node, score, candidate.own);
+                census.count(Some(node));
+            } else {
+                waiting.push(candidate);
+                continue;
+            }
+            self.complete(candidate.scope, candidate.lead);
+        }
+        for candidate in waiting {
+            let mut tally = shared.clone();
+            tally.extend(&candidate.own);
+            let nodes = self.catalog.node_ids();
+            let full = nodes.filter(|node| census.by_node[node.index()] >= copies.node_max);
+            tally.add(Cause::NodeLimit, Scores::of(full.map(|it| (it, -INF)), 0));
+            if census.total >= copies.max {
+                tally.forbid(Cause::Limit);
+            }
+            census.count(self.decide(candidate.lead, tally));
+            self.complete(candidate.scope, candidate.lead);
+        }
+    }
+
+    /// The terms that all instances have.
+    fn shared_terms(&self, root: ScopeId, copies: &Copies) -> Tally {
+        let mut shared = self.tallies[root.index()].clone();
+        if copies.promotable && !copies.unique {
+            shared.add(Cause::PromotionScore, self.promotion_scores(root, None));
+        }
+        self.consider(&mut shared, root, self.links.dependents(root), Reach::Rank);
+        shared
+    }
+
+    fn candidates(&self, root: ScopeId, copies: &Copies) -> Vec<Candidate> {
+        let instances = self.catalog.scope(root).children.iter();
+        let candidates = instances.filter_map(|scope| {
+            let lead = self.lead(*scope)?;
+            let item = self.catalog.unit(lead).scope;
+            let mut own = self.tallies[item.index()].clone();
+            if copies.promotable && copies.unique {
+                let scores = self.promotion_scores(root, Some(*scope));
+                own.add(Cause::PromotionScore, scores);
+            }
+            self.consider(&mut own, item, self.links.dependents(item), Reach::Exclude);
+            let scope = *scope;
+            Some(Candidate { scope, lead, own })
+        });
+        candidates.collect()
+    }
+
+    /// The node of an active instance, if it stays there. `nodes` is the number of nodes that are open to the clone.
+    fn staying(
+        &self,
+        candidate: &Candidate,
+        shared: &Tally,
+        copies: &Copies,
+        census: &Census,
+        nodes: u32,
+    ) -> Option<NodeId> {
+        let unit = self.catalog.unit(candidate.lead);
+        let state = self.observed.unit(candidate.lead);
+        let node = state.node().filter(|node| self.room.is_usable(*node))?;
+        let score_on = |node| score::add(shared.total.on(node), candidate.own.total.on(node));
+        // Instances beyond a node's even share compete with the inactive ones, with only their stickiness as an advantage.
+        let share = (copies.max / nodes.max(1)).max(1).min(copies.node_max);
+        let mut fitted = Tally::default();
+        fitted.total.clone_from(&shared.total);
+        self.fit(&mut fitted, candidate.lead);
+        let is_full = fitted.total.on(node) <= -INF;
+        if score_on(node) < 0
+            || is_full
+            || state.failed
+            || self.veto(candidate.lead).is_some()
+            || unit.is_orphan
+            || census.total >= copies.max
+            || census.by_node[node.index()] >= share
+        {
+            return None;
+        }
+        if copies.max >= nodes.saturating_mul(copies.node_max) {
+            return Some(node);
+        }
+        let better = self.room.open(&fitted.total).map(|it| it.0);
+        let better = better.filter(|other| score_on(*other) > score_on(node));
+        let places = better.map(|it| copies.node_max.saturating_sub(census.by_node[it.index()]));
+        (places.fold(census.total, u32::saturating_add) < copies.max).then_some(node)
+    }
+
+    /// Places the other units of an instance.
+    fn complete(&mut self, instance: ScopeId, lead: UnitId) {
+        let (catalog, links) = (self.catalog, self.links);
+        for unit in catalog.scope(instance).units.iter().filter(|it| **it != lead) {
+            let entry = catalog.unit(*unit);
+            for link in links.primaries(entry.scope).filter(|it| it.origin.is_none()) {
+                self.follow(link);
+            }
+            let site = self.chosen[lead.index()].node;
+            let is_loose = entry.part.is_none() && links.primaries(entry.scope).next().is_none();
+            if is_loose || site.is_none() {
+                let cause = Cause::Primary {
+                    colocation: None,
+                    scope: catalog.unit(lead).scope,
+                };
+                self.tallies[entry.scope.index()].add(cause, Scores::only(site));
+            }
+            self.place_unit(*unit);
+        }
+    }
+}

@@ -1,0 +1,246 @@
+//! Colocations between the things that are placed, and the agenda that follows from them.
+//!
+//! An *item* is what has a score sheet: a unit, or a clone or bundle as a whole. A group is not an item: its members are linked to
+//! each other, and a constraint on the group is attached to the member that stands for it.
+
+use std::cmp::Reverse;
+
+use quorate_model::text::Text;
+
+use crate::resolve::{Catalog, OrderKind, Part, Role, ScopeId, ScopeKind, UnitId};
+use crate::score::{self, INF, Score};
+
+/// How much a bundle's connection prefers the host of its container. It cannot be mandatory: the host may be a remote node.
+const NEAR_CONTAINER: Score = 10_000;
+
+/// A colocation between two items.
+#[derive(Debug, Clone)]
+pub(super) struct Link {
+    /// The entry of `Catalog::colocations`, unless the link is implied.
+    pub origin: Option<usize>,
+    pub dependent: ScopeId,
+    pub primary: ScopeId,
+    pub dependent_role: Option<Role>,
+    pub primary_role: Option<Role>,
+    pub score: Score,
+    pub attribute: Option<Text>,
+    pub influence: bool,
+}
+
+impl Link {
+    pub fn is_mandatory(&self) -> bool {
+        self.score.abs() >= INF
+    }
+}
+
+/// One step of placement.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Task {
+    /// Tell the dependent of this link where its primary went.
+    Follow(usize),
+    /// Choose the nodes of an item.
+    Decide(ScopeId),
+}
+
+/// All links, and those of each item in the order in which they count.
+#[derive(Debug, Default)]
+pub(super) struct Links {
+    pub all: Vec<Link>,
+    primaries: Vec<Vec<usize>>,
+    dependents: Vec<Vec<usize>>,
+    is_needed: Vec<bool>,
+}
+
+impl Links {
+    pub fn new(catalog: &Catalog) -> Self {
+        let mut all = Vec::new();
+        implied(catalog, &mut all);
+        for (index, written) in catalog.colocations.iter().enumerate() {
+            // A group is there once its last member is; for anything less than "must", the first is enough.
+            let primaries = items(catalog, written.primary, written.binds());
+            for dependent in items(catalog, written.dependent, false) {
+                let others = primaries.iter().filter(|it| **it != dependent);
+                all.extend(others.map(|primary| Link {
+                    origin: Some(index),
+                    dependent,
+                    primary: *primary,
+                    dependent_role: written.dependent_role,
+                    primary_role: written.primary_role,
+                    score: written.score,
+                    attribute: written.attribute.clone(),
+                    influence: written.influence,
+                }));
+            }
+        }
+        let mut primaries = vec![Vec::new(); catalog.scopes.len()];
+        let mut dependents = primaries.clone();
+        for (index, link) in all.iter().enumerate() {
+            primaries[link.dependent.index()].push(index);
+            dependents[link.primary.index()].push(index);
+        }
+        let written = |link: &Link| link.origin.map(|it| &catalog.colocations[it]);
+        for list in &mut primaries {
+            list.sort_by_key(|it| {
+                let link = &all[*it];
+                precedence(catalog, written(link).map_or(link.primary, |it| it.primary))
+            });
+        }
+        for list in &mut dependents {
+            list.sort_by_key(|it| {
+                let link = &all[*it];
+                let dependent = written(link).map_or(link.dependent, |it| it.dependent);
+                (link.origin.is_some(), precedence(catalog, dependent))
+            });
+        }
+        let mut is_needed = vec![false; catalog.scopes.len()];
+        let orders = catalog.orders.iter().filter(|it| it.kind == OrderKind::Mandatory);
+        let firsts = orders.flat_map(|it| it.first.iter().copied());
+        let primaries_written = catalog.colocations.iter().filter(|it| it.binds());
+        for scope in firsts.chain(primaries_written.map(|it| it.primary)) {
+            for unit in &catalog.scope(catalog.root_of(scope)).units {
+                is_needed[catalog.unit(*unit).scope.index()] = true;
+            }
+        }
+        Links {
+            is_needed,
+            all,
+            primaries,
+            dependents,
+        }
+    }
+
+    /// Whether another resource is ordered after a unit or must run beside it.
+    pub fn is_needed(&self, item: ScopeId) -> bool {
+        self.is_needed[item.index()]
+    }
+
+    /// The links in which an item is the dependent.
+    pub fn primaries(&self, item: ScopeId) -> impl DoubleEndedIterator<Item = &Link> + Clone {
+        self.primaries[item.index()].iter().map(|it| &self.all[*it])
+    }
+
+    /// The links in which an item is the primary.
+    pub fn dependents(&self, item: ScopeId) -> impl DoubleEndedIterator<Item = &Link> + Clone {
+        let links = self.dependents[item.index()].iter();
+        links.map(|it| &self.all[*it])
+    }
+
+    /// The tasks for resources that are taken in this order, each after what it is colocated with. In a circle of colocations,
+    /// the link that closes it has no effect on its dependent.
+    pub fn agenda(&self, catalog: &Catalog, roots: &[ScopeId]) -> Vec<Task> {
+        enum Todo {
+            Root(ScopeId),
+            Item(ScopeId),
+            Emit(Task),
+        }
+        let mut open: Vec<_> = roots.iter().rev().map(|it| Todo::Root(*it)).collect();
+        let mut seen_roots = vec![false; catalog.scopes.len()];
+        let mut seen_items = seen_roots.clone();
+        let mut agenda = Vec::new();
+        let follow = |open: &mut Vec<Todo>, index: usize| {
+            let primary = self.all[index].primary;
+            open.push(Todo::Emit(Task::Follow(index)));
+            open.push(Todo::Item(primary));
+            open.push(Todo::Root(catalog.root_of(primary)));
+        };
+        while let Some(todo) = open.pop() {
+            match todo {
+                Todo::Root(root) if !std::mem::replace(&mut seen_roots[root.index()], true) => {
+                    let scope = catalog.scope(root);
+                    match scope.kind {
+                        ScopeKind::Group { .. } => {
+                            open.extend(scope.children.iter().rev().map(|it| Todo::Item(*it)));
+                        }
+                        _ => open.push(Todo::Item(root)),
+                    }
+                }
+                Todo::Item(item) => {
+                    // The parts of a replica are placed with their bundle.
+                    let root = catalog.root_of(item);
+                    let item = catalog.scope(root).copies().map_or(item, |_| root);
+                    if std::mem::replace(&mut seen_items[item.index()], true) {
+                        continue;
+                    }
+                    open.push(Todo::Emit(Task::Decide(item)));
+                    let links = self.primaries[item.index()].iter().rev().copied();
+                    let (mandatory, optional): (Vec<_>, Vec<_>) =
+                        links.partition(|it| self.all[*it].is_mandatory());
+                    for index in optional.into_iter().chain(mandatory) {
+                        follow(&mut open, index);
+                    }
+                }
+                Todo::Emit(task) => agenda.push(task),
+                Todo::Root(_) => {}
+            }
+        }
+        agenda
+    }
+}
+
+pub(super) fn priority(catalog: &Catalog, scope: ScopeId) -> Score {
+    let written = catalog.scope(scope).meta.get("priority");
+    written.map_or(0, |it| score::parse(it))
+}
+
+/// Where not all colocations can be honored, those with important and large resources come first.
+fn precedence(catalog: &Catalog, id: ScopeId) -> (Reverse<(Score, u8)>, &str) {
+    let scope = catalog.scope(id);
+    let size = match &scope.kind {
+        ScopeKind::Bundle { .. } => 4,
+        ScopeKind::Clone(copies) => 2 + u8::from(copies.promotable),
+        ScopeKind::Group { .. } => 1,
+        ScopeKind::Unit(_) | ScopeKind::Replica => 0,
+    };
+    (Reverse((priority(catalog, id), size)), &scope.name)
+}
+
+/// The items that stand for a resource in a colocation.
+fn items(catalog: &Catalog, id: ScopeId, complete: bool) -> Vec<ScopeId> {
+    let scope = catalog.scope(id);
+    let members = scope.children.iter().copied();
+    match scope.kind {
+        ScopeKind::Group { colocated: false, .. } => members.collect(),
+        ScopeKind::Group { .. } if complete => members.rev().take(1).collect(),
+        ScopeKind::Group { .. } => members.take(1).collect(),
+        _ => vec![id],
+    }
+}
+
+/// The links within groups and replicas, and to containers.
+fn implied(catalog: &Catalog, into: &mut Vec<Link>) {
+    let mut link = |dependent: UnitId, primary: UnitId, score, influence| {
+        into.push(Link {
+            origin: None,
+            dependent: catalog.unit(dependent).scope,
+            primary: catalog.unit(primary).scope,
+            dependent_role: None,
+            primary_role: None,
+            score,
+            attribute: None,
+            influence,
+        });
+    };
+    for (index, scope) in catalog.scopes.iter().enumerate() {
+        if let ScopeKind::Group { colocated: true, .. } = scope.kind {
+            for pair in scope.units.windows(2) {
+                link(pair[1], pair[0], INF, catalog.unit(pair[1]).spec.critical);
+            }
+        } else if let ScopeKind::Replica = scope.kind {
+            let part = |part| catalog.part_of(ScopeId::at(index), part);
+            if let (Some(address), Some(container)) = (part(Part::Address), part(Part::Container)) {
+                link(address, container, INF, true);
+            }
+        }
+    }
+    for (id, unit) in catalog.unit_ids().zip(&catalog.units) {
+        match (unit.container, unit.connects) {
+            (Some(container), Some(_)) if unit.part.is_some() => {
+                link(id, container, NEAR_CONTAINER, true);
+            }
+            // What is contained in a guest's machine runs on the guest node, not beside it.
+            (Some(container), None) if catalog.unit(container).hosts.is_some() => {}
+            (Some(container), _) => link(id, container, INF, true),
+            (None, _) => {}
+        }
+    }
+}

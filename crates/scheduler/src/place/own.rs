@@ -1,0 +1,258 @@
+//! The terms that an item has before anything is placed: locations, health, tickets, failures and stickiness.
+
+use super::tally::Tally;
+use super::{Cause, Scores};
+use crate::observe::{BanCause, Observed};
+use crate::resolve::{
+    Catalog, Discovery, Location, LossPolicy, NodeId, NodeKind, Part, Role, ScopeId, ScopeKind,
+    Selection, UnitId, Weight,
+};
+use crate::score::{self, INF, Score};
+
+/// What a node's attribute is for a resource. One in a container can be configured to see the attributes of the host.
+pub(super) fn attribute<'o>(
+    observed: &'o Observed,
+    node: NodeId,
+    name: &str,
+    of_host: bool,
+) -> Option<&'o str> {
+    let host = observed.node(node).host;
+    let node = host.filter(|_| of_host && !name.starts_with('#')).unwrap_or(node);
+    observed.node(node).attributes.get(name).map(|it| &**it)
+}
+
+/// The score that a location gives a node, if it applies to it.
+pub(super) fn score_at(
+    catalog: &Catalog,
+    observed: &Observed,
+    location: &Location,
+    node: NodeId,
+) -> Option<Score> {
+    let applies = match &location.nodes {
+        Selection::Node(only) => *only == node,
+        Selection::Matching(condition) => condition.holds(&observed.node(node).attributes),
+    };
+    applies.then(|| match &location.weight {
+        Weight::Fixed(score) => *score,
+        Weight::Attribute(name) => {
+            let target = catalog.scope(location.scope).meta.get("container-attribute-target");
+            let value = attribute(observed, node, name, target.is_some_and(|it| it == "host"));
+            value.map_or(-INF, |it| catalog.cluster.colors.score(it))
+        }
+    })
+}
+
+/// The first terms of all items, and where units may be probed.
+pub(super) struct Own<'a> {
+    catalog: &'a Catalog,
+    observed: &'a Observed,
+    /// By scope.
+    pub tallies: Vec<Tally>,
+    /// By unit.
+    pub discovery: Vec<Scores>,
+}
+
+impl<'a> Own<'a> {
+    pub fn new(catalog: &'a Catalog, observed: &'a Observed) -> Self {
+        let mut own = Own {
+            catalog,
+            observed,
+            tallies: vec![Tally::default(); catalog.scopes.len()],
+            discovery: vec![Scores::default(); catalog.units.len()],
+        };
+        own.locations();
+        own.node_kinds();
+        own.tickets();
+        for unit in catalog.unit_ids() {
+            own.history(unit);
+        }
+        own
+    }
+
+    fn add(&mut self, item: ScopeId, cause: Cause, scores: Scores) {
+        self.tallies[item.index()].add(cause, scores);
+    }
+
+    /// The items in a resource that a constraint can name.
+    fn items(&self, id: ScopeId) -> Vec<ScopeId> {
+        let scope = self.catalog.scope(id);
+        match scope.kind {
+            ScopeKind::Group { .. } => scope.children.clone(),
+            _ => vec![id],
+        }
+    }
+
+    fn locations(&mut self) {
+        let catalog = self.catalog;
+        let mut enabled = vec![Vec::new(); catalog.scopes.len()];
+        let mut exclusive: Vec<Option<Vec<NodeId>>> = vec![None; catalog.scopes.len()];
+        for (index, location) in catalog.locations.iter().enumerate() {
+            if location.role == Some(Role::Promoted) {
+                continue;
+            }
+            let at = |node| Some((node, score_at(catalog, self.observed, location, node)?));
+            let matched: Vec<_> = match location.nodes {
+                Selection::Node(node) => at(node).into_iter().collect(),
+                Selection::Matching(_) => catalog.node_ids().filter_map(at).collect(),
+            };
+            let nodes = matched.iter().map(|it| it.0);
+            let scope = catalog.scope(location.scope);
+            let is_chain = matches!(scope.kind, ScopeKind::Group { colocated: true, .. });
+            let mut scores = Scores::of(matched.iter().copied(), 0);
+            for item in self.items(location.scope) {
+                self.add(item, Cause::Location(index), scores.clone());
+                // The members of a group add up their preferences, so only the first gets the group's. A ban holds for all.
+                if is_chain {
+                    scores = scores.map(|score| if score <= -INF { score } else { 0 });
+                }
+                if !catalog.cluster.symmetric {
+                    enabled[item.index()].extend(nodes.clone());
+                }
+                if location.discovery == Discovery::Exclusive {
+                    let only = exclusive[item.index()].get_or_insert_default();
+                    only.extend(nodes.clone());
+                }
+            }
+            if location.discovery == Discovery::Never {
+                self.forbid_probes(location.scope, &Scores::of(nodes.map(|it| (it, -INF)), 0));
+            }
+        }
+        let health = self.health();
+        for item in catalog.roots.iter().flat_map(|it| self.items(*it)).collect::<Vec<_>>() {
+            let root = catalog.scope(catalog.root_of(item));
+            let is_exempt = root.meta.get("allow-unhealthy-nodes");
+            let health = match score::is_true(is_exempt.map(|it| &**it)) {
+                true => health.map(|score| score.max(0)),
+                false => health.clone(),
+            };
+            if !catalog.cluster.symmetric {
+                let rated = health.listed().iter().map(|it| it.0);
+                let nodes = enabled[item.index()].iter().copied().chain(rated);
+                self.add(item, Cause::NotEnabled, Scores::only(nodes));
+            }
+            let is_later_member = matches!(root.kind, ScopeKind::Group { colocated: true, .. })
+                && root.children.first() != Some(&item);
+            if !is_later_member {
+                self.add(item, Cause::Health, health);
+            }
+            if let Some(nodes) = exclusive[item.index()].take() {
+                let only = Scores::only(nodes);
+                self.forbid_probes(item, &only);
+                self.add(item, Cause::Exclusive, only);
+            }
+        }
+    }
+
+    /// The primitive of a bundle is probed inside its container, wherever that may run.
+    fn forbid_probes(&mut self, scope: ScopeId, bans: &Scores) {
+        let mut sum = (Scores::default(), bans.clone());
+        for unit in &self.catalog.scope(scope).units {
+            if self.catalog.unit(*unit).part != Some(Part::Primitive) {
+                let discovery = &mut self.discovery[unit.index()];
+                if *discovery != sum.0 {
+                    sum = (discovery.clone(), discovery.zip(bans, score::add));
+                }
+                *discovery = sum.1.clone();
+            }
+        }
+    }
+
+    fn health(&self) -> Scores {
+        let Some(health) = self.catalog.cluster.health else {
+            return Scores::default();
+        };
+        let scores = self.catalog.node_ids().map(|node| {
+            let attributes = self.observed.node(node).attributes.iter();
+            let signs = attributes.filter(|(name, _)| name.starts_with("#health"));
+            let scores = signs.map(|(_, value)| health.score(value));
+            (node, scores.fold(health.base, score::add))
+        });
+        Scores::of(scores, 0)
+    }
+
+    /// Fence devices and connections need a member of the cluster, guests do not nest, and a bundle's node is for its primitive.
+    fn node_kinds(&mut self) {
+        let catalog = self.catalog;
+        let without = |kinds: &[NodeKind]| {
+            let nodes = (catalog.node_ids()).filter(|it| kinds.contains(&catalog.node(*it).kind));
+            Scores::of(nodes.map(|node| (node, -INF)), 0)
+        };
+        let anywhere = without(&[NodeKind::Bundle]);
+        let outside_guests = without(&[NodeKind::Bundle, NodeKind::Guest]);
+        let on_members = without(&[NodeKind::Bundle, NodeKind::Guest, NodeKind::Remote]);
+        for unit in &catalog.units {
+            let root = catalog.scope(unit.root);
+            let around = match unit.part {
+                Some(Part::Primitive) => (catalog.scope(unit.scope).parent)
+                    .and_then(|replica| catalog.part_of(replica, Part::Container)),
+                _ => unit.container.filter(|_| unit.connects.is_none()),
+            };
+            let scores = match around.and_then(|it| catalog.unit(it).hosts) {
+                Some(node) => Scores::only([node]),
+                None if unit.spec.agent.is_fence_device() || unit.spec.agent.is_connection() => {
+                    on_members.clone()
+                }
+                None if unit.hosts.is_some() => outside_guests.clone(),
+                None => anywhere.clone(),
+            };
+            if root.units.first().is_some_and(|it| catalog.unit(*it).scope == unit.scope)
+                && root.copies().is_some()
+            {
+                self.add(unit.root, Cause::NodeKind, scores.clone());
+            }
+            self.add(unit.scope, Cause::NodeKind, scores);
+        }
+    }
+
+    fn tickets(&mut self) {
+        for (index, dependency) in self.catalog.tickets.iter().enumerate() {
+            let ticket = self.observed.tickets.get(&dependency.ticket);
+            if ticket.is_some_and(|it| it.is_usable()) {
+                continue;
+            }
+            for unit in &self.catalog.scope(dependency.scope).units {
+                let is_active = !self.observed.unit(*unit).active.is_empty();
+                let needs_it = dependency.role != Some(Role::Promoted);
+                let is_banned = match dependency.loss {
+                    LossPolicy::Stop => true,
+                    LossPolicy::Demote => needs_it,
+                    LossPolicy::Fence | LossPolicy::Freeze => needs_it && !is_active,
+                };
+                if is_banned {
+                    let item = self.catalog.unit(*unit).scope;
+                    self.tallies[item.index()].forbid(Cause::Ticket(index));
+                }
+            }
+        }
+    }
+
+    fn history(&mut self, id: UnitId) {
+        let (unit, state) = (self.catalog.unit(id), self.observed.unit(id));
+        let is_anonymous = matches!(&self.catalog.scope(unit.root).kind, ScopeKind::Clone(it) if !it.unique);
+        for ban in &state.bans {
+            let scores = match ban.everywhere {
+                true => Scores::all(-INF),
+                false => Scores::one(ban.node, -INF),
+            };
+            // Anonymous instances are interchangeable, so a node that is bad for one is bad for the clone.
+            let is_shared = is_anonymous && !ban.everywhere && ban.cause != BanCause::StopFailed;
+            if is_shared && self.tallies[unit.root.index()].total.on(ban.node) > -INF {
+                self.add(unit.root, Cause::Failure(id), scores);
+            } else if !is_shared {
+                self.add(unit.scope, Cause::Failure(id), scores);
+            }
+        }
+        if let [(node, _)] = state.active[..]
+            && state.managed
+        {
+            let scores = Scores::one(node, unit.spec.stickiness);
+            self.add(unit.scope, Cause::Stickiness(id), scores);
+        }
+        if let Some((node, _)) = state.lock {
+            self.add(unit.scope, Cause::Lock, Scores::only([node]));
+        }
+        if unit.is_orphan {
+            self.tallies[unit.scope.index()].forbid(Cause::Orphan);
+        }
+    }
+}

@@ -1,0 +1,224 @@
+//! Chooses the instances to promote.
+
+use std::cmp::Reverse;
+
+use super::colocation::Reach;
+use super::own::{attribute, score_at};
+use super::tally::Tally;
+use super::{Cause, Placer, Scores};
+use crate::resolve::{Copies, NoQuorum, NodeId, Part, Role, ScopeId, UnitId};
+use crate::score::{self, INF, Score};
+
+/// An instance that has a node.
+struct Contender {
+    /// Its units that have a role.
+    units: Vec<UnitId>,
+    node: NodeId,
+    /// Where it counts for colocations.
+    site: NodeId,
+    /// The terms on `node`. It can be promoted only if they add up to 0 or more.
+    merit: Tally,
+}
+
+impl Placer<'_> {
+    fn promotable_units(&self, instance: ScopeId) -> impl Iterator<Item = UnitId> + Clone + '_ {
+        let units = self.catalog.scope(instance).units.iter().copied();
+        units.filter(|unit| self.catalog.is_promotable(*unit))
+    }
+
+    /// The promotion score that the agent of a unit has set on a node.
+    fn agent_score(&self, id: UnitId, node: NodeId) -> Option<Score> {
+        let (catalog, unit) = (self.catalog, self.catalog.unit(id));
+        let container = catalog.node(node).container;
+        let host = container.filter(|_| unit.spec.uses_host_attributes);
+        let host = host.and_then(|it| self.chosen[it.index()].node);
+        let is_unique = catalog.copies_of(id).is_some_and(|it| it.unique);
+        let recorded = self.observed.record(id, node).map(|it| &it.name);
+        let names = [recorded, Some(&unit.name), (!is_unique).then_some(&unit.spec.id)];
+        let value = names.into_iter().flatten().find_map(|name| {
+            attribute(self.observed, host.unwrap_or(node), &format!("master-{name}"), false)
+        });
+        value.map(|it| catalog.cluster.colors.score(it))
+    }
+
+    /// The sum for the members of an instance. A score counts once the node has been probed, or if nothing is known yet.
+    fn instance_score(&self, instance: ScopeId, node: NodeId) -> Option<Score> {
+        let scores = self.promotable_units(instance).filter_map(|unit| {
+            let state = self.observed.unit(unit);
+            let counts = state.role_on(node) != Role::Stopped
+                || self.observed.is_known(unit, node)
+                || state.active.is_empty();
+            self.agent_score(unit, node).filter(|_| counts)
+        });
+        scores.reduce(score::add)
+    }
+
+    /// Promotion scores as a preference for nodes, so that the node that is to be promoted gets an instance. Without `instance`,
+    /// each node has the score of the instance that is active there.
+    pub(super) fn promotion_scores(&self, root: ScopeId, instance: Option<ScopeId>) -> Scores {
+        let instances = &self.catalog.scope(root).children;
+        let mut on_node = vec![None; self.catalog.nodes.len()];
+        let mut spare = None;
+        for scope in instances.iter().rev().filter(|_| instance.is_none()) {
+            match self.lead(*scope).and_then(|it| self.observed.unit(it).node()) {
+                Some(node) => on_node[node.index()] = Some(*scope),
+                None => spare = Some(*scope),
+            }
+        }
+        let is_bundle = self.catalog.scope(root).units.first();
+        if is_bundle.is_some_and(|it| self.catalog.unit(*it).part.is_some()) {
+            return Scores::default();
+        }
+        let other = instance.or(spare).or(instances.first().copied());
+        let scores = self.catalog.node_ids().filter_map(|node| {
+            let score = self.instance_score(on_node[node.index()].or(other)?, node)?;
+            Some((node, score.max(0)))
+        });
+        Scores::of(scores, 0)
+    }
+
+    pub(super) fn promote(&mut self, root: ScopeId, copies: &Copies) {
+        let mut contenders = self.contenders(root);
+        let ranking = self.ranking(root, &contenders);
+        let is_unmanaged = |it: &Contender| !self.observed.unit(it.units[0]).managed;
+        let role_now = |it: &Contender| self.observed.unit(it.units[0]).role_on(it.node);
+        contenders.sort_by_cached_key(|it| {
+            let state = self.observed.unit(it.units[0]);
+            let is_healthy = it.units.iter().all(|unit| !self.observed.unit(*unit).failed);
+            let mut rank = ranking.total.on(it.site);
+            if copies.node_max > 1 {
+                rank = score::add(rank, it.merit.total.on(it.node));
+            }
+            // A promoted instance is not demoted for a gain that is no more than its stickiness.
+            if self.own_rules && is_healthy && role_now(it) == Role::Promoted {
+                let stickiness = self.catalog.unit(it.units[0]).spec.stickiness;
+                rank = score::add(rank, stickiness.max(0));
+            }
+            let keeps_role = is_unmanaged(it) && role_now(it) == Role::Promoted;
+            let placed = self.chosen[it.units[0].index()].score;
+            let is_staying = state.node() == Some(it.node);
+            Reverse((keeps_role, rank, state.role, is_staying, is_healthy, placed))
+        });
+        let mut by_node = vec![0; self.catalog.nodes.len()];
+        let mut total = 0;
+        for mut it in contenders {
+            let state = self.observed.unit(it.units[0]);
+            let on_node = &mut by_node[it.node.index()];
+            let is_eligible = it.merit.total.on(it.node) >= 0;
+            for term in &ranking.terms {
+                let score = term.scores.on(it.site);
+                it.merit.add(term.cause, Scores::one(it.node, score).map(|s| if term.cause == Cause::PromotionScore { 0 } else { s }));
+            }
+            if is_eligible && *on_node >= copies.promoted_node_max {
+                it.merit.forbid(Cause::NodeLimit);
+            } else if is_eligible && total >= copies.promoted_max {
+                it.merit.forbid(Cause::Limit);
+            }
+            let is_promoted = match state.managed {
+                true => is_eligible && it.merit.total.on(it.node) >= 0,
+                false => state.role == Role::Promoted,
+            };
+            *on_node += u32::from(is_promoted);
+            total += u32::from(is_promoted);
+            let cause = it.merit.closed_by(|sum| sum.on(it.node) >= 0);
+            for unit in &it.units {
+                let chosen = &mut self.chosen[unit.index()];
+                if is_promoted && chosen.node.is_some() {
+                    chosen.role = Role::Promoted;
+                } else if state.role == Role::Promoted {
+                    chosen.cause = chosen.cause.or(cause);
+                }
+                if let Some(sheets) = self.sheets.get_mut(unit.index()) {
+                    sheets.promotion = Some(it.merit.clone().into_sheet());
+                }
+            }
+        }
+    }
+
+    fn contenders(&self, root: ScopeId) -> Vec<Contender> {
+        let catalog = self.catalog;
+        let locations = self.promoted_locations.get(&root);
+        let links = self.links.primaries(root);
+        let links: Vec<_> = links
+            .filter(|link| self.is_about_role(link) && self.is_decided[link.primary.index()])
+            .map(|link| (link, self.beside(link)))
+            .collect();
+        let tickets = catalog.tickets.iter().enumerate();
+        let mut tickets = tickets.filter(|it| it.1.scope == root && it.1.role == Some(Role::Promoted));
+        let missing = tickets.find(|(_, it)| {
+            !(self.observed.tickets.get(&it.ticket)).is_some_and(|it| it.is_usable())
+        });
+        let contender = |instance: &ScopeId| {
+            let units: Vec<_> = self.promotable_units(*instance).collect();
+            let first = *units.first()?;
+            let (node, site) = (self.chosen[first.index()].node?, self.site(first)?);
+            let mut merit = Tally::default();
+            // An instance without a promotion score is promoted only if a constraint asks for it.
+            let own = self.instance_score(*instance, node).unwrap_or(-1);
+            merit.add(Cause::PromotionScore, Scores::one(node, own));
+            for index in locations.into_iter().flatten() {
+                let score = score_at(catalog, self.observed, &catalog.locations[*index], node);
+                merit.add(Cause::Location(*index), Scores::one(node, score.unwrap_or(0)));
+            }
+            for (link, beside) in &links {
+                let score = match (link.dependent_role, beside.on(site) >= 0) {
+                    (Some(Role::Promoted), true) => link.score,
+                    (Some(Role::Promoted), false) if link.score >= INF => -INF,
+                    (_, true) => -link.score,
+                    (_, false) => 0,
+                };
+                let cause = Cause::Primary {
+                    colocation: link.origin,
+                    scope: link.primary,
+                };
+                merit.add(cause, Scores::one(node, score));
+            }
+            let obstacle = missing.map(|it| Cause::Ticket(it.0));
+            if let Some(cause) = obstacle.or_else(|| units.iter().find_map(|it| self.obstacle(*it))) {
+                merit.forbid(cause);
+            }
+            Some(Contender {
+                units,
+                node,
+                site,
+                merit,
+            })
+        };
+        let instances = catalog.scope(root).children.iter();
+        instances.filter_map(contender).collect()
+    }
+
+    /// What keeps a unit from being promoted, whatever its scores.
+    fn obstacle(&self, unit: UnitId) -> Option<Cause> {
+        let state = self.observed.unit(unit);
+        let policy = self.catalog.cluster.no_quorum;
+        if self.catalog.unit(unit).spec.target_role == Some(Role::Unpromoted) {
+            Some(Cause::TargetRole)
+        } else if state.must_not_promote {
+            Some(Cause::Failure(unit))
+        } else if !self.observed.has_quorum && policy == NoQuorum::Demote {
+            Some(Cause::Quorum)
+        } else {
+            None
+        }
+    }
+
+    /// The order of the nodes for promotion: the clone's preferences, the merit of its instances, and the preferences of what
+    /// depends on the promoted role.
+    fn ranking(&self, root: ScopeId, contenders: &[Contender]) -> Tally {
+        let is_bundle = |it: &Contender| self.catalog.unit(it.units[0]).part == Some(Part::Primitive);
+        let mut ranking = match contenders.first().is_some_and(is_bundle) {
+            true => Tally::default(),
+            false => self.tallies[root.index()].clone(),
+        };
+        let merits = contenders.iter().map(|it| {
+            let merit = it.merit.total.on(it.node);
+            (it.site, if merit < 0 { -INF } else { merit })
+        });
+        ranking.add(Cause::PromotionScore, Scores::of(merits, 0));
+        let links = self.links.dependents(root);
+        let links = links.filter(|link| link.primary_role == Some(Role::Promoted));
+        self.consider(&mut ranking, root, links, Reach::Rank);
+        ranking
+    }
+}

@@ -1,0 +1,189 @@
+//! The nodes during placement: which are usable, what they hold, and which one wins.
+
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
+
+use super::{Scores, Tie};
+use crate::observe::Observed;
+use crate::resolve::{Catalog, NodeId, NodeKind, Strategy};
+use crate::score::{INF, Score};
+
+/// What the nodes can still take.
+pub(super) struct Room {
+    strategy: Strategy,
+    usable: Vec<bool>,
+    load: Vec<u32>,
+    free: Vec<Vec<i64>>,
+    /// The position of each node when they are sorted by name.
+    rank: Vec<u32>,
+    /// The usable nodes by load, then by name.
+    queue: BTreeSet<(u32, u32, NodeId)>,
+}
+
+impl Room {
+    pub fn new(catalog: &Catalog, observed: &Observed) -> Self {
+        let mut by_name: Vec<_> = catalog.node_ids().collect();
+        by_name.sort_by(|a, b| natural(&catalog.node(*a).name, &catalog.node(*b).name));
+        let mut rank = vec![0; by_name.len()];
+        for (position, node) in (0..).zip(&by_name) {
+            rank[node.index()] = position;
+        }
+        let capacity = |node: &crate::resolve::Node| node.capacity.clone();
+        let mut room = Room {
+            strategy: catalog.cluster.strategy,
+            usable: vec![false; by_name.len()],
+            load: vec![0; by_name.len()],
+            free: catalog.nodes.iter().map(capacity).collect(),
+            rank,
+            queue: BTreeSet::new(),
+        };
+        for node in by_name {
+            let runs_resources = catalog.node(node).kind != NodeKind::Ping;
+            room.set_usable(node, runs_resources && observed.node(node).accepts_resources());
+        }
+        room
+    }
+
+    fn key(&self, node: NodeId) -> (u32, u32, NodeId) {
+        let load = match self.strategy {
+            Strategy::Minimal => 0,
+            _ => self.load[node.index()],
+        };
+        (load, self.rank[node.index()], node)
+    }
+
+    pub fn rank(&self, node: NodeId) -> u32 {
+        self.rank[node.index()]
+    }
+
+    pub fn is_usable(&self, node: NodeId) -> bool {
+        self.usable[node.index()]
+    }
+
+    pub fn set_usable(&mut self, node: NodeId, usable: bool) {
+        self.usable[node.index()] = usable;
+        if usable {
+            self.queue.insert(self.key(node));
+        } else {
+            self.queue.remove(&self.key(node));
+        }
+    }
+
+    /// `-INFINITY` for the nodes that are not usable.
+    pub fn unusable(&self) -> Scores {
+        let nodes = (0..self.usable.len()).map(NodeId::at);
+        let nodes = nodes.filter(|node| !self.is_usable(*node));
+        Scores::of(nodes.map(|node| (node, -INF)), 0)
+    }
+
+    /// Puts a unit on a node.
+    pub fn take(&mut self, node: NodeId, need: &[i64]) {
+        let was_queued = self.queue.remove(&self.key(node));
+        self.load[node.index()] += 1;
+        if was_queued {
+            self.queue.insert(self.key(node));
+        }
+        for (free, need) in self.free[node.index()].iter_mut().zip(need) {
+            *free = free.saturating_sub(*need);
+        }
+    }
+
+    /// The first capacity of which a node has too little.
+    pub fn lacks(&self, node: NodeId, need: &[i64]) -> Option<usize> {
+        let mut both = need.iter().zip(&self.free[node.index()]);
+        both.position(|(need, free)| *need != 0 && need > free)
+    }
+
+    /// The usable nodes whose score is not negative, with their scores.
+    pub fn open<'s>(&'s self, scores: &'s Scores) -> impl Iterator<Item = (NodeId, Score)> + 's {
+        let listed = scores.listed().iter().copied();
+        let listed = listed.filter(|(node, score)| *score >= 0 && self.is_usable(*node));
+        listed.chain(self.unlisted(scores).map(|node| (node, scores.rest())))
+    }
+
+    /// The open nodes without a score of their own, the least loaded first.
+    fn unlisted<'s>(&'s self, scores: &'s Scores) -> impl Iterator<Item = NodeId> + 's {
+        let queue = (scores.rest() >= 0).then_some(&self.queue);
+        let nodes = queue.into_iter().flatten().map(|key| key.2);
+        nodes.filter(|node| scores.on(*node) == scores.rest())
+    }
+
+    pub fn is_open(&self, scores: &Scores) -> bool {
+        self.open(scores).next().is_some()
+    }
+
+    /// Whether a node is usable and its score is not negative.
+    pub fn admits(&self, scores: &Scores, node: NodeId) -> bool {
+        self.is_usable(node) && scores.on(node) >= 0
+    }
+
+    /// Which node has more of most kinds of capacity; that one is less.
+    pub fn by_capacity(&self, a: NodeId, b: NodeId) -> Ordering {
+        let both = self.free[a.index()].iter().zip(&self.free[b.index()]);
+        both.map(|(a, b)| b.cmp(a) as i32).sum::<i32>().cmp(&0)
+    }
+
+    /// Which of two nodes with the same score is preferred; that one is less.
+    fn settle(&self, a: NodeId, b: NodeId, current: Option<NodeId>) -> (Ordering, Tie) {
+        let capacity = match self.strategy {
+            Strategy::Balanced => self.by_capacity(a, b),
+            _ => Ordering::Equal,
+        };
+        let is_elsewhere = |node| Some(node) != current;
+        let criteria = [
+            (capacity, Tie::Capacity),
+            (self.key(a).0.cmp(&self.key(b).0), Tie::Load),
+            (is_elsewhere(a).cmp(&is_elsewhere(b)), Tie::Current),
+        ];
+        let decisive = criteria.into_iter().find(|it| it.0.is_ne());
+        decisive.unwrap_or((self.rank(a).cmp(&self.rank(b)), Tie::Name))
+    }
+
+    /// The best node, and what decided if another had the same score. With `stays`, the current node wins every tie.
+    pub fn best(
+        &self,
+        scores: &Scores,
+        current: Option<NodeId>,
+        stays: bool,
+    ) -> Option<(NodeId, Option<Tie>)> {
+        // Of the nodes without a score of their own, only the first two in the queue can win or come second.
+        let contenders = match self.strategy {
+            Strategy::Balanced => usize::MAX,
+            _ => 2,
+        };
+        let listed = scores.listed().iter().map(|it| it.0);
+        let mut nodes: Vec<_> = (listed.chain(current))
+            .filter(|node| self.admits(scores, *node))
+            .chain(self.unlisted(scores).take(contenders))
+            .collect();
+        let top = nodes.iter().map(|node| scores.on(*node)).max()?;
+        nodes.retain(|node| scores.on(*node) == top);
+        nodes.sort_unstable_by_key(|node| self.rank(*node));
+        nodes.dedup();
+        if let Some(node) = current.filter(|node| stays && nodes.contains(node)) {
+            return Some((node, (nodes.len() > 1).then_some(Tie::Current)));
+        }
+        let better = |a: NodeId, b: NodeId| match self.settle(a, b, current).0 {
+            Ordering::Greater => b,
+            _ => a,
+        };
+        let winner = nodes.iter().copied().reduce(better)?;
+        let second = nodes.into_iter().filter(|it| *it != winner).reduce(better);
+        Some((winner, second.map(|it| self.settle(winner, it, current).1)))
+    }
+}
+
+/// Compares names without regard to case, and the numbers in them by value: `node2` precedes `node10`.
+fn natural(a: &str, b: &str) -> Ordering {
+    fn pieces(name: &str) -> impl Iterator<Item = (u8, usize, &[u8])> {
+        let runs = (name.as_bytes()).chunk_by(|a, b| a.is_ascii_digit() && b.is_ascii_digit());
+        runs.map(|run| match run[0] {
+            b'0'..=b'9' => {
+                let digits = &run[run.iter().take_while(|it| **it == b'0').count()..];
+                (b'0', digits.len(), digits)
+            }
+            other => (other.to_ascii_lowercase(), 0, &run[..0]),
+        })
+    }
+    pieces(a).cmp(pieces(b)).then_with(|| a.cmp(b))
+}
