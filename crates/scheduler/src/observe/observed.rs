@@ -62,7 +62,8 @@ impl Observed {
 
     /// The nodes for which [`Observed::is_known`] is false, online or not.
     pub fn unknown_on(&self, unit: UnitId) -> impl Iterator<Item = NodeId> + '_ {
-        self.known.absent(self.owners[unit.index()], self.nodes.len())
+        self.known
+            .absent(self.owners[unit.index()], self.nodes.len())
     }
 
     /// Whether a node has any history of a unit, even if it is only a negative probe.

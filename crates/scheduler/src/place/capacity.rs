@@ -41,7 +41,12 @@ impl Placer<'_> {
             _ => root,
         };
         let mut tally = self.tallies[item.index()].clone();
-        self.consider(&mut tally, item, self.links.dependents(item), Reach::Exclude);
+        self.consider(
+            &mut tally,
+            item,
+            self.links.dependents(item),
+            Reach::Exclude,
+        );
         let current = (scope.units.iter()).find_map(|unit| self.observed.unit(*unit).node());
         let here = current.map_or(0, |node| tally.total.on(node));
         Some((here, nodes.iter().map(|it| tally.total.on(*it)).collect()))
@@ -63,8 +68,13 @@ impl Placer<'_> {
         let own = &self.catalog.unit(unit).spec.utilization;
         let need = if fits { &together } else { own };
         for kind in 0..need.len() {
-            let short = open.iter().filter(|it| self.room.lacks(**it, need) == Some(kind));
-            tally.add(Cause::Capacity(kind), Scores::of(short.map(|it| (*it, -INF)), 0));
+            let short = open
+                .iter()
+                .filter(|it| self.room.lacks(**it, need) == Some(kind));
+            tally.add(
+                Cause::Capacity(kind),
+                Scores::of(short.map(|it| (*it, -INF)), 0),
+            );
         }
         let larger = |a, b| match self.room.by_capacity(a, b).is_gt() {
             true => b,
@@ -91,15 +101,25 @@ impl Placer<'_> {
         while let Some(item) = open.pop() {
             let scope = catalog.scope(item);
             // Of a clone, one instance has to fit.
-            let instance = scope.children.first().map_or(scope, |it| catalog.scope(*it));
+            let instance = scope
+                .children
+                .first()
+                .map_or(scope, |it| catalog.scope(*it));
             for unit in instance.units.iter().filter(|_| Some(item) != own_clone) {
                 for (sum, part) in need.iter_mut().zip(&catalog.unit(*unit).spec.utilization) {
                     *sum = sum.saturating_add(*part);
                 }
             }
-            let links = self.links.primaries(item).chain(self.links.dependents(item));
+            let links = self
+                .links
+                .primaries(item)
+                .chain(self.links.dependents(item));
             for link in links.filter(|link| link.score >= INF && link.attribute.is_none()) {
-                let other = if link.primary == item { link.dependent } else { link.primary };
+                let other = if link.primary == item {
+                    link.dependent
+                } else {
+                    link.primary
+                };
                 let is_tied = link.dependent_role.is_none() && !self.is_decided[other.index()];
                 if is_tied && seen.insert(other) {
                     open.push(other);

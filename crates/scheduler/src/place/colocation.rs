@@ -66,7 +66,11 @@ impl Placer<'_> {
             value.map(|it| it.to_ascii_lowercase())
         };
         let mut best = BTreeMap::new();
-        for node in self.catalog.node_ids().filter(|it| self.room.is_usable(*it)) {
+        for node in self
+            .catalog
+            .node_ids()
+            .filter(|it| self.room.is_usable(*it))
+        {
             let entry = best.entry(value(node)).or_insert(-INF);
             *entry = scores.on(node).max(*entry);
         }
@@ -98,17 +102,22 @@ impl Placer<'_> {
         if !self.is_decided[link.primary.index()] || lacks_roles {
             return;
         }
-        let mut scores = self.beside(link).map(|it| match (it >= 0, link.score >= INF) {
-            (true, true) => it,
-            (true, false) => link.score,
-            (false, true) => -INF,
-            (false, false) => 0,
-        });
+        let mut scores = self
+            .beside(link)
+            .map(|it| match (it >= 0, link.score >= INF) {
+                (true, true) => it,
+                (true, false) => link.score,
+                (false, true) => -INF,
+                (false, false) => 0,
+            });
         // A connection cannot run on a remote node, so it is free if its container does.
         let dependent = self.catalog.scope(link.dependent).unit();
         let connects = dependent.is_some_and(|it| self.catalog.unit(it).connects.is_some());
         let host = primary.unit().and_then(|it| self.site(it));
-        if connects && link.origin.is_none() && host.is_some_and(|it| self.catalog.node(it).kind.is_remote()) {
+        if connects
+            && link.origin.is_none()
+            && host.is_some_and(|it| self.catalog.node(it).kind.is_remote())
+        {
             scores = Scores::default();
         }
         let tally = &mut self.tallies[link.dependent.index()];
@@ -163,7 +172,11 @@ impl Placer<'_> {
             }
             let weight: f64 = weight * f64::from(link.score) / f64::from(INF);
             let wanted = self.tallies[link.dependent.index()].total.clone();
-            let by = if link.attribute.is_some() { link } else { outermost };
+            let by = if link.attribute.is_some() {
+                link
+            } else {
+                outermost
+            };
             let wanted = self.spread(by, wanted);
             let term = (tally.total).zip(&wanted, |own, wanted| share(own, wanted, weight, reach));
             if !term.is_zero() && !self.room.is_open(&tally.total.zip(&term, score::add)) {

@@ -163,9 +163,17 @@ impl Placer<'_> {
     /// Places the other units of an instance.
     fn complete(&mut self, instance: ScopeId, lead: UnitId) {
         let (catalog, links) = (self.catalog, self.links);
-        for unit in catalog.scope(instance).units.iter().filter(|it| **it != lead) {
+        for unit in catalog
+            .scope(instance)
+            .units
+            .iter()
+            .filter(|it| **it != lead)
+        {
             let entry = catalog.unit(*unit);
-            for link in links.primaries(entry.scope).filter(|it| it.origin.is_none()) {
+            for link in links
+                .primaries(entry.scope)
+                .filter(|it| it.origin.is_none())
+            {
                 self.follow(link);
             }
             let site = self.chosen[lead.index()].node;

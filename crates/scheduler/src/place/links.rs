@@ -93,7 +93,10 @@ impl Links {
             });
         }
         let mut is_needed = vec![false; catalog.scopes.len()];
-        let orders = catalog.orders.iter().filter(|it| it.kind == OrderKind::Mandatory);
+        let orders = catalog
+            .orders
+            .iter()
+            .filter(|it| it.kind == OrderKind::Mandatory);
         let firsts = orders.flat_map(|it| it.first.iter().copied());
         let primaries_written = catalog.colocations.iter().filter(|it| it.binds());
         for scope in firsts.chain(primaries_written.map(|it| it.primary)) {
@@ -199,7 +202,9 @@ fn items(catalog: &Catalog, id: ScopeId, complete: bool) -> Vec<ScopeId> {
     let scope = catalog.scope(id);
     let members = scope.children.iter().copied();
     match scope.kind {
-        ScopeKind::Group { colocated: false, .. } => members.collect(),
+        ScopeKind::Group {
+            colocated: false, ..
+        } => members.collect(),
         ScopeKind::Group { .. } if complete => members.rev().take(1).collect(),
         ScopeKind::Group { .. } => members.take(1).collect(),
         _ => vec![id],
@@ -221,7 +226,10 @@ fn implied(catalog: &Catalog, into: &mut Vec<Link>) {
         });
     };
     for (index, scope) in catalog.scopes.iter().enumerate() {
-        if let ScopeKind::Group { colocated: true, .. } = scope.kind {
+        if let ScopeKind::Group {
+            colocated: true, ..
+        } = scope.kind
+        {
             for pair in scope.units.windows(2) {
                 link(pair[1], pair[0], INF, catalog.unit(pair[1]).spec.critical);
             }

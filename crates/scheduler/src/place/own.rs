@@ -17,7 +17,9 @@ pub(super) fn attribute<'o>(
     of_host: bool,
 ) -> Option<&'o str> {
     let host = observed.node(node).host;
-    let node = host.filter(|_| of_host && !name.starts_with('#')).unwrap_or(node);
+    let node = host
+        .filter(|_| of_host && !name.starts_with('#'))
+        .unwrap_or(node);
     observed.node(node).attributes.get(name).map(|it| &**it)
 }
 
@@ -35,7 +37,10 @@ pub(super) fn score_at(
     applies.then(|| match &location.weight {
         Weight::Fixed(score) => *score,
         Weight::Attribute(name) => {
-            let target = catalog.scope(location.scope).meta.get("container-attribute-target");
+            let target = catalog
+                .scope(location.scope)
+                .meta
+                .get("container-attribute-target");
             let value = attribute(observed, node, name, target.is_some_and(|it| it == "host"));
             value.map_or(-INF, |it| catalog.cluster.colors.score(it))
         }
@@ -97,7 +102,13 @@ impl<'a> Own<'a> {
             };
             let nodes = matched.iter().map(|it| it.0);
             let scope = catalog.scope(location.scope);
-            let is_chain = matches!(scope.kind, ScopeKind::Group { colocated: true, .. });
+            let is_chain = matches!(
+                scope.kind,
+                ScopeKind::Group {
+                    colocated: true,
+                    ..
+                }
+            );
             let mut scores = Scores::of(matched.iter().copied(), 0);
             for item in self.items(location.scope) {
                 self.add(item, Cause::Location(index), scores.clone());
@@ -118,7 +129,12 @@ impl<'a> Own<'a> {
             }
         }
         let health = self.health();
-        for item in catalog.roots.iter().flat_map(|it| self.items(*it)).collect::<Vec<_>>() {
+        for item in catalog
+            .roots
+            .iter()
+            .flat_map(|it| self.items(*it))
+            .collect::<Vec<_>>()
+        {
             let root = catalog.scope(catalog.root_of(item));
             let is_exempt = root.meta.get("allow-unhealthy-nodes");
             let health = match score::is_true(is_exempt.map(|it| &**it)) {
@@ -130,8 +146,13 @@ impl<'a> Own<'a> {
                 let nodes = enabled[item.index()].iter().copied().chain(rated);
                 self.add(item, Cause::NotEnabled, Scores::only(nodes));
             }
-            let is_later_member = matches!(root.kind, ScopeKind::Group { colocated: true, .. })
-                && root.children.first() != Some(&item);
+            let is_later_member = matches!(
+                root.kind,
+                ScopeKind::Group {
+                    colocated: true,
+                    ..
+                }
+            ) && root.children.first() != Some(&item);
             if !is_later_member {
                 self.add(item, Cause::Health, health);
             }
@@ -195,7 +216,10 @@ impl<'a> Own<'a> {
                 None if unit.hosts.is_some() => outside_guests.clone(),
                 None => anywhere.clone(),
             };
-            if root.units.first().is_some_and(|it| catalog.unit(*it).scope == unit.scope)
+            if root
+                .units
+                .first()
+                .is_some_and(|it| catalog.unit(*it).scope == unit.scope)
                 && root.copies().is_some()
             {
                 self.add(unit.root, Cause::NodeKind, scores.clone());
@@ -228,7 +252,8 @@ impl<'a> Own<'a> {
 
     fn history(&mut self, id: UnitId) {
         let (unit, state) = (self.catalog.unit(id), self.observed.unit(id));
-        let is_anonymous = matches!(&self.catalog.scope(unit.root).kind, ScopeKind::Clone(it) if !it.unique);
+        let is_anonymous =
+            matches!(&self.catalog.scope(unit.root).kind, ScopeKind::Clone(it) if !it.unique);
         for ban in &state.bans {
             let scores = match ban.everywhere {
                 true => Scores::all(-INF),

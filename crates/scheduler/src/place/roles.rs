@@ -34,9 +34,18 @@ impl Placer<'_> {
         let host = host.and_then(|it| self.chosen[it.index()].node);
         let is_unique = catalog.copies_of(id).is_some_and(|it| it.unique);
         let recorded = self.observed.record(id, node).map(|it| &it.name);
-        let names = [recorded, Some(&unit.name), (!is_unique).then_some(&unit.spec.id)];
+        let names = [
+            recorded,
+            Some(&unit.name),
+            (!is_unique).then_some(&unit.spec.id),
+        ];
         let value = names.into_iter().flatten().find_map(|name| {
-            attribute(self.observed, host.unwrap_or(node), &format!("master-{name}"), false)
+            attribute(
+                self.observed,
+                host.unwrap_or(node),
+                &format!("master-{name}"),
+                false,
+            )
         });
         value.map(|it| catalog.cluster.colors.score(it))
     }
@@ -60,7 +69,10 @@ impl Placer<'_> {
         let mut on_node = vec![None; self.catalog.nodes.len()];
         let mut spare = None;
         for scope in instances.iter().rev().filter(|_| instance.is_none()) {
-            match self.lead(*scope).and_then(|it| self.observed.unit(it).node()) {
+            match self
+                .lead(*scope)
+                .and_then(|it| self.observed.unit(it).node())
+            {
                 Some(node) => on_node[node.index()] = Some(*scope),
                 None => spare = Some(*scope),
             }
@@ -84,7 +96,10 @@ impl Placer<'_> {
         let role_now = |it: &Contender| self.observed.unit(it.units[0]).role_on(it.node);
         contenders.sort_by_cached_key(|it| {
             let state = self.observed.unit(it.units[0]);
-            let is_healthy = it.units.iter().all(|unit| !self.observed.unit(*unit).failed);
+            let is_healthy = it
+                .units
+                .iter()
+                .all(|unit| !self.observed.unit(*unit).failed);
             let mut rank = ranking.total.on(it.site);
             if copies.node_max > 1 {
                 rank = score::add(rank, it.merit.total.on(it.node));
@@ -107,7 +122,16 @@ impl Placer<'_> {
             let is_eligible = it.merit.total.on(it.node) >= 0;
             for term in &ranking.terms {
                 let score = term.scores.on(it.site);
-                it.merit.add(term.cause, Scores::one(it.node, score).map(|s| if term.cause == Cause::PromotionScore { 0 } else { s }));
+                it.merit.add(
+                    term.cause,
+                    Scores::one(it.node, score).map(|s| {
+                        if term.cause == Cause::PromotionScore {
+                            0
+                        } else {
+                            s
+                        }
+                    }),
+                );
             }
             if is_eligible && *on_node >= copies.promoted_node_max {
                 it.merit.forbid(Cause::NodeLimit);
@@ -144,7 +168,8 @@ impl Placer<'_> {
             .map(|link| (link, self.beside(link)))
             .collect();
         let tickets = catalog.tickets.iter().enumerate();
-        let mut tickets = tickets.filter(|it| it.1.scope == root && it.1.role == Some(Role::Promoted));
+        let mut tickets =
+            tickets.filter(|it| it.1.scope == root && it.1.role == Some(Role::Promoted));
         let missing = tickets.find(|(_, it)| {
             !(self.observed.tickets.get(&it.ticket)).is_some_and(|it| it.is_usable())
         });
@@ -158,7 +183,10 @@ impl Placer<'_> {
             merit.add(Cause::PromotionScore, Scores::one(node, own));
             for index in locations.into_iter().flatten() {
                 let score = score_at(catalog, self.observed, &catalog.locations[*index], node);
-                merit.add(Cause::Location(*index), Scores::one(node, score.unwrap_or(0)));
+                merit.add(
+                    Cause::Location(*index),
+                    Scores::one(node, score.unwrap_or(0)),
+                );
             }
             for (link, beside) in &links {
                 let score = match (link.dependent_role, beside.on(site) >= 0) {
@@ -174,7 +202,8 @@ impl Placer<'_> {
                 merit.add(cause, Scores::one(node, score));
             }
             let obstacle = missing.map(|it| Cause::Ticket(it.0));
-            if let Some(cause) = obstacle.or_else(|| units.iter().find_map(|it| self.obstacle(*it))) {
+            if let Some(cause) = obstacle.or_else(|| units.iter().find_map(|it| self.obstacle(*it)))
+            {
                 merit.forbid(cause);
             }
             Some(Contender {
@@ -206,7 +235,8 @@ impl Placer<'_> {
     /// The order of the nodes for promotion: the clone's preferences, the merit of its instances, and the preferences of what
     /// depends on the promoted role.
     fn ranking(&self, root: ScopeId, contenders: &[Contender]) -> Tally {
-        let is_bundle = |it: &Contender| self.catalog.unit(it.units[0]).part == Some(Part::Primitive);
+        let is_bundle =
+            |it: &Contender| self.catalog.unit(it.units[0]).part == Some(Part::Primitive);
         let mut ranking = match contenders.first().is_some_and(is_bundle) {
             true => Tally::default(),
             false => self.tallies[root.index()].clone(),

@@ -39,7 +39,10 @@ impl Room {
         };
         for node in by_name {
             let runs_resources = catalog.node(node).kind != NodeKind::Ping;
-            room.set_usable(node, runs_resources && observed.node(node).accepts_resources());
+            room.set_usable(
+                node,
+                runs_resources && observed.node(node).accepts_resources(),
+            );
         }
         room
     }
