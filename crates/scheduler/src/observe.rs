@@ -1,9 +1,213 @@
-//! Reads the status section into the current state of each unit and node.
+//! Second stage: what the status section means.
+//!
+//! Each history is read by itself, with one table ([`verdict`]) that says what a result means. The readings are then combined:
+//! first those of cluster nodes, which tell whether remote nodes and guests are up, then theirs.
 
+mod counts;
+mod effects;
+mod history;
+mod membership;
+mod migration;
+mod names;
 mod observed;
 mod pairs;
+mod remote;
+mod sighting;
+mod totals;
+mod verdict;
 
+use std::borrow::Cow;
+
+use quorate_model::cib::Cib;
+
+use crate::Options;
+use crate::resolve::{Catalog, Clock, NoQuorum, NodeId, NodeKind, UnitId};
+use crate::score::is_true;
+use names::{Binder, Entry};
 pub use observed::{
     Ban, BanCause, Lapse, NodeState, Observed, Pending, Presence, Record, Recovery, Recurring,
     Ticket, Unclean, UnitState,
 };
+use sighting::Sighting;
+pub use verdict::{exit, status};
+
+/// Reads the status section. The catalog comes back with the units and nodes that only the status section has.
+#[must_use]
+pub fn observe<'c>(
+    catalog: &'c Catalog,
+    cib: &Cib,
+    options: &Options,
+) -> (Cow<'c, Catalog>, Observed) {
+    let mut catalog = Cow::Borrowed(catalog);
+    let mut inventory = names::survey(&mut catalog, cib);
+    if options.own_rules {
+        inventory.nodes.sort_by_key(|it| it.node);
+    }
+    let mut observed = Observed {
+        known: inventory.listed.clone(),
+        listed: inventory.listed,
+        ..read_nodes(&catalog, cib, &inventory.nodes, options.now)
+    };
+    let mut sightings = read_histories(&mut catalog, &mut observed, &inventory.nodes, options);
+    sightings.sort_by_key(|it| (observed.owners[it.unit.index()], it.node));
+    migration::reconcile(&catalog, &mut observed, &sightings);
+    totals::find_multiple(&catalog, &mut observed);
+    totals::apply_thresholds(&catalog, &mut observed, &sightings);
+    totals::share_bans(&catalog, &mut observed);
+    totals::apply_tickets(&catalog, &mut observed, &cib.status.tickets);
+    if catalog.cluster.shutdown_lock {
+        totals::apply_locks(
+            &catalog,
+            &mut observed,
+            &locks(&inventory.nodes),
+            options.now,
+        );
+    }
+    totals::allow_fencing(&catalog, &mut observed);
+    file(&catalog, &mut observed, sightings, options.now);
+    (catalog, observed)
+}
+
+/// What the root element and the nodes' entries say, without the histories.
+fn read_nodes(catalog: &Catalog, cib: &Cib, entries: &[Entry<'_>], now: i64) -> Observed {
+    let root = |name: &str| {
+        let found = cib.attributes.iter().find(|it| it.0 == name);
+        found.map(|it| it.1.as_str())
+    };
+    let leader = root("dc-uuid");
+    let mut observed = Observed {
+        has_quorum: is_true(root("have-quorum")),
+        leader: (catalog.node_ids()).find(|it| Some(catalog.node(*it).id.as_str()) == leader),
+        ..Observed::default()
+    };
+    // A partition that has never had quorum does not fence itself.
+    let gives_up = !observed.has_quorum
+        && catalog.cluster.no_quorum == NoQuorum::Fence
+        && is_true(root("no-quorum-panic"));
+    let mut states = vec![None; catalog.nodes.len()];
+    for entry in entries {
+        states[entry.node.index()] = Some(entry.state);
+    }
+    let context = membership::Context {
+        configuration: &cib.configuration,
+        cluster: &catalog.cluster,
+        clock: &Clock::at(now),
+        now,
+    };
+    for (id, entry) in catalog.node_ids().zip(states) {
+        let is_leader = observed.leader == Some(id);
+        let (mut state, deadline) = membership::read(&context, catalog.node(id), entry, is_leader);
+        if gives_up && state.presence == Presence::Online {
+            state.unclean.get_or_insert(Unclean::NoQuorum);
+        }
+        observed.nodes.push(state);
+        deadline.inspect(|it| observed.recheck(*it, now));
+    }
+    (context.clock.next_boundary()).inspect(|it| observed.recheck(*it, now));
+    observed
+}
+
+/// Reads and applies the histories of cluster nodes, then of remote nodes, then of guests: each kind can host the next.
+fn read_histories<'c>(
+    catalog: &mut Cow<'_, Catalog>,
+    observed: &mut Observed,
+    entries: &[Entry<'c>],
+    options: &Options,
+) -> Vec<Sighting<'c>> {
+    let tier = |catalog: &Catalog, node: NodeId| match catalog.node(node).kind {
+        NodeKind::Member | NodeKind::Ping => 0,
+        NodeKind::Remote => 1,
+        NodeKind::Guest | NodeKind::Bundle => 2,
+    };
+    let (mut all, mut binder) = (Vec::new(), Binder::default());
+    observed.cover(catalog);
+    for current in 0..3 {
+        for node in catalog
+            .node_ids()
+            .filter(|it| tier(catalog, *it) == current)
+        {
+            remote::derive(catalog, observed, node);
+        }
+        for entry in entries {
+            // Without fencing, a member that is offline is assumed to run nothing.
+            let is_written_off = current == 0
+                && !catalog.cluster.fencing
+                && observed.node(entry.node).presence == Presence::Offline;
+            if tier(catalog, entry.node) != current || is_written_off {
+                continue;
+            }
+            let states = &observed.nodes;
+            let context = sighting::Context { options, states };
+            let sightings = sighting::read(catalog, &mut binder, &context, entry);
+            observed.cover(catalog);
+            effects::apply(catalog, observed, entry.node, &sightings);
+            all.extend(sightings);
+        }
+    }
+    all
+}
+
+/// The shutdown locks that the histories record, each with its time.
+fn locks(entries: &[Entry<'_>]) -> Vec<(UnitId, NodeId, i64)> {
+    let mut locks = Vec::new();
+    for entry in entries {
+        for (unit, history) in &entry.histories {
+            let since = history.extra.iter().find(|it| it.0 == "shutdown-lock");
+            let since = since.and_then(|it| it.1.parse().ok()).filter(|it| *it > 0);
+            locks.extend(since.map(|since| (*unit, entry.node, since)));
+        }
+    }
+    locks
+}
+
+/// Turns sightings, sorted by owner and node, into records.
+fn file(catalog: &Catalog, observed: &mut Observed, sightings: Vec<Sighting<'_>>, now: i64) {
+    for sighting in sightings {
+        let (owner, node) = (observed.owners[sighting.unit.index()], sighting.node);
+        let is_first = observed.records[owner.index()]
+            .last()
+            .is_none_or(|it| it.node != node);
+        if sighting.history.is_some() {
+            match sighting.reading.is_known {
+                true => observed.known.insert(owner, node),
+                false if is_first => observed.known.remove(owner, node),
+                false => {}
+            }
+        }
+        let can_clear =
+            is_first && observed.node(node).is_reachable() && observed.has_history(owner, node);
+        if let Some(lapse) = sighting.lapse.filter(|_| can_clear) {
+            observed.to_clear.push((sighting.unit, node, lapse));
+        }
+        sighting.expires_at.inspect(|it| observed.recheck(*it, now));
+        observed.records[owner.index()].push(sighting.into_record(catalog));
+    }
+}
+
+impl Observed {
+    /// Adds the initial state of the units that the catalog has gained.
+    fn cover(&mut self, catalog: &Catalog) {
+        for id in (self.units.len()..catalog.units.len()).map(UnitId::at) {
+            let spec = &catalog.unit(id).spec;
+            self.units.push(UnitState {
+                managed: spec.managed,
+                maintenance: spec.maintenance,
+                ..UnitState::default()
+            });
+            self.owners.push(names::owner(catalog, id));
+            self.records.push(Vec::new());
+        }
+    }
+
+    /// Notes a time at which the result changes, if it is in the future.
+    fn recheck(&mut self, at: i64, now: i64) {
+        if at > now {
+            self.recheck_at = Some(self.recheck_at.map_or(at, |it| it.min(at)));
+        }
+    }
+}
+
+/// Whole seconds, rounded up.
+fn seconds(ms: u64) -> i64 {
+    i64::try_from(ms.div_ceil(1000)).unwrap_or(i64::MAX)
+}

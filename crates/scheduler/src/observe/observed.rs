@@ -263,6 +263,8 @@ pub enum BanCause {
     OnFailStop,
     /// `multiple-active=stop_only`.
     MultiplyActive,
+    /// The remote node behind the connection has asked to shut down.
+    Shutdown,
     /// The connection waits for its `reconnect_interval`.
     Reconnect,
 }

@@ -1,0 +1,128 @@
+//! Live migrations. Neither half tells the state alone, so the histories of source and target are read together.
+
+use quorate_model::status::OperationHistory;
+
+use super::sighting::Sighting;
+use super::verdict::{Call, exit, status};
+use super::{Observed, Pending, Presence, Recovery};
+use crate::resolve::{Catalog, NodeId, Role};
+
+/// What the target knows of a migration.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Arrival {
+    /// It has no history of the resource, or is down. A probe will tell.
+    Unknown,
+    /// Nothing has happened there since the migration began, or a probe found the resource.
+    Expected,
+    /// `migrate_from` is running.
+    Pending,
+    /// `migrate_from` succeeded.
+    Done,
+    /// `migrate_from` failed, or something else has set the state there since.
+    Overtaken,
+}
+
+fn attribute<'r>(result: &'r OperationHistory, name: &str) -> Option<&'r str> {
+    let found = result.extra.iter().find(|it| it.0 == name);
+    found.map(|it| it.1.as_str())
+}
+
+/// Corrects the state of the units that have a `migrate_to` as their last word on some node.
+pub(super) fn reconcile(catalog: &Catalog, observed: &mut Observed, sightings: &[Sighting<'_>]) {
+    // Sorted by owner, so the sightings of a unit are adjacent.
+    for of_unit in sightings
+        .chunk_by(|a, b| observed.owners[a.unit.index()] == observed.owners[b.unit.index()])
+        .collect::<Vec<_>>()
+    {
+        for source in of_unit {
+            let Some((departure, is_good)) = source.reading.departure else {
+                continue;
+            };
+            let target =
+                attribute(departure, "migrate_target").and_then(|it| catalog.node_named(it));
+            let Some(target) = target.filter(|it| *it != source.node) else {
+                continue;
+            };
+            let arrival = arrival(catalog, observed, source, departure, (target, of_unit));
+            settle(catalog, observed, source, (target, arrival), is_good);
+        }
+    }
+}
+
+fn arrival(
+    catalog: &Catalog,
+    observed: &Observed,
+    source: &Sighting<'_>,
+    departure: &OperationHistory,
+    (target, sightings): (NodeId, &[Sighting<'_>]),
+) -> Arrival {
+    let state = observed.node(target);
+    if !observed.has_history(source.unit, target)
+        || state.presence == Presence::Offline && state.unclean.is_none()
+    {
+        return Arrival::Unknown;
+    }
+    let sighting = sightings.iter().find(|it| it.node == target);
+    let results = sighting
+        .and_then(|it| it.history)
+        .map(|it| it.operations.as_slice());
+    let results = results.unwrap_or_default().iter();
+    let from = Some(catalog.node(source.node).name.as_str());
+    let own = results
+        .filter(|it| Call::of(it) == Call::MigrateFrom && attribute(it, "migrate_source") == from);
+    // The clocks of two nodes decide only between operations that are not part of the same migration.
+    let is_later =
+        |result: &OperationHistory| match (result.last_rc_change, departure.last_rc_change) {
+            (Some(there), Some(here)) if Call::of(result) == Call::Probe => there > here,
+            (Some(there), Some(here)) => there >= here,
+            _ => Call::of(result) != Call::Probe,
+        };
+    let last = sighting.and_then(|it| it.reading.last);
+    match own.max_by_key(|it| (it.status == status::PENDING, it.call_id)) {
+        Some(own) if own.status == status::PENDING => Arrival::Pending,
+        Some(own) if (own.status, own.rc) == (status::DONE, exit::OK) => Arrival::Done,
+        Some(_) => Arrival::Overtaken,
+        None => match last {
+            Some(last) if Call::of(last) == Call::Probe && last.rc == exit::OK => Arrival::Expected,
+            Some(last) if is_later(last) => Arrival::Overtaken,
+            _ => Arrival::Expected,
+        },
+    }
+}
+
+fn settle(
+    catalog: &Catalog,
+    observed: &mut Observed,
+    source: &Sighting<'_>,
+    (target, arrival): (NodeId, Arrival),
+    is_good: bool,
+) {
+    let is_target_up = observed.node(target).presence == Presence::Online;
+    let state = &mut observed.units[source.unit.index()];
+    let is_active = source.reading.role != Role::Stopped;
+    let is_healthy = is_active && source.reading.response().is_none();
+    match (is_good, arrival) {
+        // Only the stop on the source is missing.
+        (true, Arrival::Done) if is_healthy => {
+            state.active.retain(|it| it.0 != source.node);
+            state.role = state.active.iter().map(|it| it.1).max().unwrap_or_default();
+            state.left_behind.push(source.node);
+        }
+        // It can be completed.
+        (true, Arrival::Expected) if is_healthy && is_target_up => {
+            state.active.retain(|it| it.0 != target);
+            state.active.insert(0, (target, source.reading.role));
+            state.migration = Some((source.node, target));
+        }
+        (true, Arrival::Pending) => state.pending = Some((target, Pending::Migrate)),
+        (true, Arrival::Unknown) if is_target_up => {}
+        // It was broken off, and some of the resource may have reached the target.
+        (_, Arrival::Expected) if state.role_on(target) == Role::Stopped && is_target_up => {
+            state.activate(catalog, source.unit, target, Role::Started);
+            state.recovery = Recovery::Restart;
+        }
+        // The source has given up what the target has not taken.
+        (true, _) if is_active => state.fail(),
+        _ => {}
+    }
+}
