@@ -10,6 +10,7 @@ mod desired;
 mod instances;
 mod links;
 mod own;
+mod pairing;
 mod roles;
 mod room;
 mod scores;
@@ -43,37 +44,37 @@ pub fn place_with_sheets(catalog: &Catalog, observed: &Observed, options: &Optio
 
 fn run(catalog: &Catalog, observed: &Observed, options: &Options, explains: bool) -> Desired {
     let links = Links::new(catalog);
-    let own = own::Own::new(catalog, observed);
-    let mut promoted_locations: BTreeMap<ScopeId, Vec<usize>> = BTreeMap::new();
-    for (index, location) in catalog.locations.iter().enumerate() {
-        if location.role == Some(Role::Promoted) {
-            let of_clone = promoted_locations.entry(location.scope);
-            of_clone.or_default().push(index);
+    let mut unpaired = pairing::Unpaired::new();
+    // Each round closes at least one more node to a clone, and nearly always the first is the last.
+    loop {
+        let own = own::Own::new(catalog, observed, &unpaired);
+        let mut placer = Placer {
+            catalog,
+            observed,
+            links: &links,
+            own_rules: options.own_rules,
+            explains,
+            promoted_locations: own.promoted_locations,
+            room: Room::new(catalog, observed),
+            tallies: own.tallies,
+            is_decided: vec![false; catalog.scopes.len()],
+            chosen: vec![Choice::default(); catalog.units.len()],
+            sheets: vec![Sheets::default(); if explains { catalog.units.len() } else { 0 }],
+        };
+        for task in links.agenda(catalog, &placer.turns()) {
+            match task {
+                Task::Follow(link) => placer.follow(&links.all[link]),
+                Task::Decide(item) => placer.place_item(item),
+            }
         }
-    }
-    let mut placer = Placer {
-        catalog,
-        observed,
-        links: &links,
-        own_rules: options.own_rules,
-        explains,
-        promoted_locations,
-        room: Room::new(catalog, observed),
-        tallies: own.tallies,
-        is_decided: vec![false; catalog.scopes.len()],
-        chosen: vec![Choice::default(); catalog.units.len()],
-        sheets: vec![Sheets::default(); if explains { catalog.units.len() } else { 0 }],
-    };
-    for task in links.agenda(catalog, &placer.turns()) {
-        match task {
-            Task::Follow(link) => placer.follow(&links.all[link]),
-            Task::Decide(item) => placer.place_item(item),
+        let units: Vec<_> = catalog.unit_ids().map(|it| placer.target(it)).collect();
+        if !(options.own_rules && pairing::close_unpaired(catalog, &units, &mut unpaired)) {
+            return Desired {
+                units,
+                discovery: own.discovery,
+                sheets: placer.sheets,
+            };
         }
-    }
-    Desired {
-        units: catalog.unit_ids().map(|it| placer.target(it)).collect(),
-        discovery: own.discovery,
-        sheets: placer.sheets,
     }
 }
 

@@ -179,6 +179,9 @@ impl Placer<'_> {
             };
             let wanted = self.spread(by, wanted);
             let term = (tally.total).zip(&wanted, |own, wanted| share(own, wanted, weight, reach));
+            if reach == Reach::Rank {
+                tally.loosen(&term);
+            }
             if !term.is_zero() && !self.room.is_open(&tally.total.zip(&term, score::add)) {
                 continue;
             }
@@ -206,7 +209,7 @@ fn share(own: Score, wanted: Score, weight: f64, reach: Reach) -> Score {
     #[expect(clippy::cast_possible_truncation, reason = "at most INFINITY")]
     let share = exact.abs().round().max(1.0).copysign(exact) as Score;
     match reach {
-        Reach::Rank if score::add(own, share) < 0 => own.min(1) - own,
+        Reach::Rank if score::add(own, share) < 0 => own.min(1) - own.min(INF - 1),
         _ => share,
     }
 }

@@ -1,5 +1,8 @@
 //! The terms that an item has before anything is placed: locations, health, tickets, failures and stickiness.
 
+use std::collections::BTreeMap;
+
+use super::pairing::Unpaired;
 use super::tally::Tally;
 use super::{Cause, Scores};
 use crate::observe::{BanCause, Observed};
@@ -55,17 +58,27 @@ pub(super) struct Own<'a> {
     pub tallies: Vec<Tally>,
     /// By unit.
     pub discovery: Vec<Scores>,
+    /// The entries of `Catalog::locations` for the promoted role, by clone.
+    pub promoted_locations: BTreeMap<ScopeId, Vec<usize>>,
 }
 
 impl<'a> Own<'a> {
-    pub fn new(catalog: &'a Catalog, observed: &'a Observed) -> Self {
+    pub fn new(catalog: &'a Catalog, observed: &'a Observed, unpaired: &Unpaired) -> Self {
         let mut own = Own {
             catalog,
             observed,
             tallies: vec![Tally::default(); catalog.scopes.len()],
             discovery: vec![Scores::default(); catalog.units.len()],
+            promoted_locations: BTreeMap::new(),
         };
         own.locations();
+        for (order, closed) in unpaired {
+            own.add(
+                catalog.orders[*order].then,
+                Cause::Order(*order),
+                closed.clone(),
+            );
+        }
         own.node_kinds();
         own.tickets();
         for unit in catalog.unit_ids() {
@@ -93,6 +106,8 @@ impl<'a> Own<'a> {
         let mut exclusive: Vec<Option<Vec<NodeId>>> = vec![None; catalog.scopes.len()];
         for (index, location) in catalog.locations.iter().enumerate() {
             if location.role == Some(Role::Promoted) {
+                let of_clone = self.promoted_locations.entry(location.scope);
+                of_clone.or_default().push(index);
                 continue;
             }
             let at = |node| Some((node, score_at(catalog, self.observed, location, node)?));

@@ -6,7 +6,7 @@ use super::colocation::Reach;
 use super::own::{attribute, score_at};
 use super::tally::Tally;
 use super::{Cause, Placer, Scores};
-use crate::resolve::{Copies, NoQuorum, NodeId, Part, Role, ScopeId, UnitId};
+use crate::resolve::{Copies, NoQuorum, NodeId, Role, ScopeId, ScopeKind, UnitId};
 use crate::score::{self, INF, Score};
 
 /// An instance that has a node.
@@ -77,8 +77,7 @@ impl Placer<'_> {
                 None => spare = Some(*scope),
             }
         }
-        let is_bundle = self.catalog.scope(root).units.first();
-        if is_bundle.is_some_and(|it| self.catalog.unit(*it).part.is_some()) {
+        if let ScopeKind::Bundle { .. } = self.catalog.scope(root).kind {
             return Scores::default();
         }
         let other = instance.or(spare).or(instances.first().copied());
@@ -91,55 +90,37 @@ impl Placer<'_> {
 
     pub(super) fn promote(&mut self, root: ScopeId, copies: &Copies) {
         let mut contenders = self.contenders(root);
-        let ranking = self.ranking(root, &contenders);
-        let is_unmanaged = |it: &Contender| !self.observed.unit(it.units[0]).managed;
-        let role_now = |it: &Contender| self.observed.unit(it.units[0]).role_on(it.node);
+        self.add_preferences(root, &mut contenders);
         contenders.sort_by_cached_key(|it| {
             let state = self.observed.unit(it.units[0]);
-            let is_healthy = it
-                .units
-                .iter()
-                .all(|unit| !self.observed.unit(*unit).failed);
-            let mut rank = ranking.total.on(it.site);
-            if copies.node_max > 1 {
-                rank = score::add(rank, it.merit.total.on(it.node));
-            }
+            let is_promoted = state.role_on(it.node) == Role::Promoted;
+            let is_healthy = (it.units.iter()).all(|unit| !self.observed.unit(*unit).failed);
+            let mut rank = it.merit.total.on(it.node);
             // A promoted instance is not demoted for a gain that is no more than its stickiness.
-            if self.own_rules && is_healthy && role_now(it) == Role::Promoted {
+            if self.own_rules && is_healthy && is_promoted {
                 let stickiness = self.catalog.unit(it.units[0]).spec.stickiness;
                 rank = score::add(rank, stickiness.max(0));
             }
-            let keeps_role = is_unmanaged(it) && role_now(it) == Role::Promoted;
+            let keeps_role = is_promoted && !state.managed;
             let placed = self.chosen[it.units[0].index()].score;
             let is_staying = state.node() == Some(it.node);
-            Reverse((keeps_role, rank, state.role, is_staying, is_healthy, placed))
+            let preferred = self.tallies[root.index()].total.on(it.site);
+            Reverse((
+                keeps_role, rank, state.role, is_staying, preferred, is_healthy, placed,
+            ))
         });
         let mut by_node = vec![0; self.catalog.nodes.len()];
         let mut total = 0;
         for mut it in contenders {
             let state = self.observed.unit(it.units[0]);
             let on_node = &mut by_node[it.node.index()];
-            let is_eligible = it.merit.total.on(it.node) >= 0;
-            for term in &ranking.terms {
-                let score = term.scores.on(it.site);
-                it.merit.add(
-                    term.cause,
-                    Scores::one(it.node, score).map(|s| {
-                        if term.cause == Cause::PromotionScore {
-                            0
-                        } else {
-                            s
-                        }
-                    }),
-                );
-            }
-            if is_eligible && *on_node >= copies.promoted_node_max {
+            if *on_node >= copies.promoted_node_max {
                 it.merit.forbid(Cause::NodeLimit);
-            } else if is_eligible && total >= copies.promoted_max {
+            } else if total >= copies.promoted_max {
                 it.merit.forbid(Cause::Limit);
             }
             let is_promoted = match state.managed {
-                true => is_eligible && it.merit.total.on(it.node) >= 0,
+                true => it.merit.total.on(it.node) >= 0,
                 false => state.role == Role::Promoted,
             };
             *on_node += u32::from(is_promoted);
@@ -232,23 +213,43 @@ impl Placer<'_> {
         }
     }
 
-    /// The order of the nodes for promotion: the clone's preferences, the merit of its instances, and the preferences of what
-    /// depends on the promoted role.
-    fn ranking(&self, root: ScopeId, contenders: &[Contender]) -> Tally {
-        let is_bundle =
-            |it: &Contender| self.catalog.unit(it.units[0]).part == Some(Part::Primitive);
-        let mut ranking = match contenders.first().is_some_and(is_bundle) {
-            true => Tally::default(),
-            false => self.tallies[root.index()].clone(),
-        };
-        let merits = contenders.iter().map(|it| {
-            let merit = it.merit.total.on(it.node);
-            (it.site, if merit < 0 { -INF } else { merit })
-        });
-        ranking.add(Cause::PromotionScore, Scores::of(merits, 0));
+    /// Ranks the instances that can be promoted: adds the clone's preferences for their nodes, and those of what depends on
+    /// the promoted role.
+    fn add_preferences(&self, root: ScopeId, contenders: &mut [Contender]) {
+        let is_eligible = |it: &&mut Contender| it.merit.total.on(it.node) >= 0;
+        let is_bundle = matches!(self.catalog.scope(root).kind, ScopeKind::Bundle { .. });
+        let of_clone = self.tallies[root.index()]
+            .terms
+            .iter()
+            .filter(|_| !is_bundle);
+        for it in contenders.iter_mut().filter(is_eligible) {
+            for term in of_clone.clone() {
+                (it.merit).add(term.cause, Scores::one(it.node, term.scores.on(it.site)));
+            }
+        }
+        let merits = contenders
+            .iter()
+            .map(|it| (it.site, it.merit.total.on(it.node)));
+        let mut ranking = Tally::default();
+        ranking.add(Cause::PromotionScore, Scores::of(merits, -INF));
         let links = self.links.dependents(root);
         let links = links.filter(|link| link.primary_role == Some(Role::Promoted));
+
         self.consider(&mut ranking, root, links, Reach::Rank);
-        ranking
+        for it in contenders.iter_mut().filter(is_eligible) {
+            for term in &ranking.terms[1..] {
+                let mut score = term.scores.on(it.site);
+                let own = it.merit.total.on(it.node);
+                // An instance that shares its node with a better one must not drop below 0 either.
+                if own < INF {
+                    score = score.max(-own);
+                }
+                let scores = Scores::one(it.node, score);
+                if ranking.total.on(it.site) < INF {
+                    it.merit.loosen(&scores);
+                }
+                it.merit.add(term.cause, scores);
+            }
+        }
     }
 }

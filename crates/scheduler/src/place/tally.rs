@@ -28,6 +28,23 @@ impl Tally {
         self.terms.extend_from_slice(&other.terms);
     }
 
+    /// Makes an infinite sum finite on the nodes that `term` lowers, so that the term has an effect.
+    pub fn loosen(&mut self, term: &Scores) {
+        let limit = term.map(|score| if score < 0 { INF - 1 } else { INF });
+        if self.total.zip(&limit, Ord::min) == self.total {
+            return;
+        }
+        self.total = Scores::default();
+        for it in &mut self.terms {
+            let left = limit.zip(&self.total, |limit, sum| match limit {
+                INF => INF,
+                _ => (limit - sum).min(limit),
+            });
+            it.scores = it.scores.zip(&left, Ord::min);
+            self.total.add(&it.scores);
+        }
+    }
+
     /// The term after which `is_open` fails for good.
     pub fn closed_by(&self, is_open: impl Fn(&Scores) -> bool) -> Option<Cause> {
         let (mut sum, mut cause) = (Scores::default(), None);
