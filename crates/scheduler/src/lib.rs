@@ -1,24 +1,48 @@
-//! Decides where resources run and which steps lead there.
+//! The scheduler: decides where resources run, and which steps lead there.
 //!
-//! Five pure stages: [`resolve`], [`observe`], [`place`], [`diff`] and [`sequence`]. Each takes values and returns a new
-//! one. None reads a clock or does I/O.
+//! Five pure stages, [`resolve`], [`observe`], [`place`], [`diff`] and [`sequence`], each take values and return a new one.
+//! [`decision`] puts them together, and [`schedule`] returns the [`plan::Plan`] that the cluster executes.
+//!
+//! Architecture invariant: no clock, no randomness, no I/O and no global state. Equal input gives an equal plan.
 #![forbid(unsafe_code)]
 
 pub mod budget;
+mod call;
+pub mod configured;
+pub mod decision;
 pub mod definition;
 pub mod diff;
 pub mod digest;
+pub mod duration;
+mod emit;
+pub mod event;
+pub mod explain;
+pub mod nowhere;
 pub mod observe;
 mod options;
 pub mod outage;
 pub mod pacemaker;
 pub mod place;
 pub mod plan;
+mod reasons;
 pub mod resolve;
 pub mod score;
 pub mod sequence;
 pub mod source;
+pub mod standing;
 pub mod time;
 
+use quorate_model::cib::Cib;
+
+pub use configured::action_by_hand;
 pub use digest::of as digest_of;
 pub use options::{Options, Owed, ToProbe};
+pub use reasons::CYCLE;
+
+/// Decides what has to happen.
+#[must_use]
+pub fn schedule(cib: &Cib, options: &Options) -> plan::Plan {
+    let catalog = resolve::resolve(&cib.configuration, options.now);
+    let situation = decision::Situation::new(&catalog, cib, options);
+    situation.decide().plan()
+}

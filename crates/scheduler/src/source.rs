@@ -221,3 +221,12 @@ fn each_set_mut(
         }
     }
 }
+
+/// The id of a resource without the number of an instance.
+#[must_use]
+pub fn configured_id(name: &str) -> &str {
+    match name.rsplit_once(':') {
+        Some((id, number)) if number.bytes().all(|it| it.is_ascii_digit()) => id,
+        _ => name,
+    }
+}
