@@ -74,6 +74,16 @@ pub fn of_device(catalog: &Catalog, device: UnitId, node: &Attributes) -> [Strin
     [digest_of(&all, |_| true), digest_of(&all, is_public)]
 }
 
+/// The digest that an executor records for an action.
+pub(crate) fn of_action(action: &crate::plan::Action) -> String {
+    let pairs = action.parameters.iter();
+    let mut all: Attributes = pairs.map(|it| ((&it.0).into(), (&it.1).into())).collect();
+    if action.interval_ms > 0 {
+        all.insert("CRM_meta_timeout".into(), action.timeout_ms.to_string().into());
+    }
+    digest_of(&all, |_| true)
+}
+
 /// Whether a parameter of a fence device is read by the cluster instead of the agent.
 fn is_for_fencer(name: &str) -> bool {
     name.starts_with("pcmk_") || name == "provides"

@@ -29,6 +29,7 @@ pub use observed::{
     Ticket, Unclean, UnitState,
 };
 use sighting::Sighting;
+pub(crate) use verdict::expected as expected_exit;
 pub use verdict::{exit, status};
 
 /// Reads the status section. The catalog comes back with the units and nodes that only the status section has.

@@ -108,10 +108,10 @@ impl Reader<'_> {
     fn succeed<'c>(&self, reading: &mut Reading<'c>, result: &'c OperationHistory, rc: i32) {
         let call = Call::of(result);
         let waits = self.catalog.unit(self.unit).spec.reconnect_interval_ms > 0;
-        // A stop, or a success of the operation that failed, completes a recovery. What a failure did to the node or to the
+        // A stop, a start, or a success of the operation that failed, completes a recovery. What a failure did to the node or to the
         // resource's future lasts until the failure is cleared, or a probe finds the resource stopped.
         reading.open.retain(|(failure, response)| {
-            let is_over = call == Call::Stop || is_same_operation(failure, result);
+            let is_over = matches!(call, Call::Stop | Call::Start | Call::MigrateFrom) || is_same_operation(failure, result);
             match response {
                 _ if rc == exit::NOT_RUNNING && verdict::expected(result) == rc => false,
                 Response::Standby | Response::Stop | Response::Fence => true,

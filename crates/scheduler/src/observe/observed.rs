@@ -52,6 +52,12 @@ impl Observed {
         &self.units[id.index()]
     }
 
+    /// The unit under which the histories of a unit are filed: the first instance of an anonymous clone, else itself.
+    #[must_use]
+    pub fn owner(&self, unit: UnitId) -> UnitId {
+        self.owners[unit.index()]
+    }
+
     /// Whether a completed operation has shown the state of a unit on a node, so that no probe is needed. The instances of an
     /// anonymous clone share the answer.
     #[must_use]
@@ -106,7 +112,7 @@ pub struct NodeState {
     pub maintenance: bool,
     /// The value of its `shutdown` attribute, in Unix seconds, if it has asked to shut down.
     pub shutdown: Option<i64>,
-    /// It was last seen as a full member, or is a remote node that is online.
+    /// It was last seen as a full member.
     pub expected_up: bool,
     /// For a remote node: it has been fenced since it was last connected (`node_fenced`).
     pub was_fenced: bool,

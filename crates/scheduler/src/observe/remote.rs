@@ -21,7 +21,7 @@ pub(super) fn derive(catalog: &Catalog, observed: &mut Observed, id: NodeId) {
     state.host = host;
     state.maintenance |= is_unmanaged;
     if is_online {
-        (state.presence, state.expected_up) = (Presence::Online, true);
+        state.presence = Presence::Online;
     }
     if state.shutdown.is_some() {
         observed.units[connection.index()].bans.push(Ban {

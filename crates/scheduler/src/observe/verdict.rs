@@ -124,7 +124,7 @@ pub(super) enum Response {
 }
 
 /// The exit code that the cluster expected: the third field of the transition key.
-pub(super) fn expected(result: &OperationHistory) -> i32 {
+pub(crate) fn expected(result: &OperationHistory) -> i32 {
     let field = result
         .transition_key
         .as_deref()

@@ -283,6 +283,16 @@ pub struct Copies {
 }
 
 impl Copies {
+    /// The id of the primitive or group that is cloned.
+    #[must_use]
+    pub fn child_id(&self) -> &str {
+        match self.pattern.as_deref() {
+            Some(super::lower::Pattern::Primitive(spec, _)) => &spec.id,
+            Some(super::lower::Pattern::Group(group, _)) => &group.name,
+            None => "",
+        }
+    }
+
     pub(super) fn read(meta: &Attributes, nodes: usize) -> Self {
         let number = |names: &[&str], default: u32| {
             let value = names.iter().find_map(|name| meta.get(*name));
