@@ -51,7 +51,7 @@ pub fn observe<'c>(
     };
     let mut sightings = read_histories(&mut catalog, &mut observed, &inventory.nodes, options);
     sightings.sort_by_key(|it| (observed.owners[it.unit.index()], it.node));
-    migration::reconcile(&catalog, &mut observed, &sightings);
+    migration::reconcile(&catalog, &mut observed, &inventory.nodes, &sightings);
     totals::find_multiple(&catalog, &mut observed);
     totals::apply_thresholds(&catalog, &mut observed, &sightings);
     totals::share_bans(&catalog, &mut observed);

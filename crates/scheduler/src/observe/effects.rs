@@ -131,7 +131,7 @@ fn respond(
         },
         (Response::Reconnect, ..) => {
             let remote = unit.connects.map(|it| &mut observed.nodes[it.index()]);
-            if let Some(remote) = remote.filter(|it| !it.was_fenced) {
+            if let Some(remote) = remote.filter(|it| it.fenced_at.is_none()) {
                 remote.unclean.get_or_insert(Unclean::ConnectionFailed);
             }
         }

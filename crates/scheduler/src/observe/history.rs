@@ -27,8 +27,7 @@ pub(super) struct Reading<'c> {
     pub failures: Vec<&'c OperationHistory>,
     /// The last `migrate_to`, with whether it succeeded, unless the resource was started or probed here since.
     pub departure: Option<(&'c OperationHistory, bool)>,
-    /// The last result, other than of a recurring operation.
-    pub last: Option<&'c OperationHistory>,
+    
 }
 
 /// What reading a history depends on.
@@ -250,7 +249,7 @@ impl<'c> Reading<'c> {
             Call::Demote | Call::Notify | Call::Other => {}
         }
         self.pending = None;
-        self.last = Some(result);
+        
     }
 
     fn recur(&mut self, result: &OperationHistory, must_renew: bool) {

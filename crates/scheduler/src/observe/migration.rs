@@ -1,7 +1,9 @@
 //! Live migrations. Neither half tells the state alone, so the histories of source and target are read together.
 
-use quorate_model::status::OperationHistory;
+use quorate_model::status::{OperationHistory, ResourceHistory};
 
+use super::history::in_order;
+use super::names::Entry;
 use super::sighting::Sighting;
 use super::verdict::{Call, exit, status};
 use super::{Observed, Pending, Presence, Recovery};
@@ -28,65 +30,45 @@ fn attribute<'r>(result: &'r OperationHistory, name: &str) -> Option<&'r str> {
 }
 
 /// Corrects the state of the units that have a `migrate_to` as their last word on some node.
-pub(super) fn reconcile(catalog: &Catalog, observed: &mut Observed, sightings: &[Sighting<'_>]) {
-    // Sorted by owner, so the sightings of a unit are adjacent.
-    for of_unit in sightings
-        .chunk_by(|a, b| observed.owners[a.unit.index()] == observed.owners[b.unit.index()])
-        .collect::<Vec<_>>()
-    {
-        for source in of_unit {
-            let Some((departure, is_good)) = source.reading.departure else {
-                continue;
-            };
-            let target =
-                attribute(departure, "migrate_target").and_then(|it| catalog.node_named(it));
-            let Some(target) = target.filter(|it| *it != source.node) else {
-                continue;
-            };
-            let arrival = arrival(catalog, observed, source, departure, (target, of_unit));
-            settle(catalog, observed, source, (target, arrival), is_good);
-        }
+pub(super) fn reconcile(catalog: &Catalog, observed: &mut Observed, entries: &[Entry<'_>], sightings: &[Sighting<'_>]) {
+    for source in sightings {
+        let Some((departure, is_good)) = source.reading.departure else {
+            continue;
+        };
+        let target = attribute(departure, "migrate_target").and_then(|it| catalog.node_named(it));
+        let Some(target) = target.filter(|it| *it != source.node) else {
+            continue;
+        };
+        let state = observed.node(target);
+        let is_down = state.presence == Presence::Offline && state.unclean.is_none();
+        let entry = entries.iter().find(|it| it.node == target && !is_down);
+        let name = source.history.map(|it| &it.id);
+        let history = entry.and_then(|it| it.state.resources.iter().find(|it| Some(&it.id) == name));
+        let from = &catalog.node(source.node).name;
+        let arrival = history.map_or(Arrival::Unknown, |it| arrival(it, from, departure));
+        settle(catalog, observed, source, (target, arrival), is_good);
     }
 }
 
-fn arrival(
-    catalog: &Catalog,
-    observed: &Observed,
-    source: &Sighting<'_>,
-    departure: &OperationHistory,
-    (target, sightings): (NodeId, &[Sighting<'_>]),
-) -> Arrival {
-    let state = observed.node(target);
-    if !observed.has_history(source.unit, target)
-        || state.presence == Presence::Offline && state.unclean.is_none()
-    {
-        return Arrival::Unknown;
-    }
-    let sighting = sightings.iter().find(|it| it.node == target);
-    let results = sighting
-        .and_then(|it| it.history)
-        .map(|it| it.operations.as_slice());
-    let results = results.unwrap_or_default().iter();
-    let from = Some(catalog.node(source.node).name.as_str());
-    let own = results
-        .filter(|it| Call::of(it) == Call::MigrateFrom && attribute(it, "migrate_source") == from);
-    // The clocks of two nodes decide only between operations that are not part of the same migration.
-    let is_later =
-        |result: &OperationHistory| match (result.last_rc_change, departure.last_rc_change) {
-            (Some(there), Some(here)) if Call::of(result) == Call::Probe => there > here,
-            (Some(there), Some(here)) => there >= here,
-            _ => Call::of(result) != Call::Probe,
-        };
-    let last = sighting.and_then(|it| it.reading.last);
-    match own.max_by_key(|it| (it.status == status::PENDING, it.call_id)) {
-        Some(own) if own.status == status::PENDING => Arrival::Pending,
-        Some(own) if (own.status, own.rc) == (status::DONE, exit::OK) => Arrival::Done,
-        Some(_) => Arrival::Overtaken,
-        None => match last {
-            Some(last) if Call::of(last) == Call::Probe && last.rc == exit::OK => Arrival::Expected,
-            Some(last) if is_later(last) => Arrival::Overtaken,
-            _ => Arrival::Expected,
-        },
+/// Reads the target's history.
+fn arrival(history: &ResourceHistory, source: &str, departure: &OperationHistory) -> Arrival {
+    let results = in_order(history);
+    let mut latest = results.iter().rev().filter(|it| !matches!(Call::of(it), Call::Recurring | Call::Notify));
+    let is_own = |it: &&&OperationHistory| Call::of(it) == Call::MigrateFrom && attribute(it, "migrate_source") == Some(source);
+    // The clocks of two nodes are compared only where the target has no record of the migration.
+    let is_later = |result: &OperationHistory| match (result.last_rc_change, departure.last_rc_change) {
+        (Some(there), Some(here)) if Call::of(result) == Call::Probe => there > here,
+        (Some(there), Some(here)) => there >= here,
+        _ => Call::of(result) != Call::Probe,
+    };
+    match (latest.clone().find(is_own), latest.next()) {
+        (Some(own), _) if own.status == status::PENDING => Arrival::Pending,
+        (Some(own), _) if (own.status, own.rc) == (status::DONE, exit::OK) => Arrival::Done,
+        (Some(_), _) => Arrival::Overtaken,
+        (None, Some(last)) if Call::of(last) == Call::Probe && last.rc == exit::OK => Arrival::Expected,
+        (None, Some(last)) if is_later(last) => Arrival::Overtaken,
+        (None, Some(_)) => Arrival::Expected,
+        (None, None) => Arrival::Unknown,
     }
 }
 

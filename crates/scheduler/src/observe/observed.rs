@@ -114,8 +114,8 @@ pub struct NodeState {
     pub shutdown: Option<i64>,
     /// It was last seen as a full member.
     pub expected_up: bool,
-    /// For a remote node: it has been fenced since it was last connected (`node_fenced`).
-    pub was_fenced: bool,
+    /// For a remote node: when it was fenced, unless it has been connected since (`node_fenced`).
+    pub fenced_at: Option<i64>,
     /// For a guest or bundle node: the node on which its container is active.
     pub host: Option<NodeId>,
     /// Transient attributes over permanent ones, and the built-in ones.
