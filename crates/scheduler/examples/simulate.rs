@@ -1,7 +1,10 @@
 //! `simulate --cib FILE [-t TIME] [--graph FILE] [-s] [--own-rules]`: the decision for a CIB, as `crm_simulate` prints it.
 //!
 //! It builds much faster than the whole program, which helps when recorded decisions are compared.
-#![allow(clippy::disallowed_methods, reason = "an example reads files and the clock")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "an example reads files and the clock"
+)]
 
 use std::error::Error;
 use std::time::{SystemTime, UNIX_EPOCH};

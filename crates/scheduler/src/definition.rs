@@ -79,7 +79,10 @@ pub(crate) fn of_action(action: &crate::plan::Action) -> String {
     let pairs = action.parameters.iter();
     let mut all: Attributes = pairs.map(|it| ((&it.0).into(), (&it.1).into())).collect();
     if action.interval_ms > 0 {
-        all.insert("CRM_meta_timeout".into(), action.timeout_ms.to_string().into());
+        all.insert(
+            "CRM_meta_timeout".into(),
+            action.timeout_ms.to_string().into(),
+        );
     }
     digest_of(&all, |_| true)
 }

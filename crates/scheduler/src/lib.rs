@@ -24,6 +24,7 @@ pub mod outage;
 pub mod pacemaker;
 pub mod place;
 pub mod plan;
+pub mod play;
 mod reasons;
 pub mod resolve;
 pub mod score;

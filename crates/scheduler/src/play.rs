@@ -24,7 +24,12 @@ pub enum Fate {
 }
 
 /// Records the results of a plan at the time `now`, and returns the actions that were executed, in order.
-pub fn play(plan: &Plan, cib: &mut Cib, now: i64, fate: &mut dyn FnMut(&Action) -> Fate) -> Vec<ActionId> {
+pub fn play(
+    plan: &Plan,
+    cib: &mut Cib,
+    now: i64,
+    fate: &mut dyn FnMut(&Action) -> Fate,
+) -> Vec<ActionId> {
     let mut recorder = Recorder::new(cib, now);
     let mut is_done = vec![false; plan.actions.len()];
     let mut executed = Vec::new();
@@ -79,7 +84,10 @@ pub(crate) struct Recorder<'c> {
 impl<'c> Recorder<'c> {
     pub fn new(cib: &'c mut Cib, now: i64) -> Self {
         let states = cib.status.nodes.iter().enumerate().rev();
-        let (ids, names) = (states.clone().map(|(at, it)| (it.id.clone(), at)), states.map(|(at, it)| (it.uname.clone(), at)));
+        let (ids, names) = (
+            states.clone().map(|(at, it)| (it.id.clone(), at)),
+            states.map(|(at, it)| (it.uname.clone(), at)),
+        );
         Recorder {
             nodes: ids.chain(names).collect(),
             histories: BTreeMap::new(),
@@ -93,14 +101,24 @@ impl<'c> Recorder<'c> {
         let name = variable(action, "on_node").or(action.node.as_deref())?;
         let id = variable(action, "on_node_uuid").unwrap_or(name);
         let states = &mut self.cib.status.nodes;
-        let unnamed = self.nodes.get(id).filter(|at| states[**at].uname.is_empty());
-        let at = self.nodes.get(name).or(unnamed).copied().unwrap_or(states.len());
+        let unnamed = self
+            .nodes
+            .get(id)
+            .filter(|at| states[**at].uname.is_empty());
+        let at = self
+            .nodes
+            .get(name)
+            .or(unnamed)
+            .copied()
+            .unwrap_or(states.len());
         if at == states.len() {
             let is_remote = action.router.as_deref() != Some(name);
             states.push(NodeState {
                 id: id.to_owned(),
                 uname: name.to_owned(),
-                extra: Vec::from_iter(is_remote.then(|| ("remote_node".to_owned(), "true".to_owned()))),
+                extra: Vec::from_iter(
+                    is_remote.then(|| ("remote_node".to_owned(), "true".to_owned())),
+                ),
                 ..NodeState::default()
             });
             self.nodes.insert(name.to_owned(), at);
@@ -115,7 +133,9 @@ impl<'c> Recorder<'c> {
             let histories = state.resources.iter().enumerate();
             histories.map(|(at, it)| (it.id.to_string(), at)).collect()
         });
-        let known = positions.get(&resource.id).or(positions.get(&resource.instance));
+        let known = positions
+            .get(&resource.id)
+            .or(positions.get(&resource.instance));
         let at = known.copied().unwrap_or_else(|| {
             positions.insert(resource.instance.clone(), state.resources.len());
             state.resources.push(ResourceHistory {
@@ -128,8 +148,13 @@ impl<'c> Recorder<'c> {
     }
 
     fn succeed(&mut self, action: &Action) {
-        let fences_guest = action.kind == ActionKind::Pseudo && variable(action, "stonith_action").is_some();
-        if matches!(action.kind, ActionKind::Pseudo | ActionKind::Notify | ActionKind::Shutdown) && !fences_guest {
+        let fences_guest =
+            action.kind == ActionKind::Pseudo && variable(action, "stonith_action").is_some();
+        if matches!(
+            action.kind,
+            ActionKind::Pseudo | ActionKind::Notify | ActionKind::Shutdown
+        ) && !fences_guest
+        {
             return;
         }
         let Some(node) = self.node(action) else {
@@ -143,7 +168,9 @@ impl<'c> Recorder<'c> {
             }
             (ActionKind::Delete, Some(resource)) => {
                 let id = self.history(node, resource).id.clone();
-                self.cib.status.nodes[node].resources.retain(|it| it.id != id);
+                self.cib.status.nodes[node]
+                    .resources
+                    .retain(|it| it.id != id);
                 self.histories.remove(&node);
             }
             (ActionKind::DropLock, Some(resource)) => {
@@ -172,9 +199,14 @@ impl<'c> Recorder<'c> {
 
     fn clear_failures(&mut self, node: usize, resource: &ResourceRef) {
         let is_its = |name: &str| {
-            let rest = name.strip_prefix("fail-count-").or(name.strip_prefix("last-failure-"));
+            let rest = name
+                .strip_prefix("fail-count-")
+                .or(name.strip_prefix("last-failure-"));
             let id = rest.and_then(|it| it.split('#').next()).unwrap_or_default();
-            id == resource.instance || id.rsplit_once(':').is_some_and(|it| it.0 == resource.instance)
+            id == resource.instance
+                || id
+                    .rsplit_once(':')
+                    .is_some_and(|it| it.0 == resource.instance)
         };
         self.unset(node, is_its);
         let histories = self.cib.status.nodes[node].resources.iter_mut();
@@ -220,8 +252,13 @@ impl<'c> Recorder<'c> {
         result.id = format!("{}_last_failure_0", history.id).into();
         put(history, result);
         let [count, last] = failure_attributes(action);
-        let pairs = self.cib.status.nodes[node].transient.iter().flat_map(|it| &it.pairs);
-        let before = pairs.filter(|it| it.name == count).find_map(|it| it.value.as_deref());
+        let pairs = self.cib.status.nodes[node]
+            .transient
+            .iter()
+            .flat_map(|it| &it.pairs);
+        let before = pairs
+            .filter(|it| it.name == count)
+            .find_map(|it| it.value.as_deref());
         let sum = score::add(before.map_or(0, score::parse), 1);
         self.set(node, &count, &score::text(sum));
         self.set(node, &last, &now.to_string());
@@ -236,7 +273,10 @@ pub(crate) fn is_failure(action: &Action, rc: i32) -> bool {
 
 /// The names of the attributes that count the failures of an action, and that hold the time of the last one.
 pub(crate) fn failure_attributes(action: &Action) -> [String; 2] {
-    let id = action.resource.as_ref().map_or("", |it| it.instance.as_str());
+    let id = action
+        .resource
+        .as_ref()
+        .map_or("", |it| it.instance.as_str());
     let (operation, interval_ms) = (operation_of(action), action.interval_ms);
     ["fail-count", "last-failure"].map(|it| format!("{it}-{id}#{operation}_{interval_ms}"))
 }
@@ -264,7 +304,10 @@ fn result(history: &ResourceHistory, action: &Action, rc: i32, now: i64) -> Oper
     let route = ["migrate_source", "migrate_target"].into_iter();
     let route = route.filter_map(|name| Some((name.into(), variable(action, name)?.into())));
     let latest = history.operations.iter().map(|it| it.call_id).max();
-    let transition = format!("0:-1:{}:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx", action.expected_rc);
+    let transition = format!(
+        "0:-1:{}:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx",
+        action.expected_rc
+    );
     OperationHistory {
         id: match interval_ms > 0 || is_migration {
             true => (&key).into(),
@@ -287,26 +330,38 @@ fn result(history: &ResourceHistory, action: &Action, rc: i32, now: i64) -> Oper
 
 fn put(history: &mut ResourceHistory, result: OperationHistory) {
     let is_begun = |it: &OperationHistory| {
-        it.status == status::PENDING && (&it.operation, it.interval_ms) == (&result.operation, result.interval_ms)
+        it.status == status::PENDING
+            && (&it.operation, it.interval_ms) == (&result.operation, result.interval_ms)
     };
-    history.operations.retain(|it| it.id != result.id && !is_begun(it));
+    history
+        .operations
+        .retain(|it| it.id != result.id && !is_begun(it));
     history.operations.push(result);
 }
 
 fn record_success(history: &mut ResourceHistory, action: &Action, mut result: OperationHistory) {
     let is_good = |it: &OperationHistory| {
-        it.status == status::DONE && matches!(it.rc, exit::OK | exit::PROMOTED) && !it.id.ends_with("_last_failure_0")
+        it.status == status::DONE
+            && matches!(it.rc, exit::OK | exit::PROMOTED)
+            && !it.id.ends_with("_last_failure_0")
     };
     match action.kind {
         ActionKind::Stop | ActionKind::Start => {
             (history.operations).retain(|it| !is_good(it) && it.status != status::PENDING);
-            history.extra.retain(|it| it.0 != RESTART_FOR && it.0 != LOCK);
+            history
+                .extra
+                .retain(|it| it.0 != RESTART_FOR && it.0 != LOCK);
             (history.extra).extend(variable(action, LOCK).map(|it| (LOCK.into(), it.into())));
         }
         // It stands for the start or promotion that it saves.
         ActionKind::Reload => {
-            let last = history.operations.iter().filter(|it| it.interval_ms == 0).max_by_key(|it| it.call_id);
-            let is_promoted = last.is_some_and(|it| it.operation == "promote" || it.rc == exit::PROMOTED);
+            let last = history
+                .operations
+                .iter()
+                .filter(|it| it.interval_ms == 0)
+                .max_by_key(|it| it.call_id);
+            let is_promoted =
+                last.is_some_and(|it| it.operation == "promote" || it.rc == exit::PROMOTED);
             result.operation = if is_promoted { "promote" } else { "start" }.into();
             result.key = Some(format!("{}_{}_0", history.id, result.operation).into());
             (history.operations).retain(|it| !is_good(it) || it.interval_ms > 0);
@@ -318,9 +373,14 @@ fn record_success(history: &mut ResourceHistory, action: &Action, mut result: Op
 
 /// Ends a recurring operation. Its failure still counts.
 fn cancel(history: &mut ResourceHistory, action: &Action) {
-    let is_meant = |it: &OperationHistory| it.interval_ms == action.interval_ms && it.operation == operation_of(action);
-    let has_failed = |it: &OperationHistory| it.status > status::DONE || it.rc != crate::observe::expected_exit(it);
-    (history.operations).retain(|it| !is_meant(it) || it.status != status::PENDING && has_failed(it));
+    let is_meant = |it: &OperationHistory| {
+        it.interval_ms == action.interval_ms && it.operation == operation_of(action)
+    };
+    let has_failed = |it: &OperationHistory| {
+        it.status > status::DONE || it.rc != crate::observe::expected_exit(it)
+    };
+    (history.operations)
+        .retain(|it| !is_meant(it) || it.status != status::PENDING && has_failed(it));
     for failure in history.operations.iter_mut().filter(|it| is_meant(it)) {
         failure.extra.push((CANCELLED.into(), "true".into()));
     }

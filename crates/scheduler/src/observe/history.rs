@@ -27,7 +27,6 @@ pub(super) struct Reading<'c> {
     pub failures: Vec<&'c OperationHistory>,
     /// The last `migrate_to`, with whether it succeeded, unless the resource was started or probed here since.
     pub departure: Option<(&'c OperationHistory, bool)>,
-    
 }
 
 /// What reading a history depends on.
@@ -110,7 +109,8 @@ impl Reader<'_> {
         // A stop, a start, or a success of the operation that failed, completes a recovery. What a failure did to the node or to the
         // resource's future lasts until the failure is cleared, or a probe finds the resource stopped.
         reading.open.retain(|(failure, response)| {
-            let is_over = matches!(call, Call::Stop | Call::Start | Call::MigrateFrom) || is_same_operation(failure, result);
+            let is_over = matches!(call, Call::Stop | Call::Start | Call::MigrateFrom)
+                || is_same_operation(failure, result);
             match response {
                 _ if rc == exit::NOT_RUNNING && verdict::expected(result) == rc => false,
                 Response::Standby | Response::Stop | Response::Fence => true,
@@ -249,7 +249,6 @@ impl<'c> Reading<'c> {
             Call::Demote | Call::Notify | Call::Other => {}
         }
         self.pending = None;
-        
     }
 
     fn recur(&mut self, result: &OperationHistory, must_renew: bool) {

@@ -33,7 +33,9 @@ pub(super) fn read(
         standby: is_true(get("standby")),
         maintenance: is_true(get("maintenance")),
         shutdown: shutdown.map(|it| it.parse().unwrap_or(context.now)),
-        fenced_at: extra("node_fenced").and_then(|it| it.parse().ok()).filter(|it| *it != 0),
+        fenced_at: extra("node_fenced")
+            .and_then(|it| it.parse().ok())
+            .filter(|it| *it != 0),
         ..NodeState::default()
     };
     let mut deadline = None;

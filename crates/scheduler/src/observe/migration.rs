@@ -30,7 +30,12 @@ fn attribute<'r>(result: &'r OperationHistory, name: &str) -> Option<&'r str> {
 }
 
 /// Corrects the state of the units that have a `migrate_to` as their last word on some node.
-pub(super) fn reconcile(catalog: &Catalog, observed: &mut Observed, entries: &[Entry<'_>], sightings: &[Sighting<'_>]) {
+pub(super) fn reconcile(
+    catalog: &Catalog,
+    observed: &mut Observed,
+    entries: &[Entry<'_>],
+    sightings: &[Sighting<'_>],
+) {
     for source in sightings {
         let Some((departure, is_good)) = source.reading.departure else {
             continue;
@@ -43,7 +48,8 @@ pub(super) fn reconcile(catalog: &Catalog, observed: &mut Observed, entries: &[E
         let is_down = state.presence == Presence::Offline && state.unclean.is_none();
         let entry = entries.iter().find(|it| it.node == target && !is_down);
         let name = source.history.map(|it| &it.id);
-        let history = entry.and_then(|it| it.state.resources.iter().find(|it| Some(&it.id) == name));
+        let history =
+            entry.and_then(|it| it.state.resources.iter().find(|it| Some(&it.id) == name));
         let from = &catalog.node(source.node).name;
         let arrival = history.map_or(Arrival::Unknown, |it| arrival(it, from, departure));
         settle(catalog, observed, source, (target, arrival), is_good);
@@ -53,19 +59,27 @@ pub(super) fn reconcile(catalog: &Catalog, observed: &mut Observed, entries: &[E
 /// Reads the target's history.
 fn arrival(history: &ResourceHistory, source: &str, departure: &OperationHistory) -> Arrival {
     let results = in_order(history);
-    let mut latest = results.iter().rev().filter(|it| !matches!(Call::of(it), Call::Recurring | Call::Notify));
-    let is_own = |it: &&&OperationHistory| Call::of(it) == Call::MigrateFrom && attribute(it, "migrate_source") == Some(source);
-    // The clocks of two nodes are compared only where the target has no record of the migration.
-    let is_later = |result: &OperationHistory| match (result.last_rc_change, departure.last_rc_change) {
-        (Some(there), Some(here)) if Call::of(result) == Call::Probe => there > here,
-        (Some(there), Some(here)) => there >= here,
-        _ => Call::of(result) != Call::Probe,
+    let mut latest = results
+        .iter()
+        .rev()
+        .filter(|it| !matches!(Call::of(it), Call::Recurring | Call::Notify));
+    let is_own = |it: &&&OperationHistory| {
+        Call::of(it) == Call::MigrateFrom && attribute(it, "migrate_source") == Some(source)
     };
+    // The clocks of two nodes are compared only where the target has no record of the migration.
+    let is_later =
+        |result: &OperationHistory| match (result.last_rc_change, departure.last_rc_change) {
+            (Some(there), Some(here)) if Call::of(result) == Call::Probe => there > here,
+            (Some(there), Some(here)) => there >= here,
+            _ => Call::of(result) != Call::Probe,
+        };
     match (latest.clone().find(is_own), latest.next()) {
         (Some(own), _) if own.status == status::PENDING => Arrival::Pending,
         (Some(own), _) if (own.status, own.rc) == (status::DONE, exit::OK) => Arrival::Done,
         (Some(_), _) => Arrival::Overtaken,
-        (None, Some(last)) if Call::of(last) == Call::Probe && last.rc == exit::OK => Arrival::Expected,
+        (None, Some(last)) if Call::of(last) == Call::Probe && last.rc == exit::OK => {
+            Arrival::Expected
+        }
         (None, Some(last)) if is_later(last) => Arrival::Overtaken,
         (None, Some(_)) => Arrival::Expected,
         (None, None) => Arrival::Unknown,

@@ -89,7 +89,11 @@ fn sight<'c>(
         .filter(|it| *it > 0 && !history.is_some_and(|it| reader.is_held(it)));
     // A remote node is not reconnected before it has been fenced.
     let awaits_fencing = spec.reconnect_interval_ms > 0
-        && (catalog.unit(unit).connects).is_some_and(|it| context.states[it.index()].fenced_at.is_none_or(|at| at >= options.now))
+        && (catalog.unit(unit).connects).is_some_and(|it| {
+            context.states[it.index()]
+                .fenced_at
+                .is_none_or(|at| at >= options.now)
+        })
         && history.is_some_and(|it| {
             it.operations
                 .iter()

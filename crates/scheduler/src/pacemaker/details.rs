@@ -45,7 +45,10 @@ pub fn section_xml(cib: &Cib, now: i64, section: Section) -> String {
 }
 
 fn with_view<T>(cib: &Cib, now: i64, render: impl FnOnce(View<'_>) -> T) -> T {
-    let options = Options { now, ..Options::default() };
+    let options = Options {
+        now,
+        ..Options::default()
+    };
     let catalog = resolve(&cib.configuration, now);
     render(View::of(&Situation::new(&catalog, cib, &options)))
 }
@@ -95,17 +98,34 @@ pub fn status_word(status: i32) -> &'static str {
 
 /// The attributes of a node that operators and agents have set, without the cluster's own.
 fn attributes(view: View<'_>, node: NodeId) -> Vec<(&str, &str)> {
-    const HIDDEN: [&str; 7] = ["#", "fail-count-", "last-failure-", "shutdown", "terminate", "standby", "probe_complete"];
+    const HIDDEN: [&str; 7] = [
+        "#",
+        "fail-count-",
+        "last-failure-",
+        "shutdown",
+        "terminate",
+        "standby",
+        "probe_complete",
+    ];
     let state = view.observed.node(node);
-    let pairs = state.attributes.iter().map(|it| (it.0.as_str(), it.1.as_str()));
+    let pairs = state
+        .attributes
+        .iter()
+        .map(|it| (it.0.as_str(), it.1.as_str()));
     let is_shown = |name: &str| !HIDDEN.iter().any(|it| name.starts_with(it));
-    pairs.filter(|it| View::is_online(state) && is_shown(it.0)).collect()
+    pairs
+        .filter(|it| View::is_online(state) && is_shown(it.0))
+        .collect()
 }
 
 /// The records of all nodes, by node.
 fn records(view: View<'_>) -> Vec<Vec<&Record>> {
     let mut by_node = vec![Vec::new(); view.catalog.nodes.len()];
-    for unit in view.catalog.unit_ids().filter(|it| view.observed.owner(*it) == *it) {
+    for unit in view
+        .catalog
+        .unit_ids()
+        .filter(|it| view.observed.owner(*it) == *it)
+    {
         for record in view.observed.records(unit) {
             by_node[record.node.index()].push(record);
         }
@@ -118,14 +138,25 @@ fn count(view: View<'_>, record: &Record) -> Option<Vec<(&'static str, String)>>
     let threshold = view.catalog.unit(record.unit).spec.migration_threshold;
     let mut values = vec![("migration-threshold", threshold.to_string())];
     values.extend((record.fail_count > 0).then(|| ("fail-count", record.fail_count.to_string())));
-    values.extend(record.last_failure.map(|it| ("last-failure", time::long_text(it))));
+    values.extend(
+        record
+            .last_failure
+            .map(|it| ("last-failure", time::long_text(it))),
+    );
     (record.fail_count > 0).then_some(values)
 }
 
 fn failures(view: View<'_>) -> Vec<(&str, &OperationHistory)> {
     let records = records(view).into_iter().flatten();
     let online = records.filter(|it| View::is_online(view.observed.node(it.node)));
-    online.flat_map(|record| record.failures.iter().map(|it| (view.node_name(record.node), it))).collect()
+    online
+        .flat_map(|record| {
+            record
+                .failures
+                .iter()
+                .map(|it| (view.node_name(record.node), it))
+        })
+        .collect()
 }
 
 /// `exec-time` or `queue-time`, in milliseconds.
@@ -141,27 +172,42 @@ fn key(result: &OperationHistory) -> &str {
 pub(super) fn text(view: View<'_>, section: Section) -> Item {
     let by_node = |lines: &dyn Fn(NodeId) -> Vec<Item>| {
         let lists = view.nodes().into_iter();
-        let lists = lists.map(|node| Item::list(&format!("Node: {}", view.node_name(node)), lines(node)));
+        let lists =
+            lists.map(|node| Item::list(&format!("Node: {}", view.node_name(node)), lines(node)));
         lists.filter(|it| !it.children.is_empty()).collect()
     };
     match section {
         Section::Attributes => {
             let line = |(name, value)| Item::line(format!("{name:<32}\t: {value:<10}"));
-            Item::list("Node Attributes", by_node(&|node| attributes(view, node).into_iter().map(line).collect()))
+            Item::list(
+                "Node Attributes",
+                by_node(&|node| attributes(view, node).into_iter().map(line).collect()),
+            )
         }
         Section::FailCounts => {
             let records = records(view);
             let line = |record: &&Record| {
-                let values = count(view, record)?.into_iter().map(|(name, value)| match name {
-                    "last-failure" => format!(" {name}='{value}'"),
-                    _ => format!(" {name}={value}"),
-                });
-                Some(Item::line(format!("{}:{}", record.name, values.collect::<String>())))
+                let values = count(view, record)?
+                    .into_iter()
+                    .map(|(name, value)| match name {
+                        "last-failure" => format!(" {name}='{value}'"),
+                        _ => format!(" {name}={value}"),
+                    });
+                Some(Item::line(format!(
+                    "{}:{}",
+                    record.name,
+                    values.collect::<String>()
+                )))
             };
-            Item::list("Migration Summary", by_node(&|node| records[node.index()].iter().filter_map(line).collect()))
+            Item::list(
+                "Migration Summary",
+                by_node(&|node| records[node.index()].iter().filter_map(line).collect()),
+            )
         }
         Section::Failures => {
-            let lines = failures(view).into_iter().map(|(node, it)| Item::line(failure_line(node, it)));
+            let lines = failures(view)
+                .into_iter()
+                .map(|(node, it)| Item::line(failure_line(node, it)));
             Item::list("Failed Resource Actions", lines.collect())
         }
     }
@@ -169,13 +215,23 @@ pub(super) fn text(view: View<'_>, section: Section) -> Item {
 
 fn failure_line(node: &str, result: &OperationHistory) -> String {
     let (rc, call, status) = (result.rc, result.call_id, status_word(result.status));
-    let mut text = format!("{} on {node} '{}' ({rc}): call={call}, status='{status}'", key(result), exit_word(rc));
+    let mut text = format!(
+        "{} on {node} '{}' ({rc}): call={call}, status='{status}'",
+        key(result),
+        exit_word(rc)
+    );
     if let Some(reason) = result.exit_reason.as_ref().filter(|it| !it.is_empty()) {
         text += &format!(", exitreason='{reason}'");
     }
     if let Some(at) = result.last_rc_change {
-        let (queued, took) = (duration(result, "queue-time"), duration(result, "exec-time"));
-        text += &format!(", last-rc-change='{}', queued={queued}ms, exec={took}ms", time::long_text(at));
+        let (queued, took) = (
+            duration(result, "queue-time"),
+            duration(result, "exec-time"),
+        );
+        text += &format!(
+            ", last-rc-change='{}', queued={queued}ms, exec={took}ms",
+            time::long_text(at)
+        );
     }
     text
 }
@@ -183,26 +239,47 @@ fn failure_line(node: &str, result: &OperationHistory) -> String {
 pub(super) fn xml(view: View<'_>, section: Section) -> Element {
     let by_node = |name: &str, children: &dyn Fn(NodeId) -> Vec<Element>| {
         let nodes = view.nodes().into_iter();
-        let nodes = nodes.map(|node| Element::new("node").with("name", view.node_name(node)).containing(children(node)));
+        let nodes = nodes.map(|node| {
+            Element::new("node")
+                .with("name", view.node_name(node))
+                .containing(children(node))
+        });
         Element::new(name).containing(nodes.filter(|it| !it.children.is_empty()))
     };
     match section {
         Section::Attributes => {
-            let element = |(name, value)| Element::new("attribute").with("name", name).with("value", value);
-            by_node("node_attributes", &|node| attributes(view, node).into_iter().map(element).collect())
+            let element = |(name, value)| {
+                Element::new("attribute")
+                    .with("name", name)
+                    .with("value", value)
+            };
+            by_node("node_attributes", &|node| {
+                attributes(view, node).into_iter().map(element).collect()
+            })
         }
         Section::FailCounts => {
             let records = records(view);
             let element = |record: &&Record| {
                 let head = Element::new("resource_history")
                     .with("id", record.name.as_str())
-                    .with("orphan", view.catalog.unit(record.unit).is_orphan.to_string());
-                Some(count(view, record)?.into_iter().fold(head, |all, (name, value)| all.with(name, value)))
+                    .with(
+                        "orphan",
+                        view.catalog.unit(record.unit).is_orphan.to_string(),
+                    );
+                Some(
+                    count(view, record)?
+                        .into_iter()
+                        .fold(head, |all, (name, value)| all.with(name, value)),
+                )
             };
-            by_node("node_history", &|node| records[node.index()].iter().filter_map(element).collect())
+            by_node("node_history", &|node| {
+                records[node.index()].iter().filter_map(element).collect()
+            })
         }
         Section::Failures => {
-            let elements = failures(view).into_iter().map(|(node, it)| failure_element(node, it));
+            let elements = failures(view)
+                .into_iter()
+                .map(|(node, it)| failure_element(node, it));
             Element::new("failures").containing(elements)
         }
     }
@@ -213,7 +290,10 @@ fn failure_element(node: &str, result: &OperationHistory) -> Element {
         .with("op_key", key(result))
         .with("node", node)
         .with("exitstatus", exit_word(result.rc))
-        .with("exitreason", result.exit_reason.as_deref().unwrap_or("none"))
+        .with(
+            "exitreason",
+            result.exit_reason.as_deref().unwrap_or("none"),
+        )
         .with("exitcode", result.rc.to_string())
         .with("call", result.call_id.to_string())
         .with("status", status_word(result.status));

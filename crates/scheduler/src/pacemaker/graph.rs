@@ -39,10 +39,19 @@ fn reference(view: View<'_>, action: &Action, at: usize) -> Element {
         .with("operation", operation)
         .with("operation_key", key(action, at));
     if let Some(node) = &action.node {
-        let id = view.catalog.node_named(node).map(|it| view.catalog.node(it).id.as_str());
-        element = element.with("on_node", node).with("on_node_uuid", id.unwrap_or(node));
+        let id = view
+            .catalog
+            .node_named(node)
+            .map(|it| view.catalog.node(it).id.as_str());
+        element = element
+            .with("on_node", node)
+            .with("on_node_uuid", id.unwrap_or(node));
     }
-    if let Some(router) = action.router.as_ref().filter(|_| action.router != action.node) {
+    if let Some(router) = action
+        .router
+        .as_ref()
+        .filter(|_| action.router != action.node)
+    {
         element.set("router_node", router);
     }
     element
@@ -56,17 +65,28 @@ fn full(view: View<'_>, action: &Action, at: usize) -> Element {
             primitive.set("long-id", &resource.id);
         }
         primitive.set("class", &resource.class);
-        resource.provider.as_ref().inspect(|it| primitive.set("provider", *it));
-        element.children.push(primitive.with("type", &resource.agent));
+        resource
+            .provider
+            .as_ref()
+            .inspect(|it| primitive.set("provider", *it));
+        element
+            .children
+            .push(primitive.with("type", &resource.agent));
     }
-    let variables = action.meta.iter().map(|it| (format!("CRM_meta_{}", it.0), it.1.clone()));
+    let variables = action
+        .meta
+        .iter()
+        .map(|it| (format!("CRM_meta_{}", it.0), it.1.clone()));
     element.children.push(Element {
         attributes: variables.chain(action.parameters.iter().cloned()).collect(),
         ..Element::new("attributes")
     });
     if matches!(action.kind, ActionKind::Fence | ActionKind::Shutdown) {
-        let node = Element::new("node").with("id", element.attribute("on_node_uuid").unwrap_or_default());
-        element.children.push(Element::new("downed").containing([node]));
+        let node =
+            Element::new("node").with("id", element.attribute("on_node_uuid").unwrap_or_default());
+        element
+            .children
+            .push(Element::new("downed").containing([node]));
     }
     element
 }
@@ -75,7 +95,8 @@ pub(super) fn xml(view: View<'_>, plan: &Plan) -> String {
     let cluster = &view.catalog.cluster;
     let synapses = plan.actions.iter().enumerate().map(|(at, action)| {
         let inputs = action.inputs.iter().map(|it| it.0 as usize);
-        let triggers = inputs.map(|at| Element::new("trigger").containing([reference(view, &plan.actions[at], at)]));
+        let triggers = inputs
+            .map(|at| Element::new("trigger").containing([reference(view, &plan.actions[at], at)]));
         let mut synapse = Element::new("synapse").with("id", at.to_string());
         if action.priority > 0 {
             synapse.set("priority", action.priority.to_string());
@@ -86,10 +107,23 @@ pub(super) fn xml(view: View<'_>, plan: &Plan) -> String {
         ])
     });
     let mut graph = Element::new("transition_graph")
-        .with("cluster-delay", cluster.get("cluster-delay").unwrap_or("60s"))
-        .with("fencing-timeout", cluster.get("stonith-timeout").unwrap_or("60s"))
+        .with(
+            "cluster-delay",
+            cluster.get("cluster-delay").unwrap_or("60s"),
+        )
+        .with(
+            "fencing-timeout",
+            cluster.get("stonith-timeout").unwrap_or("60s"),
+        )
         .with("failed-stop-offset", "INFINITY")
-        .with("failed-start-offset", if cluster.start_failure_is_fatal { "INFINITY" } else { "1" })
+        .with(
+            "failed-start-offset",
+            if cluster.start_failure_is_fatal {
+                "INFINITY"
+            } else {
+                "1"
+            },
+        )
         .with("transition_id", "1");
     for name in ["batch-limit", "migration-limit"] {
         let limit = cluster.get(name).filter(|it| crate::score::parse(it) > 0);
@@ -108,7 +142,9 @@ pub(super) fn dot(decision: &Decision<'_>, plan: &Plan, detail: DotDetail) -> St
     let name = |at: usize| {
         let action = &plan.actions[at];
         let key = match action.kind {
-            ActionKind::Fence | ActionKind::Unfence => format!("stonith '{}'", fencing_action(action)),
+            ActionKind::Fence | ActionKind::Unfence => {
+                format!("stonith '{}'", fencing_action(action))
+            }
             ActionKind::Cancel => format!("Cancel {}", action.key),
             ActionKind::Shutdown => "do_shutdown".to_owned(),
             _ => key(action, at),
@@ -118,15 +154,31 @@ pub(super) fn dot(decision: &Decision<'_>, plan: &Plan, detail: DotDetail) -> St
     };
     let mut text = String::from(" digraph \"g\" {\n");
     for (at, action) in plan.actions.iter().enumerate() {
-        let font = if action.kind == ActionKind::Pseudo { "orange" } else { "black" };
-        let _ = writeln!(text, "\"{}\" [ style=bold color=\"green\" fontcolor=\"{font}\"]", name(at));
+        let font = if action.kind == ActionKind::Pseudo {
+            "orange"
+        } else {
+            "black"
+        };
+        let _ = writeln!(
+            text,
+            "\"{}\" [ style=bold color=\"green\" fontcolor=\"{font}\"]",
+            name(at)
+        );
         for input in &action.inputs {
-            let _ = writeln!(text, "\"{}\" -> \"{}\" [ style = bold]", name(input.0 as usize), name(at));
+            let _ = writeln!(
+                text,
+                "\"{}\" -> \"{}\" [ style = bold]",
+                name(input.0 as usize),
+                name(at)
+            );
         }
     }
     let mut dashed = |unit, task: &str, node, color: &str| {
         let (unit, node) = (&view.catalog.unit(unit).name, view.node_name(node));
-        let _ = writeln!(text, "\"{unit}_{task}_0 {node}\" [ style=dashed color=\"{color}\" fontcolor=\"black\"]");
+        let _ = writeln!(
+            text,
+            "\"{unit}_{task}_0 {node}\" [ style=dashed color=\"{color}\" fontcolor=\"black\"]"
+        );
     };
     let mut is_unchanged = vec![detail == DotDetail::Everything; view.catalog.units.len()];
     for change in &decision.schedule.changes {
@@ -141,8 +193,15 @@ pub(super) fn dot(decision: &Decision<'_>, plan: &Plan, detail: DotDetail) -> St
             dashed(change.unit, task, node, "red");
         }
     }
-    for unit in view.catalog.unit_ids().filter(|it| is_unchanged[it.index()]) {
-        view.observed.unit(unit).node().inspect(|node| dashed(unit, "start", *node, "blue"));
+    for unit in view
+        .catalog
+        .unit_ids()
+        .filter(|it| is_unchanged[it.index()])
+    {
+        view.observed
+            .unit(unit)
+            .node()
+            .inspect(|node| dashed(unit, "start", *node, "blue"));
     }
     text + "}\n"
 }
@@ -152,40 +211,71 @@ fn resource_name<'a>(view: View<'_>, action: &'a Action) -> &'a str {
     let Some(resource) = &action.resource else {
         return "";
     };
-    let unit = view.catalog.instances_named(&resource.instance).and_then(|it| it.first());
-    let node = action.node.as_deref().and_then(|it| view.catalog.node_named(it));
-    let is_recorded = unit.zip(node).is_none_or(|(unit, node)| view.observed.record(*unit, node).is_some());
-    if is_recorded { &resource.id } else { &resource.instance }
+    let unit = view
+        .catalog
+        .instances_named(&resource.instance)
+        .and_then(|it| it.first());
+    let node = action
+        .node
+        .as_deref()
+        .and_then(|it| view.catalog.node_named(it));
+    let is_recorded = unit
+        .zip(node)
+        .is_none_or(|(unit, node)| view.observed.record(*unit, node).is_some());
+    if is_recorded {
+        &resource.id
+    } else {
+        &resource.instance
+    }
 }
 
 /// The line and the element that report an executed action.
 pub(super) fn executed(view: View<'_>, action: &Action, at: usize) -> (String, Element) {
-    let (node, resource) = (action.node.as_deref().unwrap_or_default(), resource_name(view, action));
+    let (node, resource) = (
+        action.node.as_deref().unwrap_or_default(),
+        resource_name(view, action),
+    );
     match kind(action) {
         ("pseudo_event", _) => {
             let key = key(action, at);
-            (format!("Pseudo action:   {key}"), Element::new("pseudo_action").with("task", key))
+            (
+                format!("Pseudo action:   {key}"),
+                Element::new("pseudo_action").with("task", key),
+            )
         }
         ("crm_event", "stonith") => {
             let how = fencing_action(action);
-            let element = Element::new("fencing_action").with("target", node).with("op", how);
+            let element = Element::new("fencing_action")
+                .with("target", node)
+                .with("op", how);
             (format!("Fencing {node} ({how})"), element)
         }
         ("crm_event", task) => {
-            let element = Element::new("cluster_action").with("task", task).with("node", node);
+            let element = Element::new("cluster_action")
+                .with("task", task)
+                .with("node", node);
             match resource {
                 "" => (format!("Cluster action:  {task} on {node}"), element),
-                id => (format!("Cluster action:  {task} for {id} on {node}"), element.with("id", id)),
+                id => (
+                    format!("Cluster action:  {task} for {id} on {node}"),
+                    element.with("id", id),
+                ),
             }
         }
         (_, task) => {
-            let mut element = Element::new("rsc_action").with("resource", resource).with("op", task).with("node", node);
+            let mut element = Element::new("rsc_action")
+                .with("resource", resource)
+                .with("op", task)
+                .with("node", node);
             let mut task = task.to_owned();
             if action.interval_ms > 0 {
                 element.set("interval", action.interval_ms.to_string());
                 task += &format!("={}", action.interval_ms);
             }
-            (format!("Resource action: {resource:<15} {task} on {node}"), element)
+            (
+                format!("Resource action: {resource:<15} {task} on {node}"),
+                element,
+            )
         }
     }
 }

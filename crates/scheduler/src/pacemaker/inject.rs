@@ -63,7 +63,8 @@ impl Outcome {
             let (node, rc) = rest.split_once('=')?;
             let (head, interval) = key.rsplit_once('_')?;
             let mut migrations = ["migrate_to", "migrate_from"].into_iter();
-            let migration = migrations.find_map(|task| Some((head.strip_suffix(task)?.strip_suffix('_')?, task)));
+            let migration = migrations
+                .find_map(|task| Some((head.strip_suffix(task)?.strip_suffix('_')?, task)));
             let (resource, task) = migration.or(head.rsplit_once('_'))?;
             let outcome = Outcome {
                 resource: resource.to_owned(),
@@ -72,21 +73,29 @@ impl Outcome {
                 node: node.to_owned(),
                 rc: rc.parse().ok()?,
             };
-            [resource, task, node].iter().all(|it| !it.is_empty()).then_some(outcome)
+            [resource, task, node]
+                .iter()
+                .all(|it| !it.is_empty())
+                .then_some(outcome)
         };
         read().ok_or_else(|| EventError {
             what: format!("`{text}` is not the result of an operation"),
-            help: "write RESOURCE_TASK_MILLISECONDS@NODE=RC, such as db_monitor_10000@n1=7".to_owned(),
+            help: "write RESOURCE_TASK_MILLISECONDS@NODE=RC, such as db_monitor_10000@n1=7"
+                .to_owned(),
         })
     }
 
     /// Whether it is a result of this action.
     pub(super) fn is_of(&self, action: &Action) -> bool {
-        let is_named = |it: &crate::plan::ResourceRef| it.id == self.resource || it.instance == self.resource;
+        let is_named =
+            |it: &crate::plan::ResourceRef| it.id == self.resource || it.instance == self.resource;
         action.resource.as_ref().is_some_and(is_named)
             && action.kind != ActionKind::Cancel
             && (operation_of(action), action.interval_ms) == (&self.task, self.interval_ms)
-            && action.node.as_ref().is_some_and(|it| it.eq_ignore_ascii_case(&self.node))
+            && action
+                .node
+                .as_ref()
+                .is_some_and(|it| it.eq_ignore_ascii_case(&self.node))
     }
 }
 
@@ -130,29 +139,39 @@ impl Changed {
             Injection::NodeUp(name) => {
                 if known_node(&self.cib, name).is_err() {
                     let (id, uname) = (name.clone(), name.clone());
-                    self.cib.configuration.nodes.push(Node { id, uname, ..Node::default() });
+                    self.cib.configuration.nodes.push(Node {
+                        id,
+                        uname,
+                        ..Node::default()
+                    });
                 }
                 let state = self.node(name, "Online", format!("Bringing node {name} online"))?;
                 (state.in_cluster, state.crmd) = (owned("true"), owned("online"));
                 (state.join, state.expected) = (owned("member"), owned("member"));
             }
-            Injection::NodeDown(name) => set_down(self.node(name, "Offline", format!("Taking node {name} offline"))?),
+            Injection::NodeDown(name) => {
+                set_down(self.node(name, "Offline", format!("Taking node {name} offline"))?)
+            }
             Injection::NodeFail(name) => {
                 let state = self.node(name, "Failing", format!("Failing node {name}"))?;
                 (state.in_cluster, state.crmd) = (owned("false"), owned("offline"));
                 (state.join, state.expected) = (owned("down"), owned("member"));
             }
             Injection::TicketGrant(id) => {
-                self.ticket(id, "Granting", format!("Granting ticket {id}")).granted = owned("true");
+                self.ticket(id, "Granting", format!("Granting ticket {id}"))
+                    .granted = owned("true");
             }
             Injection::TicketRevoke(id) => {
-                self.ticket(id, "Revoking", format!("Revoking ticket {id}")).granted = owned("false");
+                self.ticket(id, "Revoking", format!("Revoking ticket {id}"))
+                    .granted = owned("false");
             }
             Injection::TicketStandby(id) => {
-                self.ticket(id, "Standby", format!("Making ticket {id} standby")).standby = owned("true");
+                self.ticket(id, "Standby", format!("Making ticket {id} standby"))
+                    .standby = owned("true");
             }
             Injection::TicketActivate(id) => {
-                self.ticket(id, "Activating", format!("Activating ticket {id}")).standby = owned("false");
+                self.ticket(id, "Activating", format!("Activating ticket {id}"))
+                    .standby = owned("false");
             }
             Injection::Operation(outcome) => self.operation(outcome, now)?,
         }
@@ -169,25 +188,52 @@ impl Changed {
         self.element.children.push(element);
     }
 
-    fn node(&mut self, name: &str, action: &str, line: String) -> Result<&mut quorate_model::status::NodeState, EventError> {
+    fn node(
+        &mut self,
+        name: &str,
+        action: &str,
+        line: String,
+    ) -> Result<&mut quorate_model::status::NodeState, EventError> {
         let (id, uname) = known_node(&self.cib, name)?;
-        self.report((line, Element::new("modify_node").with("action", action).with("node", name)));
+        self.report((
+            line,
+            Element::new("modify_node")
+                .with("action", action)
+                .with("node", name),
+        ));
         Ok(state_of(&mut self.cib, &id, &uname))
     }
 
     fn ticket(&mut self, id: &str, action: &str, line: String) -> &mut TicketState {
-        self.report((line, Element::new("modify_ticket").with("action", action).with("ticket", id)));
+        self.report((
+            line,
+            Element::new("modify_ticket")
+                .with("action", action)
+                .with("ticket", id),
+        ));
         let tickets = &mut self.cib.status.tickets;
-        let at = tickets.iter().position(|it| it.id == id).unwrap_or(tickets.len());
+        let at = tickets
+            .iter()
+            .position(|it| it.id == id)
+            .unwrap_or(tickets.len());
         if at == tickets.len() {
-            tickets.push(TicketState { id: id.to_owned(), ..TicketState::default() });
+            tickets.push(TicketState {
+                id: id.to_owned(),
+                ..TicketState::default()
+            });
         }
         &mut tickets[at]
     }
 
     fn operation(&mut self, outcome: &Outcome, now: i64) -> Result<(), EventError> {
         let action = action_for(&self.cib, outcome, now)?;
-        let Outcome { resource, task, interval_ms, node, rc } = outcome;
+        let Outcome {
+            resource,
+            task,
+            interval_ms,
+            node,
+            rc,
+        } = outcome;
         let spec = format!("{resource}_{task}_{interval_ms}@{node}={rc}");
         let line = format!("Injecting {spec} into the configuration");
         self.report((line, Element::new("inject_spec").with("spec", spec)));
@@ -204,15 +250,32 @@ impl Changed {
 
 /// The action that an outcome would be the result of.
 fn action_for(cib: &Cib, outcome: &Outcome, now: i64) -> Result<Action, EventError> {
-    let options = Options { now, ..Options::default() };
+    let options = Options {
+        now,
+        ..Options::default()
+    };
     let catalog = resolve(&cib.configuration, now);
     let situation = Situation::new(&catalog, cib, &options);
     let (catalog, observed) = (&*situation.catalog, &situation.observed);
-    let node = catalog.node_ids().find(|it| catalog.node(*it).name.eq_ignore_ascii_case(&outcome.node));
-    let node = node.ok_or_else(|| missing("node", &outcome.node, catalog.nodes.iter().map(|it| it.name.as_str())))?;
-    let instances = catalog.instances_named(&outcome.resource).unwrap_or_default();
-    let there = instances.iter().find(|it| observed.unit(**it).role_on(node) != Role::Stopped);
-    let unit = catalog.unit_named(&outcome.resource).or(there.or(instances.first()).copied());
+    let node = catalog
+        .node_ids()
+        .find(|it| catalog.node(*it).name.eq_ignore_ascii_case(&outcome.node));
+    let node = node.ok_or_else(|| {
+        missing(
+            "node",
+            &outcome.node,
+            catalog.nodes.iter().map(|it| it.name.as_str()),
+        )
+    })?;
+    let instances = catalog
+        .instances_named(&outcome.resource)
+        .unwrap_or_default();
+    let there = instances
+        .iter()
+        .find(|it| observed.unit(**it).role_on(node) != Role::Stopped);
+    let unit = catalog
+        .unit_named(&outcome.resource)
+        .or(there.or(instances.first()).copied());
     let names = catalog.units.iter().map(|it| it.name.as_str());
     let unit = unit.ok_or_else(|| missing("primitive", &outcome.resource, names))?;
     let (operation, interval_ms) = (outcome.task.as_str(), outcome.interval_ms);
@@ -225,19 +288,40 @@ fn action_for(cib: &Cib, outcome: &Outcome, now: i64) -> Result<Action, EventErr
         // Any other operation is recorded alike.
         _ => (ActionKind::Promote, Role::Started),
     };
-    let call = Call { unit, node: Some(node), operation, interval_ms };
-    Ok(Action { expected_rc: exit_code_for(role), ..call.action(kind, &situation) })
+    let call = Call {
+        unit,
+        node: Some(node),
+        operation,
+        interval_ms,
+    };
+    Ok(Action {
+        expected_rc: exit_code_for(role),
+        ..call.action(kind, &situation)
+    })
 }
 
 /// The report of the attributes that a result changes, if it is a failure.
 pub(super) fn counted(action: &Action, rc: i32, now: i64) -> Vec<(String, Element)> {
-    let id = action.meta.iter().find(|it| it.0 == "on_node_uuid").map_or("", |it| &it.1);
+    let id = action
+        .meta
+        .iter()
+        .find(|it| it.0 == "on_node_uuid")
+        .map_or("", |it| &it.1);
     let values = ["value++".to_owned(), now.to_string()];
     let attributes = failure_attributes(action).into_iter().zip(values);
-    let entries = attributes.filter(|_| is_failure(action, rc)).map(|(name, value)| {
-        let line = format!("Injecting attribute {name}={value} into /node_state '{id}'");
-        let element = Element::new("inject_attr").with("name", name).with("value", value);
-        (line, element.with("node_path", "/node_state").with("cib_node", id))
-    });
+    let entries = attributes
+        .filter(|_| is_failure(action, rc))
+        .map(|(name, value)| {
+            let line = format!("Injecting attribute {name}={value} into /node_state '{id}'");
+            let element = Element::new("inject_attr")
+                .with("name", name)
+                .with("value", value);
+            (
+                line,
+                element
+                    .with("node_path", "/node_state")
+                    .with("cib_node", id),
+            )
+        });
     entries.collect()
 }

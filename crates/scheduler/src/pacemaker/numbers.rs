@@ -18,7 +18,12 @@ pub(super) type Entry = (String, Element);
 /// The entries that were requested. The scores are the final ones of each unit.
 pub(super) fn entries(decision: &Decision<'_>, request: &Request) -> Vec<Entry> {
     let view = View::of(&decision.situation);
-    let mut free: Vec<Vec<i64>> = view.catalog.nodes.iter().map(|it| it.capacity.clone()).collect();
+    let mut free: Vec<Vec<i64>> = view
+        .catalog
+        .nodes
+        .iter()
+        .map(|it| it.capacity.clone())
+        .collect();
     let mut entries = Vec::new();
     if request.utilization {
         entries.extend(capacities(view, "Original", &free));
@@ -35,9 +40,16 @@ pub(super) fn entries(decision: &Decision<'_>, request: &Request) -> Vec<Entry> 
             *free = free.saturating_sub(*used);
         }
         let (name, node) = (unit.name.as_str(), view.node_name(node));
-        let element = Element::new("utilization").with("resource", name).with("node", node).with("function", USE_LABEL);
+        let element = Element::new("utilization")
+            .with("resource", name)
+            .with("node", node)
+            .with("function", USE_LABEL);
         let head = format!("{USE_LABEL}: {name} utilization on {node}:");
-        let used = unit.spec.utilization.iter().map(|it| Some(*it).filter(|it| *it != 0));
+        let used = unit
+            .spec
+            .utilization
+            .iter()
+            .map(|it| Some(*it).filter(|it| *it != 0));
         entries.push(with_amounts(view, (head, element), used));
     }
     if request.utilization {
@@ -55,16 +67,30 @@ fn scores(decision: &Decision<'_>, unit: UnitId) -> Vec<Entry> {
     let placement = view.nodes().into_iter().map(|node| {
         let (total, node) = (score::text(sheets.node.total(node)), view.node_name(node));
         let line = format!("{SCORE_LABEL}: {name} allocation score on {node}: {total}");
-        let element = Element::new("node_weight").with("function", SCORE_LABEL).with("node", node);
+        let element = Element::new("node_weight")
+            .with("function", SCORE_LABEL)
+            .with("node", node);
         (line, element.with("score", total).with("id", name))
     });
     let promotion = view.catalog.is_promotable(unit).then(|| {
-        let chosen = decision.desired.unit(unit).node.zip(sheets.promotion.as_ref());
+        let chosen = decision
+            .desired
+            .unit(unit)
+            .node
+            .zip(sheets.promotion.as_ref());
         let total = score::text(chosen.map_or(-score::INF, |(node, sheet)| sheet.total(node)));
-        let element = Element::new("promotion_score").with("id", name).with("score", &total);
+        let element = Element::new("promotion_score")
+            .with("id", name)
+            .with("score", &total);
         match chosen.map(|it| view.node_name(it.0)) {
-            Some(node) => (format!("{name} promotion score on {node}: {total}"), element.with("node", node)),
-            None => (format!("{name} promotion score (inactive): {total}"), element),
+            Some(node) => (
+                format!("{name} promotion score on {node}: {total}"),
+                element.with("node", node),
+            ),
+            None => (
+                format!("{name} promotion score (inactive): {total}"),
+                element,
+            ),
         }
     });
     placement.chain(promotion).collect()
@@ -73,19 +99,31 @@ fn scores(decision: &Decision<'_>, unit: UnitId) -> Vec<Entry> {
 fn capacities(view: View<'_>, comment: &str, free: &[Vec<i64>]) -> Vec<Entry> {
     let entries = view.nodes().into_iter().map(|id| {
         let node = view.catalog.node(id);
-        let element = Element::new("capacity").with("node", node.name.as_str()).with("comment", comment);
+        let element = Element::new("capacity")
+            .with("node", node.name.as_str())
+            .with("comment", comment);
         let amounts = free[id.index()].iter().zip(&node.capacity);
         let amounts = amounts.map(|(free, all)| (*free != 0 || *all != 0).then_some(*free));
-        with_amounts(view, (format!("{comment}: {} capacity:", node.name), element), amounts)
+        with_amounts(
+            view,
+            (format!("{comment}: {} capacity:", node.name), element),
+            amounts,
+        )
     });
     entries.collect()
 }
 
-fn with_amounts(view: View<'_>, (mut line, mut element): Entry, amounts: impl Iterator<Item = Option<i64>>) -> Entry {
+fn with_amounts(
+    view: View<'_>,
+    (mut line, mut element): Entry,
+    amounts: impl Iterator<Item = Option<i64>>,
+) -> Entry {
     for (name, amount) in view.catalog.capacities.iter().zip(amounts) {
         if let Some(amount) = amount {
             line += &format!(" {name}={amount}");
-            element.children.push(Element::new(name).with(AMOUNT, amount.to_string()));
+            element
+                .children
+                .push(Element::new(name).with(AMOUNT, amount.to_string()));
         }
     }
     (line, element)
@@ -101,11 +139,16 @@ pub(super) fn xml(entries: Vec<Entry>, request: &Request) -> String {
         (true, false) => "allocations",
         _ => "utilizations",
     };
-    let text = super::outline::indented(&Element::new(name).containing(entries.into_iter().map(|it| it.1)));
+    let text = super::outline::indented(
+        &Element::new(name).containing(entries.into_iter().map(|it| it.1)),
+    );
     let marker = format!(" {AMOUNT}=\"");
     let lines = text.lines().map(|line| match line.split_once(&marker) {
         Some((open, amount)) => {
-            let (name, amount) = (open.trim_start_matches([' ', '<']), amount.trim_end_matches("\"/>"));
+            let (name, amount) = (
+                open.trim_start_matches([' ', '<']),
+                amount.trim_end_matches("\"/>"),
+            );
             format!("{open}>{amount}</{name}>\n")
         }
         None => format!("{line}\n"),

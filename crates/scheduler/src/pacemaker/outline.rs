@@ -28,7 +28,10 @@ impl Item {
 
     /// A line between the entries of a list.
     pub fn note(text: String) -> Self {
-        Item { is_note: true, ..Item::line(text) }
+        Item {
+            is_note: true,
+            ..Item::line(text)
+        }
     }
 
     /// A heading, which the plain form leaves out.
@@ -72,5 +75,9 @@ pub(super) fn remarks<'w>(words: impl IntoIterator<Item = (bool, &'w str)>) -> S
 
 /// An element as it stands inside `pacemaker-result`.
 pub(super) fn indented(element: &quorate_model::xml::Element) -> String {
-    element.text().lines().flat_map(|line| ["  ", line, "\n"]).collect()
+    element
+        .text()
+        .lines()
+        .flat_map(|line| ["  ", line, "\n"])
+        .collect()
 }

@@ -95,7 +95,11 @@ fn execution_date(cib: &Cib) -> Option<i64> {
 #[must_use]
 pub fn simulate(cib: &Cib, request: &Request) -> Simulation {
     let options = &request.options;
-    let mut page = Page { request, cib, text: String::new() };
+    let mut page = Page {
+        request,
+        cib,
+        text: String::new(),
+    };
     let mut simulation = Simulation::default();
     let catalog = resolve(&cib.configuration, options.now);
     let situation = Situation::new(&catalog, cib, options);
@@ -129,7 +133,10 @@ pub fn simulate(cib: &Cib, request: &Request) -> Simulation {
             simulation.after = Some(after);
         }
     }
-    Simulation { text: page.text, ..simulation }
+    Simulation {
+        text: page.text,
+        ..simulation
+    }
 }
 
 /// The answer, part by part.
@@ -156,16 +163,25 @@ impl Page<'_> {
         if let Some(text) = &self.request.time_text {
             self.text += &format!("Setting effective cluster time: {text}\n");
         } else if let Some(date) = execution_date(self.cib) {
-            self.text += &format!("Using the original execution date of: {}\n", time::text(date));
+            self.text += &format!(
+                "Using the original execution date of: {}\n",
+                time::text(date)
+            );
         }
     }
 
     fn add_status(&mut self, view: View<'_>, title: &str, name: &str) {
         let (attributes, failures) = (self.request.attributes, self.request.failures);
-        let sections = [(attributes, Section::Attributes), (failures, Section::FailCounts), (failures, Section::Failures)];
+        let sections = [
+            (attributes, Section::Attributes),
+            (failures, Section::FailCounts),
+            (failures, Section::Failures),
+        ];
         let sections = sections.into_iter().filter(|it| it.0).map(|it| it.1);
         if self.is_xml() {
-            let sections = sections.map(|it| details::xml(view, it)).filter(|it| !it.children.is_empty());
+            let sections = sections
+                .map(|it| details::xml(view, it))
+                .filter(|it| !it.children.is_empty());
             let parts = [status_xml::nodes(view), status_xml::resources(view)];
             self.text += &indented(&Element::new(name).containing(parts).containing(sections));
             return;
@@ -206,14 +222,20 @@ impl Page<'_> {
 
     fn modifications(&mut self, changed: &Changed) {
         let lines = changed.lines.iter().map(Item::line).collect();
-        self.add_list(&Item::list("Performing Requested Modifications", lines), || changed.element.clone());
+        self.add_list(
+            &Item::list("Performing Requested Modifications", lines),
+            || changed.element.clone(),
+        );
     }
 
     /// Adds the numbers and the summary, and returns the lines of the numbers.
     fn decision(&mut self, decision: &Decision<'_>) -> Vec<String> {
         let entries = numbers::entries(decision, self.request);
         let lines: Vec<String> = entries.iter().map(|it| it.0.clone()).collect();
-        match (self.request.scores || self.request.utilization, self.is_xml()) {
+        match (
+            self.request.scores || self.request.utilization,
+            self.is_xml(),
+        ) {
             (true, true) => self.text += &numbers::xml(entries, self.request),
             (true, false) => self.text += &format!("\n{}\n", lines.join("\n")),
             (false, _) => {}
@@ -225,7 +247,13 @@ impl Page<'_> {
     /// Carries the plan out and reports it. The transition ends with the first failure, as it would in a cluster.
     fn transition(&mut self, decision: &Decision<'_>, plan: &Plan) -> Cib {
         let (view, now) = (View::of(&decision.situation), self.request.options.now);
-        let failing = |action: &Action| self.request.failing.iter().find(|it| it.is_of(action)).map(|it| it.rc);
+        let failing = |action: &Action| {
+            self.request
+                .failing
+                .iter()
+                .find(|it| it.is_of(action))
+                .map(|it| it.rc)
+        };
         let mut after = decision.situation.cib.clone();
         let mut has_failed = false;
         let executed = play(plan, &mut after, now, &mut |action| match failing(action) {
@@ -243,7 +271,10 @@ impl Page<'_> {
             lines.push(Item::line(line));
             elements.push(element);
             if let Some(rc) = failing(action) {
-                lines.push(Item::note(format!("Pretending action {} failed with rc={rc}", at + 1)));
+                lines.push(Item::note(format!(
+                    "Pretending action {} failed with rc={rc}",
+                    at + 1
+                )));
                 for (line, element) in counted(action, rc, now) {
                     lines.push(Item::line(line));
                     elements.push(element);

@@ -10,7 +10,13 @@ use crate::standing::bad_health;
 
 /// Nodes with something to remark get a line each; the others are listed by state.
 pub(super) fn nodes(view: View<'_>) -> Item {
-    const LABELS: [&str; 5] = ["Online: ", "OFFLINE: ", "RemoteOnline: ", "RemoteOFFLINE: ", "GuestOnline: "];
+    const LABELS: [&str; 5] = [
+        "Online: ",
+        "OFFLINE: ",
+        "RemoteOnline: ",
+        "RemoteOFFLINE: ",
+        "GuestOnline: ",
+    ];
     let loads = view.loads();
     let mut lines = Vec::new();
     let mut lists: [Vec<NodeId>; 5] = Default::default();
@@ -22,15 +28,20 @@ pub(super) fn nodes(view: View<'_>) -> Item {
         };
         let is_offline = !View::is_online(view.observed.node(node));
         match node_state(view, node, loads[node.index()] > 0) {
-            Some(state) => lines.push(Item::line(format!("{title} {}: {state}", view.node_name(node)))),
-            None => lists.get_mut(list + usize::from(is_offline)).into_iter().for_each(|it| it.push(node)),
+            Some(state) => lines.push(Item::line(format!(
+                "{title} {}: {state}",
+                view.node_name(node)
+            ))),
+            None => lists
+                .get_mut(list + usize::from(is_offline))
+                .into_iter()
+                .for_each(|it| it.push(node)),
         }
     }
     let lists = LABELS.into_iter().zip(lists).filter(|it| !it.1.is_empty());
     lines.extend(lists.map(|(label, nodes)| Item::labelled(label, view.names(nodes))));
     Item::list("Node List", lines)
 }
-
 
 fn node_state(view: View<'_>, node: NodeId, has_resources: bool) -> Option<String> {
     let state = view.observed.node(node);
@@ -68,7 +79,10 @@ fn resource(view: View<'_>, id: ScopeId) -> Item {
     let scope = view.catalog.scope(id);
     let management = [
         (view.is_in_maintenance(scope), "maintenance"),
-        (!view.is_in_maintenance(scope) && !view.is_managed(scope), "unmanaged"),
+        (
+            !view.is_in_maintenance(scope) && !view.is_managed(scope),
+            "unmanaged",
+        ),
     ];
     let disabled = (View::is_disabled(scope), "disabled");
     let children = scope.children.iter().copied();
@@ -80,10 +94,17 @@ fn resource(view: View<'_>, id: ScopeId) -> Item {
         ScopeKind::Group { .. } | ScopeKind::Replica => {
             let remarks = remarks([disabled].into_iter().chain(management));
             let members = children.map(|it| resource(view, it));
-            (format!("Resource Group: {}{remarks}", scope.name), members.collect())
+            (
+                format!("Resource Group: {}{remarks}", scope.name),
+                members.collect(),
+            )
         }
         ScopeKind::Clone(copies) => {
-            let kinds = [(copies.promotable, "promotable"), (copies.unique, "unique"), disabled];
+            let kinds = [
+                (copies.promotable, "promotable"),
+                (copies.unique, "unique"),
+                disabled,
+            ];
             let remarks = remarks(kinds.into_iter().chain(management));
             let title = format!("Clone Set: {} [{}]{remarks}", scope.name, copies.child_id());
             (title, instances(view, scope, copies))
@@ -102,7 +123,12 @@ fn resource(view: View<'_>, id: ScopeId) -> Item {
 fn instances(view: View<'_>, clone: &Scope, copies: &Copies) -> Vec<Item> {
     let mut items = Vec::new();
     let mut by_role = BTreeMap::<Role, Vec<NodeId>>::new();
-    for id in clone.children.iter().copied().filter(|it| view.is_listed(*it)) {
+    for id in clone
+        .children
+        .iter()
+        .copied()
+        .filter(|it| view.is_listed(*it))
+    {
         let units = &view.catalog.scope(id).units;
         let states = || units.iter().map(|it| view.observed.unit(*it));
         let is_special = copies.unique || states().any(|it| it.failed || it.pending.is_some());
@@ -125,8 +151,15 @@ fn instances(view: View<'_>, clone: &Scope, copies: &Copies) -> Vec<Item> {
     let listed: usize = by_role.values().map(Vec::len).sum();
     for (role, nodes) in by_role.into_iter().rev() {
         let limit = clone.meta.get("target-role").and_then(|it| Role::parse(it));
-        let remark = remarks([(role == Role::Unpromoted && limit == Some(role), "target-role")]);
-        items.push(Item::line(format!("{}{remark}: {}", role.name(), view.names(view.sorted(nodes)))));
+        let remark = remarks([(
+            role == Role::Unpromoted && limit == Some(role),
+            "target-role",
+        )]);
+        items.push(Item::line(format!(
+            "{}{remark}: {}",
+            role.name(),
+            view.names(view.sorted(nodes))
+        )));
     }
     if !copies.unique && listed < copies.max as usize {
         items.extend(stopped(view, clone));
@@ -136,9 +169,15 @@ fn instances(view: View<'_>, clone: &Scope, copies: &Copies) -> Vec<Item> {
 
 /// The nodes on which an anonymous clone could have an instance and has none.
 fn stopped(view: View<'_>, clone: &Scope) -> Vec<Item> {
-    let active = clone.units.iter().flat_map(|it| &view.observed.unit(*it).active);
+    let active = clone
+        .units
+        .iter()
+        .flat_map(|it| &view.observed.unit(*it).active);
     let active: BTreeSet<NodeId> = active.map(|it| it.0).collect();
-    let members = clone.children.first().map_or(&[][..], |it| &view.catalog.scope(*it).units);
+    let members = clone
+        .children
+        .first()
+        .map_or(&[][..], |it| &view.catalog.scope(*it).units);
     let mut lists = BTreeMap::<String, Vec<NodeId>>::new();
     for node in view.nodes().into_iter().filter(|it| !active.contains(it)) {
         let is_known = members.iter().any(|it| view.observed.is_known(*it, node));
@@ -146,15 +185,22 @@ fn stopped(view: View<'_>, clone: &Scope) -> Vec<Item> {
         if is_bundle || !view.catalog.cluster.symmetric && !is_known {
             continue;
         }
-        let unusable = members.iter().find_map(|it| view.observed.record(*it, node)?.unusable);
+        let unusable = members
+            .iter()
+            .find_map(|it| view.observed.record(*it, node)?.unusable);
         let remark = match unusable {
             Some(rc) => format!(" ({})", super::exit_word(rc)),
             None => remarks([(View::is_disabled(clone), "disabled")]),
         };
-        lists.entry(format!("Stopped{remark}")).or_default().push(node);
+        lists
+            .entry(format!("Stopped{remark}"))
+            .or_default()
+            .push(node);
     }
     let lists = lists.into_iter();
-    lists.map(|(label, nodes)| Item::line(format!("{label}: {}", view.names(nodes)))).collect()
+    lists
+        .map(|(label, nodes)| Item::line(format!("{label}: {}", view.names(nodes))))
+        .collect()
 }
 
 /// A replica shows the state of its primitive, and the node of its container.
@@ -167,7 +213,12 @@ fn replica(view: View<'_>, id: ScopeId) -> Option<Item> {
     if let Some(address) = address.and_then(|it| catalog.unit(it).spec.parameters.get("ip")) {
         name += &format!(" ({address})");
     }
-    Some(Item::line(line(view, shown, &name, view.observed.unit(container).node())))
+    Some(Item::line(line(
+        view,
+        shown,
+        &name,
+        view.observed.unit(container).node(),
+    )))
 }
 
 fn line(view: View<'_>, id: UnitId, name: &str, node: Option<NodeId>) -> String {
@@ -180,24 +231,40 @@ fn line(view: View<'_>, id: UnitId, name: &str, node: Option<NodeId>) -> String 
         None => words.push(state.role.name()),
     }
     let is_locked = state.lock.is_some() && state.active.is_empty();
-    let node = node.or(state.lock.map(|it| it.0)).filter(|_| state.active.len() < 2);
+    let node = node
+        .or(state.lock.map(|it| it.0))
+        .filter(|_| state.active.len() < 2);
     words.extend(node.map(|it| view.node_name(it)));
     let mut text = format!("{name}\t({}):\t {}", view.agent(id), words.join(" "));
     let unusable = view.observed.records(id).iter().find_map(|it| it.unusable);
     if let Some(rc) = unusable.filter(|_| state.active.is_empty()) {
-        text += if rc == exit::NOT_INSTALLED { " (Not installed) " } else { "" };
+        text += if rc == exit::NOT_INSTALLED {
+            " (Not installed) "
+        } else {
+            ""
+        };
     }
-    let is_lost = |node: NodeId| view.is_unclean(node) && !View::is_online(view.observed.node(node));
+    let is_lost =
+        |node: NodeId| view.is_unclean(node) && !View::is_online(view.observed.node(node));
     let limit = unit.spec.target_role;
     text += &remarks([
         (node.is_some_and(is_lost), "UNCLEAN"),
         (is_locked, "LOCKED"),
-        (state.pending.is_some_and(|it| it.1 == Pending::Monitor), "Monitoring"),
+        (
+            state.pending.is_some_and(|it| it.1 == Pending::Monitor),
+            "Monitoring",
+        ),
         (limit == Some(Role::Stopped), "disabled"),
-        (limit == Some(Role::Unpromoted) && view.catalog.is_promotable(id), "target-role:Unpromoted"),
+        (
+            limit == Some(Role::Unpromoted) && view.catalog.is_promotable(id),
+            "target-role:Unpromoted",
+        ),
         (state.blocked, "blocked"),
         (!state.blocked && state.maintenance, "maintenance"),
-        (!state.blocked && !state.maintenance && !state.managed, "unmanaged"),
+        (
+            !state.blocked && !state.maintenance && !state.managed,
+            "unmanaged",
+        ),
         (state.failure_ignored, "failure ignored"),
     ]);
     if state.active.len() > 1 {
@@ -227,7 +294,10 @@ pub(super) fn banners(view: View<'_>) -> String {
     }
     let units = view.catalog.units.iter().zip(&view.observed.units);
     let units = units.filter(|(unit, _)| !unit.is_orphan);
-    let disabled = units.clone().filter(|it| it.0.spec.target_role == Some(Role::Stopped)).count();
+    let disabled = units
+        .clone()
+        .filter(|it| it.0.spec.target_role == Some(Role::Stopped))
+        .count();
     let blocked = units.clone().filter(|it| it.1.blocked).count();
     if disabled + blocked > 0 {
         let all = units.count();

@@ -9,14 +9,18 @@ use crate::resolve::{NodeKind, Part, Scope, ScopeId, ScopeKind, UnitId};
 use crate::standing::bad_health;
 
 fn with_flags<const N: usize>(element: Element, flags: [(&str, bool); N]) -> Element {
-    flags.into_iter().fold(element, |all, (name, value)| all.with(name, value.to_string()))
+    flags.into_iter().fold(element, |all, (name, value)| {
+        all.with(name, value.to_string())
+    })
 }
 
 pub(super) fn nodes(view: View<'_>) -> Element {
     let loads = view.loads();
     let nodes = view.nodes().into_iter().map(|id| {
         let (node, state) = (view.catalog.node(id), view.observed.node(id));
-        let element = Element::new("node").with("name", node.name.as_str()).with("id", node.id.as_str());
+        let element = Element::new("node")
+            .with("name", node.name.as_str())
+            .with("id", node.id.as_str());
         let health = bad_health(&view.catalog.cluster, &state.attributes).unwrap_or("green");
         let is_pending = state.presence == Presence::Pending;
         let mut element = with_flags(
@@ -45,8 +49,11 @@ pub(super) fn nodes(view: View<'_>) -> Element {
             NodeKind::Ping => "ping",
             _ => "remote",
         };
-        let mut element = with_flags(element, flags).with("resources_running", loads[id.index()].to_string()).with("type", kind);
-        (node.container).inspect(|it| element.set("id_as_resource", view.catalog.unit(*it).name.as_str()));
+        let mut element = with_flags(element, flags)
+            .with("resources_running", loads[id.index()].to_string())
+            .with("type", kind);
+        (node.container)
+            .inspect(|it| element.set("id_as_resource", view.catalog.unit(*it).name.as_str()));
         element
     });
     Element::new("nodes").containing(nodes)
@@ -58,7 +65,9 @@ pub(super) fn resources(view: View<'_>) -> Element {
 
 fn listed(view: View<'_>, scopes: &[ScopeId]) -> Vec<Element> {
     let listed = scopes.iter().filter(|it| view.is_listed(**it));
-    listed.map(|it| resource(view, view.catalog.scope(*it))).collect()
+    listed
+        .map(|it| resource(view, view.catalog.scope(*it)))
+        .collect()
 }
 
 fn resource(view: View<'_>, scope: &Scope) -> Element {
@@ -76,7 +85,14 @@ fn resource(view: View<'_>, scope: &Scope) -> Element {
         }
         ScopeKind::Clone(copies) => {
             let ignored = ("failure_ignored", states().any(|it| it.failure_ignored));
-            let flags = [("multi_state", copies.promotable), ("unique", copies.unique), managed, disabled, failed, ignored];
+            let flags = [
+                ("multi_state", copies.promotable),
+                ("unique", copies.unique),
+                managed,
+                disabled,
+                failed,
+                ignored,
+            ];
             let mut element = with_flags(named("clone"), flags);
             (scope.meta.get("target-role")).inspect(|it| element.set("target_role", it.as_str()));
             element
@@ -84,7 +100,9 @@ fn resource(view: View<'_>, scope: &Scope) -> Element {
         ScopeKind::Bundle { copies, image } => {
             let container = scope.children.first().and_then(|it| view.replica(*it));
             let technology = container.map_or("", |it| &view.catalog.unit(it.1).spec.agent.name);
-            let element = named("bundle").with("type", technology).with("image", image.as_str());
+            let element = named("bundle")
+                .with("type", technology)
+                .with("image", image.as_str());
             with_flags(element, [("unique", copies.unique), managed, failed])
         }
     };
@@ -105,7 +123,10 @@ fn replica(view: View<'_>, scope: &Scope) -> Element {
 
 fn primitive(view: View<'_>, id: UnitId) -> Element {
     let (unit, state) = (view.catalog.unit(id), view.observed.unit(id));
-    let role = state.pending.and_then(|it| progress(it.1)).unwrap_or(state.role.name());
+    let role = state
+        .pending
+        .and_then(|it| progress(it.1))
+        .unwrap_or(state.role.name());
     let mut element = Element::new("resource")
         .with("id", view.unit_name(id))
         .with("resource_agent", view.agent(id))
@@ -119,7 +140,8 @@ fn primitive(view: View<'_>, id: UnitId) -> Element {
         ("failed", state.failed),
         ("failure_ignored", state.failure_ignored),
     ];
-    let mut element = with_flags(element, flags).with("nodes_running_on", state.active.len().to_string());
+    let mut element =
+        with_flags(element, flags).with("nodes_running_on", state.active.len().to_string());
     if state.pending.is_some_and(|it| it.1 == Pending::Monitor) {
         element.set("pending", "Monitoring");
     }
@@ -127,7 +149,12 @@ fn primitive(view: View<'_>, id: UnitId) -> Element {
     lock.inspect(|it| element.set("locked_to", view.node_name(it.0)));
     element.containing(state.active.iter().map(|(id, _)| {
         let node = view.catalog.node(*id);
-        let element = Element::new("node").with("name", node.name.as_str()).with("id", node.id.as_str());
-        with_flags(element, [("cached", View::is_online(view.observed.node(*id)))])
+        let element = Element::new("node")
+            .with("name", node.name.as_str())
+            .with("id", node.id.as_str());
+        with_flags(
+            element,
+            [("cached", View::is_online(view.observed.node(*id)))],
+        )
     }))
 }

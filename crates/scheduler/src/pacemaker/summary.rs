@@ -21,16 +21,28 @@ fn fencings<'a>(decision: &'a Decision<'_>) -> Vec<Fencing<'a>> {
     let steps = decision.schedule.steps.iter().rev();
     let fencings = steps.filter_map(|step| {
         let (node, action, reason) = match step.work {
-            Work::Fence(node) => (node, view.catalog.cluster.fencing_action.as_str(), why_fenced(view, node)),
+            Work::Fence(node) => (
+                node,
+                view.catalog.cluster.fencing_action.as_str(),
+                why_fenced(view, node),
+            ),
             Work::GuestFenced(node) => {
                 let container = view.catalog.node(node).container;
                 let returns = container.is_some_and(|it| decision.desired.unit(it).node.is_some());
-                (node, if returns { "reboot" } else { "off" }, "guest is unclean".to_owned())
+                (
+                    node,
+                    if returns { "reboot" } else { "off" },
+                    "guest is unclean".to_owned(),
+                )
             }
             Work::Unfence(node) => (node, "on", why_unfenced(step.cause).to_owned()),
             _ => return None,
         };
-        Some(Fencing { node, action, reason })
+        Some(Fencing {
+            node,
+            action,
+            reason,
+        })
     });
     fencings.collect()
 }
@@ -39,7 +51,9 @@ fn why_fenced(view: View<'_>, node: NodeId) -> String {
     let name = |unit| &view.catalog.unit(unit).name;
     let text = match view.observed.node(node).unclean {
         Some(Unclean::Failed(unit)) => return format!("{} failed there", name(unit)),
-        Some(Unclean::StillActive(unit)) => return format!("{} is thought to be active there", name(unit)),
+        Some(Unclean::StillActive(unit)) => {
+            return format!("{} is thought to be active there", name(unit));
+        }
         Some(Unclean::NoState) => "node is unclean",
         Some(Unclean::NeverSeen) => "peer has not been seen by the cluster",
         Some(Unclean::Lost) => "peer is no longer part of the cluster",
@@ -82,9 +96,14 @@ fn verb(change: &Change) -> &'static str {
 /// What stands in parentheses. Roles are named only for promotable resources, and what does not change is named once.
 fn route(view: View<'_>, change: &Change) -> String {
     let name = |node| view.node_name(node);
-    let has_roles = [change.from, change.to].iter().flatten().any(|it| it.1 > Role::Started);
+    let has_roles = [change.from, change.to]
+        .iter()
+        .flatten()
+        .any(|it| it.1 > Role::Started);
     match (change.from, change.to) {
-        (Some((from, _)), Some((to, _))) if !has_roles && from != to => format!("{} -> {}", name(from), name(to)),
+        (Some((from, _)), Some((to, _))) if !has_roles && from != to => {
+            format!("{} -> {}", name(from), name(to))
+        }
         (Some((node, _)), _) | (_, Some((node, _))) if !has_roles => name(node).to_owned(),
         (None, Some((node, Role::Promoted))) => format!("Stopped -> Promoted {}", name(node)),
         (None, Some((node, _))) => name(node).to_owned(),
@@ -93,7 +112,13 @@ fn route(view: View<'_>, change: &Change) -> String {
             (true, true) => format!("{} {}", old.name(), name(to)),
             (true, false) => format!("{} -> {} {}", old.name(), new.name(), name(to)),
             (false, true) => format!("{} -> {} {}", name(from), name(to), old.name()),
-            (false, false) => format!("{} {} -> {} {}", old.name(), name(from), new.name(), name(to)),
+            (false, false) => format!(
+                "{} {} -> {} {}",
+                old.name(),
+                name(from),
+                new.name(),
+                name(to)
+            ),
         },
         (None, None) => String::new(),
     }
@@ -102,7 +127,11 @@ fn route(view: View<'_>, change: &Change) -> String {
 /// What follows `due to`.
 fn reason(decision: &Decision<'_>, change: &Change) -> Option<String> {
     let catalog = &decision.situation.catalog;
-    let text = match change.blocked.filter(|_| change.verb != Verb::Stop).unwrap_or(change.cause) {
+    let text = match change
+        .blocked
+        .filter(|_| change.verb != Verb::Stop)
+        .unwrap_or(change.cause)
+    {
         Cause::Follows(fact, relation) => {
             let fact = decision.schedule.facts.get(fact.0 as usize)?;
             let scope = catalog.scope(fact.scope);
@@ -121,7 +150,9 @@ fn reason(decision: &Decision<'_>, change: &Change) -> Option<String> {
             });
         }
         Cause::NoQuorum => "no quorum",
-        Cause::ParametersChanged | Cause::AgentChanged if change.verb != Verb::Reload => "resource definition change",
+        Cause::ParametersChanged | Cause::AgentChanged if change.verb != Verb::Reload => {
+            "resource definition change"
+        }
         Cause::Requested => "requested restart",
         Cause::Unfencing(_) => "required stonith",
         _ if change.verb == Verb::Stop => "node availability",
@@ -136,12 +167,19 @@ pub(super) fn text(decision: &Decision<'_>) -> Item {
         let container = view.catalog.node(it.node).container;
         let container = container.map(|it| format!(" (resource: {})", view.catalog.unit(it).name));
         let (name, container) = (view.node_name(it.node), container.unwrap_or_default());
-        Item::line(format!("Fence ({}) {name}{container} '{}'", it.action, it.reason))
+        Item::line(format!(
+            "Fence ({}) {name}{container} '{}'",
+            it.action, it.reason
+        ))
     });
     let changes = &decision.schedule.changes;
     let name = |change: &Change| &view.catalog.unit(change.unit).name;
     let routes: Vec<String> = changes.iter().map(|it| route(view, it)).collect();
-    let name_width = changes.iter().map(|it| name(it).len() + 4).max().unwrap_or(0);
+    let name_width = changes
+        .iter()
+        .map(|it| name(it).len() + 4)
+        .max()
+        .unwrap_or(0);
     let route_width = routes.iter().map(String::len).max().unwrap_or(0).max(5);
     let changes = changes.iter().zip(&routes).map(|(change, route)| {
         let remark = match (reason(decision, change), change.blocked) {
@@ -151,7 +189,9 @@ pub(super) fn text(decision: &Decision<'_>) -> Item {
             (None, None) => String::new(),
         };
         let (verb, name) = (verb(change), name(change).as_str());
-        Item::line(format!("{verb:<10} {name:<name_width$} ( {route:>route_width$} ){remark}"))
+        Item::line(format!(
+            "{verb:<10} {name:<name_width$} ( {route:>route_width$} ){remark}"
+        ))
     });
     Item::list("Transition Summary", fencings.chain(changes).collect())
 }
@@ -161,7 +201,9 @@ pub(super) fn xml(decision: &Decision<'_>) -> Element {
     let fencings = fencings(decision).into_iter().map(|it| {
         let task = format!("Fence ({})", it.action);
         let element = Element::new("node_action").with("task", task);
-        element.with("node", view.node_name(it.node)).with("reason", it.reason)
+        element
+            .with("node", view.node_name(it.node))
+            .with("reason", it.reason)
     });
     let changes = decision.schedule.changes.iter().map(|change| {
         let mut element = Element::new("rsc_action")
@@ -177,9 +219,18 @@ pub(super) fn xml(decision: &Decision<'_>) -> Element {
             new.inspect(|it| element.set("next-role", it.name()));
         }
         match ends.map(|it| it.map(|it| view.node_name(it.0))) {
-            [Some(from), Some(to)] if from != to => element = element.with("source", from).with("dest", to),
+            [Some(from), Some(to)] if from != to => {
+                element = element.with("source", from).with("dest", to)
+            }
             [Some(node), _] | [_, Some(node)] => {
-                element.set(if names_roles && change.to.is_some() { "source" } else { "node" }, node);
+                element.set(
+                    if names_roles && change.to.is_some() {
+                        "source"
+                    } else {
+                        "node"
+                    },
+                    node,
+                );
             }
             [None, None] => {}
         }

@@ -56,7 +56,10 @@ impl<'a> View<'a> {
     }
 
     pub fn is_guest(self, node: NodeId) -> bool {
-        matches!(self.catalog.node(node).kind, NodeKind::Guest | NodeKind::Bundle)
+        matches!(
+            self.catalog.node(node).kind,
+            NodeKind::Guest | NodeKind::Bundle
+        )
     }
 
     /// How many units are active on each node.
@@ -92,13 +95,20 @@ impl<'a> View<'a> {
 
     pub fn is_orphan(self, scope: ScopeId) -> bool {
         let units = &self.catalog.scope(scope).units;
-        self.catalog.scope(scope).copies().is_none() && units.iter().any(|it| self.catalog.unit(*it).is_orphan)
+        self.catalog.scope(scope).copies().is_none()
+            && units.iter().any(|it| self.catalog.unit(*it).is_orphan)
     }
 
     /// Whether a scope is listed: orphans are only while they are active, and the implied connections of guests never are.
     pub fn is_listed(self, scope: ScopeId) -> bool {
-        let unit = self.catalog.scope(scope).unit().map(|it| self.catalog.unit(it));
-        let container = unit.filter(|it| it.connects.is_some()).and_then(|it| it.container);
+        let unit = self
+            .catalog
+            .scope(scope)
+            .unit()
+            .map(|it| self.catalog.unit(it));
+        let container = unit
+            .filter(|it| it.connects.is_some())
+            .and_then(|it| it.container);
         let guest = container.and_then(|it| self.catalog.unit(it).spec.meta.get("remote-node"));
         match self.is_orphan(scope) {
             true => self.is_active(scope),
@@ -121,7 +131,12 @@ impl<'a> View<'a> {
     /// The unit that stands for a replica of a bundle, and its container.
     pub fn replica(self, replica: ScopeId) -> Option<(UnitId, UnitId)> {
         let container = self.catalog.part_of(replica, Part::Container)?;
-        Some((self.catalog.part_of(replica, Part::Primitive).unwrap_or(container), container))
+        Some((
+            self.catalog
+                .part_of(replica, Part::Primitive)
+                .unwrap_or(container),
+            container,
+        ))
     }
 }
 
@@ -134,9 +149,15 @@ fn compare_names(mut a: &str, mut b: &str) -> Ordering {
     let digits = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count();
     while let (Some(x), Some(y)) = (a.chars().next(), b.chars().next()) {
         let (order, lengths) = match (digits(a), digits(b)) {
-            (0, _) | (_, 0) => (x.to_ascii_lowercase().cmp(&y.to_ascii_lowercase()), (x.len_utf8(), y.len_utf8())),
+            (0, _) | (_, 0) => (
+                x.to_ascii_lowercase().cmp(&y.to_ascii_lowercase()),
+                (x.len_utf8(), y.len_utf8()),
+            ),
             (m, n) => {
-                let (x, y) = (a[..m].trim_start_matches('0'), b[..n].trim_start_matches('0'));
+                let (x, y) = (
+                    a[..m].trim_start_matches('0'),
+                    b[..n].trim_start_matches('0'),
+                );
                 ((x.len(), x, m).cmp(&(y.len(), y, n)), (m, n))
             }
         };
