@@ -65,6 +65,7 @@ pub fn observe<'c>(
         );
     }
     totals::allow_fencing(&catalog, &mut observed);
+    totals::block_unstoppable(&mut observed);
     file(&catalog, &mut observed, sightings, options.now);
     (catalog, observed)
 }

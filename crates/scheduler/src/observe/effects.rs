@@ -45,7 +45,7 @@ pub(super) fn apply(
             contradict(catalog, observed, sighting.unit, node);
         }
     }
-    // Fencing recovers whatever has failed on the node.
+    // Fencing recovers whatever has failed on the node, but not the nodes and containers behind it.
     let is_doomed = observed.node(node).unclean.is_some();
     for sighting in sightings {
         let (unit, reading) = (
@@ -62,9 +62,11 @@ pub(super) fn apply(
             cause,
         }));
         match reading.response() {
-            Some(Response::Restart | Response::Demote) if is_doomed => {}
-            Some(response) => respond(catalog, observed, sighting, response),
-            None => {}
+            Some(response @ (Response::Reconnect | Response::RestartContainer)) => {
+                respond(catalog, observed, sighting, response)
+            }
+            Some(response) if !is_doomed => respond(catalog, observed, sighting, response),
+            _ => {}
         }
     }
 }

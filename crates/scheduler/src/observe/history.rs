@@ -40,17 +40,30 @@ pub(super) struct Reader<'a> {
     pub recovers_expired: bool,
 }
 
-/// The results in the order in which they happened. One that is pending has no call number yet, so its time places it. A
-/// recurring operation keeps its number, so its time tells whether the failure or the success came last.
+/// The results in the order in which they happened. One that is pending has no call number yet, so its time or the number of
+/// its transition places it. A recurring operation keeps its number, so its time tells whether the failure or the success came
+/// last.
 pub(super) fn in_order(history: &ResourceHistory) -> Vec<&OperationHistory> {
-    let has_number = |it: &&OperationHistory| it.call_id >= 0;
+    let has_number = |it: &&OperationHistory| it.call_id >= 0 && it.status != status::PENDING;
     let (mut results, unnumbered): (Vec<_>, Vec<_>) =
         history.operations.iter().partition(has_number);
     results.sort_by_key(|it| (it.call_id, it.last_rc_change, is_last_failure(it)));
+    let transition = |it: &OperationHistory| {
+        it.transition_key
+            .as_deref()?
+            .split(':')
+            .nth(1)?
+            .parse::<i64>()
+            .ok()
+    };
     for result in unnumbered {
-        let is_later = |other: &&OperationHistory| {
-            result.last_rc_change.is_some() && other.last_rc_change > result.last_rc_change
-        };
+        let is_later =
+            |other: &&OperationHistory| match other.last_rc_change.zip(result.last_rc_change) {
+                Some((theirs, ours)) => theirs > ours,
+                None => transition(other)
+                    .zip(transition(result))
+                    .is_some_and(|(theirs, ours)| theirs > ours),
+            };
         let at = results.iter().position(is_later).unwrap_or(results.len());
         results.insert(at, result);
     }

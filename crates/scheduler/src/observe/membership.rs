@@ -30,6 +30,7 @@ pub(super) fn read(
     };
     let shutdown = get("shutdown").filter(|it| *it != "0");
     let mut state = NodeState {
+        is_listed: entry.is_some(),
         standby: is_true(get("standby")),
         maintenance: is_true(get("maintenance")),
         shutdown: shutdown.map(|it| it.parse().unwrap_or(context.now)),

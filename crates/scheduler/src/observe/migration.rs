@@ -115,10 +115,14 @@ fn settle(
         // It was broken off, and some of the resource may have reached the target.
         (_, Arrival::Expected) if state.role_on(target) == Role::Stopped && is_target_up => {
             state.activate(catalog, source.unit, target, Role::Started);
+            state.active.rotate_right(1);
             state.recovery = Recovery::Restart;
         }
         // The source has given up what the target has not taken.
-        (true, _) if is_active => state.fail(),
+        (true, _) if is_active => {
+            state.fail();
+            state.active.sort_by_key(|it| it.0 == source.node);
+        }
         _ => {}
     }
 }

@@ -112,6 +112,8 @@ pub struct NodeState {
     pub maintenance: bool,
     /// The value of its `shutdown` attribute, in Unix seconds, if it has asked to shut down.
     pub shutdown: Option<i64>,
+    /// The status section has an entry for it.
+    pub is_listed: bool,
     /// It was last seen as a full member.
     pub expected_up: bool,
     /// For a remote node: when it was fenced, unless it has been connected since (`node_fenced`).

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use quorate_model::status::TicketState;
 
 use super::sighting::Sighting;
-use super::{Ban, BanCause, Observed, Presence, Ticket, Unclean, seconds};
+use super::{Ban, BanCause, Observed, Presence, Ticket, Unclean, exit, seconds};
 use crate::resolve::{
     Catalog, LossPolicy, MultipleActive, NoQuorum, NodeId, Requires, ScopeKind, UnitId,
 };
@@ -168,6 +168,26 @@ pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets:
                 let unclean = &mut observed.nodes[node.index()].unclean;
                 unclean.get_or_insert(Unclean::TicketLost(*unit));
             }
+        }
+    }
+}
+
+/// Blocks the units whose agent could not be run to stop them, on nodes that cannot be fenced: only an operator can help.
+pub(super) fn block_unstoppable(observed: &mut Observed) {
+    for state in &mut observed.units {
+        let has = |node, cause| {
+            state
+                .bans
+                .iter()
+                .any(|it| (it.node, it.cause) == (node, cause))
+        };
+        let is_stuck = |&(node, _): &(NodeId, _)| {
+            !observed.nodes[node.index()].is_fenced
+                && has(node, BanCause::StopFailed)
+                && has(node, BanCause::Error(exit::NOT_INSTALLED))
+        };
+        if state.active.iter().any(is_stuck) {
+            (state.failed, state.blocked, state.managed) = (true, true, false);
         }
     }
 }

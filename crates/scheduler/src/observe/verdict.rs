@@ -38,6 +38,8 @@ pub mod status {
     pub const DONE: i32 = 0;
     /// It was cancelled.
     pub const CANCELLED: i32 = 1;
+    /// It failed. Old versions recorded this for every exit code but 0, even an expected one.
+    pub const ERROR: i32 = 4;
     /// It failed, and a retry on this node would fail too.
     pub const HARD_ERROR: i32 = 5;
     /// It failed, and a retry on any node would fail too.
@@ -166,8 +168,9 @@ pub(super) fn verdict(result: &OperationHistory, is_managed: bool) -> Verdict {
     }
 }
 
+/// Whether the exit code means anything.
 fn ran_to_end(op_status: i32) -> bool {
-    op_status == status::DONE
+    matches!(op_status, status::DONE | status::ERROR)
 }
 
 /// The role after a call that ended well. `Started` stands for `Unpromoted` too.
@@ -175,7 +178,7 @@ pub(super) fn role_after_success(before: Role, call: Call, rc: i32) -> Role {
     match (call, rc) {
         (_, exit::NOT_RUNNING) | (Call::Stop, _) => Role::Stopped,
         (_, exit::PROMOTED) | (Call::Promote, _) => Role::Promoted,
-        (Call::Demote, _) => Role::Started,
+        (Call::Start | Call::Demote, _) => Role::Started,
         _ => before.max(Role::Started),
     }
 }

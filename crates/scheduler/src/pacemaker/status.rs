@@ -51,6 +51,7 @@ fn node_state(view: View<'_>, node: NodeId, has_resources: bool) -> Option<Strin
         () if view.is_unclean(node) => "UNCLEAN (offline)",
         () if state.presence == Presence::Pending => "pending",
         () if state.standby_on_fail.is_some() && is_online => "standby (on-fail)",
+        () if state.standby && !is_online && !state.is_listed => "OFFLINE",
         () if state.standby && !is_online => "OFFLINE (standby)",
         () if state.standby && has_resources => "standby (with active resources)",
         () if state.standby => "standby",
@@ -67,8 +68,8 @@ fn node_state(view: View<'_>, node: NodeId, has_resources: bool) -> Option<Strin
 }
 
 pub(super) fn resources(view: View<'_>) -> Item {
-    let roots = view.catalog.roots.iter().filter(|it| view.is_listed(**it));
-    let mut items: Vec<Item> = roots.map(|it| resource(view, *it)).collect();
+    let roots = view.roots().into_iter().filter(|it| view.is_listed(*it));
+    let mut items: Vec<Item> = roots.map(|it| resource(view, it)).collect();
     if items.is_empty() {
         items.push(Item::line("No resources"));
     }
@@ -135,13 +136,17 @@ fn instances(view: View<'_>, clone: &Scope, copies: &Copies) -> Vec<Item> {
         let first = states().next().and_then(|it| it.node());
         let is_plain = first.is_some_and(|node| {
             View::is_online(view.observed.node(node))
-                && !view.is_unclean(node)
                 && !view.is_orphan(id)
                 && states().all(|it| it.managed && it.node().is_some())
         });
+        // An instance on a guest that is down is shown neither as active nor as stopped.
+        let is_gone = first
+            .is_some_and(|it| !View::is_online(view.observed.node(it)) && !view.is_unclean(it))
+            && states().all(|it| it.managed);
         match first.filter(|_| is_plain && !is_special) {
+            _ if is_gone && !copies.unique => {}
             Some(node) => {
-                let role = states().map(|it| it.role).next_back().unwrap_or_default();
+                let role = states().map(|it| it.role).max().unwrap_or_default();
                 by_role.entry(role).or_default().push(node);
             }
             None if is_special || view.is_active(id) => items.push(resource(view, id)),
@@ -293,7 +298,7 @@ pub(super) fn banners(view: View<'_>) -> String {
         text += "  The cluster will not attempt to start, stop or recover services\n\n";
     }
     let units = view.catalog.units.iter().zip(&view.observed.units);
-    let units = units.filter(|(unit, _)| !unit.is_orphan);
+    let units = units.filter(|(unit, state)| !unit.is_orphan || !state.active.is_empty());
     let disabled = units
         .clone()
         .filter(|it| it.0.spec.target_role == Some(Role::Stopped))

@@ -60,7 +60,7 @@ pub(super) fn nodes(view: View<'_>) -> Element {
 }
 
 pub(super) fn resources(view: View<'_>) -> Element {
-    Element::new("resources").containing(listed(view, &view.catalog.roots))
+    Element::new("resources").containing(listed(view, &view.roots()))
 }
 
 fn listed(view: View<'_>, scopes: &[ScopeId]) -> Vec<Element> {

@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use crate::decision::Situation;
 use crate::observe::{NodeState, Observed, Presence, Unclean};
 use crate::resolve::{Catalog, NodeId, NodeKind, Part, Role, Scope, ScopeId, UnitId};
-use crate::score::parse_bool;
+use crate::score::{self, parse_bool};
 
 /// A cluster as it is, for display.
 #[derive(Clone, Copy)]
@@ -33,7 +33,21 @@ impl<'a> View<'a> {
         nodes
     }
 
-    /// The nodes that a status lists. A remote node without a connection is listed only if it has a state.
+    /// The outermost scopes, highest priority first.
+    pub fn roots(self) -> Vec<ScopeId> {
+        let mut roots = self.catalog.roots.clone();
+        let priority = |id: &ScopeId| {
+            self.catalog
+                .scope(*id)
+                .meta
+                .get("priority")
+                .map_or(0, |it| score::parse(it))
+        };
+        roots.sort_by_cached_key(|it| std::cmp::Reverse(priority(it)));
+        roots
+    }
+
+    /// All nodes, by name.
     pub fn nodes(self) -> Vec<NodeId> {
         self.sorted(self.catalog.node_ids())
     }
