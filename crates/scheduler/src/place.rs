@@ -26,7 +26,7 @@ use crate::observe::Observed;
 use crate::resolve::{Catalog, NodeId, NodeKind, Role, ScopeId, UnitId};
 use crate::score::Score;
 use colocation::Reach;
-use links::{Links, Task};
+use links::{Link, Links, Task};
 use room::Room;
 use tally::Tally;
 
@@ -63,7 +63,8 @@ fn run(catalog: &Catalog, observed: &Observed, options: &Options, explains: bool
         };
         for task in links.agenda(catalog, &placer.turns()) {
             match task {
-                Task::Follow(link) => placer.follow(&links.all[link]),
+                Task::Follow(link) => placer.inform(&links.all[link]),
+                Task::Consider(item) => placer.consult(item, Link::is_mandatory),
                 Task::Decide(item) => placer.place_item(item),
             }
         }
@@ -114,25 +115,40 @@ impl Placer<'_> {
         if let Some(unit) = scope.unit() {
             self.place_unit(unit);
         } else if let Some(copies) = scope.copies() {
-            self.place_instances(item, copies);
+            let instances = self.place_instances(item, copies);
             if copies.promotable {
-                self.promote(item, copies);
+                self.promote(item, copies, &instances);
             }
         }
         self.is_decided[item.index()] = true;
     }
 
+    /// Tells the dependent of a link where its primary went.
+    fn inform(&mut self, link: &Link) {
+        let mut tally = std::mem::take(&mut self.tallies[link.dependent.index()]);
+        self.follow(&mut tally, link);
+        self.tallies[link.dependent.index()] = tally;
+    }
+
+    /// Adds the preferences of some of a unit's dependents to its sheet.
+    fn consult(&mut self, item: ScopeId, counts: impl Fn(&Link) -> bool) {
+        let mut links = self
+            .links
+            .dependents(item)
+            .filter(|it| counts(it))
+            .peekable();
+        // They cannot close the last node, so they matter only if there is a choice.
+        if links.peek().is_some() && !self.room.is_forced(&self.tallies[item.index()].total) {
+            let mut tally = std::mem::take(&mut self.tallies[item.index()]);
+            self.consider(&mut tally, item, links, Reach::Exclude);
+            self.tallies[item.index()] = tally;
+        }
+    }
+
     fn place_unit(&mut self, unit: UnitId) {
         let item = self.catalog.unit(unit).scope;
-        let mut tally = self.tallies[item.index()].clone();
-        // Dependents cannot close the last node or open another, so they matter only if there is a choice.
-        if self.room.open(&tally.total).nth(1).is_some() {
-            let links = self.links.dependents(item);
-            let mandatory = links.clone().filter(|it| it.is_mandatory());
-            let links = mandatory.chain(links.filter(|it| !it.is_mandatory()));
-            self.consider(&mut tally, item, links, Reach::Exclude);
-        }
-        self.decide(unit, tally);
+        self.consult(item, |link| !link.is_mandatory());
+        self.decide(unit, self.tallies[item.index()].clone());
     }
 
     /// A setting that keeps a unit from running. It is not among its own terms, so its primaries still make room for it.

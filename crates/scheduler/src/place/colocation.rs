@@ -95,40 +95,55 @@ impl Placer<'_> {
     }
 
     /// Adds the term for a primary that has been placed.
-    pub(super) fn follow(&mut self, link: &Link) {
+    pub(super) fn follow(&self, tally: &mut Tally, link: &Link) {
         let primary = self.catalog.scope(link.primary);
         let lacks_roles = link.dependent_role.is_some()
             || link.primary_role.is_some() && primary.unit().is_some();
-        if !self.is_decided[link.primary.index()] || lacks_roles {
+        if !self.is_decided[link.primary.index()] || lacks_roles || self.is_out_of_reach(link) {
             return;
         }
-        let mut scores = self
-            .beside(link)
-            .map(|it| match (it >= 0, link.score >= INF) {
-                (true, true) => it,
-                (true, false) => link.score,
-                (false, true) => -INF,
-                (false, false) => 0,
-            });
-        // A connection cannot run on a remote node, so it is free if its container does.
-        let dependent = self.catalog.scope(link.dependent).unit();
-        let connects = dependent.is_some_and(|it| self.catalog.unit(it).connects.is_some());
-        let host = primary.unit().and_then(|it| self.site(it));
-        if connects
-            && link.origin.is_none()
-            && host.is_some_and(|it| self.catalog.node(it).kind.is_remote())
-        {
-            scores = Scores::default();
+        let cause = Cause::Primary {
+            colocation: link.origin,
+            scope: link.primary,
+        };
+        let beside = self.beside(link);
+        if link.score >= INF {
+            return tally.add(cause, beside);
         }
-        let tally = &mut self.tallies[link.dependent.index()];
+        let whole = beside.map(|it| if it >= 0 { link.score } else { 0 });
         // A preference is dropped if it would keep the dependent from running.
-        if link.is_mandatory() || self.room.is_open(&tally.total.zip(&scores, score::add)) {
-            let cause = Cause::Primary {
-                colocation: link.origin,
-                scope: link.primary,
-            };
-            tally.add(cause, scores);
+        let allows =
+            |tally: &Tally, term: &Scores| self.room.is_open(&tally.total.zip(term, score::add));
+        let mut sites = self.sites(link.primary, link.primary_role);
+        if link.is_mandatory() || allows(tally, &whole) {
+            tally.add(cause, whole);
+        } else if link.primary_role.is_none() && link.attribute.is_none() {
+            // It can still avoid some instances of a clone.
+            for (node, _) in sites.drain(..) {
+                let term = Scores::one(node, link.score);
+                if allows(tally, &term) {
+                    tally.add(cause, term);
+                }
+            }
         }
+        // Each instance that runs nowhere is a preference that no node meets.
+        let absent = primary.children.len().max(1).saturating_sub(sites.len());
+        let term = Scores::all(-link.score);
+        for _ in (0..absent).filter(|_| link.score > 0 && link.primary_role.is_none()) {
+            if !allows(tally, &term) {
+                break;
+            }
+            tally.add(cause, term.clone());
+        }
+    }
+
+    /// A connection cannot run on a remote node, so it is free if its container does.
+    fn is_out_of_reach(&self, link: &Link) -> bool {
+        let unit = |scope| self.catalog.scope(scope).unit();
+        let host = unit(link.primary).and_then(|it| self.site(it));
+        link.origin.is_none()
+            && unit(link.dependent).is_some_and(|it| self.catalog.unit(it).connects.is_some())
+            && host.is_some_and(|it| self.catalog.node(it).kind.is_remote())
     }
 
     /// Whether the preferences of a link's dependent count for its primary.
@@ -200,16 +215,18 @@ impl Placer<'_> {
 
 /// What a dependent's score on a node adds to the primary's `own`.
 fn share(own: Score, wanted: Score, weight: f64, reach: Reach) -> Score {
-    // A dependent cannot open a node, and one that must stay away does not attract the primary to where it cannot run itself.
-    if own < 0 || weight < 0.0 && wanted < 0 || wanted == 0 {
+    if own <= -INF || wanted == 0 {
         return 0;
     }
-    let exact = weight * f64::from(wanted);
-    // However weak the link, it still breaks a tie.
     #[expect(clippy::cast_possible_truncation, reason = "at most INFINITY")]
-    let share = exact.abs().round().max(1.0).copysign(exact) as Score;
+    let share = match (weight * f64::from(wanted)).round() as Score {
+        // However weak the link, it breaks a tie in its own direction.
+        0 if weight < 0.0 => -1,
+        0 => 1,
+        share => share,
+    };
     match reach {
-        Reach::Rank if score::add(own, share) < 0 => own.min(1) - own.min(INF - 1),
+        Reach::Rank if own >= 0 && score::add(own, share) < 0 => own.min(1) - own.min(INF - 1),
         _ => share,
     }
 }

@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 
 use super::colocation::Reach;
+use super::links::Link;
 use super::tally::Tally;
 use super::{Cause, Placer, Scores};
 use crate::resolve::{Copies, NodeId, Part, ScopeId, UnitId};
@@ -41,8 +42,11 @@ impl Placer<'_> {
         self.catalog.part_of(instance, Part::Container).or(first)
     }
 
-    pub(super) fn place_instances(&mut self, root: ScopeId, copies: &Copies) {
+    /// Returns the instances, the one with the best claim to its node first.
+    pub(super) fn place_instances(&mut self, root: ScopeId, copies: &Copies) -> Vec<ScopeId> {
         let shared = self.shared_terms(root, copies);
+        let mut followed = self.tallies[root.index()].clone();
+        self.follow_all(&mut followed, root);
         let mut candidates = self.candidates(root, copies);
         candidates.sort_by_cached_key(|it| {
             let state = self.observed.unit(it.lead);
@@ -50,7 +54,7 @@ impl Placer<'_> {
             let on = |scores: &Scores| node.map(|node| scores.on(node));
             let units = &self.catalog.scope(it.scope).units;
             let has_failed = units.iter().any(|unit| self.observed.unit(*unit).failed);
-            let sum = on(&shared.total).zip(on(&it.own.total));
+            let sum = on(&followed.total).zip(on(&it.own.total));
             (
                 state.managed,
                 state.active.is_empty(),
@@ -65,6 +69,7 @@ impl Placer<'_> {
             total: 0,
         };
         let nodes = u32::try_from(self.room.open(&shared.total).count()).unwrap_or(u32::MAX);
+        let ranked = candidates.iter().map(|it| it.scope).collect();
         let mut waiting = Vec::new();
         for mut candidate in candidates {
             if !self.observed.unit(candidate.lead).managed {
@@ -93,15 +98,38 @@ impl Placer<'_> {
             census.count(self.decide(candidate.lead, tally));
             self.complete(candidate.scope, candidate.lead);
         }
+        ranked
     }
 
-    /// The terms that all instances have.
-    fn shared_terms(&self, root: ScopeId, copies: &Copies) -> Tally {
-        let mut shared = self.tallies[root.index()].clone();
+    fn follow_all(&self, tally: &mut Tally, root: ScopeId) {
+        let links = self.links.primaries(root);
+        let mandatory = links.clone().filter(|it| it.is_mandatory());
+        for link in mandatory.chain(links.filter(|it| !it.is_mandatory())) {
+            self.follow(tally, link);
+        }
+    }
+
+    /// The terms that all instances have. The clone's own sheet gets the preferences of its dependents, and a node on which it is
+    /// negative then gets no instance, whatever stickiness and promotion scores add.
+    fn shared_terms(&mut self, root: ScopeId, copies: &Copies) -> Tally {
+        let mut of_clone = self.tallies[root.index()].clone();
+        let mut shared = of_clone.clone();
         if copies.promotable && !copies.unique {
             shared.add(Cause::PromotionScore, self.promotion_scores(root, None));
         }
-        self.consider(&mut shared, root, self.links.dependents(root), Reach::Rank);
+        self.follow_all(&mut shared, root);
+        for tally in [&mut shared, &mut of_clone] {
+            self.consider(tally, root, self.links.dependents(root), Reach::Rank);
+        }
+        let mut closed = of_clone
+            .total
+            .map(|it| if it < 0 && it > -INF { -INF } else { 0 });
+        for term in &of_clone.terms {
+            let due = closed.zip(&term.scores, |closed, it| if it < 0 { closed } else { 0 });
+            closed = closed.zip(&due, |closed, due| closed - due);
+            shared.add(term.cause, due);
+        }
+        self.tallies[root.index()] = of_clone;
         shared
     }
 
@@ -174,7 +202,7 @@ impl Placer<'_> {
                 .primaries(entry.scope)
                 .filter(|it| it.origin.is_none())
             {
-                self.follow(link);
+                self.inform(link);
             }
             let site = self.chosen[lead.index()].node;
             let is_loose = entry.part.is_none() && links.primaries(entry.scope).next().is_none();
@@ -185,6 +213,7 @@ impl Placer<'_> {
                 };
                 self.tallies[entry.scope.index()].add(cause, Scores::only(site));
             }
+            self.consult(entry.scope, Link::is_mandatory);
             self.place_unit(*unit);
         }
     }

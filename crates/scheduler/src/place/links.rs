@@ -38,6 +38,8 @@ impl Link {
 pub(super) enum Task {
     /// Tell the dependent of this link where its primary went.
     Follow(usize),
+    /// Add the preferences of what must run beside a unit, or must not.
+    Consider(ScopeId),
     /// Choose the nodes of an item.
     Decide(ScopeId),
 }
@@ -140,9 +142,9 @@ impl Links {
         let mut seen_roots = vec![false; catalog.scopes.len()];
         let mut seen_items = seen_roots.clone();
         let mut agenda = Vec::new();
-        let follow = |open: &mut Vec<Todo>, index: usize| {
+        let follow = |open: &mut Vec<Todo>, index: usize, at_once: bool| {
             let primary = self.all[index].primary;
-            open.push(Todo::Emit(Task::Follow(index)));
+            open.extend(at_once.then_some(Todo::Emit(Task::Follow(index))));
             open.push(Todo::Item(primary));
             open.push(Todo::Root(catalog.root_of(primary)));
         };
@@ -168,9 +170,15 @@ impl Links {
                     let links = self.primaries[item.index()].iter().rev().copied();
                     let (mandatory, optional): (Vec<_>, Vec<_>) =
                         links.partition(|it| self.all[*it].is_mandatory());
-                    for index in optional.into_iter().chain(mandatory) {
-                        follow(&mut open, index);
-                    }
+                    // The instances of a clone follow their primaries together, once all are placed.
+                    let is_unit = catalog.scope(item).unit().is_some();
+                    optional
+                        .into_iter()
+                        .for_each(|it| follow(&mut open, it, is_unit));
+                    open.extend(is_unit.then_some(Todo::Emit(Task::Consider(item))));
+                    mandatory
+                        .into_iter()
+                        .for_each(|it| follow(&mut open, it, is_unit));
                 }
                 Todo::Emit(task) => agenda.push(task),
                 Todo::Root(_) => {}

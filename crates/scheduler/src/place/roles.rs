@@ -88,8 +88,8 @@ impl Placer<'_> {
         Scores::of(scores, 0)
     }
 
-    pub(super) fn promote(&mut self, root: ScopeId, copies: &Copies) {
-        let mut contenders = self.contenders(root);
+    pub(super) fn promote(&mut self, root: ScopeId, copies: &Copies, instances: &[ScopeId]) {
+        let mut contenders = self.contenders(root, instances);
         self.add_preferences(root, &mut contenders);
         contenders.sort_by_cached_key(|it| {
             let state = self.observed.unit(it.units[0]);
@@ -102,12 +102,7 @@ impl Placer<'_> {
                 rank = score::add(rank, stickiness.max(0));
             }
             let keeps_role = is_promoted && !state.managed;
-            let placed = self.chosen[it.units[0].index()].score;
-            let is_staying = state.node() == Some(it.node);
-            let preferred = self.tallies[root.index()].total.on(it.site);
-            Reverse((
-                keeps_role, rank, state.role, is_staying, preferred, is_healthy, placed,
-            ))
+            Reverse((keeps_role, rank, state.role))
         });
         let mut by_node = vec![0; self.catalog.nodes.len()];
         let mut total = 0;
@@ -140,7 +135,7 @@ impl Placer<'_> {
         }
     }
 
-    fn contenders(&self, root: ScopeId) -> Vec<Contender> {
+    fn contenders(&self, root: ScopeId, instances: &[ScopeId]) -> Vec<Contender> {
         let catalog = self.catalog;
         let locations = self.promoted_locations.get(&root);
         let links = self.links.primaries(root);
@@ -194,8 +189,7 @@ impl Placer<'_> {
                 merit,
             })
         };
-        let instances = catalog.scope(root).children.iter();
-        instances.filter_map(contender).collect()
+        instances.iter().filter_map(contender).collect()
     }
 
     /// What keeps a unit from being promoted, whatever its scores.

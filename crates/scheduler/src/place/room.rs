@@ -115,6 +115,14 @@ impl Room {
         self.open(scores).next().is_some()
     }
 
+    /// Whether no finite term can change the choice: at most one node is possible, and that one is open.
+    pub fn is_forced(&self, scores: &Scores) -> bool {
+        let mut possible = scores.listed().iter().filter(|it| it.1 > -INF);
+        scores.rest() <= -INF
+            && possible.next().is_none_or(|it| it.1 >= 0)
+            && possible.next().is_none()
+    }
+
     /// Whether a node is usable and its score is not negative.
     pub fn admits(&self, scores: &Scores, node: NodeId) -> bool {
         self.is_usable(node) && scores.on(node) >= 0
