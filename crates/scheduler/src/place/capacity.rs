@@ -3,12 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::colocation::Reach;
+use super::colocation::{Reach, share};
 use super::links::priority;
 use super::tally::Tally;
 use super::{Cause, Placer, Scores};
 use crate::resolve::{NodeId, ScopeId, ScopeKind, Strategy, UnitId};
-use crate::score::{INF, Score};
+use crate::score::{self, INF, Score};
 
 impl Placer<'_> {
     /// The resources in the order in which they choose. Connections are first: they decide which remote nodes are usable.
@@ -40,16 +40,35 @@ impl Placer<'_> {
             ScopeKind::Group { .. } => *scope.children.first()?,
             _ => root,
         };
-        let mut tally = self.tallies[item.index()].clone();
-        self.consider(
-            &mut tally,
-            item,
-            self.links.dependents(item),
-            Reach::Exclude,
-        );
+        // It will go where its primaries go, so their scores count as its own.
+        let mut scores = self.tallies[item.index()].total.clone();
+        let mut seen = BTreeSet::from([item]);
+        let mut open: Vec<_> = self
+            .links
+            .primaries(item)
+            .rev()
+            .map(|it| (it, 1.0))
+            .collect();
+        while let Some((link, weight)) = open.pop() {
+            let weight = weight * f64::from(link.score) / f64::from(INF);
+            let theirs = &self.tallies[link.primary.index()].total;
+            let sum = scores.zip(theirs, |own, theirs| {
+                let theirs = if weight < 0.0 { theirs.max(0) } else { theirs };
+                score::add(own, share(own, theirs, weight, Reach::Exclude))
+            });
+            if seen.insert(link.primary) && self.room.is_open(&sum) {
+                scores = sum;
+                open.extend(
+                    self.links
+                        .primaries(link.primary)
+                        .rev()
+                        .map(|it| (it, weight)),
+                );
+            }
+        }
         let current = (scope.units.iter()).find_map(|unit| self.observed.unit(*unit).node());
-        let here = current.map_or(0, |node| tally.total.on(node));
-        Some((here, nodes.iter().map(|it| tally.total.on(*it)).collect()))
+        let here = current.map_or(-INF, |node| scores.on(node));
+        Some((here, nodes.iter().map(|it| scores.on(*it)).collect()))
     }
 
     /// Closes the nodes that lack the capacity for a unit. If some node can hold it together with all that must run beside it,

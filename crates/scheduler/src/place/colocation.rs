@@ -160,7 +160,7 @@ impl Placer<'_> {
                 && !state.failed
                 && state.active.len() == 1
         });
-        !is_settled_connection && (link.influence || !is_active(link.primary))
+        !is_settled_connection && !link.is_inherited && (link.influence || !is_active(link.primary))
     }
 
     /// Adds the preferences of the dependents that `first` leads to, and of their dependents, each weighted by the scores of the
@@ -186,7 +186,11 @@ impl Placer<'_> {
                 continue;
             }
             let weight: f64 = weight * f64::from(link.score) / f64::from(INF);
-            let wanted = self.tallies[link.dependent.index()].total.clone();
+            let mut wanted = self.tallies[link.dependent.index()].total.clone();
+            // What must stay away draws the primary to the nodes that it cannot use only if it has no node to spare.
+            if weight < 0.0 && self.room.open(&wanted).take(2).count() != 1 {
+                wanted = wanted.map(|score| score.max(0));
+            }
             let by = if link.attribute.is_some() {
                 link
             } else {
@@ -214,7 +218,7 @@ impl Placer<'_> {
 }
 
 /// What a dependent's score on a node adds to the primary's `own`.
-fn share(own: Score, wanted: Score, weight: f64, reach: Reach) -> Score {
+pub(super) fn share(own: Score, wanted: Score, weight: f64, reach: Reach) -> Score {
     if own <= -INF || wanted == 0 {
         return 0;
     }

@@ -44,10 +44,15 @@ impl Placer<'_> {
 
     /// Returns the instances, the one with the best claim to its node first.
     pub(super) fn place_instances(&mut self, root: ScopeId, copies: &Copies) -> Vec<ScopeId> {
-        let shared = self.shared_terms(root, copies);
-        let mut followed = self.tallies[root.index()].clone();
+        let of_clone = self.tallies[root.index()].clone();
+        let mut followed = of_clone.clone();
         self.follow_all(&mut followed, root);
-        let mut candidates = self.candidates(root, copies);
+        let (vacant, taken) = self.promotion_terms(root, copies);
+        let mut start = of_clone.clone();
+        start.add(Cause::PromotionScore, vacant);
+        let gate = self.gate(root, of_clone);
+        let shared = self.with_colocations(root, start.clone(), &gate);
+        let mut candidates = self.candidates(root);
         candidates.sort_by_cached_key(|it| {
             let state = self.observed.unit(it.lead);
             let node = state.node().filter(|node| self.room.is_usable(*node));
@@ -72,6 +77,13 @@ impl Placer<'_> {
         let ranked = candidates.iter().map(|it| it.scope).collect();
         let mut waiting = Vec::new();
         for mut candidate in candidates {
+            // An active instance is not drawn to the promotion score of a node that has an instance already.
+            let promotion = match self.observed.unit(candidate.lead).node() {
+                _ if copies.unique => self.promotion_scores(root, Some(candidate.scope)),
+                Some(node) => Scores::one(node, taken.on(node)),
+                None => taken.clone(),
+            };
+            candidate.own.add(Cause::PromotionScore, promotion);
             if !self.observed.unit(candidate.lead).managed {
                 census.count(self.decide(candidate.lead, Tally::default()));
             } else if let Some(node) = self.staying(&candidate, &shared, copies, &census, nodes) {
@@ -87,13 +99,21 @@ impl Placer<'_> {
             self.complete(candidate.scope, candidate.lead);
         }
         for candidate in waiting {
-            let mut tally = shared.clone();
-            tally.extend(&candidate.own);
             let nodes = self.catalog.node_ids();
             let full = nodes.filter(|node| census.by_node[node.index()] >= copies.node_max);
-            tally.add(Cause::NodeLimit, Scores::of(full.map(|it| (it, -INF)), 0));
+            let mut own = candidate.own;
+            own.add(Cause::NodeLimit, Scores::of(full.map(|it| (it, -INF)), 0));
             if census.total >= copies.max {
-                tally.forbid(Cause::Limit);
+                own.forbid(Cause::Limit);
+            }
+            let with_own = |mut tally: Tally| {
+                tally.extend(&own);
+                tally
+            };
+            let mut tally = with_own(shared.clone());
+            // A preference that the other instances could afford must not keep this one from the nodes that are left.
+            if !self.room.is_open(&tally.total) && self.room.is_open(&own.total) {
+                tally = self.with_colocations(root, with_own(start.clone()), &gate);
             }
             census.count(self.decide(candidate.lead, tally));
             self.complete(candidate.scope, candidate.lead);
@@ -109,40 +129,52 @@ impl Placer<'_> {
         }
     }
 
-    /// The terms that all instances have. The clone's own sheet gets the preferences of its dependents, and a node on which it is
-    /// negative then gets no instance, whatever stickiness and promotion scores add.
-    fn shared_terms(&mut self, root: ScopeId, copies: &Copies) -> Tally {
-        let mut of_clone = self.tallies[root.index()].clone();
-        let mut shared = of_clone.clone();
-        if copies.promotable && !copies.unique {
-            shared.add(Cause::PromotionScore, self.promotion_scores(root, None));
-        }
-        self.follow_all(&mut shared, root);
-        for tally in [&mut shared, &mut of_clone] {
-            self.consider(tally, root, self.links.dependents(root), Reach::Rank);
-        }
-        let mut closed = of_clone
-            .total
-            .map(|it| if it < 0 && it > -INF { -INF } else { 0 });
+    fn with_colocations(&self, root: ScopeId, mut tally: Tally, gate: &Tally) -> Tally {
+        self.follow_all(&mut tally, root);
+        self.consider(&mut tally, root, self.links.dependents(root), Reach::Rank);
+        tally.extend(gate);
+        tally
+    }
+
+    /// Adds the preferences of its dependents to the sheet of a clone. A node on which that is negative gets no instance, whatever
+    /// stickiness and promotion scores add: the result has the terms that close it.
+    fn gate(&mut self, root: ScopeId, mut of_clone: Tally) -> Tally {
+        self.consider(
+            &mut of_clone,
+            root,
+            self.links.dependents(root),
+            Reach::Rank,
+        );
+        let mut gate = Tally::default();
+        let mut closed = (of_clone.total).map(|it| if it < 0 && it > -INF { -INF } else { 0 });
         for term in &of_clone.terms {
             let due = closed.zip(&term.scores, |closed, it| if it < 0 { closed } else { 0 });
             closed = closed.zip(&due, |closed, due| closed - due);
-            shared.add(term.cause, due);
+            gate.add(term.cause, due);
         }
         self.tallies[root.index()] = of_clone;
-        shared
+        gate
     }
 
-    fn candidates(&self, root: ScopeId, copies: &Copies) -> Vec<Candidate> {
+    /// The promotion scores of an anonymous clone: on the nodes without an active instance, and on those with one.
+    fn promotion_terms(&self, root: ScopeId, copies: &Copies) -> (Scores, Scores) {
+        if copies.unique || !copies.promotable {
+            return Default::default();
+        }
+        let all = self.promotion_scores(root, None);
+        let units = self.catalog.scope(root).units.iter();
+        let taken = units.filter_map(|unit| self.observed.unit(*unit).node());
+        let taken = Scores::of(taken.map(|node| (node, all.on(node))), 0);
+        (all.zip(&taken, |all, taken| all - taken), taken)
+    }
+
+    fn candidates(&self, root: ScopeId) -> Vec<Candidate> {
         let instances = self.catalog.scope(root).children.iter();
         let candidates = instances.filter_map(|scope| {
             let lead = self.lead(*scope)?;
             let item = self.catalog.unit(lead).scope;
             let mut own = self.tallies[item.index()].clone();
-            if copies.promotable && copies.unique {
-                let scores = self.promotion_scores(root, Some(*scope));
-                own.add(Cause::PromotionScore, scores);
-            }
+
             self.consider(&mut own, item, self.links.dependents(item), Reach::Exclude);
             let scope = *scope;
             Some(Candidate { scope, lead, own })

@@ -25,6 +25,8 @@ pub(super) struct Link {
     pub score: Score,
     pub attribute: Option<Text>,
     pub influence: bool,
+    /// The dependent is the first member of a group, and has the link only because a later member has it.
+    pub is_inherited: bool,
 }
 
 impl Link {
@@ -71,9 +73,12 @@ impl Links {
                     score: written.score,
                     attribute: written.attribute.clone(),
                     influence: written.influence,
+                    is_inherited: false,
                 }));
             }
         }
+        let inherited: Vec<_> = all.iter().filter_map(|it| inherited(catalog, it)).collect();
+        all.extend(inherited);
         let mut primaries = vec![Vec::new(); catalog.scopes.len()];
         let mut dependents = primaries.clone();
         for (index, link) in all.iter().enumerate() {
@@ -219,6 +224,28 @@ fn items(catalog: &Catalog, id: ScopeId, complete: bool) -> Vec<ScopeId> {
     }
 }
 
+/// The first member of a group chooses the node for all, so it must respect the mandatory colocations of the others.
+fn inherited(catalog: &Catalog, link: &Link) -> Option<Link> {
+    let group = catalog.scope(link.dependent).parent?;
+    let scope = catalog.scope(group);
+    let first = *scope.children.first()?;
+    let applies = matches!(
+        scope.kind,
+        ScopeKind::Group {
+            colocated: true,
+            ..
+        }
+    ) && link.origin.is_some()
+        && link.is_mandatory()
+        && first != link.dependent
+        && catalog.root_of(link.primary) != group;
+    applies.then(|| Link {
+        dependent: first,
+        is_inherited: true,
+        ..link.clone()
+    })
+}
+
 /// The links within groups and replicas, and to containers.
 fn implied(catalog: &Catalog, into: &mut Vec<Link>) {
     let mut link = |dependent: UnitId, primary: UnitId, score, influence| {
@@ -231,6 +258,7 @@ fn implied(catalog: &Catalog, into: &mut Vec<Link>) {
             score,
             attribute: None,
             influence,
+            is_inherited: false,
         });
     };
     for (index, scope) in catalog.scopes.iter().enumerate() {

@@ -157,19 +157,17 @@ impl<'a> Own<'a> {
                 false => health.clone(),
             };
             if !catalog.cluster.symmetric {
-                let rated = health.listed().iter().map(|it| it.0);
-                let nodes = enabled[item.index()].iter().copied().chain(rated);
+                let nodes = enabled[item.index()].iter().copied();
                 self.add(item, Cause::NotEnabled, Scores::only(nodes));
             }
-            let is_later_member = matches!(
-                root.kind,
-                ScopeKind::Group {
-                    colocated: true,
-                    ..
-                }
-            ) && root.children.first() != Some(&item);
-            if !is_later_member {
-                self.add(item, Cause::Health, health);
+            // Health counts once for every member of a group.
+            let instances = root
+                .children
+                .iter()
+                .filter(|_| matches!(root.kind, ScopeKind::Clone(_)));
+            let members = instances.flat_map(|it| catalog.scope(*it).children.iter().skip(1));
+            for item in members.copied().chain([item]) {
+                self.add(item, Cause::Health, health.clone());
             }
             if let Some(nodes) = exclusive[item.index()].take() {
                 let only = Scores::only(nodes);
@@ -287,6 +285,9 @@ impl<'a> Own<'a> {
         {
             let scores = Scores::one(node, unit.spec.stickiness);
             self.add(unit.scope, Cause::Stickiness(id), scores);
+        }
+        if let Some(node) = state.node().filter(|_| !state.managed) {
+            self.add(unit.scope, Cause::Unmanaged, Scores::one(node, INF));
         }
         if let Some((node, _)) = state.lock {
             self.add(unit.scope, Cause::Lock, Scores::only([node]));

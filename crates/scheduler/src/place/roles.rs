@@ -63,9 +63,15 @@ impl Placer<'_> {
     }
 
     /// Promotion scores as a preference for nodes, so that the node that is to be promoted gets an instance. Without `instance`,
-    /// each node has the score of the instance that is active there.
+    /// each node has the score of the instance that is active there. Groups and replicas are placed without them.
     pub(super) fn promotion_scores(&self, root: ScopeId, instance: Option<ScopeId>) -> Scores {
         let instances = &self.catalog.scope(root).children;
+        let unit = instances
+            .first()
+            .and_then(|it| self.catalog.scope(*it).unit());
+        if !unit.is_some_and(|it| self.catalog.is_promotable(it)) {
+            return Scores::default();
+        }
         let mut on_node = vec![None; self.catalog.nodes.len()];
         let mut spare = None;
         for scope in instances.iter().rev().filter(|_| instance.is_none()) {
@@ -77,9 +83,7 @@ impl Placer<'_> {
                 None => spare = Some(*scope),
             }
         }
-        if let ScopeKind::Bundle { .. } = self.catalog.scope(root).kind {
-            return Scores::default();
-        }
+
         let other = instance.or(spare).or(instances.first().copied());
         let scores = self.catalog.node_ids().filter_map(|node| {
             let score = self.instance_score(on_node[node.index()].or(other)?, node)?;
@@ -196,7 +200,10 @@ impl Placer<'_> {
     fn obstacle(&self, unit: UnitId) -> Option<Cause> {
         let state = self.observed.unit(unit);
         let policy = self.catalog.cluster.no_quorum;
-        if self.catalog.unit(unit).spec.target_role == Some(Role::Unpromoted) {
+        if matches!(
+            self.catalog.unit(unit).spec.target_role,
+            Some(Role::Unpromoted | Role::Stopped)
+        ) {
             Some(Cause::TargetRole)
         } else if state.must_not_promote {
             Some(Cause::Failure(unit))

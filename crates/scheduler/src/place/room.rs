@@ -140,7 +140,7 @@ impl Room {
             Strategy::Balanced => self.by_capacity(a, b),
             _ => Ordering::Equal,
         };
-        let is_elsewhere = |node| Some(node) != current;
+        let is_elsewhere = |node| self.strategy != Strategy::Minimal && Some(node) != current;
         let criteria = [
             (capacity, Tie::Capacity),
             (self.key(a).0.cmp(&self.key(b).0), Tie::Load),
