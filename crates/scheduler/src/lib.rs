@@ -9,6 +9,8 @@
 pub mod budget;
 mod call;
 pub mod configured;
+pub mod conflict;
+pub mod converge;
 pub mod decision;
 pub mod definition;
 pub mod diff;
@@ -17,6 +19,8 @@ pub mod duration;
 mod emit;
 pub mod event;
 pub mod explain;
+pub mod faults;
+mod memory;
 pub mod nowhere;
 pub mod observe;
 mod options;
@@ -37,6 +41,7 @@ use quorate_model::cib::Cib;
 
 pub use configured::action_by_hand;
 pub use digest::of as digest_of;
+pub use memory::Memory;
 pub use options::{Options, Owed, ToProbe};
 pub use reasons::CYCLE;
 

@@ -1,0 +1,25 @@
+//! The scheduler's behaviour, through its public interface.
+
+mod agents;
+mod bundles;
+mod capacity;
+mod cluster;
+mod common;
+mod decisions;
+mod failures;
+mod health;
+mod histories;
+mod incremental;
+mod injections;
+mod interrupted;
+mod locks;
+mod needs;
+mod own_rules;
+mod placement;
+mod plans;
+mod played;
+mod reasons;
+mod remote;
+mod rules;
+mod settling;
+mod times;
