@@ -21,7 +21,7 @@ use std::borrow::Cow;
 use quorate_model::cib::Cib;
 
 use crate::Options;
-use crate::resolve::{Catalog, Clock, NoQuorum, NodeId, NodeKind, UnitId};
+use crate::resolve::{Catalog, Clock, NoQuorum, NodeId, NodeKind, Role, UnitId};
 use crate::score::is_true;
 use names::{Binder, Entry};
 pub use observed::{
@@ -50,7 +50,10 @@ pub fn observe<'c>(
         ..read_nodes(&catalog, cib, &inventory.nodes, options.now)
     };
     let mut sightings = read_histories(&mut catalog, &mut observed, &inventory.nodes, options);
-    sightings.sort_by_key(|it| (observed.owners[it.unit.index()], it.node));
+    sightings.sort_by_key(|it| {
+        let is_stopped = it.reading.role == Role::Stopped;
+        (observed.owners[it.unit.index()], it.node, is_stopped)
+    });
     migration::reconcile(&catalog, &mut observed, &inventory.nodes, &sightings);
     totals::find_multiple(&catalog, &mut observed);
     totals::apply_thresholds(&catalog, &mut observed, &sightings);

@@ -353,6 +353,16 @@ fn record_success(history: &mut ResourceHistory, action: &Action, mut result: Op
                 .retain(|it| it.0 != RESTART_FOR && it.0 != LOCK);
             (history.extra).extend(variable(action, LOCK).map(|it| (LOCK.into(), it.into())));
         }
+        // The start stays, because it shows the parameters that the resource runs with.
+        ActionKind::Promote | ActionKind::Demote => {
+            let mut starts = history
+                .operations
+                .iter_mut()
+                .filter(|it| it.operation == "start" && is_good(it));
+            if let Some(start) = starts.find(|it| it.id == result.id) {
+                start.id = format!("{}_start_0", history.id).into();
+            }
+        }
         // It stands for the start or promotion that it saves.
         ActionKind::Reload => {
             let last = history

@@ -46,8 +46,8 @@ pub(super) fn apply(
         }
     }
     // Fencing recovers whatever has failed on the node, but not the nodes and containers behind it.
-    let is_doomed = observed.node(node).unclean.is_some();
     for sighting in sightings {
+        let is_doomed = observed.node(node).unclean.is_some();
         let (unit, reading) = (
             &mut observed.units[sighting.unit.index()],
             &sighting.reading,

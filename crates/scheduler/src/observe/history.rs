@@ -119,16 +119,18 @@ impl Reader<'_> {
     fn succeed<'c>(&self, reading: &mut Reading<'c>, result: &'c OperationHistory, rc: i32) {
         let call = Call::of(result);
         let waits = self.catalog.unit(self.unit).spec.reconnect_interval_ms > 0;
-        // A stop, a start, or a success of the operation that failed, completes a recovery. What a failure did to the node or to the
+        // A stop, a start, a promotion, or a success of the operation that failed, completes a recovery. What a failure did to the node or to the
         // resource's future lasts until the failure is cleared, or a probe finds the resource stopped.
         reading.open.retain(|(failure, response)| {
-            let is_over = matches!(call, Call::Stop | Call::Start | Call::MigrateFrom)
-                || is_same_operation(failure, result);
+            let is_over = matches!(
+                call,
+                Call::Stop | Call::Start | Call::Promote | Call::MigrateFrom
+            ) || is_same_operation(failure, result);
             match response {
                 _ if rc == exit::NOT_RUNNING && verdict::expected(result) == rc => false,
                 Response::Standby | Response::Stop | Response::Fence => true,
                 Response::Reconnect if waits => true,
-                Response::Demote if call == Call::Demote || call == Call::Promote => false,
+                Response::Demote if call == Call::Demote => false,
                 _ => !is_over && rc != exit::NOT_RUNNING,
             }
         });
@@ -218,7 +220,11 @@ impl<'c> Reading<'c> {
             Call::Promote => (Pending::Promote, Role::Promoted),
             Call::Stop => (Pending::Stop, self.role),
             Call::Demote => (Pending::Demote, self.role),
-            Call::MigrateTo | Call::MigrateFrom => (Pending::Migrate, self.role),
+            Call::MigrateTo => {
+                self.departure = Some((result, false));
+                (Pending::Migrate, self.role)
+            }
+            Call::MigrateFrom => (Pending::Migrate, self.role),
             Call::Recurring => {
                 self.recur(result, true);
                 (Pending::Monitor, self.role)
@@ -257,9 +263,16 @@ impl<'c> Reading<'c> {
                 self.activations.push(result);
                 self.departure = None;
             }
-            Call::Promote => self.activations.push(result),
+            // Where it has replaced the start in the history, the recurring operations before it may predate that start.
+            Call::Promote | Call::Demote => {
+                if self.activations.is_empty() {
+                    self.recurring.clear();
+                }
+                self.activations
+                    .extend((call == Call::Promote).then_some(result));
+            }
             Call::MigrateTo => self.departure = Some((result, is_good)),
-            Call::Demote | Call::Notify | Call::Other => {}
+            Call::Notify | Call::Other => {}
         }
         self.pending = None;
     }

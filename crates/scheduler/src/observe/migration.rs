@@ -44,6 +44,16 @@ pub(super) fn reconcile(
         let Some(target) = target.filter(|it| *it != source.node) else {
             continue;
         };
+        if departure.status == status::PENDING {
+            // If the source is lost, nothing will report how far the migration got.
+            let is_broken = observed.node(source.node).unclean.is_some()
+                && observed.node(target).is_reachable();
+            let state = &mut observed.units[source.unit.index()];
+            state
+                .left_behind
+                .extend((is_broken && state.role_on(target) == Role::Stopped).then_some(target));
+            continue;
+        }
         let state = observed.node(target);
         let is_down = state.presence == Presence::Offline && state.unclean.is_none();
         let entry = entries.iter().find(|it| it.node == target && !is_down);

@@ -212,7 +212,8 @@ pub struct UnitState {
     pub pending: Option<(NodeId, Pending)>,
     /// A live migration whose `migrate_to` has succeeded and whose `migrate_from` has not run: source and target.
     pub migration: Option<(NodeId, NodeId)>,
-    /// Sources of completed migrations on which the final stop is missing. They are not in `active`.
+    /// Nodes on which a migration has left something to stop: the source of a completed one, or the target of one whose
+    /// source is lost. They are not in `active`.
     pub left_behind: Vec<NodeId>,
     /// The node for which it waits because of `shutdown-lock`, and when that node was shut down.
     pub lock: Option<(NodeId, i64)>,

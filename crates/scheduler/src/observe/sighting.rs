@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use quorate_model::status::{RESTART_FOR, ResourceHistory};
+use quorate_model::status::{OperationHistory, RESTART_FOR, ResourceHistory};
 use quorate_model::text::Text;
 
 use super::counts::{self, Count};
@@ -63,6 +63,7 @@ pub(super) fn read<'c>(
     for (owner, count) in unclaimed {
         sightings.push(sight(catalog, context, (owner, entry.node), None, count));
     }
+    sightings.sort_by_key(|it| it.unit);
     sightings
 }
 
@@ -99,15 +100,20 @@ fn sight<'c>(
                 .iter()
                 .any(|it| is_last_failure(it) && it.interval_ms > 0)
         });
-    let timeout = timeout.filter(|_| !awaits_fencing);
-    reader.expired_until = timeout.map(|it| options.now.saturating_sub(it));
+    let expired_until = timeout.map(|it| options.now.saturating_sub(it));
+    reader.expired_until = expired_until.filter(|_| !awaits_fencing);
+    let has_expired = |at: Option<i64>| at.is_some() && at < expired_until;
+    let results = || history.iter().flat_map(|it| &it.operations);
     let mut lapse = None;
-    if count.sum > 0 && count.last.is_some_and(|it| Some(it) < reader.expired_until) {
-        (count.sum, lapse) = (0, Some(Lapse::Expired));
+    if count.sum > 0 && has_expired(count.last) {
+        count.sum = 0;
+        // A history without times cannot be told from one that was written after the failure.
+        let is_dated = history.is_none() || results().any(|it| has_expired(it.last_rc_change));
+        lapse = is_dated.then_some(Lapse::Expired);
     }
     let reading = history.map(|it| reader.read(it, count)).unwrap_or_default();
     // The new parameters may be the fix.
-    let is_outdated = |result: &&&_| {
+    let is_outdated = |result: &OperationHistory| {
         matches!(
             Call::of(result),
             Call::Start | Call::Probe | Call::Recurring
@@ -115,12 +121,7 @@ fn sight<'c>(
             && definition::compare(catalog, unit, &state.attributes, result, options.own_rules)
                 != Drift::Same
     };
-    let results: Vec<_> = history
-        .iter()
-        .flat_map(|it| &it.operations)
-        .filter(|_| count.sum > 0)
-        .collect();
-    if !catalog.unit(unit).is_orphan && results.iter().any(|it| is_outdated(&it)) {
+    if !catalog.unit(unit).is_orphan && results().any(is_outdated) {
         (count.sum, lapse) = (0, Some(Lapse::ParametersChanged));
     }
     let recorded = reading

@@ -77,10 +77,21 @@ fn full(view: View<'_>, action: &Action, at: usize) -> Element {
         .meta
         .iter()
         .map(|it| (format!("CRM_meta_{}", it.0), it.1.clone()));
-    element.children.push(Element {
-        attributes: variables.chain(action.parameters.iter().cloned()).collect(),
-        ..Element::new("attributes")
-    });
+    let mut attributes = Element::new("attributes");
+    for (name, value) in variables.chain(action.parameters.iter().cloned()) {
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
+        match name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
+            && name.chars().all(is_allowed)
+        {
+            true => attributes.set(&name, value),
+            false => attributes.children.push(
+                Element::new("param")
+                    .with("name", name)
+                    .with("value", value),
+            ),
+        }
+    }
+    element.children.push(attributes);
     if matches!(action.kind, ActionKind::Fence | ActionKind::Shutdown) {
         let node =
             Element::new("node").with("id", element.attribute("on_node_uuid").unwrap_or_default());
