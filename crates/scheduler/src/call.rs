@@ -106,9 +106,15 @@ impl Call<'_> {
         let copies = situation.catalog.copies_of(self.unit);
         let is_anonymous = copies.is_some_and(|it| !it.unique);
         let record = (self.node).and_then(|node| situation.observed.record(self.unit, node));
+        let is_probed = (self.node).is_some_and(|it| situation.observed.has_history(self.unit, it));
+        let unrecorded = if is_anonymous && is_probed {
+            &unit.spec.id
+        } else {
+            &unit.name
+        };
         let agent = &unit.spec.agent;
         ResourceRef {
-            id: record.map_or(&unit.name, |it| &it.name).to_string(),
+            id: record.map_or(unrecorded, |it| &it.name).to_string(),
             instance: match is_anonymous {
                 true => unit.spec.id.to_string(),
                 false => unit.name.to_string(),

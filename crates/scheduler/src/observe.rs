@@ -69,6 +69,10 @@ pub fn observe<'c>(
     }
     totals::allow_fencing(&catalog, &mut observed);
     totals::block_unstoppable(&mut observed);
+    if catalog.cluster.fencing && !catalog.cluster.has_fence_device {
+        // Nothing could be recovered safely, so nothing is started or stopped.
+        observed.units.iter_mut().for_each(|it| it.managed = false);
+    }
     file(&catalog, &mut observed, sightings, options.now);
     (catalog, observed)
 }

@@ -176,7 +176,9 @@ impl<'c> Recorder<'c> {
             (ActionKind::DropLock, Some(resource)) => {
                 self.history(node, resource).extra.retain(|it| it.0 != LOCK);
             }
-            (ActionKind::ClearFailcount, Some(resource)) => self.clear_failures(node, resource),
+            (ActionKind::ClearFailcount, Some(resource)) => {
+                self.clear_failures(node, action, resource)
+            }
             (ActionKind::Cancel, Some(resource)) => cancel(self.history(node, resource), action),
             _ => self.report(action, action.expected_rc, None),
         }
@@ -197,7 +199,7 @@ impl<'c> Recorder<'c> {
         self.histories.remove(&node);
     }
 
-    fn clear_failures(&mut self, node: usize, resource: &ResourceRef) {
+    fn clear_failures(&mut self, node: usize, action: &Action, resource: &ResourceRef) {
         let is_its = |name: &str| {
             let rest = name
                 .strip_prefix("fail-count-")
@@ -209,6 +211,14 @@ impl<'c> Recorder<'c> {
                     .is_some_and(|it| it.0 == resource.instance)
         };
         self.unset(node, is_its);
+        // The failure of such a connection stands for its wait, and expires by itself.
+        if action
+            .parameters
+            .iter()
+            .any(|it| it.0 == "reconnect_interval")
+        {
+            return;
+        }
         let histories = self.cib.status.nodes[node].resources.iter_mut();
         // A failure that is the last word on the resource stays, or it would look healthy.
         for history in histories.filter(|it| it.id == resource.id || it.id == resource.instance) {

@@ -59,6 +59,10 @@ pub(super) fn in_order(history: &ResourceHistory) -> Vec<&OperationHistory> {
     for result in unnumbered {
         let is_later =
             |other: &&OperationHistory| match other.last_rc_change.zip(result.last_rc_change) {
+                // A monitor is not started in the second in which its resource is stopped.
+                Some((theirs, ours)) if result.interval_ms > 0 && Call::of(other) == Call::Stop => {
+                    theirs >= ours
+                }
                 Some((theirs, ours)) => theirs > ours,
                 None => transition(other)
                     .zip(transition(result))

@@ -195,7 +195,8 @@ pub struct UnitState {
     pub recovery: Recovery,
     /// A failure was ignored because of `on-fail=ignore`, or left to its container.
     pub failure_ignored: bool,
-    /// The cluster may change its state: it is managed, not in maintenance, and not blocked.
+    /// The cluster may change its state: it is managed, not in maintenance, and not blocked. While fencing is enabled and
+    /// no fence device is configured, no unit is.
     pub managed: bool,
     /// It is in maintenance, or active on a node that is.
     pub maintenance: bool,

@@ -121,7 +121,7 @@ fn sight<'c>(
             && definition::compare(catalog, unit, &state.attributes, result, options.own_rules)
                 != Drift::Same
     };
-    if !catalog.unit(unit).is_orphan && results().any(is_outdated) {
+    if spec.managed && !state.maintenance && results().any(is_outdated) {
         (count.sum, lapse) = (0, Some(Lapse::ParametersChanged));
     }
     let recorded = reading

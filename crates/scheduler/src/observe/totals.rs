@@ -159,7 +159,7 @@ pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets:
         .filter(|it| it.loss == LossPolicy::Fence)
     {
         let ticket = observed.tickets.get(&dependency.ticket);
-        if !ticket.is_some_and(|it| !it.granted && it.last_granted.is_some()) {
+        if ticket.is_some_and(|it| it.granted) {
             continue;
         }
         for unit in &catalog.scope(dependency.scope).units {

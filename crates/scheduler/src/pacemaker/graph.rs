@@ -217,34 +217,11 @@ pub(super) fn dot(decision: &Decision<'_>, plan: &Plan, detail: DotDetail) -> St
     text + "}\n"
 }
 
-/// The name under which a node knows the resource of an action.
-fn resource_name<'a>(view: View<'_>, action: &'a Action) -> &'a str {
-    let Some(resource) = &action.resource else {
-        return "";
-    };
-    let unit = view
-        .catalog
-        .instances_named(&resource.instance)
-        .and_then(|it| it.first());
-    let node = action
-        .node
-        .as_deref()
-        .and_then(|it| view.catalog.node_named(it));
-    let is_recorded = unit
-        .zip(node)
-        .is_none_or(|(unit, node)| view.observed.record(*unit, node).is_some());
-    if is_recorded {
-        &resource.id
-    } else {
-        &resource.instance
-    }
-}
-
 /// The line and the element that report an executed action.
-pub(super) fn executed(view: View<'_>, action: &Action, at: usize) -> (String, Element) {
+pub(super) fn executed(action: &Action, at: usize) -> (String, Element) {
     let (node, resource) = (
         action.node.as_deref().unwrap_or_default(),
-        resource_name(view, action),
+        action.resource.as_ref().map_or("", |it| it.id.as_str()),
     );
     match kind(action) {
         ("pseudo_event", _) => {

@@ -246,7 +246,7 @@ impl Page<'_> {
 
     /// Carries the plan out and reports it. The transition ends with the first failure, as it would in a cluster.
     fn transition(&mut self, decision: &Decision<'_>, plan: &Plan) -> Cib {
-        let (view, now) = (View::of(&decision.situation), self.request.options.now);
+        let now = self.request.options.now;
         let failing = |action: &Action| {
             self.request
                 .failing
@@ -267,7 +267,7 @@ impl Page<'_> {
         let (mut lines, mut elements) = (Vec::new(), Vec::new());
         for at in executed.into_iter().map(|it| it.0 as usize) {
             let action = &plan.actions[at];
-            let (line, element) = graph::executed(view, action, at);
+            let (line, element) = graph::executed(action, at);
             lines.push(Item::line(line));
             elements.push(element);
             if let Some(rc) = failing(action) {

@@ -133,16 +133,18 @@ fn instances(view: View<'_>, clone: &Scope, copies: &Copies) -> Vec<Item> {
         let units = &view.catalog.scope(id).units;
         let states = || units.iter().map(|it| view.observed.unit(*it));
         let is_special = copies.unique || states().any(|it| it.failed || it.pending.is_some());
+        let is_managed = units.iter().all(|it| view.is_unit_managed(*it));
         let first = states().next().and_then(|it| it.node());
         let is_plain = first.is_some_and(|node| {
             View::is_online(view.observed.node(node))
                 && !view.is_orphan(id)
-                && states().all(|it| it.managed && it.node().is_some())
+                && is_managed
+                && states().all(|it| it.node().is_some())
         });
         // An instance on a guest that is down is shown neither as active nor as stopped.
         let is_gone = first
             .is_some_and(|it| !View::is_online(view.observed.node(it)) && !view.is_unclean(it))
-            && states().all(|it| it.managed);
+            && is_managed;
         match first.filter(|_| is_plain && !is_special) {
             _ if is_gone && !copies.unique => {}
             Some(node) => {
@@ -267,7 +269,7 @@ fn line(view: View<'_>, id: UnitId, name: &str, node: Option<NodeId>) -> String 
         (state.blocked, "blocked"),
         (!state.blocked && state.maintenance, "maintenance"),
         (
-            !state.blocked && !state.maintenance && !state.managed,
+            !state.blocked && !state.maintenance && !unit.spec.managed,
             "unmanaged",
         ),
         (state.failure_ignored, "failure ignored"),

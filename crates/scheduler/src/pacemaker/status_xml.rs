@@ -136,7 +136,7 @@ fn primitive(view: View<'_>, id: UnitId) -> Element {
         ("active", !state.active.is_empty()),
         ("orphaned", unit.is_orphan),
         ("blocked", state.blocked),
-        ("managed", state.managed),
+        ("managed", view.is_unit_managed(id)),
         ("failed", state.failed),
         ("failure_ignored", state.failure_ignored),
     ];

@@ -142,6 +142,12 @@ impl<'a> View<'a> {
         !self.is_in_maintenance(scope) && flag(scope, "is-managed") != Some(false)
     }
 
+    /// Whether a unit is shown as managed. A missing fence device shows in the plan only.
+    pub fn is_unit_managed(self, unit: UnitId) -> bool {
+        let state = self.observed.unit(unit);
+        self.catalog.unit(unit).spec.managed && !state.maintenance && !state.blocked
+    }
+
     /// The unit that stands for a replica of a bundle, and its container.
     pub fn replica(self, replica: ScopeId) -> Option<(UnitId, UnitId)> {
         let container = self.catalog.part_of(replica, Part::Container)?;

@@ -122,5 +122,9 @@ fn a_failure_is_told_of_until_the_monitor_that_saw_it_is_gone() {
     assert_eq!(failed, 2, "before and after:\n{}", out.text);
     let after = out.after.expect("the plan was carried out");
     let left = &after.status.nodes[0].resources[0].operations;
-    assert!(left.iter().all(|o| o.operation != "monitor"), "{left:?}");
+    assert!(
+        left.iter()
+            .all(|o| o.operation != "monitor" || o.is_cancelled()),
+        "{left:?}"
+    );
 }
