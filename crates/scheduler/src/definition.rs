@@ -11,7 +11,7 @@ const PRIVATE: &str = "passwd password user";
 /// How the configured parameters differ from the recorded ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Drift {
-    /// They are equal, or the recorded ones are unknown.
+    /// They are equal.
     Same,
     /// Only parameters differ that the agent can reload.
     Reload,
@@ -31,8 +31,11 @@ pub fn compare(
     result: &OperationHistory,
     own_rules: bool,
 ) -> Drift {
-    let Some(recorded) = result.digest.as_deref().filter(|it| !it.is_empty()) else {
-        return Drift::Same;
+    let recorded = match result.digest.as_deref() {
+        // An empty digest marks a service that was adopted while it ran.
+        Some("") => return Drift::Same,
+        Some(recorded) => recorded,
+        None => return Drift::Restart,
     };
     let call = |name: &str| parameters(catalog, unit, node, name, result.interval_ms);
     let mut now = call(&result.operation);
@@ -57,7 +60,11 @@ pub fn compare(
         }
     }
     let fixed = result.force_restart.as_deref();
-    let counts = |name: &str| fixed.is_none_or(|list| lists(list, name));
+    // A reload passes on only the resource's parameters, not those of the start operation.
+    let start = catalog.unit(unit).spec.configured("start", 0);
+    let is_of_start =
+        |name: &str| start.is_some_and(|it| it.parameters.on(node).contains_key(name));
+    let counts = |name: &str| fixed.is_none_or(|list| lists(list, name)) || is_of_start(name);
     match &result.restart_digest {
         Some(restart) if result.interval_ms == 0 && digest_of(&now, counts) == restart.as_str() => {
             Drift::Reload

@@ -13,6 +13,7 @@ mod layout;
 mod links;
 mod nodes;
 mod notify;
+mod probes;
 mod schedule;
 
 pub use crate::diff::{Cause, FactId, Moment, Phase, Recurring, Relation, Task};

@@ -102,7 +102,8 @@ fn apply_definition(inputs: Inputs<'_>, unit: UnitId, course: &mut Course) {
 
 fn apply_placement(inputs: Inputs<'_>, unit: UnitId, state: &UnitState, course: &mut Course) {
     let entry = inputs.catalog.unit(unit);
-    let is_sound = !state.failed && !course.reload && course.due == [None; 4];
+    let is_sound =
+        !state.failed && state.left_behind.is_empty() && !course.reload && course.due == [None; 4];
     let may_migrate = entry.spec.allow_migrate && is_sound && state.role == Role::Started;
     let is_reachable = |node| inputs.observed.node(node).is_reachable();
     match (state.active.as_slice(), course.target()) {

@@ -3,7 +3,7 @@
 use super::{Cause, Chore, Course, Inputs, NodeCourse, Phase, Rename, Task};
 use crate::definition::Drift;
 use crate::observe::Lapse;
-use crate::resolve::UnitId;
+use crate::resolve::{NodeId, UnitId};
 
 pub(super) fn add(
     inputs: Inputs<'_>,
@@ -33,11 +33,13 @@ pub(super) fn add(
     for (unit, node) in observed.to_unlock.iter().copied() {
         add(unit, node, Task::DropLock, Cause::Expired);
     }
+    // The history of a node that shuts down is dropped as a whole.
+    let stays = |node: NodeId| nodes[node.index()].reachable && !nodes[node.index()].shutdown;
     for (unit, course) in catalog.unit_ids().zip(courses) {
         let entry = catalog.unit(unit);
         let is_removed = entry.is_orphan && entry.instance.is_none();
         let records = observed.records(unit).iter().filter(|it| it.unit == unit);
-        for record in records.filter(|it| nodes[it.node.index()].reachable) {
+        for record in records.filter(|it| stays(it.node)) {
             let is_cleared = || {
                 observed
                     .to_clear
@@ -59,8 +61,8 @@ pub(super) fn add(
                 add(unit, node, Task::Change(Phase::Stop), Cause::Unfinished);
             }
         }
-        if is_removed && !course.from.is_empty() {
-            for node in catalog.node_ids().filter(|it| nodes[it.index()].reachable) {
+        if is_removed && !course.failed {
+            for node in catalog.node_ids().filter(|it| stays(*it)) {
                 if observed.has_history(unit, node) {
                     add(unit, node, Task::Forget, Cause::Removed);
                 }

@@ -27,8 +27,12 @@ pub(super) fn needed(
         let unknown = inputs.observed.unknown_on(unit);
         let unknown = unknown.filter(|it| access[it.index()] != Access::None);
         let mut wanted: Vec<_> = unknown
-            .filter(|node| fits(inputs, unit, *node) && inputs.desired.may_probe(unit, *node))
-            .filter(|node| is_enabled || access[node.index()] == Access::Fenced)
+            .filter(|node| match access[node.index()] {
+                Access::Fenced => true,
+                _ => {
+                    is_enabled && fits(inputs, unit, *node) && inputs.desired.may_probe(unit, *node)
+                }
+            })
             .collect();
         if let Some(requested) = requests.get(&unit) {
             wanted.extend(
@@ -63,10 +67,11 @@ pub(super) fn needed(
                     });
                 }
                 Access::Joining => silent = Some(node),
-                Access::Fenced if catalog.unit(unit).spec.requires < Requires::Fencing => {
+                Access::Fenced if catalog.unit(unit).spec.requires >= Requires::Fencing => {}
+                Access::Fenced | Access::Enclosed => {
                     (peers.iter()).for_each(|it| courses[it.index()].unknown_on.push(node));
                 }
-                Access::Fenced | Access::None => {}
+                Access::None => {}
             }
         }
         if let Some(node) = silent {
@@ -87,7 +92,9 @@ enum Access {
     Joining,
     /// Fencing will settle what runs there.
     Fenced,
-    /// Nothing runs there, or it is about to be stopped as a whole.
+    /// It is a guest that is stopped or about to stop, which settles what runs there.
+    Enclosed,
+    /// Nothing runs there.
     None,
 }
 
@@ -101,10 +108,12 @@ impl Access {
         let course = |unit: Option<UnitId>| unit.map(|it| &courses[it.index()]);
         let is_open = match (course(entry.container), course(entry.connection)) {
             _ if state.unclean.is_some() || entry.kind == NodeKind::Ping => false,
-            // A guest that is about to start or stop runs nothing afterwards.
-            (Some(container), _) => {
-                container.source().is_some() && container.source() == container.target()
+            (Some(container), _)
+                if container.source().is_none() || container.source() != container.target() =>
+            {
+                return Access::Enclosed;
             }
+            (Some(_), _) => true,
             (None, Some(connection)) => own.reachable || connection.to.is_some(),
             (None, None) if state.presence == Presence::Pending => return Access::Joining,
             (None, None) => own.reachable,

@@ -1,6 +1,6 @@
 //! Recurring operations: which must begin, and which must end.
 
-use super::{Cause, Chore, Course, Inputs, NodeCourse, Recurring, Task};
+use super::{Cause, Chore, Course, Inputs, NodeCourse, Phase, Recurring, Task};
 use crate::definition::Drift;
 use crate::observe;
 use crate::resolve::{NodeId, Operation, Role, Spec, UnitId};
@@ -20,20 +20,20 @@ pub(super) fn adjust(
     let is_paused = |node| state.maintenance || observed.node(node).maintenance;
     let records = observed.records(unit).iter().filter(|it| it.unit == unit);
     for record in records.filter(|it| nodes[it.node.index()].reachable) {
+        // Leaving the cluster ends every recurring operation.
+        let is_tidied = !nodes[record.node.index()].shutdown && !entry.is_orphan;
         let node = record.node;
         for running in record.recurring.iter().map(|it| &it.result) {
             let configured = entry
                 .spec
                 .configured(&running.operation, running.interval_ms);
             let cause = match configured {
-                _ if is_paused(node) => Some(Cause::Unmanaged),
-                None => catalog
-                    .cluster
-                    .cancel_orphan_operations
+                _ if is_paused(node) => is_tidied.then_some(Cause::Unmanaged),
+                None => (is_tidied && catalog.cluster.cancel_orphan_operations)
                     .then_some(Cause::Removed),
-                Some(operation) => {
-                    is_misplaced(operation, course, node).then_some(Cause::Configured)
-                }
+                Some(operation) => (is_unique(&entry.spec, operation)
+                    && is_misplaced(operation, course, node))
+                .then_some(Cause::Configured),
             };
             let task = Task::Cancel(Recurring {
                 name: running.operation.to_string(),
@@ -87,7 +87,7 @@ pub(super) fn adjust(
     }
 }
 
-/// The enabled operations that recur. Of several with one name and interval, the first counts.
+/// The enabled operations that recur.
 fn recurring(spec: &Spec) -> impl Iterator<Item = &Operation> {
     const ONE_TIME: [&str; 7] = [
         "start",
@@ -98,12 +98,19 @@ fn recurring(spec: &Spec) -> impl Iterator<Item = &Operation> {
         "migrate_to",
         "migrate_from",
     ];
-    spec.operations.iter().filter(|it| {
-        let first = spec.configured(&it.name, it.interval_ms);
-        it.interval_ms > 0
-            && !ONE_TIME.contains(&it.name.as_str())
-            && first.is_some_and(|first| std::ptr::eq(first, *it))
-    })
+    let operations = spec
+        .operations
+        .iter()
+        .filter(|it| it.enabled && it.interval_ms > 0);
+    operations.filter(|it| !ONE_TIME.contains(&it.name.as_str()) && is_unique(spec, it))
+}
+
+/// Name and interval identify an operation. The results of two that share them could not be told apart, so neither is used.
+fn is_unique(spec: &Spec, operation: &Operation) -> bool {
+    let same = spec.operations.iter().filter(|it| {
+        it.enabled && it.interval_ms == operation.interval_ms && it.name == operation.name
+    });
+    same.count() == 1
 }
 
 /// An operation without a role is for every active role except promoted.
@@ -115,10 +122,12 @@ fn suits(operation: &Operation, role: Role) -> bool {
 
 /// Whether a running operation is for another role than the unit will have on a node. A stop ends monitors by itself.
 fn is_misplaced(operation: &Operation, course: &Course, node: NodeId) -> bool {
-    match course.to {
-        Some((target, role)) if target == node => !suits(operation, role),
-        _ => course.managed && course.from.contains(&(node, Role::Promoted)),
-    }
+    let there = course.to.filter(|it| it.0 == node);
+    let only_restarts = course.due[Phase::Stop as usize].is_some()
+        && course.is_on(node)
+        && !course.has(Phase::Demote)
+        && !course.has(Phase::Promote);
+    there.is_some_and(|it| !suits(operation, it.1)) && !only_restarts
 }
 
 fn running<'a>(

@@ -55,7 +55,7 @@ pub struct Course {
     pub stuck: bool,
     /// Its start has begun and has no result yet.
     pub start_pending: bool,
-    /// The nodes to be fenced on which its state is unknown. Only filled if it does not wait for all fencing anyway.
+    /// The nodes on which it cannot be probed, because they are about to be fenced or are guests that are not running.
     pub unknown_on: Vec<NodeId>,
 }
 

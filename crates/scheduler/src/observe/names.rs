@@ -133,7 +133,9 @@ impl<'c> Survey<'c> {
             };
             let Some(owner) = owner else { continue };
             self.inventory.listed.insert(owner, node);
-            if !history.operations.found_nothing() || !history.extra.is_empty() {
+            // A probe by another agent says nothing about this one.
+let is_foreign = || catalog.unit(owner).spec.agent.name != history.agent;
+if !history.operations.found_nothing() || !history.extra.is_empty() || is_foreign() {
                 histories.push((owner, history));
             }
         }

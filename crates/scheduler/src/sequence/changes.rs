@@ -18,11 +18,15 @@ fn describe(inputs: Inputs<'_>, facts: &Facts<'_>, unit: UnitId, changes: &mut V
     let [demote, stop, start, promote] = due;
     let obstacle = |phase: Phase| due[phase as usize].and(facts.cause(unit, phase, Claim::Blocked));
     let migration = facts.migration(unit);
-    let from = course.from.iter().copied();
-    let from = from
-        .clone()
-        .find(|it| migration.is_some_and(|migration| migration.source == it.0))
-        .or(from.clone().next());
+    let origin = migration
+        .map(|it| it.source)
+        .or(course.target().filter(|_| course.failed));
+    let from = course
+        .from
+        .iter()
+        .find(|it| Some(it.0) == origin)
+        .or(course.from.first())
+        .copied();
     let change = |verb, cause, blocked| Change {
         unit,
         verb,
@@ -55,9 +59,7 @@ fn describe(inputs: Inputs<'_>, facts: &Facts<'_>, unit: UnitId, changes: &mut V
                 .unwrap_or(cause),
             None,
         ),
-        (Some(cause), ..) if is_promoted == course.has(Phase::Promote) => {
-            (Verb::Restart, cause, None)
-        }
+        (Some(cause), ..) => (Verb::Restart, cause, None),
         (_, _, Some(cause), _) if !is_promoted => (Verb::Promote, cause, obstacle(Phase::Promote)),
         (_, Some(cause), ..) if from.is_none() => (Verb::Start, cause, obstacle(Phase::Start)),
         (_, _, Some(cause), Some(_)) if facts.runs(unit, Phase::Promote) => {
@@ -68,7 +70,14 @@ fn describe(inputs: Inputs<'_>, facts: &Facts<'_>, unit: UnitId, changes: &mut V
         _ => return,
     };
     // An instance without a partner has no business on that node, so nothing is missing.
-    if !matches!(blocked, Some(Cause::Unpaired(_))) {
+    let interleaves = inputs
+        .catalog
+        .copies_of(unit)
+        .is_some_and(|it| it.interleave);
+    if !(interleaves
+        && verb == Verb::Start
+        && matches!(blocked.map(|it| facts.origin(it)), Some(Cause::Unpaired(_))))
+    {
         changes.push(change(verb, cause, blocked));
     }
 }

@@ -3,17 +3,15 @@
 use super::graph::{Firmness, Vertex};
 use super::layout::Layout;
 use super::links::Link;
+use super::probes::{self, Probes};
 use super::{Cause, Claim, Inputs, Phase, Relation, Task, Work};
 use crate::diff::Chore;
-use crate::resolve::{NodeId, Part, Role, ScopeId, ScopeKind, UnitId};
+use crate::resolve::{Part, Role, UnitId};
 
 /// Adds the chores that can run, and returns the monitors among them.
 pub(super) fn add(layout: &mut Layout<'_>, links: &[Link]) -> Vec<(UnitId, Vertex)> {
     let Inputs { catalog, steps, .. } = layout.inputs;
-    let mut probes = Probes {
-        done: vec![None; catalog.scopes.len()],
-        by_unit: vec![Vec::new(); catalog.units.len()],
-    };
+    let mut probes = Probes::new(catalog);
     let mut reloads = vec![None; catalog.units.len()];
     for (unit, course) in catalog.unit_ids().zip(&steps.courses) {
         if let Some(node) = course.target().filter(|_| reloads_in_place(layout, unit)) {
@@ -32,9 +30,8 @@ pub(super) fn add(layout: &mut Layout<'_>, links: &[Link]) -> Vec<(UnitId, Verte
         match chore.task {
             Task::Probe(_) => probes.add(layout, chore, vertex),
             Task::Monitor(_, role) => {
-                let own = probes.by_unit[chore.unit.index()].iter();
-                let own = own.filter(|it| it.0 == chore.node).map(|it| it.1);
-                for earlier in own.chain(reloads[chore.unit.index()]) {
+                let probe = probes.find(chore.unit, chore.node);
+                for earlier in probe.into_iter().chain(reloads[chore.unit.index()]) {
                     layout.graph.edge(earlier, vertex, Relation::Lifecycle);
                 }
                 monitors.extend((role != Role::Stopped).then_some((chore.unit, vertex)));
@@ -43,7 +40,7 @@ pub(super) fn add(layout: &mut Layout<'_>, links: &[Link]) -> Vec<(UnitId, Verte
         }
     }
     probes.precede_starts(layout);
-    probes.precede_stops(layout, links);
+    probes::precede_stops(layout, links);
     for link in links
         .iter()
         .filter(|it| it.first.1.rises() && it.then.1 == Phase::Start)
@@ -120,7 +117,7 @@ fn order(layout: &mut Layout<'_>, chore: &Chore, vertex: Vertex) {
         Task::Monitor(_, Role::Stopped) if course.is_on(chore.node) => (&[Stop], &[]),
         Task::Monitor(_, Role::Stopped) => (&[], &[]),
         Task::Monitor(..) => (&Phase::ALL, &[]),
-        Task::Cancel(_) if chore.cause != Some(Cause::Configured) => (&[], &[]),
+        Task::Cancel(_) if chore.cause != Some(Cause::Configured) => (&[Stop], &[]),
         Task::Cancel(_) if course.is_on(chore.node) => (&[], &[Demote, Promote]),
         Task::Cancel(_) | Task::Change(_) => (&[], &[Start]),
         Task::Forget => (&[Stop], &[Start]),
@@ -157,159 +154,6 @@ pub(super) fn order_monitors(layout: &mut Layout<'_>, monitors: &[(UnitId, Verte
                 monitor,
                 Relation::Notification,
             );
-        }
-    }
-}
-
-/// The probes in the graph.
-struct Probes {
-    /// By scope: a barrier after all probes in it.
-    done: Vec<Option<Vertex>>,
-    by_unit: Vec<Vec<(NodeId, Vertex)>>,
-}
-
-impl Probes {
-    fn add(&mut self, layout: &mut Layout<'_>, chore: &Chore, probe: Vertex) {
-        let catalog = layout.inputs.catalog;
-        let entry = catalog.unit(chore.unit);
-        self.by_unit[chore.unit.index()].push((chore.node, probe));
-        let container = entry
-            .container
-            .filter(|_| entry.part == Some(Part::Connection));
-        if let Some(start) = container.and_then(|it| layout.span_of(it, Phase::Start)) {
-            layout.graph.edge(start.end, probe, Relation::Host);
-        }
-        // The probes inside a replica follow the start of its container, so the bundle cannot wait for them.
-        let is_inside = matches!(entry.part, Some(Part::Connection | Part::Primitive));
-        let mut inner = probe;
-        for scope in catalog
-            .lineage(entry.scope)
-            .take(if is_inside { 1 } else { usize::MAX })
-        {
-            let known = self.done[scope.index()];
-            let done = known.unwrap_or_else(|| layout.graph.barrier());
-            layout.graph.edge(inner, done, Relation::Probe);
-            if known.is_some() {
-                break;
-            }
-            (self.done[scope.index()], inner) = (Some(done), done);
-        }
-    }
-
-    /// Nothing starts before it is known to be stopped everywhere. A clone waits for the probes of all its instances.
-    fn precede_starts(&self, layout: &mut Layout<'_>) {
-        let catalog = layout.inputs.catalog;
-        for (index, done) in self.done.iter().enumerate() {
-            let (id, scope) = (ScopeId::at(index), &catalog.scopes[index]);
-            let Some(done) = *done else {
-                continue;
-            };
-            if scope.unit().is_some() || scope.copies().is_some() {
-                layout.delay_start(Firmness::Firm, done, id, Relation::Probe);
-            }
-        }
-        // Under its new name, a resource would be found active until it has stopped under the old one.
-        for rename in layout
-            .inputs
-            .steps
-            .renames
-            .iter()
-            .filter(|it| it.is_identical)
-        {
-            let Some(stop) = layout.span_of(rename.old, Phase::Stop) else {
-                continue;
-            };
-            for (node, probe) in self.by_unit[rename.new.index()].iter().copied() {
-                if layout.inputs.steps.course(rename.old).is_on(node) {
-                    (layout.graph).edge_as(Firmness::Advisory, stop.end, probe, Relation::Rename);
-                }
-            }
-        }
-    }
-
-    /// A stop waits for the probes that may change the plan: those of what would have to stop first and, for a restart, those
-    /// of what it needs to start again.
-    fn precede_stops(&self, layout: &mut Layout<'_>, links: &[Link]) {
-        let catalog = layout.inputs.catalog;
-        if self.done.iter().all(Option::is_none) {
-            return;
-        }
-        let mut links = links.to_vec();
-        for (index, scope) in catalog.scopes.iter().enumerate() {
-            let relation = Relation::Within(ScopeId::at(index));
-            let is_group = matches!(scope.kind, ScopeKind::Group { ordered: true, .. });
-            let is_ordered = matches!(&scope.kind, ScopeKind::Clone(it) if it.ordered);
-            for pair in scope.children.windows(2).filter(|_| is_group || is_ordered) {
-                let link = |first, then, phase| Link {
-                    first: (first, phase),
-                    then: (then, phase),
-                    relation,
-                    is_mandatory: true,
-                };
-                links.push(link(pair[1], pair[0], Phase::Stop));
-                links.extend(is_group.then(|| link(pair[0], pair[1], Phase::Start)));
-            }
-        }
-        // By scope: a barrier after the probes of everything that it needs, directly or not.
-        let mut needed = vec![None; catalog.scopes.len()];
-        let mut needed_by = |layout: &mut Layout<'_>, scope: ScopeId| -> Vertex {
-            *needed[scope.index()].get_or_insert_with(|| layout.graph.barrier())
-        };
-        let wait = |layout: &mut Layout<'_>, from, to| {
-            (layout.graph).edge_as(Firmness::Precaution, from, to, Relation::Probe);
-        };
-        for link in links {
-            let done = self.done[link.first.0.index()];
-            match (link.first.1, link.then.1) {
-                (Phase::Stop, _) => {
-                    if let (Some(done), Some(then)) = (done, layout.span(link.then)) {
-                        wait(layout, done, then.begin);
-                        if link.then.1 == Phase::Stop {
-                            layout.delay_transfers(done, link.then.0);
-                        }
-                    }
-                }
-                (Phase::Start, Phase::Start) if link.is_mandatory => {
-                    let (first, then) = (
-                        needed_by(layout, link.first.0),
-                        needed_by(layout, link.then.0),
-                    );
-                    for from in done.into_iter().chain([first]) {
-                        wait(layout, from, then);
-                    }
-                }
-                _ => {}
-            }
-        }
-        for unit in catalog.unit_ids() {
-            let (Some(stop), Some(_)) = (
-                layout.span_of(unit, Phase::Stop),
-                layout.span_of(unit, Phase::Start),
-            ) else {
-                continue;
-            };
-            for from in catalog
-                .lineage(catalog.unit(unit).scope)
-                .filter_map(|it| needed[it.index()])
-            {
-                wait(layout, from, stop.begin);
-            }
-        }
-        // The connection to a node stops after everything on it, wherever that may still be found.
-        for (unit, course) in catalog.unit_ids().zip(&layout.inputs.steps.courses) {
-            let connections = course
-                .from
-                .iter()
-                .filter_map(|it| catalog.node(it.0).connection);
-            let stops: Vec<_> = connections
-                .filter_map(|it| layout.span_of(it, Phase::Stop))
-                .collect();
-            for (done, stop) in self.done[catalog.unit(unit).scope.index()]
-                .into_iter()
-                .zip(stops)
-            {
-                wait(layout, done, stop.begin);
-            }
         }
     }
 }

@@ -160,6 +160,14 @@ impl<'a> Facts<'a> {
         migration.filter(|_| !self.holds(unit, Phase::Start, Claim::Cold))
     }
 
+    /// The premise at the end of a chain.
+    pub fn origin(&self, mut cause: Cause) -> Cause {
+        while let Cause::Follows(id, _) = cause {
+            cause = self.list[id.0 as usize].cause;
+        }
+        cause
+    }
+
     pub fn into_list(self) -> Vec<Fact> {
         self.list
     }
@@ -272,9 +280,7 @@ impl<'a> Facts<'a> {
         let consequences: &[(Phase, Claim)] = match (phase, claim) {
             (Start, Due) if course.start_pending && course.due[Start as usize].is_some() => &[],
             (Start, Due) => &[(Stop, Due)],
-            (Stop, Due) if own_rules => &[(Demote, Due), (Start, Due), (Promote, Due)],
-            // Pacemaker promotes a restarted instance again only in the next transition.
-            (Stop, Due) => &[(Demote, Due), (Start, Due)],
+            (Stop, Due) => &[(Demote, Due), (Start, Due), (Promote, Due)],
             (Promote, Due) if own_rules => &[(Demote, Due)],
             (Demote, Blocked) if course.managed => &[(Demote, Unmet), (Stop, Blocked)],
             (Stop, Blocked) if course.managed => &[(Stop, Unmet)],
@@ -337,7 +343,11 @@ fn outlook(inputs: Inputs<'_>, course: &Course, phase: Phase) -> Option<(Claim, 
         (_, true) if course.stuck && course.failed => Some((Claim::Unmet, Cause::Unmanaged)),
         (false, true) if course.stuck => Some((Claim::Unmet, Cause::Unmanaged)),
         (false, true) if !course.managed => Some((Claim::Unconfirmed, Cause::Unmanaged)),
-        (true, true) if !course.managed && course.failed && inputs.options.own_rules => {
+        (true, true)
+            if !course.managed
+                && (course.failed || course.from.len() > 1)
+                && inputs.options.own_rules =>
+        {
             Some((Claim::Unconfirmed, Cause::Failure))
         }
         _ => None,

@@ -21,6 +21,8 @@ pub(super) struct Layout<'a> {
     pub graph: Graph,
     /// By clone or bundle: a barrier after its last notification.
     pub notified: Vec<Option<Vertex>>,
+    /// By scope: a barrier after all probes in it.
+    pub probed: Vec<Option<Vertex>>,
     /// By scope and phase.
     spans: Vec<[Option<Span>; 4]>,
     /// By scope: the live migrations in it, from `migrate_to` to `migrate_from`.
@@ -35,6 +37,7 @@ impl<'a> Layout<'a> {
             facts,
             graph: Graph::default(),
             notified: vec![None; catalog.scopes.len()],
+            probed: vec![None; catalog.scopes.len()],
             spans: vec![[None; 4]; catalog.scopes.len()],
             transfers: vec![Vec::new(); catalog.scopes.len()],
         };
@@ -255,12 +258,14 @@ impl<'a> Layout<'a> {
             false => Vec::new(),
         };
         let (ahead, behind) = (transfers(first), transfers(then));
-        // A migration ends with a stop, which cannot precede a restart that the migration waits for.
-        let is_after_transfer = !ahead.is_empty() && first.1 == Phase::Stop;
-        let firmness = match is_after_transfer && firmness < Firmness::Firm {
-            true => Firmness::Precaution,
-            false => firmness,
-        };
+        // A migration ends with a stop, which cannot precede a restart that the migration waits for. Pacemaker does not apply an
+        // optional order to that stop at all.
+        let firmness =
+            match !ahead.is_empty() && first.1 == Phase::Stop && firmness < Firmness::Firm {
+                true if then.1 == Phase::Stop && !self.inputs.options.own_rules => return,
+                true => Firmness::Precaution,
+                false => firmness,
+            };
         self.graph
             .edge_as(firmness, earlier.end, later.begin, relation);
         if behind.is_empty() {

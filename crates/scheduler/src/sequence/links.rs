@@ -242,7 +242,9 @@ impl<'a> Links<'a> {
                     Some(it) if is_symmetrical => self.sustain((*it, first.1), own, relation),
                     Some(it) => self.require((*it, first.1), own, relation),
                     None if first.1.rises() && then.1.rises() => {
-                        let claims = [Claim::Blocked, Claim::Due];
+                        let claims = [Claim::Blocked]
+                            .into_iter()
+                            .chain(is_symmetrical.then_some(Claim::Due));
                         let unpaired = claims.map(|it| (atom(own, it), Cause::Unpaired(index)));
                         self.rules.axioms.extend(unpaired);
                     }

@@ -4,7 +4,7 @@ use super::graph::{Firmness, Vertex};
 use super::layout::Layout;
 use super::{Cause, Claim, Inputs, Moment, Phase, Relation, Task, Work};
 use crate::diff::Fencing;
-use crate::resolve::{NodeId, Requires, ScopeKind, Strategy, UnitId};
+use crate::resolve::{NodeId, Requires, Strategy, UnitId};
 
 /// The steps that concern whole nodes.
 pub(super) struct Fences {
@@ -144,20 +144,27 @@ fn after_fencing(
 ) {
     let catalog = layout.inputs.catalog;
     let entry = catalog.unit(unit);
-    let is_guest = catalog.node(node).container.is_some();
-    let waits = is_guest || entry.spec.requires >= Requires::Fencing;
-    let Some(fence) = fences.fence[node.index()].filter(|_| waits) else {
+    let Some(fence) = fences.fence[node.index()] else {
         return;
     };
-    layout.graph.edge(fence, vertex, Relation::Fencing);
+    if catalog.node(node).container.is_some() || entry.spec.requires >= Requires::Fencing {
+        layout.graph.edge(fence, vertex, Relation::Fencing);
+    }
     // The other members or instances stop only when it is certain that this one has.
-    let parent = catalog.scope(entry.scope).parent;
-    let parent = parent.filter(|it| !matches!(catalog.scope(*it).kind, ScopeKind::Replica));
-    if let Some(whole) = parent
-        .and_then(|it| layout.span((it, phase)))
-        .filter(|_| phase == Phase::Stop)
-    {
-        (layout.graph).edge_as(Firmness::Precaution, fence, whole.begin, Relation::Fencing);
+    let around = catalog
+        .lineage(entry.scope)
+        .skip(1)
+        .filter(|_| entry.part.is_none() && phase == Phase::Stop);
+    let mut later: Vec<_> = around.filter_map(|it| layout.span((it, phase))).collect();
+    // A connection is set up again only to a node that runs nothing.
+    let connection = catalog
+        .node(node)
+        .connection
+        .filter(|_| catalog.node(node).container.is_none());
+    let connection = connection.filter(|it| layout.facts.runs(*it, Phase::Start));
+    later.extend(connection.and_then(|it| layout.span_of(it, Phase::Stop)));
+    for span in later {
+        (layout.graph).edge_as(Firmness::Precaution, fence, span.begin, Relation::Fencing);
     }
 }
 

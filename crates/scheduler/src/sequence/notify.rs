@@ -211,6 +211,10 @@ fn announce(layout: &mut Layout<'_>, roster: &Roster, notice: usize) {
                 .span((roster.root, phase))
                 .map(|it| (confirmed, it.end)),
         );
+        // A probe may find another instance that has to stop.
+        if let Some(probed) = layout.probed[roster.root.index()].filter(|_| phase == Phase::Stop) {
+            (layout.graph).edge_as(Firmness::Precaution, probed, passed, Relation::Probe);
+        }
         for (from, to) in edges {
             (layout.graph).edge_as(Firmness::Firm, from, to, Relation::Notification);
         }
