@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::decision::Situation;
 use crate::plan::{Action, ActionKind, Reason, ResourceRef};
-use crate::resolve::{Attributes, Catalog, NodeId, Operation, Role, UnitId};
+use crate::resolve::{Attributes, Catalog, NodeId, OnFail, Operation, Role, UnitId};
 use crate::{score, time};
 
 /// Variables by name, without the prefix.
@@ -91,6 +91,8 @@ impl Call<'_> {
             meta: variables.into_iter().collect(),
             timeout_ms,
             interval_ms: self.interval_ms,
+            failure_is_harmless: operation.on_fail == Some(OnFail::Ignore)
+                || matches!(kind, ActionKind::Cancel | ActionKind::ClearFailcount),
             priority: catalog.unit(self.unit).spec.priority,
             ..bare(kind, key, node)
         };

@@ -60,7 +60,18 @@ impl Reasons<'_> {
             Verb::Stop => (Phase::Stop, "stopped"),
             Verb::Restart | Verb::Recover | Verb::Reload => (Phase::Stop, "restarted"),
         };
-        let cause: Cause = change.blocked?;
+        let is_placed = self.decision.desired.unit(change.unit).node.is_some();
+        let (cause, phase, verb) = match change.blocked {
+            Some(cause) => (cause, phase, verb),
+            // It has a node, so it stops only because it cannot start there.
+            None if change.verb == Verb::Stop && is_placed => {
+                (change.cause, Phase::Start, "started")
+            }
+            None => return None,
+        };
+        if cause == Cause::MultiplyActive {
+            return None;
+        }
         let node = change.from.or(change.to).map(|it| it.0);
         let mut advice = self.cause(change.unit, node, phase, cause);
         let name = self.unit(change.unit);

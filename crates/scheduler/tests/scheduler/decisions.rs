@@ -201,7 +201,7 @@ fn what_runs_in_a_bundle_does_not_wait_for_a_container_without_a_place() {
         <rsc_location id="l" rsc="w" node="b" score="-INFINITY"/></constraints>"#
     );
     let plan = plan(&configuration, &(member(1, "a", "") + &member(2, "b", "")));
-    let start = position(&plan, "w-clone_start_0");
+    let start = position(&plan, "p:0_start_0");
     assert!(before(
         &plan,
         position(&plan, "w-docker-0_monitor_0"),

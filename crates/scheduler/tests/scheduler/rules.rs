@@ -324,7 +324,7 @@ fn a_location_for_the_unpromoted_role_counts_for_every_instance() {
 }
 
 #[test]
-fn a_group_is_closed_around_a_start_under_way_that_is_not_wanted() {
+fn a_pending_start_in_a_disabled_group_is_followed_by_a_stop() {
     let pending = history("q", &op("q", "start", 0, 2, 193));
     let group = format!(
         r#"<group id="g">{}{}{}</group>"#,
@@ -336,7 +336,7 @@ fn a_group_is_closed_around_a_start_under_way_that_is_not_wanted() {
         .node("a", "", "", &[absent("p"), pending])
         .resources(&group);
     cluster.says("* Resource action: q stop on a");
-    cluster.says("* Pseudo action: g_start_0");
+    cluster.never_says("p start");
 }
 
 /// Three resources in two ordered sets, the first with two of them.
@@ -476,7 +476,7 @@ fn what_somebody_wants_restarted_is_stopped_and_started_with_what_depends_on_it(
         .node("b", "", "", &[absent("p"), absent("q"), absent("r")])
         .resources(&(dummy("p", "") + &dummy("q", "") + &dummy("r", "")))
         .constraints(r#"<rsc_order id="o" first="p" then="q"/>"#);
-    cluster.says("* Restart p ( a ) due to ann asked for it");
+    cluster.says("* Restart p ( a ) due to requested restart");
     cluster.says("* Resource action: q stop on a");
     cluster.never_says("r stop");
     cluster.options += &pair("maintenance-mode", "true");
