@@ -269,6 +269,13 @@ async fn a_controller_that_lies_is_found_out() {
     };
     let mut parameters = fence_ipmilan(&bmc, "secret");
     parameters.push(("power_timeout".into(), "1".into()));
+    // The agent waits for the power to go off until the configured timeout ends it.
+    let mut waiting = call("fence_ipmilan", "off", parameters.clone());
+    waiting.timeout_ms = 4_000;
+    let off = bench.run_call(waiting).await;
+    assert_eq!(off.outcome, Outcome::TimedOut, "{off:?}");
+    // Its own timeout applies only on request.
+    parameters.push(("disable_timeout".into(), "false".into()));
     let off = run(&bench, "fence_ipmilan", "off", parameters.clone()).await;
     assert_eq!(off.outcome, Outcome::Exited(1), "{off:?}");
     let state = run(&bench, "fence_ipmilan", "power-status", parameters).await;
