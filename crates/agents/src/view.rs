@@ -1,7 +1,7 @@
 //! A view of /usr/sbin in which our tools stand under the names that agents call.
 //!
 //! Agents find our tools through `PATH` and `HA_SBIN_DIR`. Some set `PATH` themselves or name a tool's full path
-//! (docs/decisions/0050): for these the program gets a mount namespace of its own, where the tools' directory lies
+//! (decision 0050): for these the program gets a mount namespace of its own, where the tools' directory lies
 //! over /usr/sbin. Nothing on the host changes, whether Pacemaker's own tools are installed there or not.
 
 use std::fs;

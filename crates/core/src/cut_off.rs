@@ -1,5 +1,5 @@
 //! What a node does that is cut off from the others. It makes this plan for itself; where nobody fences it the leader makes it, too, to know what
-//! goes on there (`docs/decisions/0066`).
+//! goes on there (decision 0066).
 
 use std::collections::BTreeSet;
 

@@ -2,7 +2,7 @@
 //!
 //! All times are of the node's own clock. A leader's lease ends `lease_ms` after the *send* time of the probe
 //! that completes a majority of answers "I follow you in this term"; an executor's extends from the send time of its own probe and
-//! never outlasts the leader's. See `docs/invariants.md#leases` for why no two leaders' leases overlap.
+//! never outlasts the leader's. See `docs/internals/safety.md#leases` for why no two leaders' leases overlap.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ pub const PATIENCE: u64 = 3;
 pub const WATCHDOG_WAITS: u64 = 3;
 
 /// How long after what the core allowed a watchdog has surely reset its host, for its own time: it may be fed twice more
-/// (`docs/decisions/0053-what-a-watchdog-promises.md`).
+/// (decision 0053).
 #[must_use]
 pub fn watchdog_promise_ms(timeout_ms: u64) -> u64 {
     3 * timeout_ms + 1000

@@ -4,7 +4,7 @@
 //! time, when every member speaks the next; an operator may hold it, or take it back by one before a downgrade.
 //! An entry carries the level that its proposer wrote it at; one from above the level that is in force at its place in
 //! the log is void on every node alike. So nothing is ever applied by one node and not understood by another.
-//! How a new level is made: `docs/decisions/0016`.
+//! How a new level is made: decision 0016.
 
 use std::fmt;
 

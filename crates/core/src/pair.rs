@@ -1,6 +1,6 @@
 //! Two voters with fencing: who may have the other one powered off for quorum, and what counts.
 //!
-//! The rules are R2 to R4 of `docs/invariants.md`; R5 is `Consensus::seize`. Eligibility is computed anew each time
+//! The rules are R2 to R4 of `docs/internals/safety.md`; R5 is `Consensus::seize`. Eligibility is computed anew each time
 //! from what is applied and known, so nothing of it survives a restart.
 
 use crate::engine::{Blocked, EngineOutput, PairFencing, Settings};

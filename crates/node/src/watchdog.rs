@@ -1,7 +1,7 @@
 //! A hardware watchdog, fed by the thread of the core: a daemon that hangs takes its host down.
 //!
 //! Where no fence device can confirm that a node is off, the others may recover from it when its lease and its watchdog's
-//! time have run out (design, section 5 of `docs/invariants.md`). That rests on a promise: *so many milliseconds after the
+//! time have run out (design, section 5 of `docs/internals/safety.md`). That rests on a promise: *so many milliseconds after the
 //! moment up to which the core allowed to feed it, this host has been reset.* It is given to the core only where
 //!
 //! - the driver was told a time and said the same or another one when asked for it (both by ioctl);

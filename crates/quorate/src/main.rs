@@ -20,6 +20,8 @@ mod host_facts;
 mod inputs;
 mod lines;
 mod live_cib;
+#[cfg(test)]
+mod manual;
 mod option_files;
 mod progress;
 mod promotion_scores;

@@ -74,7 +74,7 @@ fn comparable(text: &str) -> Vec<String> {
         .map(str::trim_end)
         .filter(|line| !line.is_empty())
         // The peer writes an injected result without a digest, takes that for changed parameters, and forgets the
-        // failure at once. To us a missing digest says nothing (docs/conformance.md).
+        // failure at once. To us a missing digest says nothing (docs/reference/scheduler.md).
         .filter(|line| !line.contains("clear_failcount for"))
         // Instances without a place are worded otherwise since.
         .filter(|line| !line.ends_with("score on none: 0") && !line.contains("score (inactive)"))

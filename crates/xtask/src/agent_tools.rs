@@ -1,5 +1,5 @@
 //! `cargo xtask agent-tools`: which agent calls which of the cluster's tools with which options, read from the agents
-//! that are installed; writes docs/agent-tools.md.
+//! that are installed; writes docs/reference/agent-tools.md.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -31,7 +31,7 @@ const TOOLS: [&str; 14] = [
 ];
 
 /// The page.
-pub const PAGE: &str = "docs/agent-tools.md";
+pub const PAGE: &str = "docs/reference/agent-tools.md";
 
 /// Tests of a tool's answers, in `crates/quorate/src/`: tool, file, test.
 const ANSWERS: [(&str, &str, &str); 17] = [

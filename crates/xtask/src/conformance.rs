@@ -1,4 +1,4 @@
-//! `cargo xtask conformance`: the scheduler against recorded decisions; the table goes to `docs/conformance.md`.
+//! `cargo xtask conformance`: the scheduler against recorded decisions; the table goes to `docs/reference/scheduler.md`.
 
 use std::path::Path;
 use std::process::{Command, ExitCode};
@@ -71,11 +71,11 @@ impl Conformance {
         if self.verbose || self.check {
             return ExitCode::SUCCESS;
         }
-        let before = std::fs::read_to_string("docs/conformance.md").unwrap_or_default();
-        match std::fs::write("docs/conformance.md", page(&text, &before)) {
+        let before = std::fs::read_to_string("docs/reference/scheduler.md").unwrap_or_default();
+        match std::fs::write("docs/reference/scheduler.md", page(&text, &before)) {
             Ok(()) => ExitCode::SUCCESS,
             Err(error) => {
-                eprintln!("error: cannot write docs/conformance.md: {error}");
+                eprintln!("error: cannot write docs/reference/scheduler.md: {error}");
                 ExitCode::FAILURE
             }
         }
@@ -102,7 +102,7 @@ fn page(table: &str, before: &str) -> String {
         .and_then(|(_, rest)| rest.split_once("\n```\n"))
         .map_or("", |(_, below)| below);
     format!(
-        "# Conformance of the scheduler\n\n\
+        "# Scheduler compatibility\n\n\
          {CASES} recorded decisions of Pacemaker's scheduler (its public regression suite, not part of this\n\
          repository), compared by `cargo xtask conformance`. A case passes when the text is equal byte for byte,\n\
          the graph has the same actions, and each action waits for the same others.\n\n\
@@ -118,7 +118,7 @@ mod tests {
     #[test]
     fn the_documented_table_has_every_case_passed() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-        let page = std::fs::read_to_string(root.join("docs/conformance.md")).unwrap();
+        let page = std::fs::read_to_string(root.join("docs/reference/scheduler.md")).unwrap();
         assert_eq!(passed(&page), Some(CASES));
         assert_eq!(passed("  CASES PASSED    509  511   99.6"), Some(509));
         assert_eq!(passed("Traceback (most recent call last):"), None);

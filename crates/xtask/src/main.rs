@@ -30,11 +30,11 @@ enum Task {
     Soak(soak::Soak),
     /// Measurements; no tests.
     Bench(bench::Bench),
-    /// The scheduler against recorded decisions; writes docs/conformance.md.
+    /// The scheduler against recorded decisions; writes docs/reference/scheduler.md.
     Conformance(conformance::Conformance),
     /// The scheduler against the installed peer, on random clusters.
     Compare(compare::Compare),
-    /// Which agent calls which tool with which options; writes docs/agent-tools.md.
+    /// Which agent calls which tool with which options; writes docs/reference/agent-tools.md.
     AgentTools,
     /// Format, lints and tests; installs what they need first (as root).
     Test(verify::Test),

@@ -78,33 +78,15 @@ fn main_package(program: &Path, version: &str, architecture: &str) -> io::Result
         let text = fs::read(Path::new("packaging/systemd").join(unit))?;
         put(&root, &format!("lib/systemd/system/{unit}"), &text, 0o644)?;
     }
-    for file in [
+    for path in [
         "README.md",
         "CHANGELOG.md",
-        "docs/operations.md",
-        "docs/galera.md",
-        "docs/rabbitmq.md",
-        "docs/agent-tools.md",
-        "docs/configuration.md",
-        "docs/security.md",
-        "docs/glossary.md",
-        "docs/invariants.md",
-        "docs/bad-days.md",
+        "CONTRIBUTING.md",
+        "docs",
+        "examples",
     ] {
-        let name = file.rsplit('/').next().unwrap_or(file);
-        put(
-            &root,
-            &format!("usr/share/doc/quorate/{name}"),
-            &fs::read(file)?,
-            0o644,
-        )?;
+        put_documentation(&root, Path::new(path))?;
     }
-    put(
-        &root,
-        "usr/share/doc/quorate/examples/wiki.crm",
-        &fs::read("examples/wiki.crm")?,
-        0o644,
-    )?;
     for (file, to, mode) in [
         (
             "packaging/systemd/galera-python-clustercheck.service",
@@ -118,16 +100,6 @@ fn main_package(program: &Path, version: &str, architecture: &str) -> io::Result
         ),
     ] {
         put(&root, to, &fs::read(file)?, mode)?;
-    }
-    for folder in ["examples/galera", "examples/rabbitmq"] {
-        for entry in fs::read_dir(folder)? {
-            let entry = entry?;
-            let to = Path::new("usr/share/doc/quorate").join(entry.path());
-            // Programs stay programs.
-            let is_program = entry.metadata()?.permissions().mode() & 0o100 != 0;
-            let mode = if is_program { 0o755 } else { 0o644 };
-            put(&root, &to.to_string_lossy(), &fs::read(entry.path())?, mode)?;
-        }
     }
     let licences = [
         LICENCE_NOTICE.as_bytes().to_vec(),
@@ -161,6 +133,17 @@ fn main_package(program: &Path, version: &str, architecture: &str) -> io::Result
          It runs OCF agents, systemd units and fence agents as they are.\n"
     );
     put(&root, "DEBIAN/control", control.as_bytes(), 0o644)
+}
+
+/// Copies a file or a directory tree under the same relative path, so that the links between pages work.
+fn put_documentation(root: &Path, path: &Path) -> io::Result<()> {
+    if path.is_dir() {
+        return fs::read_dir(path)?.try_for_each(|entry| put_documentation(root, &entry?.path()));
+    }
+    let is_program = path.metadata()?.permissions().mode() & 0o100 != 0;
+    let mode = if is_program { 0o755 } else { 0o644 };
+    let to = Path::new("usr/share/doc/quorate").join(path);
+    put(root, &to.to_string_lossy(), &fs::read(path)?, mode)
 }
 
 /// The oldest C library with which the program runs: the highest version among the symbols that it wants. An older one would take the

@@ -276,35 +276,3 @@ fn exit(passed: bool) -> ExitCode {
         ExitCode::FAILURE
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use std::fs;
-    use std::path::Path;
-
-    /// Every test that these pages name is there, in the file that they name.
-    #[test]
-    fn the_pages_name_real_tests() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-        for (page, at_least) in [("docs/bad-days.md", 25), ("docs/evidence.md", 90)] {
-            let text = fs::read_to_string(root.join(page)).unwrap();
-            let mut named = 0;
-            for line in text.lines().filter(|line| line.starts_with("| ")) {
-                let shown = line.trim_end_matches([' ', '|']).rsplit(" | ").next();
-                let mut source = String::new();
-                for word in shown.unwrap_or_default().split('`').skip(1).step_by(2) {
-                    if word.ends_with(".rs") {
-                        source = fs::read_to_string(root.join(word)).unwrap();
-                    } else {
-                        assert!(
-                            source.contains(&format!("fn {word}(")),
-                            "{page}: {word}: {line}"
-                        );
-                        named += 1;
-                    }
-                }
-            }
-            assert!(named > at_least, "{page}: only {named} tests are named");
-        }
-    }
-}

@@ -1,4 +1,4 @@
-//! The README's "Five minutes on three machines", typed line by line on three hosts with the Debian package; then what
+//! The guide "MySQL on a shared disk", typed line by line on three hosts with the Debian package; then what
 //! an upgrade, a stop and a daemon that stays away do to the database.
 
 use std::io::Write;
@@ -91,9 +91,9 @@ fn type_line(host: &Host, line: &str) -> String {
 
 /// The tour's lines: on which host, and what is typed there.
 fn tour() -> Vec<(String, String)> {
-    let readme = std::fs::read_to_string(root().join("README.md")).unwrap();
+    let readme = std::fs::read_to_string(root().join("docs/guides/shared-disk-mysql.md")).unwrap();
     let (_, section) = readme
-        .split_once("\n## Five minutes on three machines\n")
+        .split_once("\n## Set it up\n")
         .expect("the tour is there");
     let section = section.split("\n## ").next().unwrap_or_default();
     let lines = section

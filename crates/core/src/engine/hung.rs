@@ -2,7 +2,7 @@
 //!
 //! Its node goes on talking, for what it says is on disk already. But nothing that it is to decide takes effect, and of two voters
 //! neither decides anything. So it soon has another one lead; after long it leaves what it runs to the others, where they can go on with
-//! that (`docs/decisions/0065-who-cannot-write-leaves-the-field.md`).
+//! that (decision 0065).
 
 use super::Engine;
 use crate::event::LogLevel;

@@ -1,5 +1,5 @@
 //! A node that the others have given up may hear them still. Where no device ends it they count on what it was to do then: a maintenance that
-//! begins later must neither keep it from stopping nor feed its watchdog (`docs/decisions/0066`).
+//! begins later must neither keep it from stopping nor feed its watchdog (decision 0066).
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -149,7 +149,7 @@ pub struct Small {
 
 /// Nodes, and resources of which later ones need earlier ones, written down in any order. Where there are roles, without mere wishes
 /// and without keeping apart: what is asked of a promoted instance's place counts only while an agent wants the role, and can make an end
-/// of that (Limits in `docs/simulation.md`).
+/// of that (Limits in `docs/internals/simulation.md`).
 pub fn small_cluster() -> impl Strategy<Value = Small> {
     let kind = prop::sample::select(vec!["plain", "plain", "group", "clone", "promotable"]);
     let kind = (

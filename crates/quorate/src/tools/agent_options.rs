@@ -1,4 +1,4 @@
-//! Every option that an installed agent gives a tool is known to it: `docs/agent-tools.md` has them all.
+//! Every option that an installed agent gives a tool is known to it: `docs/reference/agent-tools.md` has them all.
 
 use super::options::{self, Opt};
 use super::{attrd_updater, attribute, cibadmin, crm_failcount, crm_mon, crm_node, crm_resource};
@@ -28,7 +28,7 @@ fn refusal(tool: &str, option: &str) -> Option<String> {
 
 #[test]
 fn every_option_of_an_installed_agent_is_known() {
-    let page = include_str!("../../../../docs/agent-tools.md");
+    let page = include_str!("../../../../docs/reference/agent-tools.md");
     let mut count = 0;
     for row in page.lines().filter(|line| line.starts_with("| ")).skip(1) {
         let cells: Vec<&str> = row.split('|').map(str::trim).collect();

@@ -15,7 +15,7 @@ use super::cluster::{Cluster, FAILED, Said, usage};
 use super::options::{self, Given, Opt, flag, value};
 use super::output::{self, Output};
 use crate::cib_file::{self, read_xml};
-use crate::configure::write_private;
+use crate::configure::{inherited, write_private};
 use crate::live_cib;
 
 /// `CRM_EX_PROTOCOL`: what the real tool returns for XML that is not a CIB.
@@ -74,7 +74,12 @@ fn verify(given: &Given, cluster: &mut dyn Cluster) -> Result<Said, Said> {
     }
     let mut errors = report.len();
     // A CIB that cannot be read has a violation.
-    let found = lint::check_xml(&text, &Facts::default()).map_or(Vec::new(), |(_, found)| found);
+    let mut found =
+        lint::check_xml(&text, &Facts::default()).map_or(Vec::new(), |(_, found)| found);
+    if given.has("live-check") && cib_file::selected()?.is_none() {
+        let running = found.clone();
+        inherited::excuse(&mut found, &running);
+    }
     let least = match given
         .options
         .iter()

@@ -1,5 +1,5 @@
 //! What goes wrong with disks, clocks, names, tokens and administrators. The index of all bad days is in
-//! `docs/operations.md`.
+//! `docs/reference/failures.md`.
 
 use std::fs;
 use std::io::Write;

@@ -109,6 +109,8 @@ fn an_error_that_the_first_release_accepted_is_a_warning_in_its_cluster() {
     assert!(checked.contains("warning[needs-corosync]"), "{checked}");
     node.good(&["apply", "--no-host", "--yes", file]);
     assert!(node.good(&["show"]).contains("interval=70s"));
+    node.good(&["tool", "crm_verify", "-L"]);
+    node.good(&["tool", "crm", "configure", "verify"]);
 
     fs::write(&path, changed + "primitive dlm2 ocf:pacemaker:controld\n").unwrap();
     let refused = node.quorate(&["apply", "--no-host", "--yes", file]);

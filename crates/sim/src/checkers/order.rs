@@ -316,7 +316,7 @@ impl Order {
         Ok(())
     }
 
-    /// It is out of reach, and goes on with what it could not stop: the cluster leaves that alone (`docs/decisions/0066`).
+    /// It is out of reach, and goes on with what it could not stop: the cluster leaves that alone (decision 0066).
     fn is_stranded(&self, truth: &Truth, (host, part): (Host, &Part), from: Host) -> bool {
         let apart = truth.machines[host.0].apart.get(&from);
         apart.is_some_and(|at| truth.now - at <= LOSS_TIME)

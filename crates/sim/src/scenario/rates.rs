@@ -165,7 +165,7 @@ mod tests {
 
     #[test]
     fn every_rate_is_documented() {
-        let text = include_str!("../../../../docs/simulation.md");
+        let text = include_str!("../../../../docs/internals/simulation.md");
         for name in rate_names() {
             assert!(text.contains(&format!("`{name}`")), "{name}");
         }

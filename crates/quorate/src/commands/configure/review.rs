@@ -9,7 +9,7 @@ use quorate_model::lint;
 use quorate_model::options::{self, CLUSTER};
 
 use super::usage;
-use crate::configure::Current;
+use crate::configure::{Current, inherited};
 use crate::error::{Error, Exit, Result};
 use crate::facts;
 
@@ -26,6 +26,9 @@ pub fn verify(current: &Current, text: &str) -> Result<()> {
         Some(&document),
         &known,
     ));
+    if found.iter().any(inherited::may_be_inherited) {
+        inherited::excuse(&mut found, &lint::check(&current.text, &known).1);
+    }
     found.retain(|it| it.severity > Severity::Note);
     let masked = crm::mask_in_place(text, &found);
     let source = Source {

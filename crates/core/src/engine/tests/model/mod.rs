@@ -1,4 +1,4 @@
-//! The rules of a pair (R1 to R8, `docs/invariants.md`) as a model that is searched exhaustively.
+//! The rules of a pair (R1 to R8, `docs/internals/safety.md`) as a model that is searched exhaustively.
 //!
 //! It has what the consensus library has: membership takes effect when an entry is *applied*, entries wait for the disk,
 //! a power loss takes what was not synced, and so does the end of a daemon, whose resource runs on. Elections and replication are single steps; that permits more than the
