@@ -132,7 +132,10 @@ mod slow {
         assert_eq!(processes(), before, "the database was restarted");
 
         // Quorate now manages the database.
-        let standby = format!("quorate standby --yes --wait {}", SERVERS[active]);
+        let standby = format!(
+            "quorate standby --yes {} && quorate tool crm_resource --wait",
+            SERVERS[active]
+        );
         servers[0].shell(&standby).unwrap();
         assert_eq!(
             processes().map(|id| id.is_some()),
