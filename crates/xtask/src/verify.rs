@@ -22,8 +22,12 @@ const QUICK_BUGS: [&str; 6] = [
 
 /// Tests whose names contain one of these run only with `--all`. A new slow test goes into a module named `slow`. One real failover of each
 /// service stays among the default tests.
-const SLOW: [&str; 6] = [
+const SLOW: [&str; 10] = [
     "slow::",
+    "search::from_three_voters_to_a_survivor_that_leads_alone_nothing_is_lost",
+    "search::the_witness_may_leave_while_a_daemon_is_restarted",
+    "search::what_one_of_three_runs_has_one_owner",
+    "search::without_the_librarys_rule_so_does_one_that_comes_back",
     "a_newcomer_gets_through_by_copying_the_lines",
     "a_real_watchdog_resets_who_dies_or_hangs_and_nobody_else",
     "drills_are_judged_on_real_hosts",

@@ -10,7 +10,13 @@ fn no_tool_changes_the_cluster_when_a_file_is_selected() {
         return;
     };
     let shell = Shell::on(&node);
-    let cluster = || shell.good("cibadmin -Q | grep -v '<cib \\|<lrm_rsc_op '; ls -R var/backups");
+    // The daemon writes these by itself, the empty set of transient attributes at some time after its start.
+    let own = "<cib |<lrm_rsc_op |transient_attributes|<instance_attributes id=.status-n1./>";
+    let cluster = || {
+        shell.good(&format!(
+            "cibadmin -Q | grep -Ev '{own}'; ls -R var/backups"
+        ))
+    };
     let before = cluster();
     shell.good("cibadmin -Q > shadow.test");
     // Each command, and an XPath that matches after it.
