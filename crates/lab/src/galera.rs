@@ -256,7 +256,7 @@ fn addressed(text: &str) -> String {
 #[must_use]
 pub fn configuration(hosts: &[Host], setup: Setup) -> String {
     let (services, _) = CONFIGURATION
-        .split_once("# Each host's management board.")
+        .split_once("primitive fence-controller01")
         .expect("the example names its boards last");
     let mut text = addressed(services);
     let bare = |options: &str| options.replace(' ', "");

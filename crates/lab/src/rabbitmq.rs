@@ -133,7 +133,7 @@ clone cl-rabbitmq rabbitmq meta ordered=true interleave=true notify=true
         return nodes.collect::<String>() + &text + &fencing(hosts);
     }
     let (brokers, _) = CONFIGURATION
-        .split_once("# A cache on every controller")
+        .split_once("primitive memcached")
         .expect("the example names its caches after the brokers");
     let broker = "params default_vhost=openstack";
     assert!(brokers.contains(broker), "the example has its vhost first");

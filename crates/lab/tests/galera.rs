@@ -219,7 +219,13 @@ fn bring_up_leaves_a_member_alone(host: &Host) {
     host.write(mark, "starting\n").unwrap();
     for name in ["start", "secure", "grants", "stop", "joiner", "all"] {
         let said = host.run(words(&[], name)).unwrap_err().to_string();
-        let refused = said.contains("a server runs here") || said.contains("no server runs that");
+        let refused = [
+            "did not start is running",
+            "a server is running here",
+            "no server started by",
+        ]
+        .iter()
+        .any(|refusal| said.contains(refusal));
         assert!(refused, "{name}: {said}");
     }
     host.run(["rm", mark]).unwrap();
@@ -284,7 +290,10 @@ fn installation_can_be_interrupted(host: &Host) {
     step("start").unwrap();
     assert!(host.run(["test", "-e", &mark]).is_err());
     let status = step("status").unwrap();
-    assert!(status.contains("start: a server of this"), "{status}");
+    assert!(
+        status.contains("start: a server started by this"),
+        "{status}"
+    );
     step("stop").unwrap();
     host.run(["rm", "-r", data]).unwrap();
 }
@@ -350,7 +359,7 @@ fn a_failed_step_ends_the_procedure(host: &Host) {
     assert!(said.contains("a password must not contain"), "{said}");
     let grants = host.run(words(&["BRING_UP_DATABASES=good not-good"], "grants"));
     let said = grants.unwrap_err().to_string();
-    assert!(said.contains("the database name not-good"), "{said}");
+    assert!(said.contains("invalid database name not-good"), "{said}");
     let made = "SELECT COUNT(*) FROM mysql.global_priv WHERE User = 'good'";
     assert_eq!(ask(host, made), "0");
 }
@@ -388,5 +397,5 @@ fn bring_up_can_be_interrupted(host: &Host) {
     step("stop").unwrap();
     // A cluster could begin with these data in place of the other controller's.
     let refused = step("joiner").unwrap_err().to_string();
-    assert!(refused.contains("a database of its own"), "{refused}");
+    assert!(refused.contains("contains a database"), "{refused}");
 }

@@ -79,13 +79,12 @@ impl Client {
             let socket = context.socket.display();
             let help = match e.kind() {
                 std::io::ErrorKind::PermissionDenied => {
-                    "run it as root, or as a member of the group `quorate`".to_owned()
+                    "run the command as root or as a member of the group `quorate`".to_owned()
                 }
-                _ => "start it with `systemctl start quorate` (or `quorate run`); `journalctl -u quorate` says why \
-                      it ended"
+                _ => "start the daemon with `systemctl start quorate` (or `quorate run`); `journalctl -u quorate` shows why it exited"
                     .to_owned(),
             };
-            Error::new(format!("the daemon of this host does not answer at {socket}: {e}"), help)
+            Error::new(format!("cannot connect to the local daemon at {socket}: {e}"), help)
                 .exit(Exit::NoDaemon)
         })?;
         Ok(Self {
@@ -96,8 +95,8 @@ impl Client {
     fn connect_remote(address: &str, file: &std::path::Path) -> Result<Self, Error> {
         let credentials = std::fs::read_to_string(file).map_err(|e| {
             Error::new(
-                format!("{} cannot be read: {e}", file.display()),
-                "name the file that `quorate client add` wrote",
+                format!("cannot read {}: {e}", file.display()),
+                "give --credentials the file that `quorate client add` created",
             )
             .exit(Exit::Usage)
         })?;
@@ -109,12 +108,12 @@ impl Client {
                         stream: Stream::Remote(Box::new(stream)),
                     });
                 }
-                Err(why) => refusals.push(format!("the node at {found} does not answer: {why}")),
+                Err(why) => refusals.push(format!("cannot connect to the node at {found}: {why}")),
             }
         }
         Err(Error::new(
             refusals.join("; "),
-            "name another node of the cluster; new credentials come from `quorate client add` on a server",
+            "try another node of the cluster; to create new credentials, run `quorate client add` on a server",
         )
         .exit(Exit::NoDaemon))
     }
@@ -162,7 +161,7 @@ impl Client {
             _ => minicbor::to_vec(request).expect("writing to memory cannot fail"),
         };
         let length = u32::try_from(bytes.len())
-            .map_err(|_| Error::new("the request is longer than 4 GiB", ""))?;
+            .map_err(|_| Error::new("the request is larger than 4 GiB", ""))?;
         let mut frame = length.to_be_bytes().to_vec();
         frame.extend_from_slice(&bytes);
         let sent = self.stream.write_all(&frame);
@@ -193,7 +192,7 @@ impl Client {
         let length = u32::from_be_bytes(length) as usize;
         if length > RESPONSE_BYTES_MAX {
             return Err(Error::new(
-                format!("the daemon announced a response of {length} bytes"),
+                format!("the daemon's response is too large ({length} bytes)"),
                 "",
             ));
         }
@@ -201,8 +200,9 @@ impl Client {
         self.stream.read_exact(&mut bytes).map_err(gone)?;
         minicbor::decode(&bytes).map_err(|e| {
             Error::new(
-                format!("the daemon's response cannot be understood: {e}"),
-                "`quorate version` shows whether the daemon runs another version; restart it (nothing moves)",
+                format!("cannot decode the daemon's response: {e}"),
+                "check with `quorate version` whether the daemon runs another version; \
+                 `systemctl reload quorate` restarts it without affecting resources",
             )
         })
     }
@@ -225,15 +225,16 @@ fn addresses(text: &str) -> Result<Vec<String>, Error> {
         Some((name, port)) => (name, port.parse::<u16>().ok()),
         None => (text, Some(PORT)),
     };
-    let help = "write NAME:PORT or ADDRESS:PORT of any node of the cluster";
+    let help = "use NAME:PORT or ADDRESS:PORT of any node of the cluster";
     let Some(port) = port else {
-        return Err(
-            Error::new(format!("`{text}` has no port that is a number"), help).exit(Exit::Usage),
-        );
+        return Err(Error::new(format!("invalid port in `{text}`"), help).exit(Exit::Usage));
     };
     let found = (name, port).to_socket_addrs().map_err(|why| {
-        Error::new(format!("the name `{name}` cannot be resolved: {why}"), help)
-            .exit(Exit::NoDaemon)
+        Error::new(
+            format!("cannot resolve the host name `{name}`: {why}"),
+            help,
+        )
+        .exit(Exit::NoDaemon)
     })?;
     Ok(found.map(|address| address.to_string()).collect())
 }
@@ -261,9 +262,9 @@ pub fn node_or_own(context: &Context, named: Option<String>) -> Result<NodeName,
 pub fn unexpected(response: &Response) -> Error {
     let text: String = format!("{response:?}").chars().take(200).collect();
     Error::new(
-        format!("the daemon gave an unexpected answer: {text}"),
-        "`quorate version` shows whether the daemon runs another version; restart it with `systemctl reload quorate` \
-         (nothing moves)",
+        format!("unexpected response from the daemon: {text}"),
+        "check with `quorate version` whether the daemon runs another version; `systemctl reload \
+         quorate` restarts it without affecting resources",
     )
 }
 
@@ -275,8 +276,8 @@ pub fn must_be_member(context: &Context, node: &str) -> Result<NodeName, Error> 
     }
     let names: Vec<&str> = state.members.keys().map(|name| name.0.as_str()).collect();
     Err(Error::new(
-        format!("{node} is no member"),
-        format!("the members are: {}", names.join(", ")),
+        format!("unknown node `{node}`"),
+        format!("the nodes are: {}", names.join(", ")),
     ))
 }
 
@@ -302,14 +303,16 @@ fn gone(e: std::io::Error) -> Error {
         std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut
     ) {
         return Error::new(
-            "the daemon has not answered in time",
-            "`quorate status` and `journalctl -u quorate` say what it is busy with; ask again",
+            "timed out waiting for the daemon",
+            "A change may still have been applied. Check `quorate status` and `journalctl -u \
+             quorate` before you retry.",
         )
         .exit(Exit::NoDaemon);
     }
     Error::new(
-        format!("the daemon of this host went away: {e}"),
-        "`journalctl -u quorate` says why; it is started again by itself, ask again",
+        format!("lost the connection to the daemon: {e}"),
+        "A change may still have been applied. Check `quorate status` and `journalctl -u \
+         quorate` before you retry.",
     )
     .exit(Exit::NoDaemon)
 }

@@ -193,7 +193,7 @@ pub fn vet(context: &Context, current: &Current, change: &Change) -> Result<Impa
         .collect();
     if !errors.is_empty() && !change.force {
         let count = match errors.len() {
-            1 => "an error".to_owned(),
+            1 => "1 error".to_owned(),
             many => format!("{many} errors"),
         };
         // People have read them above.
@@ -205,14 +205,15 @@ pub fn vet(context: &Context, current: &Current, change: &Change) -> Result<Impa
         };
         let help = if Path::new(&change.name).is_file() {
             format!(
-                "correct it (`quorate check {} --fix` proposes how), or load the rest with --force",
+                "fix the errors (`quorate check {} --fix` suggests fixes), or use --force to \
+                 load the rest",
                 change.name
             )
         } else {
-            "correct it and say it again".to_owned()
+            "fix the errors and retry".to_owned()
         };
         return Err(Error::new(
-            format!("nothing was loaded, the configuration has {count}{list}"),
+            format!("nothing was loaded: the configuration has {count}{list}"),
             help,
         )
         .exit(Exit::Configuration));
@@ -221,10 +222,10 @@ pub fn vet(context: &Context, current: &Current, change: &Change) -> Result<Impa
     if let (Some(first), false) = (impact.abandoned.first(), change.force) {
         return Err(Error::new(
             format!(
-                "{} would be removed while running, and nothing would stop it any more",
+                "cannot remove {} while running: the cluster would no longer stop it",
                 impact.abandoned.join(", ")
             ),
-            format!("stop it first: `quorate stop {first}`, then remove it"),
+            format!("run `quorate stop {first}` first, then remove it"),
         ));
     }
     Ok(impact)
@@ -253,7 +254,7 @@ pub fn apply(context: &Context, current: &Current, change: &Change) -> Result {
         ..change.clone()
     };
     if change.text == current.text {
-        context.say("nothing changes: the cluster has this configuration already");
+        context.say("No changes: the cluster already has this configuration.");
         return Ok(Exit::Done);
     }
     let impact = vet(context, current, change)?;
@@ -264,9 +265,11 @@ pub fn apply(context: &Context, current: &Current, change: &Change) -> Result {
         change.notes.iter().for_each(|note| println!("{note}"));
         print!("{}", impact.text());
     }
-    context.confirm("The configuration is about to change as shown.")?;
+    context.confirm("The configuration will be changed as shown above.")?;
     if let Err(reason) = backups::keep(current) {
-        context.note(&format!("no backup was made: {reason}"));
+        context.note(&format!(
+            "warning: cannot back up the configuration: {reason}"
+        ));
     }
     match Client::connect(context)?.ask(&request(current, change))? {
         Response::Done { text, index } => {
@@ -289,10 +292,10 @@ pub fn apply(context: &Context, current: &Current, change: &Change) -> Result {
             who,
         } => Err(Error::new(
             format!(
-                "{who} has changed the configuration meanwhile (revision {revision}):\n{}",
+                "{who} changed the configuration in the meantime (revision {revision}):\n{}",
                 masked_diff(&current.text, &text)
             ),
-            "look at the change and apply yours again",
+            "review that change, then apply yours again",
         )
         .exit(Exit::Conflict)),
         other => Err(unexpected(&other)),
@@ -310,7 +313,7 @@ pub fn unmasked(text: &str, current: &Current) -> Result<String> {
     crm::unmask(text, &current.text).map_err(|e| {
         Error::new(
             e.to_string(),
-            "write the value, or let the agent read it from a file",
+            "replace the mask with the real value, or have the agent read the value from a file",
         )
         .exit(Exit::Configuration)
     })
@@ -324,11 +327,11 @@ pub fn unreadable(name: &str, text: &str, why: &EditError, context: &Context) ->
     let change = Change::new(text.to_owned(), name);
     report(&found, &change, context);
     let reason = if has_errors(&found) && !context.json {
-        format!("nothing was loaded, {name} has errors")
+        format!("nothing was loaded: {name} has errors")
     } else {
         format!("nothing was loaded: {name}: {why}")
     };
-    Error::new(reason, "correct it and say it again").exit(Exit::Configuration)
+    Error::new(reason, "fix the errors and retry").exit(Exit::Configuration)
 }
 
 /// Prints findings; notes only where nothing is worse.

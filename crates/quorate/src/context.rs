@@ -10,12 +10,12 @@ pub const SOCKET: &str = "/run/quorate/socket";
 
 /// Global options.
 #[derive(Debug, Clone, clap::Args)]
-#[command(next_help_heading = "Options of every verb")]
+#[command(next_help_heading = "Global options")]
 pub struct Global {
     /// Print JSON.
     #[arg(long, global = true)]
     pub json: bool,
-    /// Socket of the local daemon.
+    /// Path of the local daemon's socket.
     #[arg(
         long,
         global = true,
@@ -25,10 +25,10 @@ pub struct Global {
         value_name = "FILE"
     )]
     pub socket: PathBuf,
-    /// Do not ask, do it.
+    /// Do not prompt for confirmation.
     #[arg(long, short = 'y', global = true)]
     pub yes: bool,
-    /// Ask a node of a cluster over the network: its name or address, and the port where it is another than 5407.
+    /// Connect to a node over the network, as HOST or HOST:PORT (the default port is 5407).
     #[arg(
         long,
         global = true,
@@ -38,7 +38,7 @@ pub struct Global {
         requires = "credentials"
     )]
     pub remote: Option<String>,
-    /// Who asks it: the file that `quorate client add` wrote.
+    /// Credentials for --remote, as created by `quorate client add`.
     #[arg(
         long,
         global = true,
@@ -71,15 +71,15 @@ impl Context {
         let refused = |why: &str| {
             Error::new(
                 format!("not confirmed: {why}"),
-                "answer `yes`, or say `--yes` beforehand",
+                "answer `yes`, or pass --yes",
             )
             .exit(Exit::NotConfirmed)
         };
         if !std::io::stdin().is_terminal() {
             eprintln!("{what}");
-            return Err(refused("there is no terminal to ask at"));
+            return Err(refused("standard input is not a terminal"));
         }
-        eprint!("{what}\nGo on? (yes/no) ");
+        eprint!("{what}\nContinue? (yes/no) ");
         let mut answer = String::new();
         std::io::stdin()
             .read_line(&mut answer)

@@ -5,10 +5,9 @@ use std::process::ExitCode;
 use crate::context::Context;
 
 /// The exit codes, for the help text.
-pub const EXIT_CODES: &str = "\
-Exit codes: 0 done, 1 failed or refused, 2 wrong usage, 3 the configuration has errors, 4 somebody else changed \
-the configuration meanwhile, 5 the daemon does not answer, 6 something is blocked or needs attention \
-(status, drill, a verb that waited ...), 7 not confirmed by the operator.";
+pub const EXIT_CODES: &str = "Exit codes:\n  0  success\n  1  failed or refused\n  2  incorrect usage\n  3  the configuration \
+ has errors\n  4  the configuration was changed concurrently\n  5  the daemon is unreachable\n  \
+ 6  something is blocked or needs attention\n  7  not confirmed by the operator";
 
 /// Exit codes of every verb (compatibility names have those of the tools that they stand for).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

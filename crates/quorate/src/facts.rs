@@ -357,14 +357,14 @@ pub fn to_json(host: &HostFacts) -> Value {
 pub fn from_json(path: &Path) -> Result<HostFacts> {
     let name = path.display();
     let text = crate::reader::Source::read(path)?.text;
-    let help = "make it with `quorate check FILE --host-facts` on the other host";
+    let help = "create the file with `quorate check FILE --host-facts` on the other host";
     of_text(&text, &name.to_string(), help)
 }
 
 /// The same from its text.
 fn of_text(text: &str, name: &str, help: &str) -> Result<HostFacts> {
     let value: Value = serde_json::from_str(text)
-        .map_err(|e| Error::new(format!("{name} is not JSON: {e}"), help))?;
+        .map_err(|e| Error::new(format!("{name} is not valid JSON: {e}"), help))?;
     let texts = |key: &str| -> BTreeSet<String> {
         let list = value[key].as_array().cloned().unwrap_or_default();
         list.iter()
@@ -382,7 +382,7 @@ fn of_text(text: &str, name: &str, help: &str) -> Result<HostFacts> {
     let text_of = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let apparmor = value["apparmor"].as_array().into_iter().flatten();
     let Some(node) = value["node"].as_str() else {
-        return Err(Error::new(format!("{name} names no node"), help));
+        return Err(Error::new(format!("{name} has no `node` key"), help));
     };
     Ok(HostFacts {
         node: node.to_owned(),

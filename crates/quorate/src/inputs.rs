@@ -104,15 +104,15 @@ impl Inputs {
         if cib.status.nodes.is_empty() {
             if cib.configuration.nodes.is_empty() {
                 return Err(Error::new(
-                    format!("{name} names no node"),
-                    "add `node NAME` for each of them, so that it can be said where things run",
+                    format!("{name} defines no nodes"),
+                    "add a `node NAME` statement for each node, so that resources can be placed",
                 )
                 .exit(Exit::Configuration));
             }
             cib = converge::all_up(cib);
             let clones = crate::promotion_scores::assume(&mut cib, &options(now));
             cib = converge::settle(&cib, &options(now)).cib;
-            notes.push(format!("{name} has no status: every node is supposed up, and everything done that is to be done."));
+            notes.push(format!("{name} has no status section. Assuming that all nodes are online and the cluster has settled."));
             if !clones.is_empty() {
                 notes.push(format!(
                     "Every instance of {} is assumed to be promotable. In a running cluster the agent decides that with its promotion scores.",

@@ -36,7 +36,7 @@ use clap::Parser;
 
 use crate::context::Context;
 
-/// Keeps services running when the machine under them dies.
+/// High-availability cluster manager: keeps services running when a machine fails.
 #[derive(Debug, Parser)]
 #[command(name = "quorate", version, max_term_width = 110, after_help = error::EXIT_CODES)]
 struct Cli {

@@ -23,6 +23,9 @@ macro_rules! eprintln {
 /// What a shell says of a program that SIGPIPE ended.
 const PIPE_EXIT: i32 = 128 + 13;
 
+/// The error number of a write to a closed pipe.
+const EPIPE: i32 = 32;
+
 /// What the panic of `println!` begins with.
 const FAILED: &str = "failed printing to stdout: ";
 
@@ -57,17 +60,17 @@ pub fn flush() {
 
 fn end(why: &str) -> ! {
     // A reader that goes away (`quorate history | head`) ends the program as it ends others, without a word.
-    if why.contains("Broken pipe") {
+    if why.contains(&std::io::Error::from_raw_os_error(EPIPE).to_string()) {
         std::process::exit(PIPE_EXIT);
     }
     let done = DONE.lock().ok().and_then(|mut done| done.take());
     let (sentence, exit) = match done {
         Some(what) => (
-            format!("done, but the output cannot be written ({why}): {what}"),
+            format!("the command succeeded, but its output cannot be written ({why}): {what}"),
             Exit::Done,
         ),
         None => (
-            format!("error: the output cannot be written: {why}"),
+            format!("error: cannot write the output: {why}"),
             Exit::Failed,
         ),
     };

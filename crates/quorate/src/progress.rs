@@ -69,7 +69,8 @@ pub fn until(
             }
         }
         if begun.elapsed() > AT_MOST {
-            context.note("not settled yet; the cluster goes on: `quorate status --watch`");
+            context
+                .note("The cluster has not settled yet. Follow it with `quorate status --watch`.");
             return Ok(Exit::Attention);
         }
         std::thread::sleep(EVERY);
@@ -121,7 +122,7 @@ fn words(resource: &ResourceLine) -> String {
 
 fn end(context: &Context, picture: &Picture, begun: Instant) -> Exit {
     context.note(&format!(
-        "settled after {:.1} s",
+        "Settled after {:.1} s.",
         begun.elapsed().as_secs_f64()
     ));
     for b in &picture.blocked {

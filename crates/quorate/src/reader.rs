@@ -44,7 +44,7 @@ impl Source {
         let name = path.display().to_string();
         let unreadable = |error: io::Error| {
             let help = "give the path of a readable file, or `-` for standard input";
-            Error::new(format!("{name} cannot be read: {error}"), help).exit(Exit::Usage)
+            Error::new(format!("cannot read {name}: {error}"), help).exit(Exit::Usage)
         };
         let mut stream: Box<dyn Read> = match name.as_str() {
             "-" => Box::new(io::stdin()),

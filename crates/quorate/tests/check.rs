@@ -223,7 +223,7 @@ fn force_says_what_it_leaves_out_and_lets_it_pass() {
     let output = check(&[file.to_str().unwrap(), "--force", "--no-host"]);
     assert_eq!(output.status.code(), Some(0));
     let said = text(&output);
-    let start = said.find("--force would load the rest").unwrap();
+    let start = said.find("--force would load the configuration").unwrap();
     assert!(
         said[start..].contains("`glance-ip-p` is not defined anywhere"),
         "{said}"
@@ -259,7 +259,7 @@ fn fix_proposes_a_diff_that_patch_takes_and_writes_it_when_told() {
     );
 
     let said = text(&check(&[name, "--fix", "--no-host", "--yes"]));
-    assert!(said.contains("is corrected"), "{said}");
+    assert!(said.contains("Wrote the fixes to"), "{said}");
     let written = std::fs::read_to_string(&file).unwrap();
     let added = diff.lines().filter_map(|line| line.strip_prefix('+'));
     let masked = quorate_model::crm::mask(&written);
@@ -412,7 +412,7 @@ fn a_full_disk_is_told_in_a_sentence() {
     let (code, stderr) = said(&["check", "--explain", "all"]);
     assert_eq!(code, Some(1));
     assert!(
-        stderr.starts_with("error: the output cannot be written: No space left"),
+        stderr.starts_with("error: cannot write the output: No space left"),
         "{stderr}"
     );
     assert_eq!(stderr.lines().count(), 1, "{stderr}");

@@ -86,7 +86,10 @@ fn drills_are_judged_on_real_hosts() {
         .output(["quorate", "--yes", "drill", "power-loss"])
         .unwrap();
     let refusal = String::from_utf8_lossy(&output.stderr);
-    assert!(refusal.contains("this very node"), "{refusal}");
+    assert!(
+        refusal.contains("the node that it is running on"),
+        "{refusal}"
+    );
     assert!(active.has_shared_mounted());
 
     for name in [

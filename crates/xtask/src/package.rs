@@ -128,9 +128,9 @@ fn main_package(program: &Path, version: &str, architecture: &str) -> io::Result
         "Package: quorate\nVersion: {version}\nArchitecture: {architecture}\nMaintainer: The Quorate project\n\
          Section: admin\nPriority: optional\nDepends: {libc}, passwd, kmod, iproute2, dbus\n\
          Recommends: resource-agents\nSuggests: fence-agents, cluster-glue, ipmitool\n\
-         Description: keeps services running when the machine under them dies\n \
+         Description: high-availability cluster manager\n \
          One daemon for membership, fencing, resource management and the tools around them.\n \
-         It runs OCF agents, systemd units and fence agents as they are.\n"
+         It runs OCF agents, systemd units and fence agents unchanged.\n"
     );
     put(&root, "DEBIAN/control", control.as_bytes(), 0o644)
 }
@@ -179,9 +179,9 @@ fn compat_package(version: &str, names: &str) -> io::Result<()> {
         "Package: quorate-compat\nVersion: {version}\nArchitecture: all\nMaintainer: The Quorate project\n\
          Section: admin\nPriority: optional\nDepends: quorate (>= {version})\n\
          Conflicts: pacemaker, pacemaker-cli-utils, crmsh\n\
-         Description: crm, crm_mon, crm_attribute and their like by Quorate\n \
-         The names that operators of Pacemaker know, answered by Quorate; also for agents that\n \
-         set PATH anew and would not find them in the daemon's own directory.\n"
+         Description: Pacemaker-compatible command-line tools for Quorate\n \
+         Provides crm, crm_mon, crm_attribute and the other tools for operators, and for agents that\n \
+         reset PATH and would not find them in the daemon's own directory.\n"
     );
     put(&root, "DEBIAN/control", control.as_bytes(), 0o644)
 }

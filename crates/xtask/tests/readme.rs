@@ -202,8 +202,8 @@ fn a_newcomer_gets_through_by_copying_the_lines() {
             }
         }
     }
-    let said = type_line(all[2], "quorate fence check --reset");
-    assert_eq!(said.matches("was reset and is back").count(), 2, "{said}");
+    let said = type_line(all[2], "quorate --json fence check --reset");
+    assert_eq!(said.matches("back_after_s").count(), 2, "{said}");
     an_upgrade_moves_nothing(all);
     let active = a_stop_drains(all);
     a_daemon_that_stays_away_is_fenced(active, all);

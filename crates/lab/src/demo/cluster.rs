@@ -334,19 +334,16 @@ fn milestones(happening: &serde_json::Value) -> Vec<Milestone> {
     if happening["kind"] != "incident" {
         return Vec::new();
     }
-    let details = happening["details"].as_array().cloned().unwrap_or_default();
-    details
-        .iter()
-        .filter_map(|detail| milestone(detail.as_str()?, at_s))
-        .collect()
+    let steps = happening["milestones"].as_array().into_iter().flatten();
+    steps.filter_map(|step| milestone(step, at_s)).collect()
 }
 
 /// The call of an agent or a fence device that a happening of the history records.
 fn recorded_call(happening: &serde_json::Value) -> Option<Call> {
     let about = |n: usize| happening["about"][n].as_str().unwrap_or("").to_owned();
-    let text = happening["text"].as_str()?;
+    let key = happening["key"].as_str().unwrap_or("");
     let action = match happening["kind"].as_str()? {
-        "operation" if text.contains("_monitor_0 of ") => "probe".to_owned(),
+        "operation" if key.ends_with("_monitor_0") => "probe".to_owned(),
         "operation" => about(2),
         "fencing" => "fence".to_owned(),
         _ => return None,
@@ -366,13 +363,11 @@ fn addresses(host: &Host) -> Vec<String> {
         .collect()
 }
 
-/// `fenced after 1.234 s`.
-fn milestone(text: &str, began_s: f64) -> Option<Milestone> {
-    let (name, after) = text.split_once(" after ")?;
-    let after_s: f64 = after.trim_end_matches(" s").parse().ok()?;
+/// A step of an incident in `quorate history --json`.
+fn milestone(step: &serde_json::Value, began_s: f64) -> Option<Milestone> {
     Some(Milestone {
-        name: name.to_owned(),
-        at_s: began_s + after_s,
+        name: step["name"].as_str()?.to_owned(),
+        at_s: began_s + step["after_ms"].as_f64()? / 1000.0,
     })
 }
 
@@ -584,9 +579,10 @@ mod tests {
 
     #[test]
     fn milestones_are_read_from_the_history() {
-        let found = milestone("fenced after 1.250 s", 10.0).unwrap();
+        let step = serde_json::json!({"name": "fenced", "after_ms": 1250});
+        let found = milestone(&step, 10.0).unwrap();
         assert_eq!(found.name, "fenced");
         assert!((found.at_s - 11.25).abs() < 1e-9);
-        assert_eq!(milestone("nothing of the kind", 0.0), None);
+        assert_eq!(milestone(&serde_json::json!({}), 0.0), None);
     }
 }

@@ -136,7 +136,7 @@ impl CibFile {
     }
 
     fn unreadable(&self, why: &dyn std::fmt::Display) -> Error {
-        self.unusable(format!("{} cannot be read: {why}", self.path.display()))
+        self.unusable(format!("cannot read {}: {why}", self.path.display()))
     }
 
     fn unusable(&self, reason: String) -> Error {

@@ -49,7 +49,7 @@ impl CibFile {
     pub fn needs_cluster(&self) -> Error {
         Error::new(
             format!(
-                "this needs a running cluster, but {} selects the file {}",
+                "this command requires a running cluster, but {} selects the file {}",
                 self.variable,
                 self.path.display()
             ),

@@ -19,27 +19,27 @@ use crate::{inputs, view};
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The resource: a primitive of the configuration.
+    /// The resource, which must be a primitive.
     pub(super) resource: String,
-    /// `monitor`, `start`, `stop`, `validate-all`, `meta-data` ... ; of a fence device also `status`, `off`, `on`,
-    /// `reboot`, `list`, `power-status`.
+    /// The action, such as `monitor`, `start`, `stop`, `validate-all` or `meta-data`. Fence devices
+    /// also accept `status`, `off`, `on`, `reboot`, `list` and `power-status`.
     pub(super) action: String,
-    /// Show what the agent's script does, line by line.
+    /// Trace the agent's script line by line.
     #[arg(long)]
     trace: bool,
-    /// Only show the call.
+    /// Print the command without running it.
     #[arg(long)]
     show: bool,
-    /// The node that a fence device shall act on.
+    /// The node that a fence device acts on.
     #[arg(long, value_name = "NODE")]
     pub(super) target: Option<String>,
-    /// A parameter, in place of the configured one.
+    /// Override a configured parameter; may be repeated.
     #[arg(long = "param", short = 'p', value_name = "NAME=VALUE")]
     parameters: Vec<String>,
-    /// Time it may take.
+    /// Override the action's timeout (`20s`, `2min`).
     #[arg(long, value_name = "TIME")]
     timeout: Option<String>,
-    /// Configuration to take the resource from [default: the cluster's].
+    /// Read the resource from this configuration file [default: the cluster's configuration].
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
     #[command(flatten)]
@@ -68,7 +68,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         ..Surroundings::default()
     };
     let programs = quorate_agents::programs(&surroundings, &call)
-        .map_err(|reason| Error::new(reason, "`quorate check` says which agents are missing"))?;
+        .map_err(|reason| Error::new(reason, "`quorate check FILE` reports missing agents"))?;
     let described = describe(&call, &programs);
     if args.show && context.json {
         println!(
@@ -84,8 +84,8 @@ pub fn run(args: Args, context: &Context) -> Result {
     }
     if changes_something(&call) {
         context.confirm(&format!(
-            "This runs `{}` of {} behind the cluster's back: it will notice at its next monitor, and may undo it. \
-             (`quorate maintenance on` keeps it from that.)",
+            "This runs `{}` on {} outside the cluster's control. The cluster may undo it after \
+             the next monitor; `quorate maintenance on` prevents that.",
             call.action, call.resource
         ))?;
     }
@@ -134,11 +134,11 @@ fn read(path: &Path) -> Result<Cib> {
 }
 
 fn execute(surroundings: Surroundings, call: AgentCall) -> Result<AgentResult> {
-    let failed = |what: String| Error::new(what, "run it as root");
+    let failed = |what: String| Error::new(what, "run the command as root");
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|e| failed(format!("no runtime: {e}")))?;
+        .map_err(|e| failed(format!("cannot start the event loop: {e}")))?;
     runtime.block_on(async {
         let runner = Runner::open(surroundings).map_err(|e| failed(e.to_string()))?;
         Ok(runner.run(RunId(1), call).await)
@@ -174,22 +174,30 @@ fn call(cib: &Cib, now: i64, node: Option<&str>, args: &Args) -> Result<AgentCal
     let mut call = call.ok_or_else(|| {
         let names = cib.configuration.primitives().map(|one| one.id.as_str());
         Error::new(
+            format!("no primitive is named `{}`", args.resource),
             format!(
-                "there is no primitive `{}` in the configuration",
-                args.resource
+                "the primitives are: {}",
+                names.collect::<Vec<_>>().join(", ")
             ),
-            format!("there are: {}", names.collect::<Vec<_>>().join(", ")),
         )
     })?;
     for given in &args.parameters {
         let (name, value) = given.split_once('=').ok_or_else(|| {
-            Error::new(format!("`{given}` is not NAME=VALUE"), "").exit(Exit::Usage)
+            Error::new(
+                format!("invalid parameter `{given}`: expected NAME=VALUE"),
+                "",
+            )
+            .exit(Exit::Usage)
         })?;
         set(&mut call.parameters, name, value.to_owned());
     }
     if let Some(text) = &args.timeout {
         call.timeout_ms = document::milliseconds(text).ok_or_else(|| {
-            Error::new(format!("`{text}` is no time"), "write 20s or 2min").exit(Exit::Usage)
+            Error::new(
+                format!("invalid timeout `{text}`"),
+                "use a value such as 20s or 2min",
+            )
+            .exit(Exit::Usage)
         })?;
         set(&mut call.meta, "timeout", call.timeout_ms.to_string());
     }
@@ -252,7 +260,7 @@ fn describe(call: &AgentCall, programs: &[quorate_agents::execute::Invocation]) 
     }
     if programs.is_empty() {
         text.push_str(&format!(
-            "{} of {} by systemd, over D-Bus\n",
+            "{} of {} through systemd (D-Bus)\n",
             call.action, call.agent
         ));
     }
@@ -294,21 +302,25 @@ fn show(call: &AgentCall, result: &AgentResult, trace: &str, context: &Context) 
         "stonith" => "failed",
         _ => quorate_agents::ocf::meaning(code).unwrap_or("not defined by the OCF API"),
     };
-    let (ended, is_good) = match result.outcome {
+    let (code, ended, is_good) = match result.outcome {
         Outcome::Exited(code) => {
             let is_answer = code == 0 || (call.class == "stonith" && code == 2);
-            (format!("exit code {code}: {}", meaning(code)), is_answer)
+            (
+                "exited",
+                format!("exit code {code}: {}", meaning(code)),
+                is_answer,
+            )
         }
-        Outcome::TimedOut => ("killed after its time".to_owned(), false),
-        Outcome::NotRun => ("not run".to_owned(), false),
-        Outcome::Lost => ("lost".to_owned(), false),
+        Outcome::TimedOut => ("timed-out", "timed out".to_owned(), false),
+        Outcome::NotRun => ("not-run", "not run".to_owned(), false),
+        Outcome::Lost => ("lost", "lost".to_owned(), false),
     };
     let (trace, output) = (mask_said(trace, &call.parameters), &result.output);
     if context.json {
         println!(
             "{}",
             serde_json::json!({
-                "resource": call.resource, "action": call.action, "ended": ended, "took_ms": result.took_ms,
+                "resource": call.resource, "action": call.action, "code": code, "ended": ended, "took_ms": result.took_ms,
                 "exit_reason": result.exit_reason, "output": output, "trace": trace,
             })
         );
@@ -321,11 +333,11 @@ fn show(call: &AgentCall, result: &AgentResult, trace: &str, context: &Context) 
             call.action, call.resource, result.took_ms
         );
         // Where the agent gave no reason, its last words stand above.
-        let is_told = result.exit_reason.lines().last().is_some_and(|reason| {
-            let words = reason.rsplit("; its last words: ").next();
-            words.is_some_and(|words| output.contains(words))
-        });
-        if !result.exit_reason.is_empty() && !is_told {
+        let reason = &result.exit_reason;
+        let last_line = output.lines().map(str::trim).rfind(|line| !line.is_empty());
+        let is_told =
+            output.contains(reason) || last_line.is_some_and(|line| reason.ends_with(line));
+        if !is_told {
             println!("reason: {}", result.exit_reason);
         }
     }

@@ -11,22 +11,22 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Configuration in crm syntax or as CIB XML (`-`: standard input). A text that `quorate edit` kept is brought
-    /// together with what others changed since.
+    /// Configuration in crm syntax or CIB XML (`-` for standard input). A file saved by `quorate
+    /// edit` is merged with changes made since.
     file: PathBuf,
-    /// Keep what the file does not name (`crm configure load update`).
+    /// Keep objects that the file does not mention, like `crm configure load update`.
     #[arg(long)]
     update: bool,
-    /// Load what can be loaded in spite of errors.
+    /// Load the valid parts of a configuration that has errors.
     #[arg(long)]
     force: bool,
-    /// Watch until the cluster has settled [default at a terminal].
+    /// Wait until the cluster has settled [default on a terminal].
     #[arg(long)]
     wait: bool,
-    /// Do not watch.
+    /// Do not wait for the cluster to settle.
     #[arg(long, conflicts_with = "wait")]
     no_wait: bool,
-    /// Judge the text alone: ask neither agents nor this host.
+    /// Check only the text: do not query agents or inspect this host.
     #[arg(long)]
     no_host: bool,
 }

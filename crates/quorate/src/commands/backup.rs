@@ -16,9 +16,10 @@ use crate::view::when;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Where to [default: standard output, unless that is a terminal: there are passwords in it].
+    /// The file to write [default: standard output, but not a terminal, because a backup contains
+    /// passwords].
     file: Option<PathBuf>,
-    /// List the backups that were made before each change.
+    /// List the automatic backups made before each change.
     #[arg(long)]
     list: bool,
 }
@@ -44,7 +45,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     can_be_restored(&current.state, context.remote.is_some())?;
     if !current.local.has_quorum {
         eprintln!(
-            "warning: {} has no quorum: the others may have a newer configuration",
+            "warning: {} has no quorum; other nodes may have a newer configuration",
             current.local.name
         );
     }
@@ -56,11 +57,10 @@ pub fn run(args: Args, context: &Context) -> Result {
         }
         None => print!("{text}"),
         Some(path) => {
-            write_private(&path, text).map_err(|e| {
-                Error::new(format!("{} cannot be written: {e}", path.display()), "")
-            })?;
+            write_private(&path, text)
+                .map_err(|e| Error::new(format!("cannot write {}: {e}", path.display()), ""))?;
             context.say(&format!(
-                "revision {} is in {}",
+                "Saved revision {} to {}.",
                 document.revision,
                 path.display()
             ));
@@ -73,14 +73,15 @@ pub fn run(args: Args, context: &Context) -> Result {
 fn can_be_restored(state: &ClusterState, is_remote: bool) -> Result<()> {
     if state.members.is_empty() {
         return Err(Error::new(
-            "this node has not got the cluster's configuration yet",
-            "make the backup on another node, or wait until this one has caught up (quorate status)",
+            "this node has not received the cluster's configuration yet",
+            "make the backup on another node, or wait until `quorate status` shows that this node has caught up",
         ));
     }
     if is_remote && crm::is_masked(&state.document.text) {
         return Err(Error::new(
-            "this certificate is shown no passwords, and a backup without them cannot be restored",
-            "use one of the role `configure`, or make the backup on a node; to keep the rest: quorate show",
+            "these credentials cannot read passwords, and a backup without passwords cannot be \
+             restored",
+            "use credentials with the role `configure`, or make the backup on a node; `quorate show` prints the configuration without passwords",
         ));
     }
     Ok(())
@@ -92,8 +93,8 @@ fn not_onto_a_screen(is_terminal: bool) -> Result<()> {
         return Ok(());
     }
     Err(Error::new(
-        "a backup contains passwords, and would be shown on this terminal",
-        "give a file (quorate backup FILE) or pipe it; to read the configuration, without passwords: quorate show",
+        "refusing to print a backup to a terminal: it contains passwords",
+        "run `quorate backup FILE`, or redirect the output; `quorate show` prints the configuration without passwords",
     )
     .exit(Exit::Usage))
 }
@@ -125,8 +126,8 @@ mod tests {
         assert!(not_onto_a_screen(false).is_ok());
         let refusal = not_onto_a_screen(true).unwrap_err();
         insta::assert_snapshot!(refusal.lines(), @r"
-        error: a backup contains passwords, and would be shown on this terminal
-          help: give a file (quorate backup FILE) or pipe it; to read the configuration, without passwords: quorate show
+        error: refusing to print a backup to a terminal: it contains passwords
+          help: run `quorate backup FILE`, or redirect the output; `quorate show` prints the configuration without passwords
         ");
     }
 }

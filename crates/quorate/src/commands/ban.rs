@@ -11,11 +11,11 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The resource.
+    /// The resource to ban.
     resource: String,
-    /// Where it may not run [default: where it runs now].
+    /// The node to ban it from [default: its current node].
     node: Option<String>,
-    /// The ban ends by itself after this time (`1h`, `30m`); otherwise it stays until `quorate clear`.
+    /// Remove the ban after this time (`1h`, `30m`) [default: keep it until `quorate clear`].
     #[arg(long = "for", value_name = "TIME", value_parser = duration::parse)]
     expires_ms: Option<u64>,
 }

@@ -29,18 +29,20 @@ pub struct Args {
 /// What to do.
 #[derive(Debug, clap::Subcommand)]
 enum What {
-    /// Replace the cluster's authority by a new one while everything runs; every member must be up, or be left out.
+    /// Replace the cluster's certificate authority (CA) without stopping resources.
     ///
-    /// Whatever interrupts it, the same command brings it to an end.
+    /// Every member must be online or excluded with --without. If the rotation is interrupted, run
+    /// the same command again to finish it.
     Rotate {
-        /// A member that is away and is not waited for; more than one may be named.
+        /// Exclude an offline member; may be repeated.
         ///
-        /// From the moment at which the old authority is dropped nobody lets it in any more. When it is back, its log and its status
-        /// say so, and it has to join anew:
-        /// on a server `quorate remove NAME` and `quorate token create`;
-        /// on NAME `systemctl disable --now quorate`, `quorate leave --wipe` and
-        /// `echo TOKEN | quorate join - && systemctl enable --now quorate`.
-        /// Until it is wiped it trusts the old authority: who has that one's key can pass for the cluster there.
+        /// Once the old CA is dropped, the cluster rejects that member, and it must join again. On
+        /// a server, run `quorate remove NAME` and `quorate token create`. On NAME, run `systemctl
+        /// disable --now quorate`, `quorate leave --wipe` and `echo TOKEN | quorate join - &&
+        /// systemctl enable --now quorate`.
+        ///
+        /// Until it is wiped, the member trusts the old CA, so anyone with the old CA's key can
+        /// impersonate the cluster to it.
         #[arg(long, value_name = "NAME")]
         without: Vec<String>,
     },
@@ -59,10 +61,18 @@ pub fn run(args: Args, context: &Context) -> Result {
     let end = Timestamp::from_second(facts.not_after_s)
         .map_or_else(|_| "?".to_owned(), |t| t.to_string());
     let validity = facts.validity(clock::wall_s());
-    let (state, exit) = match validity {
-        Validity::Good { days } => (format!("valid for {days} more days"), Exit::Done),
-        Validity::Ending { days } => (format!("ends in {days} days"), Exit::Attention),
-        Validity::Expired { days } => (format!("expired {days} days ago"), Exit::Attention),
+    let (code, state, exit) = match validity {
+        Validity::Good { days } => ("valid", format!("valid for {days} more days"), Exit::Done),
+        Validity::Ending { days } => (
+            "expiring",
+            format!("expires in {days} days"),
+            Exit::Attention,
+        ),
+        Validity::Expired { days } => (
+            "expired",
+            format!("expired {days} days ago"),
+            Exit::Attention,
+        ),
     };
     let trusted = rotation::trusted(&paths).unwrap_or(1);
     // A node without the authority's key has a server do it, which takes a certificate that is valid.
@@ -70,21 +80,22 @@ pub fn run(args: Args, context: &Context) -> Result {
     if context.json {
         println!(
             "{}",
-            serde_json::json!({"node": facts.name, "not_after": end, "state": state, "renews_itself": can_renew, "authorities": trusted})
+            serde_json::json!({"node": facts.name, "not_after": end, "code": code, "state": state, "renews_itself": can_renew, "authorities": trusted})
         );
         return Ok(exit);
     }
-    println!("Certificate of `{}`: {state} (until {end}).", facts.name);
+    println!("Certificate of `{}`: {state} (expiry: {end}).", facts.name);
     if trusted > 1 {
         println!(
-            "{trusted} authorities are trusted: a rotation is under way; `quorate certificate rotate` on a server brings it to an end."
+            "{trusted} certificate authorities are trusted: a CA rotation is in progress. Run \
+             `quorate certificate rotate` on a server to finish it."
         );
     }
     if can_renew {
-        println!("The daemon renews it by itself.");
+        println!("The daemon renews it automatically.");
     } else {
         println!(
-            "It cannot be renewed any more; {}.",
+            "It can no longer be renewed; {}.",
             renewal::way_out(&facts.name, validity)
         );
     }
@@ -96,8 +107,8 @@ fn rotate(paths: &Paths, without: &[String], context: &Context) -> Result {
     let (state, local) = view::fetch(context)?;
     if !without.is_empty() && !local.has_quorum {
         return Err(Error::new(
-            "there is no quorum: those who are away may be the majority, and would go on with the old authority",
-            "start as many voters as make a majority, then say the same again",
+            "cannot rotate the CA without quorum: the offline nodes could form a majority that still trusts the old CA",
+            "start a majority of the voting nodes, then retry",
         ));
     }
     let named = |name: &String| client::must_be_member(context, name).map(|name| name.0);
@@ -108,12 +119,13 @@ fn rotate(paths: &Paths, without: &[String], context: &Context) -> Result {
     let own = NodeName(local.name);
     let mut members = || members(context, &own).map_err(|error| error.to_string());
     let mut question = format!(
-        "The authority of cluster `{}` is about to be replaced on {} nodes. Nothing stops. Join tokens and the credentials of remote operators have to be made anew.",
+        "The certificate authority (CA) of cluster `{}` will be replaced on {} nodes. Resources \
+         keep running. Join tokens and the credentials of remote operators must be created again.",
         state.cluster,
         state.members.len() - plan.without.len()
     );
     for name in &plan.without {
-        question += &format!(" `{name}` is shut out, and has to join anew when it is back.");
+        question += &format!(" `{name}` is excluded and must join again when it returns.");
     }
     context.confirm(&question)?;
     let mut steps = Vec::new();
@@ -130,14 +142,14 @@ fn rotate(paths: &Paths, without: &[String], context: &Context) -> Result {
     if context.json {
         println!(
             "{}",
-            serde_json::json!({"done": "the authority was replaced", "steps": steps, "left_out": left_out})
+            serde_json::json!({"done": "the CA was replaced", "steps": steps, "left_out": left_out})
         );
         return Ok(Exit::Done);
     }
-    println!("The authority was replaced.");
+    println!("The CA was replaced.");
     for name in &left_out {
         println!(
-            "{name} was left out, and nobody lets it in any more. When it is back: {}.",
+            "{name} was excluded, and the cluster now rejects it. When it returns: {}.",
             renewal::join_again(name)
         );
     }
@@ -186,24 +198,25 @@ fn participants(state: &ClusterState, local: &LocalView) -> Vec<Participant> {
 /// What to do about a rotation that stopped.
 fn way_on(error: &RotationError, plan: &Plan) -> String {
     match error {
-        RotationError::Left(_) => "say the same again".to_owned(),
+        RotationError::Left(_) => "run the command again".to_owned(),
         RotationError::Up(name) => format!(
-            "if it is up, say the same without `--without {name}`; if not, wait until the cluster counts it as lost"
+            "if {name} is online, retry without `--without {name}`; otherwise wait until the cluster reports it as lost"
         ),
         RotationError::Ahead { name, .. } => format!(
-            "set the clock if it is behind, and say the same again; if it is right, another one was ahead when {name} joined: {}",
+            "if this host's clock is behind, correct it and retry; if it is right, another clock was ahead when {name} joined: {}",
             renewal::join_again(name)
         ),
         RotationError::Member { name, .. } => {
             let all = plan.without.iter().chain([name]);
             let options: Vec<String> = all.map(|name| format!("--without {name}")).collect();
             format!(
-                "bring that node up and say the same again. If it stays away: `quorate certificate rotate {}` goes on, and shuts \
-                 it out. If it is gone for good: `quorate remove {name}` first",
+                "start {name} and retry\n\
+                 to continue without it and exclude it: `quorate certificate rotate {}`\n\
+                 if it is permanently gone, run `quorate remove {name}` first",
                 options.join(" ")
             )
         }
-        _ => "see to that, and say the same again".to_owned(),
+        _ => "fix the problem, then run the command again".to_owned(),
     }
 }
 

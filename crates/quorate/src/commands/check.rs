@@ -25,39 +25,42 @@ use quorate_policy::faults::{Depth, matrix_with_progress};
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Configuration in crm syntax or as CIB XML (`-`: standard input); files of services (my.cnf, haproxy.cfg,
-    /// rabbitmq.conf) may follow. Those that this host has for what the configuration runs are read anyway.
-    /// Or a node's own settings: /etc/quorate/node.toml.
+    /// Configuration in crm syntax or CIB XML (`-` for standard input), optionally followed by
+    /// service files (my.cnf, haproxy.cfg, rabbitmq.conf). This host's files for the configured
+    /// services are read automatically. A node's settings (/etc/quorate/node.toml) can also be
+    /// checked.
     #[arg(value_name = "FILE", required_unless_present = "explain")]
     files: Vec<PathBuf>,
-    /// Propose the corrected text as a diff (with --yes: write it).
+    /// Print suggested fixes as a diff; with --yes, write them to the file.
     #[arg(long)]
     fix: bool,
-    /// Say what would be loaded in spite of errors, as crmsh does.
+    /// Show what `apply --force` would load despite errors.
     #[arg(long)]
     force: bool,
-    /// What a finding's code means; `all` lists them.
+    /// Explain a diagnostic code; `all` lists every code.
     #[arg(long, value_name = "CODE")]
     explain: Option<String>,
-    /// Judge the text alone: ask neither agents nor this host.
+    /// Check only the text: do not query agents or inspect this host.
     #[arg(long)]
     no_host: bool,
-    /// Another host's facts, from its `check FILE --host-facts`.
+    /// Include another host's facts, as printed there by `check FILE --host-facts`.
     #[arg(long, value_name = "FILE")]
     facts: Vec<PathBuf>,
-    /// Print this host's facts for a check on another host.
+    /// Print this host's facts, for use with --facts on another host.
     #[arg(long)]
     host_facts: bool,
-    /// Try every single fault on paper: each node lost, each resource failing, each link. FILE may be `live`.
+    /// Simulate every single fault: the loss of each node, resource and link. Use `live` as FILE
+    /// for the running cluster.
     #[arg(long)]
     faults: bool,
-    /// And every pair of faults.
+    /// With --faults: also simulate every pair of faults.
     #[arg(long, requires = "faults")]
     pairs: bool,
-    /// Links that each node has, where nothing else says it.
+    /// With --faults: the number of heartbeat links per node [default: 2, or the actual links with
+    /// `live`].
     #[arg(long, value_name = "NUMBER", requires = "faults")]
     links: Option<usize>,
-    /// A voter that runs nothing, which the file does not name; may be given several times.
+    /// With --faults: assume a witness that the file does not mention; may be repeated.
     #[arg(long = "witness", value_name = "NAME", requires = "faults")]
     witnesses: Vec<String>,
 }
@@ -83,11 +86,8 @@ pub fn run(args: Args, context: &Context) -> Result {
         _ => false,
     };
     if is_alone && (args.fix || args.force || args.host_facts) {
-        let what = format!(
-            "{} is no configuration of a cluster",
-            args.files[0].display()
-        );
-        let help = "give that first, and the files of its services after it";
+        let what = format!("{} is not a cluster configuration", args.files[0].display());
+        let help = "give the cluster configuration first, followed by the service files";
         return Err(Error::new(what, help).exit(Exit::Usage));
     }
     let (mut checked, first_service) = match is_alone {
@@ -146,8 +146,15 @@ pub fn run(args: Args, context: &Context) -> Result {
         }
     }
     if !unknown.is_empty() {
-        return Err(Error::new(format!("not checked, since nothing says what it is for: {}", unknown.join(", ")), "known are option files of MariaDB (*.cnf), haproxy.cfg, files of rabbitmq, *.log of mysql, memcached.conf, and those of OpenStack's services")
-            .exit(Exit::Usage));
+        return Err(Error::new(
+            format!(
+                "not checked, because the file type is unknown: {}",
+                unknown.join(", ")
+            ),
+            "supported files: MariaDB option files (*.cnf) and logs (*.log), haproxy.cfg, \
+         memcached.conf, and the configuration files of RabbitMQ and OpenStack services",
+        )
+        .exit(Exit::Usage));
     }
     let has_errors = reports
         .iter()
@@ -166,15 +173,14 @@ fn node_settings(source: &reader::Source, context: &Context) -> Result {
             "{} is not a plain UTF-8 file with LF or CRLF line ends",
             source.name
         );
-        let help = "save it in that form: the daemon does not start with it as it is";
+        let help = "convert the file: the daemon does not start with it as it is";
         return Err(Error::new(what, help).exit(Exit::Configuration));
     }
     NodeConfig::parse(&source.text, &source.name).map_err(|error| {
-        let help = "the daemon would not start with it; one that runs goes on until it is stopped";
+        let help = "the daemon would not start with this file; a running daemon is not affected until it restarts";
         Error::new(error.to_string(), help).exit(Exit::Configuration)
     })?;
-    context
-        .say("the daemon can start with these settings (in force after: systemctl reload quorate)");
+    context.say("The settings are valid. To apply them, run `systemctl reload quorate`.");
     Ok(Exit::Done)
 }
 
@@ -219,7 +225,7 @@ fn faults(args: &Args, context: &Context) -> Result {
         inputs.notes.iter().for_each(|note| println!("{note}"));
         if inputs.live.is_none() {
             println!(
-                "Each node is supposed to have {} links (--links says otherwise).",
+                "Assuming {} heartbeat links per node (change this with --links).",
                 inputs.surroundings.links
             );
         }
@@ -376,7 +382,7 @@ impl Checked {
 
 fn unreadable(path: &Path, why: &std::io::Error) -> Error {
     Error::new(
-        format!("{} cannot be read: {why}", path.display()),
+        format!("cannot read {}: {why}", path.display()),
         "give the path of a configuration file",
     )
     .exit(Exit::Usage)
@@ -512,36 +518,35 @@ fn forced(checked: &Checked) -> String {
             .any(|other| other.code == d.code && other.span == d.span)
     });
     if without.is_empty() && wrong.is_empty() {
-        return "nothing needs to be forced".to_owned();
+        return "--force is not needed: there are no errors".to_owned();
     }
-    let mut text = String::from("--force would load the rest");
-    for (what, errors) in [
-        ("without these", without),
-        ("with these as they stand", wrong),
-    ] {
+    let sections = [
+        ("without the parts that have these errors", without),
+        ("with these errors left in", wrong),
+    ];
+    let sections = sections.iter().filter(|(_, errors)| !errors.is_empty());
+    let sections = sections.map(|(what, errors)| {
         let messages: BTreeSet<&str> = errors.iter().map(|d| d.message.as_str()).collect();
-        if !messages.is_empty() {
-            text.push_str(&format!(
-                ", {what}:\n  {}\n",
-                Vec::from_iter(messages).join("\n  ")
-            ));
-        }
-    }
-    text.trim_end().replace("\n, with", "\nand with")
+        format!("{what}:\n  {}", Vec::from_iter(messages).join("\n  "))
+    });
+    format!(
+        "--force would load the configuration {}",
+        Vec::from_iter(sections).join("\nand ")
+    )
 }
 
 /// Prints the proposed change; writes it when that was confirmed.
 fn fix(checked: &Checked, facts: &Facts, context: &Context) -> Result<()> {
     let fixed = checked.corrected(facts);
     if fixed == checked.text {
-        println!("nothing can be corrected without knowledge of the site");
+        println!("Nothing can be fixed automatically.");
         return Ok(());
     }
     print!("{}", checked.difference(&fixed));
     if write_fixed(checked, &fixed, context)? {
-        context.say(&format!("{} is corrected", checked.name));
+        context.say(&format!("Wrote the fixes to {}.", checked.name));
     } else {
-        println!("(`--fix --yes` writes it)");
+        println!("To write these fixes, run again with `--fix --yes`.");
     }
     Ok(())
 }
@@ -565,7 +570,7 @@ fn write_fixed(checked: &Checked, fixed: &str, context: &Context) -> Result<bool
             }
         };
         replace(Path::new(&checked.name), &fixed)
-            .map_err(|e| Error::new(format!("{} cannot be written: {e}", checked.name), ""))?;
+            .map_err(|e| Error::new(format!("cannot write {}: {e}", checked.name), ""))?;
     }
     Ok(is_wanted)
 }
@@ -593,10 +598,12 @@ fn explain(code: &str, context: &Context) -> Result {
     let Some(known) = Code::from_name(code) else {
         let near = quorate_model::diag::nearest(code, Code::ALL.iter().map(|code| code.as_str()));
         let help = near.map_or_else(
-            || "`--explain all` lists them".to_owned(),
+            || "`quorate check --explain all` lists the codes".to_owned(),
             |near| format!("did you mean `{near}`?"),
         );
-        return Err(Error::new(format!("there is no finding `{code}`"), help).exit(Exit::Usage));
+        return Err(
+            Error::new(format!("unknown diagnostic code `{code}`"), help).exit(Exit::Usage),
+        );
     };
     if context.json {
         println!(
@@ -624,7 +631,7 @@ fn example_text(example: Example) -> String {
     let (remark, text) = match example {
         Example::Statements(text) | Example::Xml(text) => (String::new(), text),
         Example::OnHost(what, text) => (format!("\n\n({what})"), text),
-        Example::File(name, text) => (format!("\n\n(a part of {name})"), text),
+        Example::File(name, text) => (format!("\n\n(excerpt from {name})"), text),
     };
     let lines: Vec<String> = text.lines().map(|line| format!("    {line}")).collect();
     format!("{}{remark}", lines.join("\n"))

@@ -10,9 +10,9 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The resource [default: all].
+    /// The resource to clean up [default: all].
     resource: Option<String>,
-    /// Only on this node.
+    /// Clean up only on this node.
     #[arg(long)]
     node: Option<String>,
 }

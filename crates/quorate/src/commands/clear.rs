@@ -10,9 +10,9 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The resource.
+    /// The resource whose moves and bans are removed.
     resource: String,
-    /// Only for this node.
+    /// Remove only those for this node.
     node: Option<String>,
 }
 

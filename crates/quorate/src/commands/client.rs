@@ -25,30 +25,33 @@ pub struct Args {
 /// What to do.
 #[derive(Debug, clap::Subcommand)]
 enum What {
-    /// Make credentials for an operator on another machine.
+    /// Create credentials for a remote operator.
     Add {
-        /// His name, for the history.
+        /// The operator's name, as recorded in the history.
         name: String,
-        /// read: see (secrets are masked); operate: and move, stop, clean up, fence; configure: everything.
+        /// `read`: view, with secrets masked. `operate`: also move, stop, clean up and fence.
+        /// `configure`: full access.
         #[arg(long, default_value = "read", value_parser = ["read", "operate", "configure"])]
         role: String,
-        /// Days for which they are good.
+        /// Number of days for which the credentials are valid.
         #[arg(long, default_value_t = 90, value_parser = clap::value_parser!(u16).range(1..=730))]
         days: u16,
-        /// Where to write them [default: NAME.pem].
+        /// The file to write [default: NAME.pem].
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
         #[command(flatten)]
         directories: Directories,
     },
-    /// Take an operator's rights away, on all nodes within seconds; no configuration gives them back.
+    /// Revoke an operator's access on all nodes.
+    /// This takes effect within seconds. Restoring an older configuration does not undo it.
     Revoke {
-        /// His name.
+        /// The operator's name.
         name: String,
     },
-    /// Let the credentials of a revoked operator count again: all that have not expired, lost ones too.
+    /// Restore a revoked operator's access.
+    /// All unexpired credentials with that name become valid again, including lost ones.
     Allow {
-        /// His name.
+        /// The operator's name.
         name: String,
     },
 }
@@ -78,8 +81,8 @@ fn check_name(name: &str) -> Result<()> {
         return Ok(());
     }
     Err(Error::new(
-        format!("`{name}` cannot be an operator's name"),
-        "letters, digits, '-', '_', '.' and '@'",
+        format!("invalid operator name `{name}`"),
+        "use 1 to 64 letters, digits, '-', '_', '.' or '@'",
     )
     .exit(Exit::Usage))
 }
@@ -97,22 +100,25 @@ fn add(
     if view::fetch(context).is_ok_and(|(state, _)| state.revoked.contains(name)) {
         return Err(Error::new(
             format!(
-                "the rights of `{name}` are revoked: new credentials of that name would not count"
+                "operator `{name}` is revoked: new credentials with that name would be rejected"
             ),
             format!(
-                "take another name; or `quorate client allow {name}`, which lets his earlier ones count again as well"
+                "choose another name, or run `quorate client allow {name}`, which also makes the earlier credentials valid again"
             ),
         ));
     }
     let failed = |e: &dyn std::fmt::Display| {
-        Error::new(e.to_string(), "run it as root on a server of the cluster")
+        Error::new(
+            e.to_string(),
+            "run the command as root on a server of the cluster",
+        )
     };
-    let role = Role::parse(role).ok_or_else(|| Error::new("no such role", ""))?;
+    let role = Role::parse(role).ok_or_else(|| Error::new("unknown role", ""))?;
     let paths = directories.paths();
     let need = |path: PathBuf| {
         files::read(&path)
             .map_err(|e| failed(&e))?
-            .ok_or_else(|| failed(&format!("{} is not on this node", path.display())))
+            .ok_or_else(|| failed(&format!("{} does not exist on this node", path.display())))
     };
     let trusted = need(paths.ca_certificate())?;
     let authority = Authority::load(&trusted, &need(paths.ca_key())?).map_err(|e| failed(&e))?;
@@ -127,7 +133,9 @@ fn add(
         )
     })?;
     context.say(&format!(
-        "{} holds the credentials of `{name}` ({}, {days} days). Give it to nobody else; on that machine: quorate --remote ADDRESS --credentials {} status",
+        "Wrote {} with the credentials of `{name}` (role {}, valid for {days} days). Keep the \
+         file secret. On the operator's machine, run: quorate --remote ADDRESS --credentials {} \
+         status",
         path.display(),
         role.as_str(),
         path.display()

@@ -16,12 +16,12 @@ use crate::error::{Error, Exit, Result};
 use crate::option_files;
 use crate::reader::Source;
 
-/// Answer a load balancer's health check: 200 when the Galera server on this host may serve, else 503 with the
-/// reason.
+/// Serve a load balancer's health check: 200 if the local Galera server is available, otherwise 503
+/// with the reason.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A donor counts as available also where another server could take its place (unless its state transfer is by
-    /// rsync, rsync_wan or mysqldump, which block it).
+    /// Report a donor as available even if another server could replace it. This does not apply to
+    /// rsync, rsync_wan and mysqldump transfers, which block the donor.
     #[arg(
         short = 'a',
         long,
@@ -33,13 +33,13 @@ pub struct Args {
         value_parser = ["0", "1"]
     )]
     available_when_donor: String,
-    /// A read-only server does not count as available.
+    /// Report a read-only server as unavailable.
     #[arg(short = 'r', long)]
     disable_when_readonly: bool,
-    /// Give an answer again for so many seconds.
+    /// Cache the result for this many seconds.
     #[arg(short = 'c', long, value_name = "SECONDS", default_value_t = 1.0)]
     cache_time: f64,
-    /// Option file whose `[client]` group says how to reach the database.
+    /// Option file with the database connection settings in its `[client]` group.
     #[arg(
         short = 'f',
         long,
@@ -50,23 +50,24 @@ pub struct Args {
     /// Port to listen on.
     #[arg(short = 'p', long, default_value_t = 8000)]
     port: u16,
-    /// Listen to IPv6 only.
+    /// Listen on IPv6 only.
     #[arg(short = '6', long, conflicts_with = "ipv4")]
     ipv6: bool,
-    /// Listen to IPv4 on this address.
+    /// IPv4 address to listen on.
     #[arg(short = '4', long, value_name = "IPV4", default_value = "0.0.0.0")]
     ipv4: Ipv4Addr,
-    /// A database that takes longer than so many milliseconds does not serve.
+    /// Report the database as unavailable if it takes longer than this many milliseconds to
+    /// respond.
     #[arg(long, value_name = "MS", default_value_t = 2000)]
     timeout: u64,
-    /// While this file exists the answer is 503.
+    /// Respond with 503 while this file exists.
     #[arg(
         long,
         value_name = "FILE",
         default_value = "/run/quorate/clustercheck-maintenance"
     )]
     maintenance_file: PathBuf,
-    /// Answer once on the terminal instead of listening; exit code 0 or 6.
+    /// Check once, print the result, and exit with 0 (available) or 6 (unavailable).
     #[arg(long)]
     once: bool,
 }
@@ -77,7 +78,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|error| Error::new(format!("the event loop cannot start: {error}"), ""))?;
+        .map_err(|error| Error::new(format!("cannot start the event loop: {error}"), ""))?;
     let check = Arc::new(Check::new(settings));
     if args.once {
         let verdict = runtime.block_on(check.verdict());
@@ -105,10 +106,11 @@ pub fn run(args: Args, context: &Context) -> Result {
         let listener = server::bind(address).await.map_err(|error| {
             Error::new(
                 format!("cannot listen on {address}: {error}"),
-                "choose another port with -p, or stop what listens there",
+                "choose another port with -p, or stop the process that uses this one",
             )
         })?;
-        eprintln!("Health check of the database listens on {address}.");
+        // `ocf:quorate:clustercheck` waits for "listens on" in this line.
+        eprintln!("The database health check listens on {address}.");
         server::serve(listener, check).await;
         Ok(Exit::Done)
     })
@@ -118,7 +120,7 @@ fn settings(args: &Args) -> Result<Settings> {
     let source = Source::read(&args.conf).map_err(|error| {
         Error::new(
             error.reason,
-            "create it with a [client] group (user, password, socket or host), or name another with -f",
+            "create the file with a [client] group (user, password, socket or host), or choose another with -f",
         )
     })?;
     let included = option_files::included_by(source.exact_text()?);
@@ -128,12 +130,12 @@ fn settings(args: &Args) -> Result<Settings> {
     files.extend(paths.iter().map(AsRef::as_ref).zip(texts));
     let client = my_cnf::parse_files(&files).map_err(|(index, error)| {
         let file = files[index].0;
-        Error::new(format!("{file}: {error}"), "correct the option file")
+        Error::new(format!("{file}: {error}"), "fix the option file")
     })?;
     if !args.cache_time.is_finite() || !(0.0..=3600.0).contains(&args.cache_time) {
         return Err(Error::new(
-            format!("{} s is no time to keep an answer", args.cache_time),
-            "give 0 to 3600 seconds",
+            format!("invalid --cache-time {}", args.cache_time),
+            "use 0 to 3600 seconds",
         )
         .exit(Exit::Usage));
     }

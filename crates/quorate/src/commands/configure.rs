@@ -19,12 +19,12 @@ use crate::reader::Source;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Load what can be loaded in spite of errors.
+    /// Load the valid parts of a configuration that has errors.
     #[arg(long, short = 'F')]
     force: bool,
-    /// A statement (`primitive ...`, `property a=b`) or a command: show, delete, rename, load, save, modgroup,
-    /// edit, verify, erase. Without any, or for `-`, they are read from standard input: best for passwords, since everybody
-    /// on this host may see a program's arguments.
+    /// A statement (`primitive ...`, `property a=b`) or a command: show, delete, rename, load,
+    /// save, modgroup, edit, verify, erase. If omitted or `-`, they are read from standard input.
+    /// Use that for passwords, because other users of this host can see command-line arguments.
     #[arg(
         trailing_var_arg = true,
         allow_hyphen_values = true,
@@ -183,7 +183,7 @@ impl Pending {
         let session = &self.session;
         if !self.has_changes() {
             if session.context.json && !session.has_answered {
-                session.context.say("nothing changes");
+                session.context.say("No changes.");
             }
             return Ok(Exit::Done);
         }
@@ -197,7 +197,7 @@ impl Pending {
         for file in &self.edited_files {
             match result {
                 Ok(_) => drop(std::fs::remove_file(file)),
-                Err(_) => eprintln!("The edited text is kept in {}.", file.display()),
+                Err(_) => eprintln!("Your edits are saved in {}.", file.display()),
             }
         }
         result
@@ -253,11 +253,9 @@ impl Session {
                 [old, _] if !self.force && self.running.iter().any(|id| id == old) => {
                     Err(Error::new(
                         format!(
-                            "`{old}` may be running: under its new name it would be started without waiting for its stop"
+                            "cannot rename `{old}` while it may be running: it would start under the new name before it has stopped"
                         ),
-                        format!(
-                            "stop it first (quorate stop {old}), and start it again afterwards"
-                        ),
+                        format!("run `quorate stop {old}`, rename it, then start it again"),
                     ))
                 }
                 [old, new] => self.edited(
@@ -337,10 +335,11 @@ impl Session {
             return Ok(());
         }
         write_private(Path::new(file), text)
-            .map_err(|e| Error::new(format!("{file} cannot be written: {e}"), ""))?;
+            .map_err(|e| Error::new(format!("cannot write {file}: {e}"), ""))?;
         if self.context.json {
             self.has_answered = true;
-            self.context.say(&format!("the configuration is in {file}"));
+            self.context
+                .say(&format!("Saved the configuration to {file}."));
         }
         Ok(())
     }
@@ -415,7 +414,7 @@ fn is_name(word: &str) -> bool {
 }
 
 fn usage(text: &str) -> Error {
-    Error::new("the command is not complete", format!("usage: {text}")).exit(Exit::Usage)
+    Error::new("missing or invalid arguments", format!("usage: {text}")).exit(Exit::Usage)
 }
 
 /// Lines with their continuations, comments and blank lines left out.

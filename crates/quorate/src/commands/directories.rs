@@ -10,7 +10,7 @@ use crate::error::Error;
 /// The three directories.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Directories {
-    /// Directory of `node.toml`.
+    /// Directory that contains `node.toml`.
     #[arg(
         long,
         default_value = "/etc/quorate",
@@ -20,7 +20,7 @@ pub struct Directories {
         help_heading = "Directories"
     )]
     pub config: PathBuf,
-    /// Directory of the replicated log and the keys.
+    /// Directory for the replicated log and the keys.
     #[arg(
         long,
         default_value = "/var/lib/quorate",
@@ -30,7 +30,7 @@ pub struct Directories {
         help_heading = "Directories"
     )]
     pub state: PathBuf,
-    /// Directory of socket, boot number and running agents; on a tmpfs.
+    /// Directory for the socket, the boot number and running agents; must be on a tmpfs.
     #[arg(
         long,
         default_value = "/run/quorate",

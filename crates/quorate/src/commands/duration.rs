@@ -2,7 +2,8 @@
 
 /// Milliseconds of `90s`, `10m`, `2h`, `1d`, `1h30m`; for clap.
 pub fn parse(text: &str) -> Result<u64, String> {
-    let wrong = || format!("`{text}` is no duration; write 90s, 10m, 2h, 1d or 1h30m");
+    let wrong =
+        || format!("invalid duration `{text}`; use a value such as 90s, 10m, 2h, 1d or 1h30m");
     let mut total: u64 = 0;
     let mut number: Option<u64> = None;
     for c in text.chars() {

@@ -12,7 +12,7 @@ use crate::reader::Source;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Load what can be loaded in spite of errors.
+    /// Load the valid parts of a configuration that has errors.
     #[arg(long)]
     force: bool,
 }
@@ -29,7 +29,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let told = |e: std::io::Error| {
         Error::new(
             format!("{}: {e}", path.display()),
-            "set TMPDIR to a folder that you may write",
+            "set TMPDIR to a writable directory",
         )
     };
     kept::put(&path, &current.text).map_err(told)?;
@@ -55,7 +55,7 @@ pub fn run(args: Args, context: &Context) -> Result {
             return Err(error);
         }
         let _ = error.report(context);
-        eprint!("Edit it again? (yes/no) ");
+        eprint!("Edit again? (yes/no) ");
         let mut answer = String::new();
         let _ = std::io::stdin().read_line(&mut answer);
         if !matches!(answer.trim(), "yes" | "y" | "") {
@@ -66,7 +66,7 @@ pub fn run(args: Args, context: &Context) -> Result {
 
 fn advice(path: &Path) -> String {
     format!(
-        "your text is kept in {0}: `quorate apply {0}` tries it again, together with what others changed since",
+        "your edits are saved in {0}; `quorate apply {0}` merges them with any changes made since and retries",
         path.display()
     )
 }
@@ -79,10 +79,10 @@ pub(super) fn run_editor(path: &Path) -> Result<()> {
     let mut words = editor.split_whitespace();
     let program = words.next().unwrap_or("vi").to_owned();
     let ended = Command::new(&program).args(words).arg(path).status();
-    let kept = || format!("your text is in {}", path.display());
+    let kept = || format!("your edits are saved in {}", path.display());
     let ended = ended.map_err(|e| {
         Error::new(
-            format!("the editor {program} cannot be run: {e}"),
+            format!("cannot run the editor {program}: {e}"),
             format!("set EDITOR; {}", kept()),
         )
     })?;
@@ -90,7 +90,7 @@ pub(super) fn run_editor(path: &Path) -> Result<()> {
         return Ok(());
     }
     Err(Error::new(
-        format!("the editor ended with {ended}; nothing was changed"),
+        format!("the editor failed ({ended}); nothing was changed"),
         kept(),
     ))
 }

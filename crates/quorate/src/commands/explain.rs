@@ -21,13 +21,15 @@ use crate::view::picture::Picture;
 pub struct Args {
     /// The resource: a primitive, group or clone.
     resource: String,
-    /// An information base or configuration instead of the running cluster.
+    /// Use this CIB or configuration file instead of the running cluster.
     #[arg(long, value_name = "FILE")]
     cib: Option<PathBuf>,
-    /// What would be if this happened (`node b down`, `monitor of db fails`); may be given several times.
+    /// Show what would happen after this event (`node b down`, `monitor of db fails`); may be
+    /// repeated.
     #[arg(long = "if", value_name = "EVENT")]
     events: Vec<String>,
-    /// Leave out what each line of the configuration decides (quicker with very many).
+    /// Skip the analysis of which configuration lines decide the placement (faster for large
+    /// configurations).
     #[arg(long)]
     quick: bool,
 }
@@ -65,13 +67,13 @@ fn known(inputs: &Inputs, resource: &str) -> Result<Vec<String>> {
     let known = resource_ids(configuration);
     let near = quorate_model::diag::nearest(resource, known.iter().map(String::as_str));
     let help = match near {
-        Some(near) => format!("did you mean `{near}`? there are: {}", known.join(", ")),
-        None => format!("there are: {}", known.join(", ")),
+        Some(near) => format!(
+            "did you mean `{near}`? The resources are: {}",
+            known.join(", ")
+        ),
+        None => format!("the resources are: {}", known.join(", ")),
     };
-    Err(Error::new(
-        format!("no resource is named `{resource}`"),
-        help,
-    ))
+    Err(Error::new(format!("unknown resource `{resource}`"), help))
 }
 
 fn report(args: &Args, inputs: &Inputs, parts: &[String], ticker: &Ticker) -> Result<Report> {
@@ -132,7 +134,7 @@ fn decisive(
     if lines.is_empty() {
         return Vec::new();
     }
-    ticker.stage("planning again without each line that matters (--quick skips this)");
+    ticker.stage("testing which configuration lines decide the placement (--quick skips this)");
     without_each(cib, &inputs.options, parts, &lines)
 }
 

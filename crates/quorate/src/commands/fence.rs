@@ -27,24 +27,24 @@ const ASKED_AGAIN: Duration = Duration::from_secs(10);
     override_usage = "quorate fence NODE [--off | --on]\n       quorate fence confirm NODE [--force]\n       quorate fence check [NODE] [--reset]"
 )]
 pub struct Args {
-    /// The node; or `confirm` (you vouch that the node is off) or `check` (read its power state, where its fencing would be
-    /// carried out; without a node: of every node).
+    /// The node to fence, or a subcommand. `confirm` declares that a node is powered off. `check`
+    /// reads the power state of one or all nodes, from the node that would fence each.
     what: String,
-    /// The node, after `confirm` or `check`.
+    /// The node for `confirm` or `check`.
     node: Option<String>,
-    /// Power it off and leave it off.
+    /// Power the node off and leave it off.
     #[arg(long, conflicts_with = "on")]
     off: bool,
-    /// Power it on.
+    /// Power the node on.
     #[arg(long)]
     on: bool,
-    /// With `check`: also reset each node, one after the other, and wait until it is back.
+    /// With `check`: also reset each node in turn and wait for it to return.
     #[arg(long, conflicts_with_all = ["on", "off"])]
     reset: bool,
-    /// With `confirm`: although a fence device reads the power as on. They are not asked then.
+    /// With `confirm`: do not query the fence devices, even though one may report the power as on.
     #[arg(long, conflicts_with_all = ["on", "off", "reset"])]
     force: bool,
-    /// How long a reset node may take until it is back, seconds.
+    /// With --reset: seconds to wait for each node to return.
     #[arg(
         long,
         default_value_t = 600,
@@ -58,8 +58,8 @@ pub struct Args {
 pub fn run(args: Args, context: &Context) -> Result {
     if args.force && args.what != "confirm" {
         return Err(Error::new(
-            "`--force` belongs to `fence confirm` alone",
-            "quorate fence confirm NODE --force",
+            "--force applies only to `fence confirm`",
+            "usage: quorate fence confirm NODE --force",
         )
         .exit(Exit::Usage));
     }
@@ -71,32 +71,39 @@ pub fn run(args: Args, context: &Context) -> Result {
             args.reset,
             Duration::from_secs(args.back_within),
         ),
-        ("confirm", None) => {
-            Err(Error::new("which node?", "name it: quorate fence confirm NODE").exit(Exit::Usage))
-        }
+        ("confirm", None) => Err(Error::new(
+            "`fence confirm` requires a node",
+            "usage: quorate fence confirm NODE",
+        )
+        .exit(Exit::Usage)),
         (_, Some(other)) => Err(Error::new(
             format!(
-                "`{}` is neither `confirm` nor `check`, and `{other}` is one word too many",
+                "unexpected argument `{other}`: `{}` is neither `confirm` nor `check`",
                 args.what
             ),
-            "quorate fence NODE, quorate fence confirm NODE, or quorate fence check NODE",
+            "usage: quorate fence NODE, quorate fence confirm NODE, or quorate fence check [NODE]",
         )
         .exit(Exit::Usage)),
         (node, None) if args.reset => Err(Error::new(
-            format!("`--reset` belongs to `fence check`; `fence {node}` resets it anyway"),
-            "quorate fence check [NODE] --reset",
+            format!(
+                "--reset applies only to `fence check`; `fence {node}` resets the node by default"
+            ),
+            "usage: quorate fence check [NODE] --reset",
         )
         .exit(Exit::Usage)),
         (_, None) => {
             let (action, words) = match (args.off, args.on) {
-                (true, _) => (FenceAction::Off, "powered off, and stays off"),
+                (true, _) => (FenceAction::Off, "powered off and left off"),
                 (_, true) => (FenceAction::On, "powered on"),
-                _ => (FenceAction::Reboot, "powered off without warning, then on"),
+                _ => (
+                    FenceAction::Reboot,
+                    "powered off without warning, then powered on",
+                ),
             };
             let node = client::must_be_member(context, &args.what)?;
             if action != FenceAction::On {
                 context.confirm(&format!(
-                    "Node `{node}` is {words}. What runs there fails over."
+                    "Node `{node}` will be {words}. Its resources will fail over."
                 ))?;
                 let own = view::fetch(context)?.1.name;
                 hand_over_lead(context, &node.0, &own, HANDOVER)?;
@@ -119,16 +126,19 @@ fn confirm(context: &Context, node: String, is_forced: bool) -> Result {
         let readings = power::read(context, &state, &target);
         let way_out = |_: &str| {
             format!(
-                "have it powered off: quorate fence {target}; if you see that it is off, and the device is wrong: quorate fence \
-             confirm {target} --force"
+                "to power it off, run `quorate fence {target}`\n\
+                 if you have verified that it is off and the device is wrong, run `quorate fence \
+                 confirm {target} --force`"
             )
         };
         // Said also where nobody is asked.
         eprintln!("{}", power::heard(&state, &target, readings, &way_out)?);
     }
     context.confirm(&format!(
-        "You vouch that node `{node}` is powered off (unplugged, or seen off in its management console), not only \
-         unreachable.\nIf it still runs, its services will run twice and data on shared disks will be destroyed."
+        "You are confirming that node `{node}` is powered off (unplugged, or shown as off in its \
+         management console), not just unreachable.\n\
+         If it is still running, its services will be active on two nodes and data on shared \
+         disks will be destroyed."
     ))?;
     client::change(
         context,
@@ -166,8 +176,10 @@ pub fn hand_over_lead(context: &Context, node: &str, own: &str, patience: Durati
     others.sort_by_key(|name| name.0 != own);
     let Some(next) = others.first() else {
         return Err(Error::new(
-            format!("no other voter could lead while `{node}` is reset"),
-            "`quorate status` shows them",
+            format!(
+                "cannot fence the leader `{node}`: no other voting node is available to take over"
+            ),
+            "`quorate status` shows the nodes",
         ));
     };
     let end = Instant::now() + patience;
@@ -183,8 +195,8 @@ pub fn hand_over_lead(context: &Context, node: &str, own: &str, patience: Durati
         }
         if Instant::now() >= end {
             return Err(Error::new(
-                format!("{node} still leads; nothing was fenced"),
-                format!("`quorate status` says what keeps {next} from it; then say the same again"),
+                format!("nothing was fenced: {node} is still the leader"),
+                format!("check `quorate status` for why {next} cannot take over, then retry"),
             ));
         }
     }
@@ -213,7 +225,7 @@ mod tests {
             });
             let patience = Duration::from_millis(50);
             let error = hand_over_lead(&daemon.context, "n1", "n2", patience).unwrap_err();
-            assert_eq!(error.reason, "n1 still leads; nothing was fenced");
+            assert_eq!(error.reason, "nothing was fenced: n1 is still the leader");
             assert_eq!(error.exit, Exit::Failed);
         }
     }

@@ -10,15 +10,15 @@ use crate::view::{self, history};
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Only what concerns this node or resource.
+    /// Show only events for this node or resource.
     about: Option<String>,
-    /// Only the last so long (`1h`, `2d`).
+    /// Show only events within this period (`1h`, `2d`).
     #[arg(long, value_name = "TIME", value_parser = duration::parse)]
     since: Option<u64>,
-    /// At most so many, the newest.
+    /// Show at most this many of the newest events.
     #[arg(long, short = 'n', default_value_t = 20)]
     number: usize,
-    /// Also the last call of each kind that the agents made, with its time.
+    /// Also show the latest run of each agent operation, with its duration.
     #[arg(long)]
     operations: bool,
 }
@@ -45,7 +45,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     if context.json {
         println!("{}", serde_json::json!({ "history": list }));
     } else if list.is_empty() {
-        println!("Nothing is remembered of that.");
+        println!("No matching events are recorded.");
     } else {
         print!("{}", history::text(&list));
     }

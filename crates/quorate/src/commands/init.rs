@@ -15,22 +15,24 @@ use crate::reader::Source;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// This node's name in the cluster [default: the host's name].
+    /// This node's name in the cluster [default: the host name].
     #[arg(long)]
     name: Option<String>,
     /// The cluster's name.
     #[arg(long, default_value = "cluster")]
     cluster: String,
-    /// This host's address on the first network, then on the second; port 5407 where none is given.
+    /// This host's address for heartbeats; repeat it for a second network. The default port is
+    /// 5407.
     #[arg(long = "address", required = true, value_name = "ADDRESS[:PORT]")]
     addresses: Vec<String>,
-    /// Milliseconds without an answer after which a node counts as lost; the same on all nodes.
+    /// Milliseconds without a heartbeat after which a node is considered lost; must be the same on
+    /// all nodes.
     #[arg(long, default_value_t = 1000, value_name = "MS")]
     detection_ms: u64,
-    /// This node only votes; it runs no resource unless a constraint names it.
+    /// Make this node a witness: it votes, but runs no resources unless a constraint names it.
     #[arg(long)]
     witness: bool,
-    /// First configuration (crm syntax); it can also be applied later.
+    /// Initial configuration in crm syntax; it can also be applied later.
     #[arg(long, value_name = "FILE")]
     configuration: Option<PathBuf>,
     #[command(flatten)]
@@ -50,10 +52,13 @@ pub fn run(args: Args, context: &Context) -> Result {
         None => String::new(),
     };
     if configuration.len() > TEXT_BYTES_MAX {
-        let what = format!("the configuration has {} bytes", configuration.len());
+        let what = format!(
+            "the configuration is too large ({} bytes)",
+            configuration.len()
+        );
         return Err(Error::new(
             what,
-            format!("at most {TEXT_BYTES_MAX} are taken"),
+            format!("the limit is {TEXT_BYTES_MAX} bytes"),
         ));
     }
     let config = NodeConfig {
@@ -87,32 +92,33 @@ pub fn run(args: Args, context: &Context) -> Result {
         return Ok(Exit::Done);
     }
     println!(
-        "Cluster `{}` is made; its first node is `{name}` at {}.",
+        "Created cluster `{}` with its first node `{name}` at {}.",
         args.cluster,
         config.links.join(" and ")
     );
     println!(
-        "Settings: {}   state and keys: {}",
+        "Settings: {}\nState and keys: {}",
         paths.node_config().display(),
         paths.state.display()
     );
     println!("\nNext:\n  systemctl enable --now quorate     start the daemon (or `quorate run`)");
     println!(
-        "  quorate token create               for each further node, then there: echo TOKEN | quorate join -"
+        "  quorate token create               once per additional node; on that node: echo TOKEN | quorate join -"
     );
     let others = facts::other_managers_here();
     if !others.is_empty() {
         println!(
-            "\nWARNING: another cluster manager runs on this host, or starts with it: {}. Before resources are configured here \
-             it must be disabled on every host, in maintenance, so that it stops nothing (operations.md, \"Coming from \
-             Pacemaker\").",
+            "\nWARNING: another cluster manager is running or enabled on this host: {}. Before \
+             you configure resources in Quorate, put that manager in maintenance mode, so that \
+             it stops nothing, and disable it on every host. See the guide to migrating from \
+             Pacemaker.",
             Vec::from_iter(others).join(" ")
         );
     }
     if config.links.len() == 1 {
         println!(
-            "\nOnly one link is given: when that network fails, nodes lose each other. With a second network, give \
-             `--address` twice."
+            "\nOnly one heartbeat link is configured: if that network fails, the nodes lose \
+             contact. If you have a second network, give --address twice."
         );
     }
     Ok(Exit::Done)

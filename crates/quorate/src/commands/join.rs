@@ -12,20 +12,20 @@ use crate::error::{Error, Exit, Result};
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// What `quorate token create` printed on a node of the cluster; `-`: read it from standard input, since everybody
-    /// on this host may see a program's arguments.
+    /// The token printed by `quorate token create` on a server of the cluster. Use `-` to read it
+    /// from standard input, because other users of this host can see command-line arguments.
     token: String,
-    /// This node's name in the cluster [default: the host's name].
+    /// This node's name in the cluster [default: the host name].
     #[arg(long)]
     name: Option<String>,
-    /// This host's address on the first network, then on the second [default: those it reaches the cluster with, one
-    /// for each of the cluster's networks].
+    /// This host's address for heartbeats; repeat it for a second network [default: the addresses
+    /// from which this host reaches each of the cluster's networks].
     #[arg(long = "address", value_name = "ADDRESS[:PORT]")]
     addresses: Vec<String>,
-    /// This node only votes; it runs no resource unless a constraint names it.
+    /// Make this node a witness: it votes, but runs no resources unless a constraint names it.
     #[arg(long)]
     witness: bool,
-    /// This node runs resources and never votes: for clusters of very many nodes.
+    /// Make this a non-voting node that only runs resources, for very large clusters.
     #[arg(long, conflicts_with = "witness")]
     no_vote: bool,
     #[command(flatten)]
@@ -38,7 +38,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         "-" => {
             let mut line = String::new();
             let read = std::io::stdin().read_line(&mut line);
-            read.map_err(|e| Error::new(format!("standard input: {e}"), ""))?;
+            read.map_err(|e| Error::new(format!("cannot read standard input: {e}"), ""))?;
             line
         }
         given => given.to_owned(),
@@ -49,8 +49,8 @@ pub fn run(args: Args, context: &Context) -> Result {
         let own = own_addresses(&token);
         if own.is_empty() {
             return Err(Error::new(
-                "the cluster's addresses cannot be reached from this host",
-                "give this host's address on the cluster's network with `--address`",
+                "this host has no route to the cluster's addresses",
+                "give this host's address on the cluster's network with --address",
             ));
         }
         addresses = complete(&own)?;
@@ -66,14 +66,14 @@ pub fn run(args: Args, context: &Context) -> Result {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|e| Error::new(format!("cannot begin: {e}"), ""))?;
+        .map_err(|e| Error::new(format!("cannot start the event loop: {e}"), ""))?;
     let joined = runtime.block_on(join(&paths, &plan)).map_err(|e| match e {
         JoinError::Refused { reason, help } => {
-            Error::new(format!("the cluster refuses this node: {reason}"), help)
+            Error::new(format!("the cluster rejected this node: {reason}"), help)
         }
         JoinError::Unreachable(problems) => Error::new(
-            format!("no node of the cluster answers: {problems}"),
-            "is the daemon running there, and the port open in its firewall?",
+            format!("cannot connect to any node of the cluster: {problems}"),
+            "check that the daemon is running there and that the firewall allows its port",
         ),
         other => Error::new(other.to_string(), ""),
     })?;
@@ -92,7 +92,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         return Ok(Exit::Done);
     }
     println!(
-        "This node joined the cluster `{}` as `{}` at {}.",
+        "Joined cluster `{}` as `{}` at {}.",
         config.cluster,
         config.name,
         config.links.join(" and ")

@@ -11,10 +11,10 @@ use crate::error::{Error, Exit, Result};
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Which lab; several can exist at once.
+    /// Name of the lab; several labs can exist at once.
     #[arg(long, global = true, default_value = "lab", env = "QUORATE_LAB")]
     name: String,
-    /// Directory that keeps the labs' disks and logs.
+    /// Directory for the labs' disks and logs.
     #[arg(long, global = true, env = "QUORATE_LAB_STATE", default_value = quorate_lab::STATE_DEFAULT, value_name = "DIR")]
     state: PathBuf,
     #[command(subcommand)]
@@ -23,20 +23,20 @@ pub struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Verb {
-    /// Make the lab and boot its hosts (what an earlier one of that name left is removed).
+    /// Create the lab and boot its hosts, replacing any earlier lab of that name.
     Up {
-        /// The hosts' names, one to five.
+        /// Names of the hosts (one to five).
         #[arg(default_values_t = ["n1", "n2", "n3"].map(String::from))]
         hosts: Vec<String>,
-        /// Size of the shared disk, MiB.
+        /// Size of the shared disk in MiB.
         #[arg(long, default_value_t = 1024)]
         shared_mib: u64,
     },
-    /// Remove the lab with everything in it.
+    /// Remove the lab and all its data.
     Down,
-    /// Show the hosts.
+    /// Show the state of the hosts.
     Status,
-    /// Run a command in a host.
+    /// Run a command on a host.
     Exec {
         /// The host.
         host: String,
@@ -44,42 +44,43 @@ enum Verb {
         #[arg(last = true, required = true)]
         command: Vec<String>,
     },
-    /// Rehearse a drill on the lab's cluster: `quorate drill` on a host, reaching the others without ssh.
+    /// Run `quorate drill` on the lab's cluster, without needing ssh.
     Drill {
-        /// The host whose daemon is asked, best the witness; the last one if none is named.
+        /// The host whose daemon observes the drill, preferably the witness [default: the last
+        /// host].
         #[arg(long)]
         from: Option<String>,
-        /// What `quorate drill` is given: the drill's name and options.
+        /// The drill's name and options, as for `quorate drill`.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true, required = true)]
         arguments: Vec<String>,
     },
     /// Switch a host's power: `off` is a power cut, not a shutdown.
     Power {
-        /// What to do.
+        /// The power action.
         switch: Switch,
         /// The host.
         host: String,
     },
-    /// Stop every process in a host between two instructions.
+    /// Freeze every process on a host.
     Freeze {
         /// The host.
         host: String,
     },
-    /// Pull a cable.
+    /// Disconnect a host's network link.
     Cut {
         /// The host.
         host: String,
-        /// Which.
+        /// The link to disconnect.
         #[arg(value_parser = ["link1", "link2", "service", "all"])]
         link: String,
     },
-    /// Plug in all cables, let frozen hosts go on, make all BMCs honest.
+    /// Reconnect all links, unfreeze all hosts and restore normal BMC behavior.
     Heal,
     /// Change how a host's BMC behaves.
     Bmc {
         /// The host.
         host: String,
-        /// How.
+        /// The new behavior.
         #[arg(value_parser = BmcMode::ALL.map(BmcMode::name))]
         mode: String,
     },
@@ -120,7 +121,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         }
         Verb::Down => {
             Lab::down(&state, &name).map_err(failed)?;
-            context.say(&format!("the lab {name} is gone"));
+            context.say(&format!("Removed lab {name}."));
             Ok(Exit::Done)
         }
         verb => {
@@ -142,14 +143,14 @@ fn on_lab(lab: &Lab, verb: Verb, context: &Context) -> Result {
                 .map_err(failed)?;
             let status = command
                 .status()
-                .map_err(|error| Error::new(format!("nsenter cannot be run: {error}"), ""))?;
+                .map_err(|error| Error::new(format!("cannot run nsenter: {error}"), ""))?;
             // The command's own exit code is the answer.
             std::process::exit(status.code().unwrap_or(1));
         }
         Verb::Drill { from, arguments } => {
             let status = drill_command(lab, from.as_deref(), &arguments, context)?
                 .status()
-                .map_err(|error| Error::new(format!("nsenter cannot be run: {error}"), ""))?;
+                .map_err(|error| Error::new(format!("cannot run nsenter: {error}"), ""))?;
             std::process::exit(status.code().unwrap_or(1));
         }
         Verb::Power { switch, host: name } => {
@@ -164,21 +165,21 @@ fn on_lab(lab: &Lab, verb: Verb, context: &Context) -> Result {
         Verb::Freeze { host: name } => lab
             .host(&name)
             .and_then(quorate_lab::Host::freeze)
-            .map(|()| format!("every process of {name} stands still")),
+            .map(|()| format!("{name} is frozen")),
         Verb::Cut { host: name, link } => {
             let links = Link::parse(&link).map_or(Link::ALL.to_vec(), |link| vec![link]);
             lab.host(&name)
                 .and_then(|host| links.into_iter().try_for_each(|link| host.cut(link)))
-                .map(|()| format!("cables pulled at {name}: {link}"))
+                .map(|()| format!("disconnected on {name}: {link}"))
         }
         Verb::Heal => lab.heal().map(|()| {
-            "all cables are plugged in, nobody is frozen, all BMCs are honest".to_owned()
+            "All links are connected, no host is frozen, and all BMCs behave normally.".to_owned()
         }),
         Verb::Bmc { host: name, mode } => {
             let mode = BmcMode::parse(&mode).expect("clap accepts only the modes' names");
             lab.host(&name)
                 .and_then(|host| host.set_bmc_mode(mode))
-                .map(|()| format!("the BMC of {name}: {}", mode.name()))
+                .map(|()| format!("BMC mode of {name}: {}", mode.name()))
         }
     }
     .map_err(failed)?;
@@ -195,7 +196,7 @@ fn drill_command(
     context: &Context,
 ) -> Result<std::process::Command> {
     let own = std::env::current_exe()
-        .map_err(|e| Error::new(format!("cannot find this program's own file: {e}"), ""))?;
+        .map_err(|e| Error::new(format!("cannot find the path of this executable: {e}"), ""))?;
     let host = match from {
         Some(name) => lab.host(name).map_err(failed)?,
         None => lab
@@ -207,7 +208,7 @@ fn drill_command(
         let name = host.name();
         Error::new(
             format!("{name} is off"),
-            format!("`quorate lab power on {name}`"),
+            format!("run `quorate lab power on {name}`"),
         )
     })?;
     let folder = lab.dir();
@@ -258,13 +259,13 @@ fn status(lab: &Lab, context: &Context) -> Result {
         };
         let mut notes = Vec::new();
         if !host.cut.is_empty() {
-            notes.push(format!("cable pulled: {}", host.cut.join(", ")));
+            notes.push(format!("disconnected: {}", host.cut.join(", ")));
         }
         if host.bmc != BmcMode::Honest {
-            notes.push(format!("BMC is {}", host.bmc.name()));
+            notes.push(format!("BMC mode: {}", host.bmc.name()));
         }
         if host.shared_mounted {
-            notes.push("has the shared disk mounted".to_owned());
+            notes.push("shared disk mounted".to_owned());
         }
         println!(
             "  {:<12} {power:<7} {:<12} heartbeats {:<26} BMC {:<13} {}",
@@ -280,7 +281,7 @@ fn status(lab: &Lab, context: &Context) -> Result {
 
 fn failed(error: LabError) -> Error {
     let help = match &error {
-        LabError::NotRoot => "run it as root on a machine that you may experiment on",
+        LabError::NotRoot => "run the command as root, on a machine that is safe to experiment on",
         LabError::NoHost { .. } => "`quorate lab status` lists the hosts",
         _ => "",
     };

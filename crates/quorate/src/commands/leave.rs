@@ -17,7 +17,8 @@ use crate::error::{Error, Exit, Result};
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Do not ask the cluster (its daemon is stopped, or it removed this node already): only wipe this host's part.
+    /// Only delete this host's membership data, without contacting the cluster. Use this if the
+    /// daemon is stopped or the node was already removed.
     #[arg(long)]
     wipe: bool,
     #[command(flatten)]
@@ -30,7 +31,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     if !args.wipe {
         let config = NodeConfig::load(&paths).map_err(|e| Error::new(e.to_string(), ""))?;
         context.confirm(&format!(
-            "Node `{}` leaves the cluster `{}`: its membership ends, its daemon stops, its state is wiped.",
+            "Node `{}` will leave cluster `{}`. Its daemon will be stopped and its state deleted.",
             config.name, config.cluster
         ))?;
         let node = NodeName(config.name);
@@ -40,12 +41,12 @@ pub fn run(args: Args, context: &Context) -> Result {
         stop(context, Duration::from_secs(config.drain_s + 30))?;
     } else if is_running(&context.socket) || is_running(&paths.socket()) {
         return Err(Error::new(
-            "the daemon of this host is running",
-            "stop it first: `systemctl disable --now quorate`",
+            "cannot wipe this host while its daemon is running",
+            "run `systemctl disable --now quorate` first",
         ));
     } else {
         context.confirm(&format!(
-            "Everything that makes this host a member is deleted: {} and {}.",
+            "This deletes the host's membership data: {} and the cluster state in {}.",
             paths.node_config().display(),
             paths.state.display()
         ))?;
@@ -62,10 +63,10 @@ pub fn run(args: Args, context: &Context) -> Result {
         }
     }
     boot::forget(&paths).map_err(|e| {
-        let help = "see to that, then wipe once more with `quorate leave --wipe`, before this host enters another cluster";
+        let help = "fix the problem and run `quorate leave --wipe` again before this host joins another cluster";
         Error::new(e.to_string(), help)
     })?;
-    context.say("This host is in no cluster now.");
+    context.say("This host is no longer in a cluster.");
     Ok(Exit::Done)
 }
 
@@ -89,8 +90,8 @@ fn stop(context: &Context, limit: Duration) -> Result<()> {
             return Ok(());
         }
         return Err(Error::new(
-            "the membership has ended, but the daemon could not be stopped",
-            "stop it (`systemctl disable --now quorate`), then wipe with `quorate leave --wipe`",
+            "the node has left the cluster, but its daemon could not be stopped",
+            "run `systemctl disable --now quorate`, then `quorate leave --wipe`",
         ));
     }
     Client::connect(context)?.ask(&Request::Shutdown)?;
@@ -106,8 +107,8 @@ fn wait_for_end(context: &Context, limit: Duration) -> Result<()> {
         std::thread::sleep(Duration::from_millis(200));
     }
     Err(Error::new(
-        "the daemon did not end in time",
-        "stop it (`systemctl stop quorate`), then wipe with `quorate leave --wipe`",
+        "timed out waiting for the daemon to exit",
+        "run `systemctl stop quorate`, then `quorate leave --wipe`",
     ))
 }
 

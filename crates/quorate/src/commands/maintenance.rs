@@ -11,10 +11,11 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// `on`: nothing is started, stopped, recovered or fenced; `off`: everything is looked after again.
+    /// `on`: nothing is started, stopped, recovered or fenced. `off`: resume normal management.
     #[arg(value_name = "on|off", hide_possible_values = true)]
     switch: OnOff,
-    /// Only on this node, which is fenced all the same when it falls silent [default: the whole cluster].
+    /// Apply only to this node, which is still fenced if it becomes unreachable [default: the whole
+    /// cluster].
     node: Option<String>,
 }
 
@@ -38,7 +39,9 @@ pub fn run(args: Args, context: &Context) -> Result {
         && context.remote.is_none()
         && let Err(reason) = backups::keep(&Current::fetch(context)?)
     {
-        context.note(&format!("no backup was made: {reason}"));
+        context.note(&format!(
+            "warning: cannot back up the configuration: {reason}"
+        ));
     }
     client::change(
         context,

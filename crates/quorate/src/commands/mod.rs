@@ -77,86 +77,86 @@ macro_rules! verbs {
 
 // In the order in which the help lists them: what is looked for at night comes first.
 verbs! {
-    /// Show what is blocked, nodes, resources, failures.
+    /// Show the cluster's status: blocked items, nodes, resources and failures.
     Status => status;
-    /// Show why a resource is where it is, or why it is not.
+    /// Explain why a resource runs where it does, or why it is not running.
     Explain => explain;
-    /// Show what happened, and why.
+    /// Show recent changes, failures, fencing and transitions.
     History => history;
-    /// Move the resources off a node.
+    /// Put a node in standby, which moves its resources to other nodes.
     Standby => standby;
-    /// Let a node run resources again.
+    /// Take a node out of standby.
     Online => online;
-    /// Leave resources alone while you work on them.
+    /// Turn maintenance mode on or off, for the cluster or one node.
     Maintenance => maintenance;
-    /// Stop a resource until you start it again.
+    /// Stop a resource and keep it stopped.
     Stop => stop;
-    /// Let a resource run that was stopped.
+    /// Start a stopped resource.
     Start => start;
-    /// Stop a resource and start it again.
+    /// Restart a resource.
     Restart => restart;
     /// Move a resource to another node.
     Move => move_;
-    /// Forbid a resource on a node.
+    /// Ban a resource from a node.
     Ban => ban;
-    /// Take back moves and bans.
+    /// Remove a resource's moves and bans.
     Clear => clear;
-    /// Forget failures and look again.
+    /// Clear failures and reprobe the affected resources.
     Cleanup => cleanup;
-    /// Find out anew what runs where.
+    /// Clear the operation history and probe where resources are running.
     Reprobe => reprobe;
-    /// Power a node off and on, confirm that it is off, or read its power state.
+    /// Fence a node, confirm that it is off, or test its fence devices.
     Fence => fence;
     /// Grant, revoke or list the tickets that resources depend on.
     Ticket => ticket;
-    /// Run an agent by hand, exactly as the cluster does.
+    /// Run a resource's agent manually, as the cluster would.
     Agent => agent;
-    /// Find what is wrong with a configuration before anything runs by it.
+    /// Check a configuration for errors, or simulate faults against it.
     Check => check;
-    /// Show what a configuration would change: text and services.
+    /// Preview a configuration change and its effect on services.
     Plan => plan;
-    /// Put a configuration in force.
+    /// Load a configuration into the cluster.
     Apply => apply;
-    /// Show the configuration as it was written, or as XML.
+    /// Show the configuration in crm syntax or as XML.
     Show => show;
-    /// Change the configuration in an editor.
+    /// Edit the configuration in a text editor.
     Edit => edit;
-    /// Change single statements, with the words of `crm configure`.
+    /// Change the configuration with `crm configure` commands.
     Configure => configure;
     /// Show or set cluster options.
     Property => property;
-    /// Write the configuration to a file.
+    /// Back up the configuration to a file.
     Backup => backup;
-    /// Put a former configuration in force.
+    /// Restore an earlier configuration.
     Restore => restore;
-    /// Say what would be decided for an information base, as crm_simulate does.
+    /// Show what the scheduler would do for a CIB, like `crm_simulate`.
     Simulate => simulate;
-    /// Make a cluster of this one node.
+    /// Create a cluster with this host as its first node.
     Init => init;
-    /// Make a token that lets another node join.
+    /// Create join tokens.
     Token => token;
-    /// Enter a cluster with a token.
+    /// Join a cluster with a token.
     Join => join;
-    /// Run the daemon of this node.
+    /// Run this node's daemon in the foreground.
     Run => run;
-    /// Take this node out of its cluster.
+    /// Remove this node from its cluster.
     Leave => leave;
-    /// Take another node out of the cluster.
+    /// Remove another node from the cluster.
     Remove => remove;
-    /// Go on after most nodes are lost for good.
+    /// Restore quorum after a majority of the nodes is permanently lost.
     Recover => recover;
-    /// Let an operator ask the cluster from another machine, or stop letting him.
+    /// Manage the credentials of remote operators.
     Client => client;
-    /// Show whose this host's certificate is, and until when; change the cluster's authority.
+    /// Show this node's certificate, or rotate the certificate authority (CA).
     Certificate => certificate;
-    /// Break something on purpose, watch, and judge against what the configured timers promise.
+    /// Inject a fault and check that the failover finishes within its budget.
     Drill => drill;
-    /// Hosts on this machine to rehearse on.
+    /// Run a test cluster of simulated hosts on this machine.
     Lab => lab;
-    /// Answer a load balancer's health check of the database on this host.
+    /// Serve a load balancer's health check for the local Galera server.
     Clustercheck => clustercheck;
     /// Run one of Pacemaker's tools by name: crm, crm_mon, crm_resource, cibadmin and others.
     Tool => tool;
-    /// Version of this program and of the daemon.
+    /// Show the versions of this program, the daemon and the cluster protocol.
     Version => version;
 }

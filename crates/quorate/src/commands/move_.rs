@@ -11,11 +11,12 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The resource.
+    /// The resource to move.
     resource: String,
-    /// Where to [default: away from where it runs].
+    /// The destination [default: any node other than its current one].
     node: Option<String>,
-    /// The preference ends by itself after this time (`1h`, `30m`); otherwise it stays until `quorate clear`.
+    /// Remove the preference after this time (`1h`, `30m`) [default: keep it until `quorate
+    /// clear`].
     #[arg(long = "for", value_name = "TIME", value_parser = duration::parse)]
     expires_ms: Option<u64>,
 }

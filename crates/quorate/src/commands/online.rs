@@ -9,7 +9,7 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Which node [default: this one].
+    /// The node [default: this node].
     node: Option<String>,
 }
 

@@ -16,12 +16,12 @@ use crate::error::{Exit, Result};
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Configuration in crm syntax or as CIB XML (`-`: standard input).
+    /// Configuration in crm syntax or CIB XML (`-` for standard input).
     file: PathBuf,
-    /// Keep what the file does not name.
+    /// Keep objects that the file does not mention.
     #[arg(long)]
     update: bool,
-    /// Judge the text alone: ask neither agents nor this host.
+    /// Check only the text: do not query agents or inspect this host.
     #[arg(long)]
     no_host: bool,
 }

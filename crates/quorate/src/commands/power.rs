@@ -76,20 +76,21 @@ pub fn heard(
         Err(error) if error.exit == Exit::NoDaemon => return Err(error),
         Err(error) => {
             return Ok(format!(
-                "No fence device says whether {node} is on ({error}): only your word counts."
+                "Cannot read the power state of {node} ({error}). The cluster will rely on your \
+                 confirmation alone."
             ));
         }
     };
     if let Some(device) = says_on(state, &readings) {
         return Err(Error::new(
-            format!("{node} is not off: its fence device {device} reads the power as on"),
+            format!("{node} is not off: fence device {device} reports its power as on"),
             way_out(device),
         ));
     }
     let off = readings.iter().find(|reading| reading.state == "off");
     if let Some(Reading { device, .. }) = off {
         return Ok(format!(
-            "Its fence device {device} reads the power of {node} as off, too."
+            "Fence device {device} also reports that {node} is off."
         ));
     }
     let silent = readings.iter().filter(|reading| reading.state != "on");
@@ -99,7 +100,8 @@ pub fn heard(
         why => format!(" ({why})"),
     };
     Ok(format!(
-        "No fence device can read whether {node} is on{why}: only your word counts."
+        "No fence device can read the power state of {node}{why}. The cluster will rely on your \
+         confirmation alone."
     ))
 }
 
@@ -141,11 +143,11 @@ primitive disk stonith:fence_scsi params pcmk_host_list=n1 meta provides=unfenci
             said(Err(Error::new("n1 cannot be fenced: no device", "add one"))),
         ];
         insta::assert_snapshot!(all.join("\n"), @r"
-        REFUSED: n1 is not off: its fence device ipmi reads the power as on
-        Its fence device ipmi reads the power of n1 as off, too.
-        No fence device can read whether n1 is on (ipmi: Connection timed out): only your word counts.
-        No fence device can read whether n1 is on: only your word counts.
-        No fence device says whether n1 is on (n1 cannot be fenced: no device): only your word counts.
+        REFUSED: n1 is not off: fence device ipmi reports its power as on
+        Fence device ipmi also reports that n1 is off.
+        No fence device can read the power state of n1 (ipmi: Connection timed out). The cluster will rely on your confirmation alone.
+        No fence device can read the power state of n1. The cluster will rely on your confirmation alone.
+        Cannot read the power state of n1 (n1 cannot be fenced: no device). The cluster will rely on your confirmation alone.
         ");
     }
 }

@@ -11,7 +11,7 @@ use crate::error::{Error, Exit, Result};
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// `NAME=VALUE` sets an option, `NAME` shows it; without any, all that are set are shown.
+    /// `NAME=VALUE` sets an option and `NAME` shows it [default: show all options that are set].
     #[arg(value_name = "NAME[=VALUE]")]
     options: Vec<String>,
 }
@@ -77,7 +77,7 @@ pub fn show<S: AsRef<str>>(document: &Document, asked: &[S], context: &Context) 
                 .map(|near| format!("did you mean `{near}`?"))
                 .unwrap_or_default();
             return Err(
-                Error::new(format!("there is no cluster option `{name}`"), help).exit(Exit::Usage),
+                Error::new(format!("unknown cluster option `{name}`"), help).exit(Exit::Usage)
             );
         };
         json_out.insert((*name).to_owned(), json!(option.default));

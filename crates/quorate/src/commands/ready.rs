@@ -19,7 +19,7 @@ pub(super) fn must_be_well(
     if picture.is_maintenance {
         return refuse(
             "the cluster is in maintenance: nothing would be fenced, started or stopped",
-            "end it first: quorate maintenance off",
+            "run `quorate maintenance off` first",
         );
     }
     if let Some((why, way_out)) = picture.nodes.iter().find_map(absent) {
@@ -38,24 +38,28 @@ pub(super) fn must_be_well(
             return refuse(
                 &format!("{id} has failed on {node}"),
                 &format!(
-                    "see why and correct it: quorate explain {id}; then: quorate cleanup {id}"
+                    "find the cause with `quorate explain {id}`, fix it, then run `quorate \
+                     cleanup {id}`"
                 ),
             );
         }
         if let Some(pending) = &one.pending {
             return refuse(
-                &format!("something is under way: {id} is {pending} on {node}"),
-                "wait until that is done: quorate status --watch",
+                &format!("an action is in progress: {id} is {pending} on {node}"),
+                "wait for it to finish: quorate status --watch",
             );
         }
     }
     if !picture.has_quorum {
-        return refuse("there is no quorum", "quorate status says what to do");
+        return refuse(
+            "the cluster has no quorum",
+            "`quorate status` shows the next step",
+        );
     }
     if let Some(action) = left_to_do(state, local) {
         return refuse(
-            &format!("the cluster has something to do: {action}"),
-            "wait until that is done: quorate status --watch",
+            &format!("an action is pending: {action}"),
+            "wait for it to finish: quorate status --watch",
         );
     }
     Ok(())
@@ -90,14 +94,17 @@ fn absent(node: &NodeLine) -> Option<(String, String)> {
     let name = &node.name;
     let (why, way_out) = match node.state.as_str() {
         "online" if node.is_learner => (
-            "is catching up, and does not vote yet".to_owned(),
-            "wait until it does: quorate status --watch".to_owned(),
+            "is still catching up and does not vote yet".to_owned(),
+            "wait until it has caught up: quorate status --watch".to_owned(),
         ),
         "online" => return None,
-        "standby" => ("is in standby".to_owned(), format!("quorate online {name}")),
+        "standby" => (
+            "is in standby".to_owned(),
+            format!("run `quorate online {name}`"),
+        ),
         "maintenance" => (
             "is in maintenance".to_owned(),
-            format!("quorate maintenance off {name}"),
+            format!("run `quorate maintenance off {name}`"),
         ),
         "pending" => (
             "is joining".to_owned(),
@@ -105,11 +112,11 @@ fn absent(node: &NodeLine) -> Option<(String, String)> {
         ),
         state => (
             format!("is {state}"),
-            format!("start it; if it is gone for good: quorate remove {name}"),
+            format!("start the node; if it is permanently gone, run `quorate remove {name}`"),
         ),
     };
     Some((
-        format!("{name} {why}: nothing could fail over to it"),
+        format!("{name} {why}, so nothing could fail over to it"),
         way_out,
     ))
 }
@@ -146,18 +153,18 @@ pub(super) fn must_be_spared(state: &ClusterState, picture: &Picture, node: &str
     }
     refuse(
         &format!(
-            "without {node} the cluster would have no quorum: {left} of {} voters would be left",
+            "without {node} the cluster would lose quorum: {left} of {} voting nodes would remain",
             voters.len()
         ),
         match voters.len() {
-            0..=2 => "add a witness (quorate join --witness), or a fence device for each server",
-            _ => "start the other voters first: quorate status shows them",
+            0..=2 => "add a witness (`quorate join --witness`), or a fence device for each server",
+            _ => "start the other voting nodes first; `quorate status` lists them",
         },
     )
 }
 
 fn refuse(why: &str, way_out: &str) -> Result<()> {
-    let why = format!("this is no time to break something on purpose: {why}");
+    let why = format!("refusing to inject a fault: {why}");
     Err(Error::new(why, way_out).exit(Exit::Attention))
 }
 
@@ -218,20 +225,20 @@ mod tests {
         });
         all.push(format!("lost: {}", refusal(&bad_day())));
         insta::assert_snapshot!(all.join("\n"), @r"
-        all at rest: this is no time to break something on purpose: the cluster is in maintenance: nothing would be fenced, started or stopped
-          -> end it first: quorate maintenance off
-        standby: this is no time to break something on purpose: n2 is in standby: nothing could fail over to it
-          -> quorate online n2
-        a node at rest: this is no time to break something on purpose: n2 is in maintenance: nothing could fail over to it
-          -> quorate maintenance off n2
-        standby by its line: this is no time to break something on purpose: n2 is in standby: nothing could fail over to it
-          -> quorate online n2
-        a service that is about to start: this is no time to break something on purpose: the cluster has something to do: db-fs-p_start_0 on n1
-          -> wait until that is done: quorate status --watch
-        a service that no node may run: this is no time to break something on purpose: db-mysql-p: it runs nowhere: no node may run it (n1: location a; n2: location b)
+        all at rest: refusing to inject a fault: the cluster is in maintenance: nothing would be fenced, started or stopped
+          -> run `quorate maintenance off` first
+        standby: refusing to inject a fault: n2 is in standby, so nothing could fail over to it
+          -> run `quorate online n2`
+        a node at rest: refusing to inject a fault: n2 is in maintenance, so nothing could fail over to it
+          -> run `quorate maintenance off n2`
+        standby by its line: refusing to inject a fault: n2 is in standby, so nothing could fail over to it
+          -> run `quorate online n2`
+        a service that is about to start: refusing to inject a fault: an action is pending: db-fs-p_start_0 on n1
+          -> wait for it to finish: quorate status --watch
+        a service that no node may run: refusing to inject a fault: db-mysql-p: not running: no node may run it (n1: location a; n2: location b)
           -> quorate explain db-mysql-p
-        lost: this is no time to break something on purpose: n1 is UNCLEAN (offline): nothing could fail over to it
-          -> start it; if it is gone for good: quorate remove n1
+        lost: refusing to inject a fault: n1 is UNCLEAN (offline), so nothing could fail over to it
+          -> start the node; if it is permanently gone, run `quorate remove n1`
         ");
     }
 

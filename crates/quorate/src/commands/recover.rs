@@ -17,10 +17,11 @@ use super::power;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A node that is gone for good; name every other member.
+    /// A node that is permanently lost. Repeat this for every other member.
     #[arg(long = "lost", required = true, value_name = "NODE")]
     lost: Vec<String>,
-    /// Vouch, without being asked, that all of them are off and never come back with their present disks.
+    /// Confirm without a prompt that all lost nodes are powered off and will never return with
+    /// their current disks.
     #[arg(long)]
     yes_they_are_off_for_good: bool,
 }
@@ -30,8 +31,8 @@ pub fn run(args: Args, context: &Context) -> Result {
     let (state, local) = view::fetch(context)?;
     if let Some(leader) = &local.leader {
         return Err(Error::new(
-            format!("the cluster has a quorum ({leader} leads): nothing is to be recovered"),
-            "take a node that is gone for good out with: quorate remove NODE",
+            format!("recovery is not needed: the cluster has quorum (leader {leader})"),
+            "to remove a node that is permanently gone, run `quorate remove NODE`",
         ));
     }
     // Before anybody powers a server off for it.
@@ -60,16 +61,17 @@ pub fn run(args: Args, context: &Context) -> Result {
     let request = Request::Recover { lost, who: who() };
     let exit = client::change(context, &request)?;
     context.note(
-        "Next: `quorate status`, then replace the lost nodes: `quorate token create`, and `echo TOKEN | quorate join -` \
-         on each new machine. A lost disk that comes back is refused: wipe it there with `quorate leave --wipe`.",
+        "Next: check `quorate status`, then replace the lost nodes with `quorate token create` \
+         here and `echo TOKEN | quorate join -` on each new machine. A lost node that returns \
+         with its old disk is rejected; run `quorate leave --wipe` on it.",
     );
     Ok(exit)
 }
 
 fn power_off_help(device: &str, node: &NodeName) -> String {
     format!(
-        "power it off first, at its management console or with the device: `quorate agent {device} off --target {node}`; then \
-         ask again"
+        "power it off from its management console or with `quorate agent {device} off --target \
+         {node}`, then retry"
     )
 }
 
@@ -85,7 +87,7 @@ fn warning(state: &ClusterState, local: &LocalView, lost: &[NodeName]) -> String
         String::new()
     } else {
         format!(
-            "\nNot named, but members as well: {}. It will be refused.",
+            "\nThese members are missing from --lost, so the request will be refused: {}.",
             survivors.join(", ")
         )
     };
@@ -102,17 +104,19 @@ fn warning(state: &ClusterState, local: &LocalView, lost: &[NodeName]) -> String
         String::new()
     } else {
         format!(
-            "\nThe log says that these may run there, and they will be started here: {}. If one of those machines still \
-             runs, they run twice and data on shared disks is destroyed.",
+            "\nThese resources may be running on the lost nodes and will be started here: {}. If \
+             one of those machines is still running, they will be active on two nodes and data \
+             on shared disks will be destroyed.",
             held.join(", ")
         )
     };
     format!(
-        "Node `{}` goes on ALONE, under a new lineage, without: {}.\n\
-         What could be lost: every change that a majority had and this node does not. The last entry of its log is of term {}, \
-         number {}. Compare it with the other survivors' (`quorate status --json` there, \"last_entry\"): run this on the server where the term is \
-         greatest, and among those with the same term where the number is.{running}{others}\n\
-         The named nodes leave the cluster for ever; their disks must be wiped before they join again.",
+        "Node `{}` will continue ALONE, with a new cluster identity, without: {}.\n\
+         Changes that reached a majority but not this node will be lost.\n\
+         The last log entry of this node has term {}, index {}. Compare it with \"last_entry\" \
+         in `quorate status --json` on the other surviving servers. Recover on the server with \
+         the highest term or, if the terms are equal, the highest index.{running}{others}\n\
+         The lost nodes are removed permanently. They must be wiped before they can join again.",
         local.name,
         names(lost).join(", "),
         local.last_entry.0,
@@ -129,17 +133,19 @@ fn confirm(warning: &str, lost: &[NodeName]) -> Result<()> {
     let refused = |why: &str| {
         Error::new(
             format!("not confirmed: {why}"),
-            "type the names, or say `--yes-they-are-off-for-good` beforehand (`--yes` is not enough here)",
+            "type the node names, or pass --yes-they-are-off-for-good (--yes is not enough)",
         )
         .exit(Exit::NotConfirmed)
     };
     if !std::io::stdin().is_terminal() {
         eprintln!("{warning}");
-        return Err(refused("there is no terminal to ask at"));
+        return Err(refused("standard input is not a terminal"));
     }
     eprint!(
-        "{warning}\nYou vouch that each of them is powered off, unplugged or destroyed, not only unreachable.\n\
-         Type the names of the lost nodes to go on: "
+        "{warning}\n\
+         You are confirming that each of them is powered off, unplugged or destroyed, not just \
+         unreachable.\n\
+         Type the names of the lost nodes to continue: "
     );
     let mut answer = String::new();
     std::io::stdin()
@@ -153,7 +159,7 @@ fn confirm(warning: &str, lost: &[NodeName]) -> Result<()> {
     if typed == wanted {
         Ok(())
     } else {
-        Err(refused("these are not the names; nothing was done"))
+        Err(refused("the names do not match; nothing was done"))
     }
 }
 
@@ -179,7 +185,7 @@ mod tests {
             ..LocalView::default()
         };
         let said = warning(&ClusterState::default(), &local, &["n2".into()]);
-        assert!(said.contains("of term 4, number 120"), "{said}");
+        assert!(said.contains("term 4, index 120"), "{said}");
     }
 
     /// Without its target a fence device does nothing.

@@ -9,7 +9,7 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Which node; it should be drained (`quorate standby NODE`) or gone for good.
+    /// The node to remove. It should be drained (`quorate standby NODE`) or permanently gone.
     node: String,
 }
 
@@ -17,7 +17,7 @@ pub struct Args {
 pub fn run(args: Args, context: &Context) -> Result {
     let node = client::must_be_member(context, &args.node)?;
     context.confirm(&format!(
-        "Node `{node}` loses its vote and its membership; to come back it must join anew with a token."
+        "Node `{node}` will be removed from the cluster. To return, it must join again with a new token."
     ))?;
     client::change(context, &Request::remove(node, who()))
 }

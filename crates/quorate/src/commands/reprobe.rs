@@ -10,7 +10,7 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Only on this node [default: all].
+    /// Reprobe only this node [default: all].
     node: Option<String>,
 }
 

@@ -7,12 +7,12 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The resource; of a group or clone all of it. What depends on it restarts, too.
+    /// The primitive, group or clone. Resources that depend on it also restart.
     resource: String,
-    /// Only what runs of it on this node: a clone can so be restarted one instance after the other.
+    /// Restart only on this node, for example to restart a clone one instance at a time.
     #[arg(long)]
     node: Option<String>,
-    /// Do not wait until it runs again.
+    /// Do not wait until the resource is running again.
     #[arg(long)]
     no_wait: bool,
 }

@@ -14,9 +14,10 @@ use crate::error::{Error, Result};
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A backup's file, or the number of a revision [default: the newest backup that differs from the present text].
+    /// A backup file or a revision number [default: the newest backup that differs from the current
+    /// configuration].
     backup: Option<String>,
-    /// Load what can be loaded in spite of errors.
+    /// Load the valid parts of a configuration that has errors.
     #[arg(long)]
     force: bool,
 }
@@ -25,7 +26,7 @@ pub struct Args {
 pub fn run(args: Args, context: &Context) -> Result {
     let current = Current::fetch(context)?;
     let (path, text) = chosen(args.backup.as_deref(), &current)?;
-    context.note(&format!("From {}:", path.display()));
+    context.note(&format!("Restoring from {}:", path.display()));
     let text = with_present_maintenance(text, &current, context)?;
     // What ran before may run again, whatever this host thinks of it today.
     let change = Change {
@@ -49,19 +50,19 @@ fn with_present_maintenance(text: String, current: &Current, context: &Context) 
     let (switch, told, otherwise) = match is_on {
         true => (
             Switch::On,
-            "The maintenance goes on: end it with `quorate maintenance off`.",
-            "the present maintenance would end with it",
+            "Maintenance mode stays on. To end it, run `quorate maintenance off`.",
+            "restoring this backup would turn maintenance mode off",
         ),
         false => (
             Switch::Off,
-            "It was made in a maintenance, which is over.",
-            "its maintenance would begin again with it",
+            "The backup was made in maintenance mode. Maintenance mode stays off.",
+            "restoring this backup would turn maintenance mode on",
         ),
     };
     let text = in_maintenance(&text, switch).map_err(|(why, _)| {
         Error::new(
             format!("{otherwise}: {why}"),
-            "set maintenance-mode in a copy of that file as it is to be, and load it: quorate apply FILE",
+            "copy the file, set maintenance-mode in the copy, and load it with `quorate apply FILE`",
         )
     })?;
     context.note(told);
@@ -72,9 +73,10 @@ fn chosen(backup: Option<&str>, current: &Current) -> Result<(PathBuf, String)> 
     let Some(backup) = backup else {
         return backups::last_other(current)?.ok_or_else(|| {
             Error::new(
-                "this host has no backup of another configuration of this cluster",
-                "backups are on the host where the change was made; `quorate backup --list` also shows those of clusters \
-                 that this host has left: name a file",
+                "this host has no backup that differs from the current configuration",
+                "backups are stored on the host where the change was made\n\
+                 `quorate backup --list` also shows backups of clusters that this host has left; \
+                 restore those by file name",
             )
         });
     };
@@ -83,8 +85,8 @@ fn chosen(backup: Option<&str>, current: &Current) -> Result<(PathBuf, String)> 
             let path = backups::of_revision(&current.state, number);
             if !path.exists() {
                 return Err(Error::new(
-                    format!("there is no backup of revision {number} on this host"),
-                    "`quorate backup --list` shows those that are here; others are where the change was made",
+                    format!("this host has no backup of revision {number}"),
+                    "`quorate backup --list` shows this host's backups; others are on the host where the change was made",
                 ));
             }
             path

@@ -25,7 +25,7 @@ pub struct Args {
 /// Runs until it is told to stop.
 pub fn run(args: Args, context: &Context) -> Result {
     quorate_node::log::begin()
-        .map_err(|e| Error::new(format!("the system refuses a thread for the log: {e}"), ""))?;
+        .map_err(|e| Error::new(format!("cannot start the logging thread: {e}"), ""))?;
     match serve(args) {
         Err(error) if !context.json => {
             quorate_node::log::last_words(&error.lines());
@@ -40,7 +40,7 @@ pub fn run(args: Args, context: &Context) -> Result {
 
 fn serve(args: Args) -> Result {
     let program = std::env::current_exe()
-        .map_err(|e| Error::new(format!("cannot find this program's own file: {e}"), ""))?;
+        .map_err(|e| Error::new(format!("cannot find the path of this executable: {e}"), ""))?;
     let (device_events, used_devices) = std::sync::mpsc::channel();
     let options = DaemonOptions {
         device_events,
@@ -52,8 +52,8 @@ fn serve(args: Args) -> Result {
     let others = facts::other_managers_here();
     if !others.is_empty() {
         quorate_node::log::warn(&format!(
-            "Another cluster manager runs on this host, or starts with it ({}): two of them start, stop and fence the same \
-             machines. `quorate check` says what to do.",
+            "Another cluster manager is running or enabled on this host ({}). Both would start, \
+             stop and fence on the same machines. Run `quorate check FILE` for the fix.",
             Vec::from_iter(others).join(" ")
         ));
     }
@@ -68,8 +68,8 @@ fn serve(args: Args) -> Result {
     match ending.is_clean {
         true => Ok(Exit::Done),
         false => Err(Error::new(
-            format!("the daemon ended: {}", ending.reason),
-            "the resources of this node go on; the service manager starts the daemon again",
+            format!("the daemon exited: {}", ending.reason),
+            "this node's resources keep running; the service manager restarts the daemon",
         )),
     }
 }

@@ -13,12 +13,13 @@ use crate::error::{Error, Exit, Result};
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Only these objects.
+    /// Show only the objects with these IDs.
     ids: Vec<String>,
-    /// As CIB XML.
+    /// Print CIB XML.
     #[arg(long)]
     xml: bool,
-    /// With passwords and cookies; a text with their masks can be applied again as it is.
+    /// Show passwords and cookies. Without this they are masked; masked output can still be applied
+    /// as it is.
     #[arg(long)]
     secrets: bool,
 }
@@ -71,10 +72,10 @@ pub fn shown(document: &Document, ids: &[String], as_xml: bool) -> Result<String
                     .map(|statement| statement.id.as_str()),
             );
             let help = near.map_or_else(
-                || "`quorate show` lists everything".to_owned(),
+                || "`quorate show` lists all objects".to_owned(),
                 |near| format!("did you mean `{near}`?"),
             );
-            return Err(Error::new(format!("nothing is called `{id}`"), help));
+            return Err(Error::new(format!("unknown object `{id}`"), help));
         }
         if as_xml {
             text.push_str(&object_xml(document.configuration(), id));

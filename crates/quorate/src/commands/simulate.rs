@@ -25,40 +25,41 @@ mod output;
 /// Arguments.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Args {
-    /// Information base as XML.
+    /// Read the CIB XML from this file.
     #[arg(long, short = 'x', alias = "xml-file", value_name = "FILE", required_unless_present_any = ["xml_pipe", "live_check", "profile"])]
     cib: Option<PathBuf>,
-    /// Read it from standard input.
+    /// Read the CIB XML from standard input.
     #[arg(long, short = 'p', conflicts_with = "cib")]
     xml_pipe: bool,
-    /// The running cluster.
+    /// Use the running cluster.
     #[arg(long, short = 'L', conflicts_with_all = ["cib", "xml_pipe"])]
     live_check: bool,
-    /// Decide as of this time (ISO 8601).
+    /// Schedule as if it were this time (ISO 8601).
     #[arg(long, short = 't', alias = "set-datetime", value_name = "TIME")]
     time: Option<String>,
-    /// Say what is planned, carry nothing out.
+    /// Show the planned actions without simulating them.
     #[arg(long, short = 'R', alias = "run")]
     plan_only: bool,
-    /// Carry it out on paper and show the status afterwards (what happens anyway).
+    /// Simulate the planned actions and show the resulting status (the default of `quorate
+    /// simulate`).
     #[arg(long, short = 'S')]
     simulate: bool,
-    /// The same, and write the result back to the file.
+    /// Like --simulate, and write the result back to the input file.
     #[arg(long, short = 'X', requires = "cib")]
     in_place: bool,
-    /// Show the attributes of nodes.
+    /// Show node attributes.
     #[arg(long, short = 'A')]
     show_attrs: bool,
     /// Show fail counts and failed actions.
     #[arg(long, short = 'c')]
     show_failcounts: bool,
-    /// Print no text, only what was asked for besides.
+    /// Print only the scores and utilization that other options request.
     #[arg(long, short = 'Q')]
     quiet: bool,
-    /// Print placement scores, and all else without headings.
+    /// Print placement scores, and omit the headings.
     #[arg(long, short = 's', alias = "show-scores")]
     scores: bool,
-    /// Print capacities of nodes, and what resources use of them.
+    /// Print node capacities and resource utilization.
     #[arg(long, short = 'U')]
     show_utilization: bool,
     /// Write the action graph as XML.
@@ -67,19 +68,19 @@ pub struct Args {
     /// Write the action graph for Graphviz.
     #[arg(long, short = 'D', alias = "save-dotfile", value_name = "FILE")]
     dot: Option<PathBuf>,
-    /// In that graph show what was considered and not needed, too.
+    /// With --dot: include actions that were considered but not needed.
     #[arg(long, short = 'a', requires = "dot")]
     all_actions: bool,
-    /// Decide on each information base of a directory, and say how long that took.
+    /// Time the scheduler on each CIB file in a directory.
     #[arg(long, short = 'P', value_name = "DIRECTORY", conflicts_with_all = ["cib", "xml_pipe", "live_check"])]
     profile: Option<PathBuf>,
-    /// Decide on each that many times.
+    /// With --profile: schedule each file this many times.
     #[arg(long, short = 'N', value_name = "NUMBER", requires = "profile", conflicts_with_all = ["cib", "xml_pipe", "live_check"])]
     repeat: Option<u32>,
-    /// Write the information base as it was decided on, events included.
+    /// Write the input CIB, including injected events.
     #[arg(long, short = 'I', value_name = "FILE")]
     save_input: Option<PathBuf>,
-    /// Write the information base as it would be afterwards.
+    /// Write the CIB that results from the simulation.
     #[arg(long, short = 'O', value_name = "FILE")]
     save_output: Option<PathBuf>,
     #[command(flatten)]
@@ -94,37 +95,37 @@ pub struct Args {
 /// What happens before the decision.
 #[derive(Debug, Clone, clap::Args)]
 struct Events {
-    /// A node comes online.
+    /// Bring a node online.
     #[arg(long, short = 'u', value_name = "NODE")]
     node_up: Vec<String>,
-    /// A node leaves in good order.
+    /// Shut a node down cleanly.
     #[arg(long, short = 'd', value_name = "NODE")]
     node_down: Vec<String>,
-    /// A node is lost.
+    /// Fail a node.
     #[arg(long, short = 'f', value_name = "NODE")]
     node_fail: Vec<String>,
-    /// A result comes in: RESOURCE_TASK_MILLISECONDS@NODE=RC.
+    /// Inject an operation result: RESOURCE_TASK_MILLISECONDS@NODE=RC.
     #[arg(long, short = 'i', value_name = "RESULT")]
     op_inject: Vec<String>,
-    /// An operation fails when it is carried out: RESOURCE_TASK_MILLISECONDS@NODE=RC.
+    /// Make an operation fail during the simulation: RESOURCE_TASK_MILLISECONDS@NODE=RC.
     #[arg(long, short = 'F', value_name = "RESULT")]
     op_fail: Vec<String>,
-    /// Whether the cluster has quorum.
+    /// Set whether the cluster has quorum.
     #[arg(long, short = 'q', value_name = "BOOL")]
     quorum: Option<String>,
-    /// Whether the cluster has a watchdog.
+    /// Set whether the cluster has a watchdog.
     #[arg(long, short = 'w', value_name = "BOOL")]
     watchdog: Option<String>,
-    /// A ticket is granted.
+    /// Grant a ticket.
     #[arg(long, short = 'g', value_name = "TICKET")]
     ticket_grant: Vec<String>,
-    /// A ticket is revoked.
+    /// Revoke a ticket.
     #[arg(long, short = 'r', value_name = "TICKET")]
     ticket_revoke: Vec<String>,
-    /// A ticket is put in standby.
+    /// Put a ticket in standby.
     #[arg(long, short = 'b', value_name = "TICKET")]
     ticket_standby: Vec<String>,
-    /// A ticket leaves standby.
+    /// Take a ticket out of standby.
     #[arg(long, short = 'e', value_name = "TICKET")]
     ticket_activate: Vec<String>,
 }
@@ -171,8 +172,12 @@ pub fn run(args: Args, context: &Context) -> Result {
         return profile(directory, args.repeat.unwrap_or(1), &args.output, context);
     }
     let (cib, clock) = input(&args, context)?;
-    let now = decision_time(&cib, args.time.as_deref(), clock)
-        .ok_or_else(|| Error::new("--time: not a time", "write it as 2026-05-31T12:00:00Z"))?;
+    let now = decision_time(&cib, args.time.as_deref(), clock).ok_or_else(|| {
+        Error::new(
+            "invalid value for --time",
+            "use a time such as 2026-05-31T12:00:00Z",
+        )
+    })?;
     let injections = args.events.injections()?;
     let changed = match injections.is_empty() {
         true => None,
@@ -311,16 +316,17 @@ fn write(path: &Path, text: &str) -> Result<()> {
         .map_err(|e| Error::new(format!("cannot write {}: {e}", path.display()), ""))
 }
 
-/// `crm_simulate` with the options that scripts use; any other is an error.
+/// Show what the scheduler would do. This is Quorate's `crm_simulate`; the native command is
+/// `quorate simulate`.
 #[derive(Debug, Parser)]
 #[command(name = "crm_simulate", disable_version_flag = true)]
 struct Tool {
     #[command(flatten)]
     args: Args,
-    /// More words on standard error; there are none.
+    /// Accepted; has no effect.
     #[arg(long, short = 'V', action = clap::ArgAction::Count)]
     verbose: u8,
-    /// The text is the same.
+    /// Accepted; has no effect.
     #[arg(long)]
     text_fancy: bool,
 }

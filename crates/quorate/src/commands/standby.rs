@@ -15,9 +15,9 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Which node [default: this one].
+    /// The node [default: this node].
     node: Option<String>,
-    /// Only until the node's next start.
+    /// End standby when the node next starts.
     #[arg(long)]
     until_reboot: bool,
 }
@@ -60,7 +60,10 @@ fn warn(context: &Context, node: &NodeName) -> Result<()> {
     if ended.is_empty() {
         return Ok(());
     }
-    let warning = format!("Without {member}, {} runs nowhere.", ended.join(", "));
+    let warning = format!(
+        "With {member} in standby, no node can run {}.",
+        ended.join(", ")
+    );
     if std::io::stdin().is_terminal() {
         return context.confirm(&warning);
     }

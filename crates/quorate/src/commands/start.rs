@@ -9,9 +9,9 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The resource that was stopped.
+    /// The resource to start.
     resource: String,
-    /// Do not wait until it runs.
+    /// Do not wait until the resource is running.
     #[arg(long)]
     no_wait: bool,
 }

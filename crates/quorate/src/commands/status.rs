@@ -11,7 +11,7 @@ use crate::view::{self, text};
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Show it again after each change, until interrupted.
+    /// Refresh after each change, until interrupted.
     #[arg(long, short)]
     watch: bool,
 }

@@ -9,9 +9,9 @@ use crate::error::Result;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The resource; of a group or clone all of it. What depends on it stops, too.
+    /// The primitive, group or clone. Resources that depend on it also stop.
     resource: String,
-    /// Do not wait until it is stopped.
+    /// Do not wait until the resource has stopped.
     #[arg(long)]
     no_wait: bool,
 }

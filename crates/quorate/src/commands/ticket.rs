@@ -21,15 +21,17 @@ pub struct Args {
 
 #[derive(Debug, clap::Subcommand)]
 enum Action {
-    /// Let the resources that depend on a ticket run here. Revoke it at every other site first: Quorate does not check that.
+    /// Grant a ticket, so that the resources that depend on it can run here.
+    /// Revoke it at every other site first: Quorate does not check that.
     Grant {
         /// The ticket, as an `rsc_ticket` constraint names it.
         ticket: String,
-        /// Grant it although no constraint names it.
+        /// Grant the ticket even if no constraint names it.
         #[arg(long)]
         force: bool,
     },
-    /// Take a ticket away. The `loss-policy` of each constraint applies: stop, demote, freeze or fence.
+    /// Revoke a ticket.
+    /// The `loss-policy` of each constraint applies: stop, demote, freeze or fence.
     Revoke {
         /// The ticket.
         ticket: String,

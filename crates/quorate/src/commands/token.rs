@@ -24,9 +24,9 @@ pub struct Args {
 /// What to do.
 #[derive(Debug, clap::Subcommand)]
 enum What {
-    /// Make a token that lets one node join.
+    /// Create a single-use token for one node to join.
     Create {
-        /// Minutes for which it can be used.
+        /// Number of minutes for which the token is valid.
         #[arg(long, default_value_t = 60, value_name = "MINUTES", value_parser = clap::value_parser!(u32).range(1..=10_080))]
         expires: u32,
         #[command(flatten)]
@@ -41,19 +41,23 @@ pub fn run(args: Args, context: &Context) -> Result {
         directories,
     } = args.what;
     let failed = |e: &dyn std::fmt::Display| {
-        Error::new(e.to_string(), "run it as root on a server of the cluster")
+        Error::new(
+            e.to_string(),
+            "run the command as root on a server of the cluster",
+        )
     };
     let paths = directories.paths();
     let config = NodeConfig::load(&paths).map_err(|e| failed(&e))?;
     if config.witness {
         return Err(Error::new(
-            "this node is a witness: it does not have the authority's key and cannot let nodes in",
-            "make the token on one of the servers",
+            "a witness cannot create tokens: it does not have the key of the certificate \
+             authority (CA)",
+            "create the token on a server",
         ));
     }
     let certificate = files::read(&paths.ca_certificate())
         .map_err(|e| failed(&e))?
-        .ok_or_else(|| Error::new("the authority's certificate is missing on this node", ""))?;
+        .ok_or_else(|| Error::new("the CA certificate is missing on this node", ""))?;
     let own = Identity::load(&paths).map_err(|e| failed(&e))?;
     let own = Facts::of_pem(&own.certificate_pem).map_err(|e| failed(&e))?;
     let token = Token {
@@ -81,7 +85,8 @@ pub fn run(args: Args, context: &Context) -> Result {
     }
     println!("{}", token.to_text());
     eprintln!(
-        "\nIt lets one node in, within {expires} minutes. On that node:\n  echo TOKEN | quorate join - --address ADDRESS [--address ADDRESS]"
+        "\nThe token is valid for one node, for {expires} minutes. On that node, run:\n  echo \
+         TOKEN | quorate join - --address ADDRESS [--address ADDRESS]"
     );
     Ok(Exit::Done)
 }

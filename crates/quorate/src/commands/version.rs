@@ -12,10 +12,12 @@ use crate::view;
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Keep the cluster at this level, or take it back to it (by one at most) before nodes get the version before.
+    /// Hold the cluster at this protocol version. Before a downgrade, use it to lower the version
+    /// (by at most one).
     #[arg(long, value_name = "LEVEL", conflicts_with = "release")]
     hold: Option<u32>,
-    /// Let the level rise by itself again, once every member speaks the next one.
+    /// Release the hold, so that the protocol version rises once every member supports the next
+    /// one.
     #[arg(long)]
     release: bool,
 }
@@ -33,14 +35,14 @@ pub fn run(args: Args, context: &Context) -> Result {
     }
     println!("quorate {version}");
     let Some((state, local)) = seen else {
-        println!("no daemon runs on this host");
+        println!("the daemon is not reachable");
         return Ok(Exit::Done);
     };
     if local.version == version {
-        println!("the daemon of this host runs the same");
+        println!("the daemon runs the same version");
     } else {
         println!(
-            "the daemon of this host runs {}: restart it with `systemctl reload quorate` (nothing moves)",
+            "the daemon runs version {}; `systemctl reload quorate` restarts it without affecting resources",
             local.version
         );
     }
@@ -59,7 +61,7 @@ fn hold(context: &Context, hold: Option<Level>) -> Result<(ClusterState, LocalVi
 
 /// One sentence on the cluster's level: also why it is lower than it could be.
 fn level(state: &ClusterState, own: &str) -> String {
-    let runs = format!("the cluster runs at level {}", state.level);
+    let runs = format!("the cluster uses protocol version {}", state.level);
     let speakers = |level: Level| -> Vec<&str> {
         let members = state
             .members
@@ -73,18 +75,18 @@ fn level(state: &ClusterState, own: &str) -> String {
     };
     let newest = speakers(highest);
     let could = if newest.contains(&own) {
-        "this member".to_owned()
+        "this node".to_owned()
     } else {
         newest.join(", ")
     };
     match held_by(state).as_slice() {
         [] => format!(
-            "{runs}, and every member speaks a higher one: it rises in a moment, unless an operator holds it (let it go: quorate \
-             version --release)"
+            "{runs}. Every member supports a newer one, so it will rise shortly unless it is \
+             held (to release a hold: quorate version --release)"
         ),
         older => format!(
-            "{runs}, not at level {highest} as {could} could: the older version of {} holds it there. It rises by itself when that is \
-             upgraded",
+            "{runs}. Version {highest} is supported by {could}, but not by {}. It rises \
+             automatically when all members are upgraded",
             older.join(", ")
         ),
     }
@@ -176,10 +178,10 @@ mod tests {
             level(&state(1, [2, 2, 2]), "n1"),
         ];
         insta::assert_snapshot!(said.join("\n"), @r"
-        the cluster runs at level 1
-        the cluster runs at level 1, not at level 2 as this member could: the older version of n2, n3 holds it there. It rises by itself when that is upgraded
-        the cluster runs at level 1, not at level 2 as n1, n3 could: the older version of n2 holds it there. It rises by itself when that is upgraded
-        the cluster runs at level 1, and every member speaks a higher one: it rises in a moment, unless an operator holds it (let it go: quorate version --release)
+        the cluster uses protocol version 1
+        the cluster uses protocol version 1. Version 2 is supported by this node, but not by n2, n3. It rises automatically when all members are upgraded
+        the cluster uses protocol version 1. Version 2 is supported by n1, n3, but not by n2. It rises automatically when all members are upgraded
+        the cluster uses protocol version 1. Every member supports a newer one, so it will rise shortly unless it is held (to release a hold: quorate version --release)
         ");
     }
 }

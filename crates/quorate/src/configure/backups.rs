@@ -74,13 +74,15 @@ pub fn last_other(current: &Current) -> Result<Option<(PathBuf, String)>> {
             if revision + 1 < next {
                 return Err(Error::new(
                     format!(
-                        "this host has no backup of revision {}: the newest of another configuration is {revision}, and more than the last \
-                         change would be undone",
+                        "this host has no backup of revision {}; restoring revision {revision}, \
+                         the newest backup that differs, would undo more than the last change",
                         next - 1
                     ),
                     format!(
-                        "to go back to that one: `quorate restore {revision}`; a server on which a later change was made has its backup, but not of \
-                         those that tools, agents and remote operators made (`quorate history` names them)"
+                        "to restore it anyway, run `quorate restore {revision}`\n\
+                         a backup is stored on the server where the next change was made\n\
+                         changes by compatibility tools, agents and remote operators may have no \
+                         backup; `quorate history` lists them"
                     ),
                 ));
             }

@@ -12,9 +12,45 @@ use quorate_model::times;
 use quorate_policy::budget::{Fault, budget};
 use quorate_policy::outage::away_ms;
 use quorate_policy::plan::{ActionKind, Plan};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::Current;
+
+/// What a change does to one resource, and where.
+enum Effect<'a> {
+    Restart(&'a str),
+    Move { from: &'a str, to: &'a str },
+    Stop(Vec<&'a str>),
+    Start(&'a str),
+    Reload(&'a str),
+    Promote(&'a str),
+    Demote(&'a str),
+}
+
+impl Effect<'_> {
+    /// Its name in JSON, and its description.
+    fn code_and_text(&self) -> (&'static str, String) {
+        match self {
+            Self::Restart(node) => ("restart", format!("restarts on {node}")),
+            Self::Move { from, to } => ("move", format!("moves from {from} to {to}")),
+            Self::Stop(nodes) => ("stop", format!("stops on {}", nodes.join(", "))),
+            Self::Start(node) => ("start", format!("starts on {node}")),
+            Self::Reload(node) => ("reload", format!("reloads on {node}")),
+            Self::Promote(node) => ("promote", format!("is promoted on {node}")),
+            Self::Demote(node) => ("demote", format!("is demoted on {node}")),
+        }
+    }
+}
+
+/// One line of the report.
+#[derive(Serialize)]
+struct Affected {
+    resource: String,
+    code: &'static str,
+    what: String,
+    away_ms_max: Option<u64>,
+}
 
 /// What a change would do to the running services.
 pub struct Impact {
@@ -156,7 +192,7 @@ impl Impact {
     }
 
     /// What happens to each service: name, what, and the longest it may be away.
-    fn services(&self) -> Vec<(String, String, Option<u64>)> {
+    fn services(&self) -> Vec<Affected> {
         let mut by_resource: BTreeMap<&str, Vec<(ActionKind, &str, &str)>> = BTreeMap::new();
         for action in &self.plan.actions {
             if let (Some(resource), Some(node)) = (&action.resource, &action.node) {
@@ -173,33 +209,29 @@ impl Impact {
             // A stop of what does not run is no event for anybody.
             let is_running = |name: &String| name == resource || base(name) == resource;
             let stop = on(ActionKind::Stop).filter(|_| self.running.iter().any(is_running));
-            let (what, is_away) = match (stop, on(ActionKind::Start)) {
-                (Some((_, from, _)), Some((_, to, _))) if from == to => {
-                    (format!("restarts on {to}"), true)
-                }
-                (Some((_, from, _)), Some((_, to, _))) => {
-                    (format!("moves from {from} to {to}"), true)
-                }
+            let (effect, is_away) = match (stop, on(ActionKind::Start)) {
+                (Some((_, from, _)), Some((_, to, _))) if from == to => (Effect::Restart(to), true),
+                (Some((_, from, _)), Some((_, to, _))) => (Effect::Move { from, to }, true),
                 (Some(_), None) => {
                     // Copies that are alike go by one name.
                     let stops = actions
                         .iter()
                         .filter(|(kind, _, _)| *kind == ActionKind::Stop);
                     let nodes: Vec<&str> = stops.map(|(_, node, _)| *node).collect();
-                    (format!("stops on {}", nodes.join(", ")), false)
+                    (Effect::Stop(nodes), false)
                 }
-                (None, Some((_, to, _))) => (format!("starts on {to}"), false),
+                (None, Some((_, to, _))) => (Effect::Start(to), false),
                 (None, None) => match (
                     on(ActionKind::Reload),
                     on(ActionKind::Promote),
                     on(ActionKind::Demote),
                 ) {
-                    (Some((_, node, _)), _, _) => (format!("reloads on {node}"), false),
+                    (Some((_, node, _)), _, _) => (Effect::Reload(node), false),
                     // While no instance is promoted the service is away, whatever else runs.
                     (_, Some((_, node, _)), _) => {
-                        (format!("is promoted on {node}"), self.is_demoted(resource))
+                        (Effect::Promote(node), self.is_demoted(resource))
                     }
-                    (_, _, Some((_, node, _))) => (format!("is demoted on {node}"), false),
+                    (_, _, Some((_, node, _))) => (Effect::Demote(node), false),
                     _ => continue,
                 },
             };
@@ -216,13 +248,18 @@ impl Impact {
                 .filter_map(on)
                 .map(|(_, _, reason)| *reason)
                 .find(|reason| !reason.is_empty());
+            let (code, what) = effect.code_and_text();
             let what = match reason {
                 Some(reason) => format!("{what} ({reason})"),
                 None => what,
             };
             let primitive = base(resource);
-            let away = is_away.then(|| self.away_ms(primitive)).flatten();
-            services.push((resource.to_owned(), what, away));
+            services.push(Affected {
+                resource: resource.to_owned(),
+                code,
+                what,
+                away_ms_max: is_away.then(|| self.away_ms(primitive)).flatten(),
+            });
         }
         services
     }
@@ -267,24 +304,30 @@ impl Impact {
         let mut remarks = String::new();
         for name in &self.abandoned {
             remarks.push_str(&format!(
-                "{name} is removed while it runs, and nothing would stop it: apply refuses that; stop it first.\n"
+                "{name} would be removed while running, and the cluster would no longer stop it. `quorate apply` refuses this: stop it first.\n"
             ));
         }
         for name in &self.stale {
-            remarks.push_str(&format!("{name} runs on with its present parameters; the new ones count from its next start.\n"));
+            remarks.push_str(&format!("{name} keeps running with its current parameters. The new ones take effect at its next start.\n"));
         }
         if services.is_empty() {
-            return format!("No running service is touched.\n{remarks}");
+            return format!("No running service is affected.\n{remarks}");
         }
-        let mut text = String::from("What happens to the services:\n");
-        for (resource, what, away) in services {
-            let away = away
-                .map(|ms| format!("; away for at most {}", times::spell(ms)))
+        let mut text = String::from("Effect on services:\n");
+        for Affected {
+            resource,
+            what,
+            away_ms_max,
+            ..
+        } in services
+        {
+            let away = away_ms_max
+                .map(|ms| format!("; down for at most {}", times::spell(ms)))
                 .unwrap_or_default();
             text.push_str(&format!("  {resource} {what}{away}\n"));
         }
         if self.stops_everything() {
-            text.push_str("THIS STOPS EVERY SERVICE THAT RUNS NOW.\n");
+            text.push_str("WARNING: THIS STOPS EVERY RUNNING SERVICE.\n");
         }
         text.push_str(&remarks);
         text
@@ -297,12 +340,7 @@ impl Impact {
 
     /// As JSON.
     pub fn json(&self) -> Value {
-        let services: Vec<Value> = self
-            .services()
-            .into_iter()
-            .map(|(resource, what, away)| json!({"resource": resource, "what": what, "away_ms_max": away}))
-            .collect();
-        json!({"services": services, "stops_everything": self.stops_everything(), "stopped": self.stopped, "abandoned": self.abandoned, "stale": self.stale})
+        json!({"services": self.services(), "stops_everything": self.stops_everything(), "stopped": self.stopped, "abandoned": self.abandoned, "stale": self.stale})
     }
 }
 

@@ -35,11 +35,8 @@ pub fn remove(path: &Path) {
 pub fn on_top(path: &Path, text: String, current: &Current) -> Result<Merged> {
     if let Some(line) = merge::first_mark(&text) {
         return Err(Error::new(
-            format!(
-                "{}:{line}: both versions of a statement stand there",
-                path.display()
-            ),
-            "keep what is right, take the lines away that begin with `=======`, and say it again",
+            format!("{}:{line}: unresolved conflict", path.display()),
+            "keep the correct version, delete the lines that start with `=======`, and retry",
         )
         .exit(Exit::Configuration));
     }
@@ -68,7 +65,7 @@ pub fn conflict(path: &Path, merged: &Merged, current: &Current, is_written: boo
     let file = path.display();
     let who = &current.state.document.who;
     let count = match merged.conflicts {
-        1 => "a statement".to_owned(),
+        1 => "1 statement".to_owned(),
         many => format!("{many} statements"),
     };
     // The text first: one without marks must never stand beside the newer base.
@@ -77,14 +74,14 @@ pub fn conflict(path: &Path, merged: &Merged, current: &Current, is_written: boo
     });
     let help = match written {
         Some(Ok(())) => format!(
-            "{file} has both versions now, between lines that begin with `=======`: keep what is right, then `quorate apply \
-             {file}`"
+            "{file} now contains both versions, between lines that start with `=======`; keep \
+             the correct one, then run `quorate apply {file}`"
         ),
-        Some(Err(e)) => format!("{file} cannot be written ({e}): make room, then say it again"),
-        None => format!("`quorate apply {file}` puts both versions into the file"),
+        Some(Err(e)) => format!("cannot write both versions to {file} ({e}); fix that and retry"),
+        None => format!("`quorate apply {file}` writes both versions into the file"),
     };
     Error::new(
-        format!("{who} has changed {count} meanwhile that you changed, too"),
+        format!("conflict: in the meantime {who} changed {count} that you also changed"),
         help,
     )
     .exit(Exit::Conflict)

@@ -70,7 +70,7 @@ pub fn merge(base: &str, mine: &str, present: &str, who: &str) -> Merged {
     let (mine, present) = (Side::new(&base, mine), Side::new(&base, present));
     let mut merged: Vec<&str> = Vec::new();
     let mut conflicts = 0;
-    let their_mark = format!("{MARK} in force, by {who}");
+    let their_mark = format!("{MARK} current, by {who}");
     let own_mark = format!("{MARK} yours");
     let (mut own, mut theirs, mut at) = (&mine.changes[..], &present.changes[..], 0);
     while let Some(start) = first(own).into_iter().chain(first(theirs)).min() {

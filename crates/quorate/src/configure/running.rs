@@ -47,7 +47,9 @@ pub fn switch(context: &Context, resource: &str, switch: Switch, wait: Wait) -> 
         if context.remote.is_none()
             && let Err(reason) = backups::keep(&current)
         {
-            context.note(&format!("no backup was made: {reason}"));
+            context.note(&format!(
+                "warning: cannot back up the configuration: {reason}"
+            ));
         }
     }
     // What is seen here may be old: whether it is so already the leader says.
@@ -75,10 +77,10 @@ pub fn restart(context: &Context, resource: &str, node: Option<&str>, wait: Wait
     if !what.iter().all(|(node, id)| impact.stops(node, id)) {
         return Err(Error::new(
             format!(
-                "not all of {resource} would be restarted: some of it is left alone, or what it needs is missing"
+                "cannot restart all of {resource}: part of it is unmanaged, or something that it depends on is unavailable"
             ),
             format!(
-                "`quorate explain {resource}` and `quorate status` say why (maintenance, is-managed, no quorum)"
+                "check `quorate explain {resource}` and `quorate status` for maintenance, is-managed=false or loss of quorum"
             ),
         ));
     }
@@ -106,7 +108,7 @@ fn ask(context: &Context, resource: &str, impact: &Impact) -> Result<()> {
         return Ok(());
     }
     context.confirm(&format!(
-        "For {resource}, services are about to be interrupted as shown."
+        "This change to {resource} interrupts the services shown above."
     ))
 }
 
@@ -202,29 +204,31 @@ fn end(
     if goal.is_reached(&state, resource, &picture) {
         context.say(&match goal {
             Goal::Stopped => {
-                format!("{resource} is stopped (start it again: quorate start {resource})")
+                format!("{resource} is stopped (to start it: quorate start {resource})")
             }
             Goal::Runs if places.is_empty() => {
-                format!("{resource} does not run: each of its members is stopped by itself")
+                format!("{resource} is not running: each of its members is disabled individually")
             }
-            Goal::Runs => format!("{resource} runs on {places}"),
-            Goal::Anew(_) => format!("{resource} was restarted and runs on {places}"),
+            Goal::Runs => format!("{resource} is running on {places}"),
+            Goal::Anew(_) => format!("{resource} was restarted and is running on {places}"),
         });
         return Ok(Exit::Done);
     }
     let reason = match goal {
         Goal::Stopped if places.is_empty() => {
-            format!("{resource} may run still, on a node that is not known to be off")
+            format!("{resource} may still be running on a node that is not confirmed off")
         }
-        Goal::Stopped => format!("{resource} still runs on {places}"),
-        _ if places.is_empty() => format!("{resource} does not run"),
-        Goal::Runs => format!("{resource} does not run completely, only on {places}"),
-        Goal::Anew(_) => format!("{resource} runs on {places}, and not all of it was restarted"),
+        Goal::Stopped => format!("{resource} is still running on {places}"),
+        _ if places.is_empty() => format!("{resource} is not running"),
+        Goal::Runs => format!("{resource} is only partly running, on {places}"),
+        Goal::Anew(_) => {
+            format!("{resource} is running on {places}, but only part of it was restarted")
+        }
     };
     Err(Error::new(
         reason,
         format!(
-            "`quorate explain {resource}` and `quorate status` say why; the cluster goes on with it"
+            "the request stays in effect; `quorate explain {resource}` and `quorate status` show the reason"
         ),
     )
     .exit(Exit::Attention))

@@ -18,12 +18,12 @@ const NOT_SET: u8 = 78;
 pub(super) const OPTIONS: &[Opt] = &[
     value('n', &["name"]).named("NAME").help("The attribute"),
     value('U', &["update"]).help("Set the value; NAME++ and NAME+=N add to it"),
-    value('v', &["update-too"]).help("The same as --update"),
+    value('v', &["update-too"]).help("Same as --update"),
     value('B', &["update-both"]).help("Set the value and the delay (-d)"),
     flag('Y', &["update-delay"]).help("Set only the delay (-d)"),
     flag('Q', &["query"]).help("Print the latest value, even if it is still delayed"),
     flag('D', &["delete"]).help("Delete the attribute"),
-    flag('R', &["refresh"]).help("Let all delayed values take effect now"),
+    flag('R', &["refresh"]).help("Apply all delayed values now"),
     value('d', &["delay"])
         .named("TIME")
         .help("Delay this and later changes of the attribute (5, 5s, 500ms; 0 ends it)"),
@@ -40,7 +40,7 @@ pub(super) const OPTIONS: &[Opt] = &[
     value('l', &["lifetime"])
         .named("LIFETIME")
         .help("Accepted; the value lasts until the node leaves"),
-    flag('p', &["private"]).help("Keep the value from the scheduler"),
+    flag('p', &["private"]).help("Hide the value from the scheduler"),
     flag('q', &["quiet"]).help("Accepted; has no effect"),
     flag('V', &["verbose"]).help("Accepted; has no effect"),
     output::FORMAT,
@@ -90,14 +90,14 @@ fn answer(given: &Given, output: &Output, cluster: &mut dyn Cluster) -> Result<S
     }
     let name = given
         .get("name")
-        .ok_or_else(|| usage("-n NAME is missing"))?;
+        .ok_or_else(|| usage("-n NAME is required"))?;
     let Some(command) = command else {
-        return Err(usage("one of -U VALUE, -B VALUE, -Y, -Q, -D is missing"));
+        return Err(usage("one of -U VALUE, -B VALUE, -Y, -Q or -D is required"));
     };
     let delay = given.get("delay").filter(|delay| !delay.is_empty());
     let delay_ms = delay.map(delay_ms).transpose()?;
     if command == "update-delay" && delay_ms.is_none() {
-        return Err(usage("-Y needs -d TIME"));
+        return Err(usage("-Y requires -d TIME"));
     }
     let lifetime = match given.has("private") {
         true => Lifetime::Private,

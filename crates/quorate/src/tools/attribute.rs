@@ -157,11 +157,14 @@ pub(super) const STANDBY_OPTIONS: &[Opt] = &[
 pub fn parse(arguments: &[String], instance: Option<&str>) -> Result<Ask, Said> {
     let given = options::parse(arguments, OPTIONS).map_err(usage)?;
     if let Some(extra) = given.rest.first() {
-        return Err(usage(format!("`{extra}` is not understood")));
+        return Err(usage(format!("unexpected argument `{extra}`")));
     }
     let promotion = match given.get("promotion") {
         None => None,
-        Some("") => Some(instance.ok_or_else(|| usage("-p needs a resource outside of an agent"))?),
+        Some("") => Some(
+            instance
+                .ok_or_else(|| usage("-p requires a resource when it is not called by an agent"))?,
+        ),
         Some(resource) => Some(resource),
     };
     let name = match (promotion, given.get("name")) {
@@ -196,7 +199,8 @@ pub fn parse(arguments: &[String], instance: Option<&str>) -> Result<Ask, Said> 
         (true, Scope::Nodes) => Scope::Capacity,
         (true, _) => {
             return Err(usage(
-                "-z is for what a node can carry, which lasts for ever: -t nodes, or no -t and -l",
+                "-z cannot be combined with this section or lifetime: utilization is permanent; \
+                 use -t nodes, or omit -t and -l",
             ));
         }
     };
@@ -223,7 +227,7 @@ pub fn parse(arguments: &[String], instance: Option<&str>) -> Result<Ask, Said> 
                 "node attributes have no IDs here; select one with -n NAME",
             ));
         }
-        (None, true) if is_change && !given.has("id") => return Err(usage("-n NAME is missing")),
+        (None, true) if is_change && !given.has("id") => return Err(usage("-n NAME is required")),
         _ => {}
     }
     Ok(Ask {
@@ -294,8 +298,9 @@ pub fn master_arguments(arguments: &[String], instance: Option<&str>) -> Result<
             _ => inner.push(argument.clone()),
         }
     }
-    let resource =
-        resource.ok_or_else(|| usage("no resource: -r RESOURCE, or OCF_RESOURCE_INSTANCE"))?;
+    let resource = resource.ok_or_else(|| {
+        usage("a resource is required: use -r RESOURCE or set OCF_RESOURCE_INSTANCE")
+    })?;
     let resource = without_instance(&resource).to_owned();
     inner.extend(["-n".to_owned(), format!("master-{resource}")]);
     Ok(inner)
@@ -316,7 +321,7 @@ pub fn crm_standby(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Sa
         Command::Update(value) => match quorate_policy::score::parse_bool(value) {
             Some(true) => Some(Switch::On),
             Some(false) => Some(Switch::Off),
-            None => return Err(usage(format!("standby is on or off, not `{value}`"))),
+            None => return Err(usage(format!("standby must be on or off, found `{value}`"))),
         },
         Command::Delete if !has_lifetime => Some(Switch::Off),
         Command::Query if !has_lifetime => {
@@ -566,7 +571,7 @@ fn of_capacity(ask: &Ask, cluster: &mut dyn Cluster) -> Result<Said, Said> {
     let (node, name) = (node_of(ask, cluster)?, &ask.name);
     configure(cluster, &|state, document| {
         let Some(node) = facts::member_named(state, &node.0) else {
-            return Err(Said::failed(NO_SUCH, format!("there is no node {node}")));
+            return Err(Said::failed(NO_SUCH, format!("unknown node `{node}`")));
         };
         let value = match &ask.command {
             Command::Update(value) => {
@@ -590,6 +595,6 @@ fn of_capacity(ask: &Ask, cluster: &mut dyn Cluster) -> Result<Said, Said> {
 pub(super) fn elsewhere(name: &str) -> Said {
     Said::failed(
         FAILED,
-        format!("{name} cannot be changed from here: quorate edit"),
+        format!("this tool cannot change {name}; use `quorate edit`"),
     )
 }

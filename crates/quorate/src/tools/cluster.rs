@@ -126,14 +126,15 @@ pub fn run(body: Body, arguments: &[String]) -> Said {
 /// Agents take the second word for the version that they have to do with.
 pub fn version() -> String {
     let own = env!("CARGO_PKG_VERSION");
-    format!("Pacemaker 2.1.5 (Quorate {own} answers as it does)")
+    format!("Pacemaker 2.1.5 (compatible tools of Quorate {own})")
 }
 
 /// `pacemakerd`: agents ask for its version, and for their node's name (`crm_node -n`) only where there is one. Without
 /// it they take the host's name for the node's.
 pub fn pacemakerd(_: &[String], _: &mut dyn Cluster) -> Result<Said, Said> {
     Err(usage(
-        "Quorate runs this cluster, and tells only --version here: systemctl status quorate",
+        "this cluster is managed by Quorate, whose pacemakerd supports only --version; see \
+         `systemctl status quorate`",
     ))
 }
 
@@ -148,7 +149,7 @@ pub fn change(cluster: &mut dyn Cluster, request: &Request) -> Result<Said, Said
         Response::Done { .. } => Ok(Said::nothing()),
         Response::Conflict { who, .. } => Err(Said::failed(
             FAILED,
-            format!("{who} has changed the configuration meanwhile; try again"),
+            format!("{who} changed the configuration in the meantime; try again"),
         )),
         other => Err(crate::client::unexpected(&other).into()),
     }
@@ -190,7 +191,7 @@ pub fn configure(
     }
     Err(Said::failed(
         FAILED,
-        format!("others have changed the configuration {TRIES_MAX} times meanwhile; try again"),
+        format!("the configuration changed {TRIES_MAX} times during this command; try again"),
     ))
 }
 
@@ -203,7 +204,7 @@ pub fn amount(name: &str, value: &str, before: Option<&str>) -> Result<String, S
         }
         _ => value
             .parse()
-            .map_err(|_| usage(format!("{name} is counted in whole numbers, not `{value}`")))?,
+            .map_err(|_| usage(format!("{name} must be an integer, found `{value}`")))?,
     };
     Ok(number.to_string())
 }

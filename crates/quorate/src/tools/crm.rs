@@ -22,7 +22,7 @@ pub(super) const OPTIONS: &[Opt] = &[
     value('f', &["file"])
         .named("FILE")
         .help("Run the commands in a file (-: standard input)"),
-    flag('F', &["force"]).help("Apply changes in spite of errors, and do not ask"),
+    flag('F', &["force"]).help("Apply changes despite errors, and do not prompt"),
     flag('w', &["wait"]).help("After each change, wait until the cluster has settled"),
     value('D', &["display"])
         .named("plain|color")

@@ -43,7 +43,7 @@ pub fn run(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Said, Said
     }
     let resource = given
         .get("resource")
-        .ok_or_else(|| usage("-r RESOURCE is missing"))?;
+        .ok_or_else(|| usage("-r RESOURCE is required"))?;
     let (state, local) = cluster.state()?;
     let node = given.get("node").or(given.get("uname"));
     let mut filter = Filter {

@@ -173,7 +173,8 @@ fn event_of(node: String, resource: &str, operation: &quorate_core::state::OpRec
 
 /// `db_start_0 on n1`, which is under way.
 fn pending_event(running: &str) -> Option<Event> {
-    let (key, node) = running.rsplit_once(" on ")?;
+    let mut words = running.split(' ');
+    let (key, node) = (words.next()?, words.next_back()?);
     let (rest, _interval) = key.rsplit_once('_')?;
     let (mut resource, mut task) = rest.rsplit_once('_')?;
     for told in ["_pre_notify", "_post_notify", "_owed_notify"] {
@@ -218,16 +219,13 @@ pub fn start(daemon: &Daemon, arguments: &[String]) -> ExitCode {
     let child = match started {
         Ok(child) => child,
         Err(e) => {
-            eprintln!("crm_mon: cannot go into the background: {e}");
+            eprintln!("crm_mon: cannot start in the background: {e}");
             return ExitCode::from(1);
         }
     };
     // The agent asks for it as soon as we end.
     if let Err(e) = std::fs::write(&daemon.pid_file, format!("{}\n", child.id())) {
-        eprintln!(
-            "crm_mon: {} cannot be written: {e}",
-            daemon.pid_file.display()
-        );
+        eprintln!("crm_mon: cannot write {}: {e}", daemon.pid_file.display());
         return ExitCode::from(1);
     }
     ExitCode::SUCCESS

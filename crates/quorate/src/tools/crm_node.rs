@@ -53,7 +53,7 @@ pub fn run(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Said, Said
     ];
     let command = given
         .last_of(&commands)
-        .ok_or_else(|| usage("one of -i, -l, -n, -p, -q, -N ID, -R NAME is missing"))?;
+        .ok_or_else(|| usage("one of -i, -l, -n, -p, -q, -N ID or -R NAME is required"))?;
     if command == "remove" {
         let (state, local) = cluster.state()?;
         let named = given.get("remove").unwrap_or_default();
@@ -80,7 +80,7 @@ pub fn run(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Said, Said
         "quorum" => format!("{}\n", u8::from(local.has_quorum)),
         "cluster-id" => match id_of(&NodeName(local.name.clone())) {
             Some(id) => format!("{id}\n"),
-            None => return Err(Said::failed(NO_SUCH, "this node is no member (yet)")),
+            None => return Err(Said::failed(NO_SUCH, "this node is not a member yet")),
         },
         "partition" => {
             let names = state

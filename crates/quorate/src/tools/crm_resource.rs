@@ -190,7 +190,7 @@ fn execute(command: &str, given: &Given, cluster: &mut dyn Cluster) -> Result<Re
         "get-parameter" => parameters::get(scene, given),
         "set-parameter" => match given.get("parameter-value") {
             Some(value) => parameters::set(cluster, scene, given, argument, Some(value)),
-            None => Err(usage("-v VALUE is missing")),
+            None => Err(usage("-v VALUE is required")),
         },
         "delete-parameter" => parameters::set(cluster, scene, given, argument, None),
         "delete" => parameters::delete(cluster, scene, given),

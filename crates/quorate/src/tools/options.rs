@@ -161,7 +161,7 @@ pub fn parse(arguments: &[String], known: &[Opt]) -> Result<Given, String> {
                 (Takes::Nothing, None) => String::new(),
                 (_, Some(value)) => value,
                 (takes, None) => {
-                    follow(takes, &mut left).ok_or_else(|| format!("--{name} needs a value"))?
+                    follow(takes, &mut left).ok_or_else(|| format!("--{name} requires a value"))?
                 }
             };
             given.options.push((option.long[0], value));
@@ -186,7 +186,8 @@ pub fn parse(arguments: &[String], known: &[Opt]) -> Result<Given, String> {
             }
             let attached = &cluster[at + letter.len_utf8()..];
             let value = if attached.is_empty() {
-                follow(option.takes, &mut left).ok_or_else(|| format!("-{letter} needs a value"))?
+                follow(option.takes, &mut left)
+                    .ok_or_else(|| format!("-{letter} requires a value"))?
             } else {
                 attached.to_owned()
             };
@@ -257,7 +258,7 @@ mod tests {
     fn what_is_not_known_is_refused() {
         assert_eq!(read("-x").unwrap_err(), "unknown option -x");
         assert_eq!(read("--bogus=1").unwrap_err(), "unknown option --bogus");
-        assert_eq!(read("-n").unwrap_err(), "-n needs a value");
+        assert_eq!(read("-n").unwrap_err(), "-n requires a value");
         assert_eq!(read("--quiet=1").unwrap_err(), "--quiet takes no value");
     }
 

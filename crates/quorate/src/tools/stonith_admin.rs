@@ -246,7 +246,7 @@ fn counted(given: &Given, mut lines: Vec<String>, noun: &str) -> String {
 fn metadata(given: &Given, output: &Output) -> Result<Said, Said> {
     let agent = given
         .get("agent")
-        .ok_or_else(|| usage("--metadata needs --agent"))?;
+        .ok_or_else(|| usage("--metadata requires --agent"))?;
     // cluster-glue describes a compiled plugin of any name, installed or not.
     let is_compiled = !agent.starts_with("fence_") && !agent.starts_with("external/");
     let plugins = quorate_agents::Surroundings::default().stonith_plugins;

@@ -7,6 +7,7 @@ mod words;
 use quorate_model::cib::Cib;
 use quorate_policy::budget::{Fault, budget};
 use quorate_policy::converge::settle;
+use quorate_policy::event::Event;
 use quorate_policy::explain::{
     Component, Explanation, NodeVerdict, Standing, Verdict, WithoutLine,
 };
@@ -17,6 +18,7 @@ use quorate_policy::source::{Source, primitive};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::cause::Cause;
 use super::history::{self, Happening};
 use super::picture::{Failure, MoveLine, Picture};
 use super::resources;
@@ -78,6 +80,7 @@ struct WhatIf {
 #[derive(Debug, Clone, Serialize)]
 struct Stuck {
     what: String,
+    code: &'static str,
     why: Why,
     way_out: String,
 }
@@ -232,6 +235,7 @@ impl Report {
                     .filter(|s| !s.contains("quorate explain"));
                 self.blocked.push(Stuck {
                     what: b.what.clone(),
+                    code: b.code,
                     why,
                     way_out: steps.collect::<Vec<_>>().join("; "),
                 });
@@ -282,7 +286,9 @@ impl Report {
         let mut fenced: Vec<String> = fenced.filter_map(|a| a.node.clone()).collect();
         fenced.sort();
         fenced.dedup();
-        let is_loss = events.iter().any(|e| e.starts_with("node"));
+        let is_loss = events
+            .iter()
+            .any(|e| matches!(Event::parse(e), Ok(Event::Node(..))));
         let away = scene.parts.iter().filter_map(|p| {
             let lost = budget(configuration, p, &Fault::NodeLost)?;
             let detection = if is_loss {
@@ -331,6 +337,7 @@ fn place(p: &Placement) -> String {
 fn stuck(b: &Blocked, lines: &Lines<'_>) -> Stuck {
     Stuck {
         what: b.what.clone(),
+        code: Cause::PLAN_BLOCKED,
         why: why(&b.reason, lines),
         way_out: b.way_out.clone(),
     }

@@ -11,7 +11,7 @@ use super::when;
 const LAST_WORDS_MAX: usize = 10;
 
 /// One thing that happened.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub struct Happening {
     /// Unix milliseconds.
     pub at_ms: i64,
@@ -26,6 +26,21 @@ pub struct Happening {
     /// How long it took, where one call of an agent or device stands behind it; it ended at `at_ms` then.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub took_ms: Option<u64>,
+    /// The key of an operation, such as `db_monitor_0`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// The steps of an incident.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub milestones: Vec<Milestone>,
+}
+
+/// A step of an incident.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Milestone {
+    /// `detected`, `fenced` and so on.
+    pub name: String,
+    /// Milliseconds since the incident began.
+    pub after_ms: u64,
 }
 
 /// All that the replicated state remembers.
@@ -37,9 +52,7 @@ pub fn all(state: &ClusterState) -> Vec<Happening> {
         at_ms: c.wall_ms,
         kind: "change",
         text: format!("{} ({})", c.what, c.who),
-        details: Vec::new(),
-        about: Vec::new(),
-        took_ms: None,
+        ..Happening::default()
     }));
     list.extend(state.incidents.iter().map(incident));
     list.extend(state.fencing.iter().map(fencing));
@@ -51,6 +64,10 @@ pub fn all(state: &ClusterState) -> Vec<Happening> {
 }
 
 fn incident(incident: &Incident) -> Happening {
+    let milestone = |(name, after_ms): &(String, u64)| Milestone {
+        name: name.clone(),
+        after_ms: *after_ms,
+    };
     Happening {
         at_ms: incident.began_wall_ms,
         kind: "incident",
@@ -61,7 +78,8 @@ fn incident(incident: &Incident) -> Happening {
             .map(|(name, ms)| format!("{name} after {}.{:03} s", ms / 1000, ms % 1000))
             .collect(),
         about: vec![incident.node.0.clone()],
-        took_ms: None,
+        milestones: incident.milestones.iter().map(milestone).collect(),
+        ..Happening::default()
     }
 }
 
@@ -70,15 +88,17 @@ pub fn fenced(record: &FenceRecord) -> String {
     let how = match &record.outcome {
         FenceOutcome::Confirmed(evidence) => {
             let how = match evidence {
-                Evidence::PowerOff => "its power was read back as off",
-                Evidence::Device => "the device said so",
-                Evidence::Operator => "an operator vouched for it",
-                Evidence::Watchdog => "its lease and its watchdog's time ran out",
+                Evidence::PowerOff => "the device reported the power as off",
+                Evidence::Device => "the device reported success",
+                Evidence::Operator => "an operator declared the node off",
+                Evidence::Watchdog => "the node's lease and watchdog timeout expired",
             };
-            format!("confirmed, {how}")
+            format!("confirmed ({how})")
         }
         FenceOutcome::Failed(words) => format!("FAILED: {words}"),
-        FenceOutcome::Refuted => "REFUTED: the node spoke after it was declared off".to_owned(),
+        FenceOutcome::Refuted => {
+            "REFUTED: the node was still running after it was declared off".to_owned()
+        }
     };
     let devices = match record.devices.as_slice() {
         [] => String::new(),
@@ -94,19 +114,20 @@ fn fencing(record: &FenceRecord) -> Happening {
         kind: "fencing",
         text: fenced(record),
         details: vec![format!(
-            "because {}; it took {} ms",
+            "reason: {}; took {} ms",
             record.reason, record.took_ms
         )],
         about: vec![record.target.0.clone()],
         took_ms: Some(record.took_ms),
+        ..Happening::default()
     }
 }
 
 fn transition(record: &TransitionRecord, is_last: bool) -> Happening {
     let end = match record.end.as_str() {
-        "" if is_last => "runs".to_owned(),
+        "" if is_last => "in progress".to_owned(),
         // Who ends one, or replaces it, writes that down.
-        "" => "cut off: its leader lost the lead".to_owned(),
+        "" => "interrupted by a change of leader".to_owned(),
         // By what it was replaced is told by the next one.
         end => {
             let end = if end.starts_with("replaced") {
@@ -150,7 +171,7 @@ fn transition(record: &TransitionRecord, is_last: bool) -> Happening {
             .iter()
             .flat_map(|(key, node, _)| [key.clone(), node.clone()])
             .collect(),
-        took_ms: None,
+        ..Happening::default()
     }
 }
 
@@ -192,12 +213,14 @@ pub fn operations(state: &ClusterState) -> Vec<Happening> {
                 at_ms: one.changed_wall_ms,
                 kind: "operation",
                 text: format!(
-                    "{} of {resource} on {node} ended with {} after {} ms",
+                    "{} of {resource} on {node} returned {} after {} ms",
                     one.key, one.rc, one.took_ms
                 ),
                 details: last_words(one),
                 about: vec![resource.clone(), node.0.clone(), one.operation.clone()],
                 took_ms: Some(one.took_ms),
+                key: Some(one.key.clone()),
+                ..Happening::default()
             }));
         }
     }

@@ -18,7 +18,7 @@ fn words(s: &ServiceOutcome) -> String {
     };
     match s.survival {
         Survival::NotRunning => "-".to_owned(),
-        Survival::Untouched => "stays".to_owned(),
+        Survival::Untouched => "unaffected".to_owned(),
         Survival::Fewer {
             left,
             of,
@@ -46,16 +46,14 @@ fn name(outcome: &Outcome) -> String {
 pub fn text(matrix: &Matrix) -> String {
     let mut out = String::new();
     for (service, nodes) in &matrix.before {
-        let place = if nodes.is_empty() {
-            "nowhere".to_owned()
-        } else {
-            nodes.join(", ")
+        let _ = match nodes.is_empty() {
+            true => writeln!(out, "{service} is not running"),
+            false => writeln!(out, "{service} runs on {}", nodes.join(", ")),
         };
-        let _ = writeln!(out, "{service} runs on {place}");
     }
     let _ = writeln!(
         out,
-        "\nAfter each single fault (where it is then, and how long it is away at most, by the timers):"
+        "\nAfter each single fault (new location, and maximum downtime based on the configured timeouts):"
     );
     table(&mut out, matrix, &matrix.single);
     points(&mut out, matrix);
@@ -64,7 +62,7 @@ pub fn text(matrix: &Matrix) -> String {
         let bad: Vec<Outcome> = matrix.pairs.iter().filter(lost).cloned().collect();
         let _ = writeln!(
             out,
-            "\nOf {} pairs of faults, the second after the cluster has settled from the first, {} lose a service:",
+            "\nSimulated {} pairs of faults, the second after the cluster has settled. A service is lost in {}:",
             matrix.pairs.len(),
             bad.len()
         );
@@ -72,7 +70,11 @@ pub fn text(matrix: &Matrix) -> String {
             let _ = writeln!(out, "  {}: {}", name(outcome), outcome.lost().join(", "));
         }
         if matrix.pairs_left_out > 0 {
-            let _ = writeln!(out, "({} more pairs were left out)", matrix.pairs_left_out);
+            let _ = writeln!(
+                out,
+                "({} more pairs were not simulated)",
+                matrix.pairs_left_out
+            );
         }
     }
     out
@@ -120,7 +122,7 @@ fn list(out: &mut String, outcomes: &[Outcome]) {
             "  {}{}",
             name(outcome),
             if touched.is_empty() {
-                ": nothing is touched"
+                ": no service is affected"
             } else {
                 ""
             }
@@ -145,7 +147,7 @@ fn points(out: &mut String, matrix: &Matrix) {
     let points = matrix.single_points();
     if !matrix.idle.is_empty() {
         let idle = matrix.idle.join(", ");
-        let _ = writeln!(out, "\nRuns nowhere, although nothing is broken: {idle}");
+        let _ = writeln!(out, "\nCannot run even without a fault: {idle}");
         reasons(out, &matrix.idle_for);
     }
     if points.is_empty() {
@@ -153,17 +155,21 @@ fn points(out: &mut String, matrix: &Matrix) {
             0 => "a service",
             _ => "another service",
         };
-        let _ = writeln!(out, "\nNo single fault loses {what}.");
+        let _ = writeln!(out, "\nNo single fault causes the loss of {what}.");
     } else {
         let _ = writeln!(out, "\nSingle points of failure:");
     }
     for (fault, lost) in points {
-        let _ = writeln!(out, "  {fault}: {} does not come back", lost.join(", "));
+        let _ = writeln!(out, "  {fault}: {} does not recover", lost.join(", "));
         let outcome = matrix.single.iter().find(|o| o.faults[0] == *fault);
         reasons(out, outcome.map_or(&[], |outcome| &outcome.blocked));
     }
     for outcome in matrix.single.iter().filter(|o| !o.is_settled) {
-        let _ = writeln!(out, "{} does not come to rest by itself", name(outcome));
+        let _ = writeln!(
+            out,
+            "{}: the cluster does not settle without intervention",
+            name(outcome)
+        );
     }
 }
 

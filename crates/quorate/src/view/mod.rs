@@ -1,6 +1,7 @@
 //! What operators see of the cluster, derived from one `State` response without further questions.
 
 pub mod activity;
+pub mod cause;
 pub mod crm_mon;
 pub mod crm_mon_parts;
 pub mod crm_mon_xml;
@@ -45,10 +46,10 @@ pub fn fetch_applied(context: &Context, index: LogIndex) -> Result<(ClusterState
     wait_for(context, APPLIED_WITHIN, &has_it)?.ok_or_else(|| {
         Error::new(
             format!(
-                "this node has not caught up with the cluster in {} s",
+                "this node did not catch up with the cluster within {} s",
                 APPLIED_WITHIN.as_secs()
             ),
-            "`quorate status` says what keeps it; then say the same again",
+            "check `quorate status`, then retry",
         )
     })
 }

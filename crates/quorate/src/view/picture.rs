@@ -8,11 +8,15 @@ use quorate_policy::standing::{self, Standing};
 use serde::Serialize;
 
 use super::activity::{self, Role};
+use super::cause::{Attempts, Cause};
 use super::resources::{self, Kind};
 use super::treatment::{self, Controls, Management, Modes, Restrictions};
 
 /// A fencing that took so long is worth a word, though it may still succeed.
 const FENCING_IS_SLOW_MS: i64 = 10_000;
+
+/// What is blocked when no single node or resource is.
+const CLUSTER: &str = "the whole cluster";
 
 /// Everything that `status` shows.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -71,6 +75,8 @@ pub struct LastEntry {
 pub struct Blocked {
     /// What.
     pub what: String,
+    /// The stable name of the cause.
+    pub code: &'static str,
     /// Why.
     pub why: String,
     /// What to do; usually a command.
@@ -290,8 +296,8 @@ fn node_line(state: &ClusterState, local: &LocalView, name: &NodeName, modes: Mo
         Presence::Fenced | Presence::Left | Presence::Expired => ("OFFLINE", false, false),
     };
     let reason = match node.presence {
-        Presence::Online if is_silent => "no answer on any link".to_owned(),
-        Presence::Unseen => "it was never seen by this cluster".to_owned(),
+        Presence::Online if is_silent => "not responding on any link".to_owned(),
+        Presence::Unseen => "never seen by this cluster".to_owned(),
         _ => node.reason.clone(),
     };
     let links_down = view
@@ -442,22 +448,12 @@ fn moves(state: &ClusterState, now_ms: i64) -> Vec<MoveLine> {
 
 fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
     let mut all = Vec::new();
-    if let Some(broken) = &state.broken {
-        all.push(Blocked {
-            what: "the whole cluster".into(),
-            why: format!(
-                "an entry of the log cannot be applied, so nothing is decided any more: {broken}"
-            ),
-            way_out: "upgrade the nodes of the older version; resources go on meanwhile".into(),
-        });
+    if let Some(error) = &state.broken {
+        all.push(Cause::LogNotApplied { error }.blocks(CLUSTER));
     }
     all.extend(without_majority(state, local));
-    for (why, way_out) in &local.waits {
-        all.push(Blocked {
-            what: format!("node {}", local.name),
-            why: why.clone(),
-            way_out: way_out.clone(),
-        });
+    for (why, next_step) in &local.waits {
+        all.push(Cause::NodeWaiting { why, next_step }.blocks(format!("node {}", local.name)));
     }
     for (name, node) in &state.nodes {
         if node.presence == Presence::Online && node.unfence_failures > 0 {
@@ -477,24 +473,17 @@ fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
         .back()
         .map(|t| t.blocked.as_slice())
         .unwrap_or_default();
-    for (what, why, way_out) in last {
+    for (what, why, next_step) in last {
         let is_known = all
             .iter()
             .any(|b| b.what == *what || b.why.starts_with(&format!("{what}: ")));
         if !is_known {
-            all.push(Blocked {
-                what: what.clone(),
-                why: why.clone(),
-                way_out: way_out.clone(),
-            });
+            all.push(Cause::PlanBlocked { why, next_step }.blocks(what));
         }
     }
     for (name, gap) in quorate_core::devices::gaps(state) {
-        all.push(Blocked {
-            what: format!("node {name}"),
-            why: gap.why,
-            way_out: gap.help,
-        });
+        let (why, next_step) = (&gap.why, &gap.help);
+        all.push(Cause::NoFenceDevice { why, next_step }.blocks(format!("node {name}")));
     }
     all
 }
@@ -517,28 +506,15 @@ fn without_majority(state: &ClusterState, local: &LocalView) -> Option<Blocked> 
     if local.has_quorum || all < 3 || there > all / 2 {
         return None;
     }
-    let members = state.members.keys();
-    let all_silent: Vec<&NodeName> = members.filter(|name| is_silent(name)).collect();
-    let list = |names: &[&NodeName], between: &str| {
-        let names: Vec<&str> = names.iter().map(|name| name.0.as_str()).collect();
-        names.join(between)
-    };
+    let lost = state.members.keys().filter(|name| is_silent(name));
     let own = state.members.get(&NodeName::from(local.name.as_str()));
-    let without_them = if own.is_some_and(|own| own.is_witness || own.is_remote) {
-        "quorate recover on a server; where none is left, quorate backup here, and quorate init and restore on a new one".to_owned()
-    } else {
-        format!("quorate recover --lost {}", list(&all_silent, " --lost "))
+    let can_recover = !own.is_some_and(|own| own.is_witness || own.is_remote);
+    let cause = Cause::NoQuorum {
+        voters: all,
+        silent_voters: silent.iter().map(|name| name.0.as_str()).collect(),
+        lost: can_recover.then(|| lost.map(|name| name.0.as_str()).collect()),
     };
-    Some(Blocked {
-        what: "the whole cluster".to_owned(),
-        why: format!(
-            "no quorum: {there} of {all} voting nodes answer, {} do not; nothing can be started or moved",
-            list(&silent, ", ")
-        ),
-        way_out: format!(
-            "start their daemons or machines; only if they are gone for good: {without_them}"
-        ),
-    })
+    Some(cause.blocks(CLUSTER))
 }
 
 /// A fence device that should run and is given up everywhere after it failed, for a quarter of an hour at least. Of a service a plan tells
@@ -555,22 +531,17 @@ fn runs_nowhere(line: &ResourceLine, failures: &[Failure]) -> Option<Blocked> {
     let mut places: Vec<&str> = own.iter().map(|failure| failure.node.as_str()).collect();
     places.sort_unstable();
     places.dedup();
-    let id = &line.id;
-    let reason = if last.exit_reason.is_empty() {
+    let error = if last.exit_reason.is_empty() {
         &last.result
     } else {
         &last.exit_reason
     };
-    Some(Blocked {
-        what: id.clone(),
-        why: format!(
-            "it runs nowhere, it failed on {} ({reason}); a fencing that needs it may fail",
-            places.join(", ")
-        ),
-        way_out: format!(
-            "`quorate fence check` shows what the device says; correct it, then `quorate cleanup {id}`"
-        ),
-    })
+    let cause = Cause::FenceDeviceFailed {
+        device: &line.id,
+        nodes: places,
+        error,
+    };
+    Some(cause.blocks(&line.id))
 }
 
 /// Services that should run and that no node may run. To find that out takes a plan: only while something is down.
@@ -594,10 +565,9 @@ fn without_a_node(
     let options = crate::inputs::options(local.wall_ms / 1_000);
     let mut idle = quorate_policy::nowhere::services(&cib, &options);
     idle.retain(|service| down.iter().any(|line| line.id == service.what));
-    let blocked = |service: quorate_policy::plan::Blocked| Blocked {
-        what: service.what,
-        why: format!("it runs nowhere: {}", service.reason.text),
-        way_out: service.way_out,
+    let blocked = |service: quorate_policy::plan::Blocked| {
+        let (why, next_step) = (&service.reason.text, &service.way_out);
+        Cause::NoEligibleNode { why, next_step }.blocks(&service.what)
     };
     idle.into_iter().map(blocked).collect()
 }
@@ -607,65 +577,42 @@ fn not_yet_off(state: &ClusterState, name: &NodeName, lost_ms: i64) -> Option<Bl
     // Without fencing it is only waited for: the cluster goes on by itself.
     let held: Vec<&str> = state.held_by(name).collect();
     let is_blocked = !held.is_empty() && quorate_core::facts::is_fencing_enabled(state);
-    is_blocked.then(|| Blocked {
-        what: format!("node {name}"),
-        why: format!(
-            "lost {} s ago and not known to be off yet; {} may still run there and cannot be recovered",
-            lost_ms / 1_000,
-            held.join(", ")
-        ),
-        way_out: format!(
-            "`quorate history {name}` tells of each attempt to fence it; if you have seen that it is off: `quorate fence \
-             confirm {name}`"
-        ),
+    let node = &name.0;
+    is_blocked.then(|| {
+        Cause::FencingSlow {
+            node,
+            lost_ms,
+            held,
+        }
+        .blocks(format!("node {name}"))
     })
 }
 
 /// How often it was tried, how it ended last, and what comes next if that takes long.
-fn attempts(state: &ClusterState, name: &NodeName, failures: u32) -> String {
+fn attempts<'a>(state: &'a ClusterState, name: &NodeName, count: u32) -> Attempts<'a> {
     let mut records = state.fencing.iter().rev();
-    let last = records.find_map(|record| match &record.outcome {
-        FenceOutcome::Failed(words) if record.target == *name => Some(format!(" (last: {words})")),
+    let last_error = records.find_map(|record| match &record.outcome {
+        FenceOutcome::Failed(words) if record.target == *name => Some(words.as_str()),
         _ => None,
     });
     let retries = quorate_core::devices::retries(state);
-    let next = if retries.are_spent(failures) {
-        format!("; {}", retries.told(failures))
-    } else {
-        String::new()
-    };
-    format!("{failures} times{}{next}", last.unwrap_or_default())
+    Attempts {
+        count,
+        last_error,
+        next: retries.are_spent(count).then(|| retries.told(count)),
+    }
 }
 
 fn not_let_in(state: &ClusterState, name: &NodeName, failures: u32) -> Blocked {
-    Blocked {
-        what: format!("node {name}"),
-        why: format!(
-            "what needs its fence device to let it in does not start there: that failed {}",
-            attempts(state, name, failures)
-        ),
-        way_out: "repair the device, then `quorate cleanup`".to_owned(),
-    }
+    let attempts = attempts(state, name, failures);
+    Cause::UnfencingFailed { attempts }.blocks(format!("node {name}"))
 }
 
 fn unfenced(state: &ClusterState, name: &NodeName, failures: u32) -> Blocked {
-    let held: Vec<&str> = state.held_by(name).collect();
-    let holds = match held.as_slice() {
-        [] => String::new(),
-        held => format!(
-            "; {} may still run there and cannot be recovered",
-            held.join(", ")
-        ),
+    let cause = Cause::FencingFailed {
+        node: &name.0,
+        attempts: attempts(state, name, failures),
+        held: state.held_by(name).collect(),
     };
-    Blocked {
-        what: format!("node {name}"),
-        why: format!(
-            "it is lost, and fencing it failed {}{holds}",
-            attempts(state, name, failures)
-        ),
-        way_out: format!(
-            "repair the fence device and `quorate fence {name}`; or switch the machine off by hand, make sure that it is \
-             off, and `quorate fence confirm {name}`"
-        ),
-    }
+    cause.blocks(format!("node {name}"))
 }

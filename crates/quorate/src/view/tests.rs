@@ -241,8 +241,8 @@ fn what_was_given_up_everywhere_is_said_first_with_the_way_out() {
     let said = text::status(&picture);
     assert!(
         said.starts_with(
-            "BLOCKED\n  fence-n1: it runs nowhere, it failed on n2 (the password is wrong); a fencing that needs it may \
-             fail\n    -> `quorate fence check`"
+            "BLOCKED\n  fence-n1: failed on n2 (the password is wrong) and is not running on any node; fencing with this device may \
+             fail\n    -> test the device with `quorate fence check`"
         ),
         "{said}"
     );
@@ -287,7 +287,7 @@ fn a_service_that_no_node_may_run_needs_attention() {
         .collect();
     insta::assert_snapshot!(said, @r"
     BLOCKED
-      db-fs-p: it runs nowhere: no node may run it (n1: location a; n2: location b)
+      db-fs-p: not running: no node may run it (n1: location a; n2: location b)
         -> quorate explain db-fs-p
     ");
 }
@@ -380,6 +380,7 @@ fn a_fence_device_that_hangs_is_no_reason_to_say_nothing() {
     };
     assert!(said(2_000).is_none(), "fencing takes its time");
     let blocked = said(21_000).expect("a reason");
+    assert_eq!(blocked.code, "fencing-slow");
     assert!(blocked.why.starts_with("lost 21 s ago"), "{}", blocked.why);
     assert!(blocked.way_out.contains("quorate fence confirm n1"));
 }
@@ -390,7 +391,7 @@ fn who_is_hardly_fenced_any_more_is_no_riddle() {
     let n1 = state.nodes.get_mut(&NodeName::from("n1")).unwrap();
     n1.fence_failures = 10;
     let said = text::status(&picture((state, local)));
-    let why = "fencing it failed 10 times (last: Connection timed out); it is tried only every 15 min now";
+    let why = "fencing failed 10 times (last error: Connection timed out); it is tried only every 15 min now";
     assert!(said.contains(why), "{said}");
 }
 
@@ -405,7 +406,7 @@ fn without_a_majority_the_first_thing_said_is_how_to_go_on() {
     let said = text::status(&picture((state, local)));
     assert!(
         said.starts_with(
-            "BLOCKED\n  the whole cluster: no quorum: 1 of 3 voting nodes answer, n2, w do not;"
+            "BLOCKED\n  the whole cluster: no quorum: 1 of 3 voting nodes reachable (unreachable: n2, w);"
         ),
         "{said}"
     );
@@ -414,7 +415,7 @@ fn without_a_majority_the_first_thing_said_is_how_to_go_on() {
         "{said}"
     );
     // Since when a node is silent is not yet known: its start was long ago.
-    assert!(said.contains("no answer on any link\n"), "{said}");
+    assert!(said.contains("not responding on any link\n"), "{said}");
 }
 
 #[test]
@@ -450,7 +451,7 @@ fn a_host_in_maintenance_is_named_at_the_top() {
     let line = said.lines().nth(1).unwrap();
     assert!(
         line.starts_with("MAINTENANCE")
-            && line.contains("on n2 (end it: quorate maintenance off n2)"),
+            && line.contains("on n2 (to end it: quorate maintenance off n2)"),
         "{said}"
     );
 }
@@ -524,6 +525,8 @@ fn history_tells_reasons() {
         "{text}"
     );
     assert!(text.contains("FAILED: Connection timed out"), "{text}");
+    let mut steps = history::all(&state).into_iter().flat_map(|h| h.milestones);
+    assert!(steps.any(|step| step.name == "detected" && step.after_ms == 1_010));
 }
 
 #[test]
@@ -585,8 +588,8 @@ fn a_transition_whose_leader_died_does_not_run_for_ever() {
         let line = lines.find_map(|line| line.split_once(&words));
         line.map(|(_, end)| end.to_owned()).unwrap()
     };
-    assert_eq!(said(5), "cut off: its leader lost the lead");
-    assert_eq!(said(6), "runs");
+    assert_eq!(said(5), "interrupted by a change of leader");
+    assert_eq!(said(6), "in progress");
 }
 
 /// Galera's agent greps for the name without a number, in a line that says Promoted, active and not failed.

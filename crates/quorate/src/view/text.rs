@@ -39,7 +39,7 @@ fn head(out: &mut String, picture: &Picture) {
     let online = picture.nodes.iter().filter(|n| n.is_online).count();
     put!(
         out,
-        "Cluster {}: {quorum}, {leader}, {online} of {} nodes online ({}, seen from {})",
+        "Cluster {}: {quorum}, {leader}, {online} of {} nodes online ({}, reported by {})",
         picture.cluster,
         picture.nodes.len(),
         when::date(picture.at_ms),
@@ -48,7 +48,7 @@ fn head(out: &mut String, picture: &Picture) {
     if picture.is_maintenance {
         put!(
             out,
-            "MAINTENANCE: nothing is started, stopped, recovered or fenced (end it: quorate maintenance off)"
+            "MAINTENANCE: nothing is started, stopped, recovered or fenced (to end it: quorate maintenance off)"
         );
     }
     let resting = picture.nodes.iter().filter(|n| n.state == "maintenance");
@@ -56,7 +56,7 @@ fn head(out: &mut String, picture: &Picture) {
     if !resting.is_empty() {
         put!(
             out,
-            "MAINTENANCE: nothing is started, stopped or recovered on {} (end it: quorate maintenance off {})",
+            "MAINTENANCE: nothing is started, stopped or recovered on {} (to end it: quorate maintenance off {})",
             resting.join(", "),
             if let [one] = resting[..] { one } else { "NODE" }
         );
@@ -64,18 +64,18 @@ fn head(out: &mut String, picture: &Picture) {
     if picture.controls.is_stopping_all {
         put!(
             out,
-            "STOPPED: stop-all-resources=true keeps all resources stopped (end it: quorate property stop-all-resources=false)"
+            "STOPPED: stop-all-resources=true keeps all resources stopped (to end it: quorate property stop-all-resources=false)"
         );
     }
     if picture.is_unprotected {
         put!(
             out,
-            "NOT PROTECTED: fencing is disabled (stonith-enabled=false); a node that is lost but alive can run \
-             services twice"
+            "NOT PROTECTED: fencing is disabled (stonith-enabled=false); if a node becomes \
+             unreachable, its services can be active on two nodes"
         );
     }
     if !picture.running.is_empty() {
-        put!(out, "Running now: {}", picture.running.join(", "));
+        put!(out, "In progress: {}", picture.running.join(", "));
     }
 }
 
@@ -121,10 +121,10 @@ fn remarks(node: &NodeLine, picture: &Picture) -> String {
         remarks.push("witness".to_owned());
     }
     if node.is_remote {
-        remarks.push("remote, never votes".to_owned());
+        remarks.push("remote, non-voting".to_owned());
     }
     if node.is_learner {
-        remarks.push("catching up, does not vote yet".to_owned());
+        remarks.push("catching up, not voting yet".to_owned());
     }
     for link in &node.links_down {
         remarks.push(format!("LINK {} DOWN", quorate_core::event::Link(*link)));
@@ -144,7 +144,7 @@ fn resources(out: &mut String, picture: &Picture) {
     put!(out, "\nResources");
     let all = || picture.resources.iter().chain(&picture.orphans);
     if all().next().is_none() {
-        put!(out, "  none are configured (quorate apply FILE)");
+        put!(out, "  none configured (to add some: quorate apply FILE)");
         return;
     }
     let width = |f: fn(&ResourceLine) -> usize| all().map(f).max().unwrap_or(0);
@@ -198,7 +198,7 @@ fn instance(active: &Active) -> String {
         text.push_str("  FAILED");
     }
     if active.is_uncertain {
-        text.push_str("  (node is unclean: it may still run there)");
+        text.push_str("  (node is unclean: may still be running)");
     }
     text
 }
@@ -207,7 +207,7 @@ fn failures(out: &mut String, picture: &Picture) {
     if picture.failures.is_empty() {
         return;
     }
-    put!(out, "\nFailed actions (forget them: quorate cleanup)");
+    put!(out, "\nFailed actions (to clear: quorate cleanup)");
     for line in failed::lines(&picture.failures, picture.at_ms) {
         put!(out, "  {line}");
     }
@@ -215,7 +215,7 @@ fn failures(out: &mut String, picture: &Picture) {
 
 fn moves(out: &mut String, picture: &Picture) {
     if !picture.moves.is_empty() {
-        put!(out, "\nMoves and bans (take back: quorate clear RESOURCE)");
+        put!(out, "\nMoves and bans (to remove: quorate clear RESOURCE)");
     }
     for one in &picture.moves {
         put!(out, "  {}", one.line(picture.at_ms));
@@ -224,7 +224,7 @@ fn moves(out: &mut String, picture: &Picture) {
     if bans.peek().is_some() {
         put!(
             out,
-            "\nBans that tools added to the configuration (remove: quorate edit)"
+            "\nBans that tools added to the configuration (to remove: quorate edit)"
         );
     }
     for ban in bans {

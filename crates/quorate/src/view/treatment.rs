@@ -170,13 +170,13 @@ impl MoveLine {
     /// As `status` lists it.
     pub fn line(&self, now_ms: i64) -> String {
         let what = if self.is_ban {
-            "may not run on"
+            "is banned from"
         } else {
-            "is wanted on"
+            "prefers"
         };
         let end = self.expires_ms.map_or_else(
-            || "stays until it is cleared".to_owned(),
-            |end| format!("ends in {}", when::ago(end, now_ms)),
+            || "until cleared".to_owned(),
+            |end| format!("expires in {}", when::ago(end, now_ms)),
         );
         format!(
             "{} {what} {} ({}; {end})",

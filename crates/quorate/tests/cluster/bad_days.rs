@@ -35,7 +35,8 @@ fn tokens_names_and_verbs_without_a_daemon_are_refused_in_words() {
     let stranger = Node::new(root.path(), "n9");
     let error = stranger.bad(&["status"]);
     assert!(
-        error.contains("does not answer") && error.contains("systemctl start quorate"),
+        error.contains("cannot connect to the local daemon")
+            && error.contains("systemctl start quorate"),
         "{error}"
     );
     let error = stranger.bad(&["run"]);
@@ -309,14 +310,14 @@ fn of_two_administrators_the_second_gets_a_conflict_with_the_difference() {
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(4), "{said}");
     assert!(
-        said.contains("has changed the configuration meanwhile")
+        said.contains("changed the configuration in the meantime")
             && said
                 .lines()
                 .any(|l| l.starts_with('-') && l.contains("interval=5s"))
             && said
                 .lines()
                 .any(|l| l.starts_with('+') && l.contains("interval=7s"))
-            && said.contains("your text is kept in"),
+            && said.contains("your edits are saved in"),
         "{said}"
     );
     let shown = node.good(&["show"]);
@@ -338,7 +339,7 @@ fn of_two_administrators_the_second_gets_a_conflict_with_the_difference() {
         "{both}"
     );
     let said = node.bad(&["apply", &kept, "--yes", "--force"]);
-    assert!(said.contains("both versions"), "{said}");
+    assert!(said.contains("unresolved conflict"), "{said}");
     let right = shown.replace("timeout=20s", "timeout=21s");
     fs::write(&kept, &right).unwrap();
     node.good(&["apply", &kept, "--yes"]);
@@ -394,7 +395,7 @@ fn a_configuration_that_would_stop_everything_says_so_before_it_asks() {
     let said = String::from_utf8_lossy(&output.stdout).into_owned()
         + &String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(7), "{said}");
-    let warned = said.find("THIS STOPS EVERY SERVICE THAT RUNS NOW");
+    let warned = said.find("THIS STOPS EVERY RUNNING SERVICE");
     let asked = said.find("not confirmed");
     assert!(warned.is_some() && warned < asked, "{said}");
     assert!(where_is(&node.status().unwrap(), "d1").is_some());

@@ -23,7 +23,7 @@ fn a_configuration_is_changed_in_every_way_and_keeps_its_comments() {
 
     // A file, watched until it is in effect.
     let said = node.good(&["apply", file.to_str().unwrap(), "--yes", "--wait"]);
-    assert!(said.contains("settled after"), "{said}");
+    assert!(said.contains("Settled after"), "{said}");
     assert!(where_is(&node.status().unwrap(), "d1").is_some());
     assert_eq!(node.good(&["show"]), commented);
 
@@ -62,7 +62,7 @@ fn a_configuration_is_changed_in_every_way_and_keeps_its_comments() {
     let said = node.good(&["explain", "d2"]);
     assert!(said.contains("location l1 d2 50: n1"), "{said}");
     let said = node.good(&["explain", "d2", "--if", "monitor of d2 fails"]);
-    assert!(said.contains("is restarted where it is"), "{said}");
+    assert!(said.contains("restarts in place"), "{said}");
     let said = node.bad(&["explain", "d2", "--if", "the moon falls"]);
     assert!(said.contains("is no event"), "{said}");
 
@@ -82,7 +82,7 @@ fn a_configuration_is_changed_in_every_way_and_keeps_its_comments() {
     let before = node.good(&["show"]);
     let said = node.good(&["plan", changed.to_str().unwrap()]);
     assert!(said.contains("interval=6s"), "{said}");
-    assert!(said.contains("away for at most"), "{said}");
+    assert!(said.contains("down for at most"), "{said}");
     assert_eq!(node.good(&["show"]), before);
 
     // Copies that are alike go by one name; that they stop is said all the same.
@@ -163,7 +163,10 @@ fn a_configuration_is_changed_in_every_way_and_keeps_its_comments() {
     let output = node.quorate(&["configure", "--yes", "delete", "l2", "d2"]);
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     if !output.status.success() {
-        assert!(said.contains("would be removed while running"), "{said}");
+        assert!(
+            said.contains("while running: the cluster would no longer stop it"),
+            "{said}"
+        );
         node.good(&["tool", "crm", "--force", "resource", "stop", "d2"]);
         node.until("d2 stopped", |s| where_is(s, "d2").is_none());
         node.good(&["configure", "--yes", "delete", "l2", "d2"]);
@@ -280,7 +283,7 @@ fn a_backup_is_made_before_every_change_and_none_displaces_another_clusters() {
     apply(&node, &file, &limited(7));
     node.good(&["maintenance", "on"]);
     let said = node.good(&["restore", "--yes"]);
-    assert!(said.contains("The maintenance goes on"), "{said}");
+    assert!(said.contains("Maintenance mode stays on"), "{said}");
     let resting = format!("{} maintenance-mode=true\n", limited(3).trim_end());
     assert_eq!(node.good(&["show"]), resting);
     node.good(&["maintenance", "off"]);

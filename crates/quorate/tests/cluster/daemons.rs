@@ -243,9 +243,16 @@ impl Node {
 
 /// A refusal that says to try again.
 pub fn is_passing(error: &str) -> bool {
-    ["try again", "ask again", "no leader", "quorum", "in time"]
-        .iter()
-        .any(|words| error.contains(words))
+    [
+        "try again",
+        "ask again",
+        "no leader",
+        "quorum",
+        "in time",
+        "before you retry",
+    ]
+    .iter()
+    .any(|words| error.contains(words))
 }
 
 /// Joins with a new token each time until the cluster lets it in.

@@ -57,7 +57,7 @@ fn a_resource_starts_when_its_parameters_are_corrected() {
             &format!("primitive {id} ocf:heartbeat:{agent}{right}\n"),
         );
         assert!(told.contains(&format!("{id} starts on n1")), "{told}");
-        assert!(!told.contains("present parameters"), "{told}");
+        assert!(!told.contains("current parameters"), "{told}");
         node.until("it started", |s| {
             where_is(s, &id).is_some() && s["failures"] == serde_json::json!([])
         });
@@ -81,7 +81,9 @@ fn a_resource_starts_when_its_agent_is_corrected() {
         )
     };
     apply(&node, &text("Dumy"));
-    node.until("it blocked", |s| blocked(s, "runs nowhere").is_some());
+    node.until("it blocked", |s| {
+        s["blocked"][0]["code"] == "no-eligible-node"
+    });
     apply(&node, &text("Dummy"));
     node.until("it started", |s| where_is(s, "d").is_some());
 }

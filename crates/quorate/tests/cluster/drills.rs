@@ -74,6 +74,7 @@ fn a_failover_much_slower_than_the_last_start_fails_the_drill() {
     let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(output.status.code(), Some(6), "{report}");
     assert_eq!(report["in_budget"], false, "{report}");
+    assert_eq!(report["problem_codes"][0], "over-budget", "{report}");
     let start = &report["budget_phases"][1];
     assert!(
         start["name"] == "start" && start["usual_s"].as_f64() >= Some(1.0),

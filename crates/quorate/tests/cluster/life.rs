@@ -142,7 +142,7 @@ fn a_killed_daemon_finds_its_resource_again_and_a_stopped_one_hands_it_over() {
     assert!(
         nodes[other]
             .bad(&["explain", "nothing"])
-            .contains("there are: d1")
+            .contains("the resources are: d1")
     );
 }
 

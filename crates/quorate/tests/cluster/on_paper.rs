@@ -51,7 +51,7 @@ fn a_clone_that_may_not_be_promoted_is_still_reported() {
         .output()
         .unwrap();
     let report = String::from_utf8_lossy(&output.stdout);
-    assert!(report.contains("share runs on nowhere"), "{report}");
+    assert!(report.contains("share is not running"), "{report}");
 }
 
 mod slow {

@@ -12,7 +12,7 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
         return;
     };
     let refused = nodes[0].bad(&["recover", "--lost", "n2", "--yes-they-are-off-for-good"]);
-    assert!(refused.contains("has a quorum"), "{refused}");
+    assert!(refused.contains("recovery is not needed"), "{refused}");
 
     // The service's node is among the lost.
     let kept = nodes.iter().position(|n| n.name != home).unwrap();
@@ -38,9 +38,9 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
     let said = String::from_utf8_lossy(&asked.stderr).into_owned();
     assert_eq!(asked.status.code(), Some(7), "{said}");
     assert!(
-        said.contains("What could be lost")
+        said.contains("but not this node will be lost")
             && said.contains("d1 (on ")
-            && said.contains("last entry "),
+            && said.contains("last log entry "),
         "{said}"
     );
     assert!(

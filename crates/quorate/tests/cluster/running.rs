@@ -50,13 +50,16 @@ fn a_resource_is_stopped_started_and_restarted_with_what_depends_on_it() {
     assert!(!first.exists() && !second.exists(), "{said}");
     assert!(node.good(&["backup", "--list"]).contains(".crm"));
     let said = node.good(&["start", "d1"]);
-    assert!(said.contains("d1 runs on n1"), "{said}");
+    assert!(said.contains("d1 is running on n1"), "{said}");
     assert_eq!(node.good(&["show"]), text);
     node.until("d2 started", |s| where_is(s, "d2").is_some());
 
     let before = begun();
     let said = node.good(&["restart", "d1", "--yes"]);
-    assert!(said.contains("d1 was restarted and runs on n1"), "{said}");
+    assert!(
+        said.contains("d1 was restarted and is running on n1"),
+        "{said}"
+    );
     let after = begun();
     assert!(after[0] > before[0] && after[1] > before[1], "{said}");
     assert!(node.good(&["history"]).contains("restart d1 on n1"));
@@ -81,7 +84,7 @@ fn a_resource_is_stopped_started_and_restarted_with_what_depends_on_it() {
 
     node.good(&["maintenance", "on"]);
     let said = node.bad(&["restart", "d2", "--yes"]);
-    assert!(said.contains("left alone"), "{said}");
+    assert!(said.contains("is unmanaged"), "{said}");
     let said = node.good(&["standby", "n1"]);
     assert!(said.contains("stays until"), "{said}");
     assert!(first.exists() && second.exists());
@@ -91,7 +94,10 @@ fn a_resource_is_stopped_started_and_restarted_with_what_depends_on_it() {
     let output = node.quorate(&["standby", "n1"]);
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(output.status.success(), "{said}");
-    assert!(said.contains("d1") && said.contains("nowhere"), "{said}");
+    assert!(
+        said.contains("d1") && said.contains("no node can run"),
+        "{said}"
+    );
 }
 
 /// He is shown masks instead of passwords, and none of them gets into the configuration.
@@ -143,7 +149,7 @@ fn who_may_operate_may_stop_and_start_from_elsewhere() {
         credentials,
         "status",
     ]);
-    assert!(said.contains("cannot be resolved"), "{said}");
+    assert!(said.contains("cannot resolve the host name"), "{said}");
 }
 
 /// The change was made: a script must not make it again because a disk is full.
@@ -165,7 +171,7 @@ fn a_change_that_cannot_be_told_is_no_failure() {
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(0), "{said}");
     assert!(
-        said.starts_with("done, but the output cannot be written (No space left"),
+        said.starts_with("the command succeeded, but its output cannot be written (No space left"),
         "{said}"
     );
     node.until("n1 in standby", |s| s["nodes"][0]["state"] == "standby");

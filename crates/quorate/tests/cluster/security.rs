@@ -276,7 +276,7 @@ fn the_authority_is_replaced_without_a_server_that_is_away() {
     let said = nodes[0].bad(&rotate);
     assert!(said.contains("n3 is up"), "{said}");
     let said = nodes[0].bad(&["certificate", "rotate", "--yes", "--without", "n7"]);
-    assert!(said.contains("n7 is no member"), "{said}");
+    assert!(said.contains("unknown node `n7`"), "{said}");
 
     nodes[2].kill();
     nodes[0].until("n3 lost", |s| state_of(s, "n3") == "UNCLEAN (offline)");

@@ -47,13 +47,14 @@ pub fn verify(current: &Current, text: &str) -> Result<()> {
         .count()
     {
         0 => return Ok(()),
-        1 => "the configuration has an error".to_owned(),
+        1 => "the configuration has 1 error".to_owned(),
         many => format!("the configuration has {many} errors"),
     };
-    Err(
-        Error::new(reason, "`quorate check --explain CODE` explains a finding")
-            .exit(Exit::Configuration),
+    Err(Error::new(
+        reason,
+        "`quorate check --explain CODE` explains a diagnostic",
     )
+    .exit(Exit::Configuration))
 }
 
 /// The IDs of the statements that are new or differ from those in `before`.

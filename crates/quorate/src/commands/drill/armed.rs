@@ -48,7 +48,7 @@ impl Armed {
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()
-            .map_err(|error| not_armed(&format!("`setsid` cannot be run: {error}")))?;
+            .map_err(|error| not_armed(&format!("cannot run `setsid`: {error}")))?;
         let mut said = String::new();
         if let Some(stdout) = child.stdout.take() {
             // Without a word it is not ready, whatever the reason.
@@ -56,7 +56,7 @@ impl Armed {
         }
         match said.trim() {
             "ready" => Ok(Self { child }),
-            _ => Err(not_armed("`setsid sh` ended at once")),
+            _ => Err(not_armed("`setsid sh` exited immediately")),
         }
     }
 
@@ -78,7 +78,7 @@ impl Armed {
 
 fn not_armed(why: &str) -> Error {
     Error::new(
-        format!("the way back cannot be prepared: {why}"),
+        format!("cannot prepare to undo the drill: {why}"),
         "nothing was done",
     )
 }

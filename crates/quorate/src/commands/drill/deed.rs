@@ -93,8 +93,9 @@ impl Via<'_> {
         })
         .map_err(|error| {
             Error::new(
-                format!("no command can be run on {node}: {error}"),
-                "say how with `--via`, for example --via 'ssh root@{node}'; nothing was done",
+                format!("cannot run commands on {node}: {error}"),
+                "nothing was done; set the remote shell with --via, for example --via 'ssh \
+                 root@{node}'",
             )
         })
     }
@@ -115,7 +116,7 @@ impl Via<'_> {
             .stdout(Stdio::null())
             .stderr(Stdio::piped())
             .spawn()
-            .map_err(|error| format!("`{}` cannot be run: {error}", words[0]))?;
+            .map_err(|error| format!("cannot run `{}`: {error}", words[0]))?;
         Ok(Running {
             child,
             what: words.join(" "),
@@ -165,7 +166,7 @@ fn judge(what: &str, status: ExitStatus, said: &[u8]) -> std::result::Result<(),
         return Ok(());
     }
     Err(format!(
-        "`{what}` ended with {status}: {}",
+        "`{what}` failed ({status}): {}",
         String::from_utf8_lossy(said).trim()
     ))
 }
@@ -196,7 +197,7 @@ pub(super) fn plan(drill: Drill, facts: &Facts<'_>) -> Result<Deed> {
         Drill::Reboot => {
             not_here(facts, active)?;
             let announcement = format!(
-                "Host `{active}`, which runs {}, will be rebooted in good order.",
+                "Host `{active}`, which runs {}, will be rebooted cleanly.",
                 facts.resource
             );
             Ok(scripted(
@@ -209,7 +210,7 @@ pub(super) fn plan(drill: Drill, facts: &Facts<'_>) -> Result<Deed> {
         Drill::FrozenHost => {
             not_here(facts, active)?;
             let announcement = format!(
-                "Every process on host `{active}`, which runs {}, will be stopped (SIGSTOP), until it is fenced.",
+                "Every process on host `{active}`, which runs {}, will be frozen (SIGSTOP) until the host is fenced.",
                 facts.resource
             );
             let script = "setsid sh -c \"sleep 1; kill -STOP -1\" </dev/null >/dev/null 2>&1 &";
@@ -220,9 +221,9 @@ pub(super) fn plan(drill: Drill, facts: &Facts<'_>) -> Result<Deed> {
                 .picture
                 .leader
                 .clone()
-                .ok_or_else(|| Error::new("nobody leads", ""))?;
+                .ok_or_else(|| Error::new("the cluster has no leader", ""))?;
             let announcement = format!(
-                "The daemon of the leader `{leader}` will be killed with SIGKILL. Nothing may move or restart."
+                "The daemon on the leader `{leader}` will be killed with SIGKILL. No resource should move or restart."
             );
             let script = "systemctl kill --kill-whom=main --signal=KILL quorate";
             Ok(scripted(announcement, &leader, script.into(), None))
@@ -258,8 +259,8 @@ fn not_here(facts: &Facts<'_>, victim: &str) -> Result<()> {
         .map(|n| n.name.as_str())
         .collect();
     Err(Error::new(
-        format!("the drill would take this very node `{victim}` away while it watches"),
-        format!("run it on {}", others.join(" or ")),
+        format!("this drill takes down `{victim}`, the node that it is running on"),
+        format!("run the drill on {}", others.join(" or ")),
     ))
 }
 
@@ -271,7 +272,7 @@ fn passive(facts: &Facts<'_>) -> Result<String> {
         .filter(|n| n.is_online && !n.is_witness && n.name != facts.place.node);
     let other = others.next().ok_or_else(|| {
         Error::new(
-            "there is no other server",
+            "this drill requires a second online server",
             "`quorate status` shows the nodes",
         )
     })?;
@@ -284,8 +285,8 @@ fn outlets(facts: &Facts<'_>, node: &str) -> Result<Vec<String>> {
     let readings = power::read(facts.context, facts.state, &name)?;
     outlets::on(facts.state, &name, &readings).ok_or_else(|| {
         Error::new(
-            format!("no fencing level can read that `{node}` is on: it could not be powered off, and not recovered from"),
-            format!("`quorate fence check {node}` shows what the devices say"),
+            format!("no fencing level reports that `{node}` is powered on: the drill could not power it off, and the cluster could not fence it"),
+            format!("`quorate fence check {node}` shows what the devices report"),
         )
         .exit(Exit::Attention)
     })
@@ -295,8 +296,8 @@ fn power_off(facts: &Facts<'_>, victim: &str, which: &str) -> Result<Deed> {
     not_here(facts, victim)?;
     let devices = outlets(facts, victim)?;
     let announcement = format!(
-        "Host `{victim}`, {which} {}, will lose its power without warning (device {}, behind the cluster's back). The \
-         cluster has to notice, to fence it and to switch it on again.",
+        "Host `{victim}`, {which} {}, will be powered off without warning (with {}, outside the \
+         cluster's control). The cluster must detect this, fence the host and power it on again.",
         facts.resource,
         devices.join(" and ")
     );
@@ -318,11 +319,11 @@ fn both_reset(facts: &Facts<'_>) -> Result<Deed> {
     if servers.contains(&facts.own) {
         return Err(Error::new(
             format!(
-                "all servers are reset, and this node `{}` is one: nobody would watch",
+                "this drill resets every server, including `{}`, the node that it is running on",
                 facts.own
             ),
-            "run it on a witness, or on another host with `--socket` and `--via`; with two nodes alone, reset both by hand \
-             and look at `quorate history` afterwards",
+            "run the drill on a witness, or on another host with --socket and --via\n\
+             with only two nodes, reset both manually and check `quorate history` afterwards",
         ));
     }
     let (mut script, mut ends) = (String::new(), Vec::new());
@@ -333,7 +334,7 @@ fn both_reset(facts: &Facts<'_>) -> Result<Deed> {
     }
     script += &ends.join(" && ");
     let announcement = format!(
-        "Hosts {} will be reset at once, without warning. {} is away until the first of them has booted.",
+        "Hosts {} will be reset at the same time, without warning. {} will be down until the first of them has booted.",
         servers.join(" and "),
         facts.resource
     );
@@ -343,8 +344,8 @@ fn both_reset(facts: &Facts<'_>) -> Result<Deed> {
 fn standby(facts: &Facts<'_>, active: &str) -> Deed {
     Deed {
         announcement: format!(
-            "Node `{active}` will be put in standby: {} and all else there moves away. Afterwards it is online again, also when \
-             the drill is interrupted.",
+            "Node `{active}` will be put in standby, which moves {} and all other resources off \
+             it. The node is brought back online afterwards, even if the drill is interrupted.",
             facts.resource
         ),
         steps: Vec::new(),
@@ -371,10 +372,8 @@ fn links(drill: Drill, facts: &Facts<'_>) -> Result<Deed> {
     let (links, seconds) = match drill {
         Drill::OneLinkLost if count < 2 => {
             return Err(Error::new(
-                format!(
-                    "`{active}` has only {count} heartbeat link: to lose it would be to lose all"
-                ),
-                "`quorate drill all-links-lost` does that",
+                format!("this drill requires two heartbeat links, but `{active}` has only {count}"),
+                "to cut the only link, run `quorate drill all-links-lost`",
             ));
         }
         Drill::OneLinkLost => (0..1, LINK_SECONDS),
@@ -385,10 +384,11 @@ fn links(drill: Drill, facts: &Facts<'_>) -> Result<Deed> {
     } else if drill == Drill::AllLinksLost && facts.own != active {
         return Err(Error::new(
             format!(
-                "the server that runs {} wins, and this node `{}` is fenced while it watches",
+                "the server that runs {} wins this drill, so `{}`, the node that the drill is \
+                 running on, would be fenced",
                 facts.resource, facts.own
             ),
-            format!("run it on {active}"),
+            format!("run the drill on {active}"),
         ));
     }
     let mut addresses = Vec::new();
@@ -416,7 +416,7 @@ fn links(drill: Drill, facts: &Facts<'_>) -> Result<Deed> {
         "all its heartbeat links"
     };
     let announcement = format!(
-        "Host `{active}`, which runs {}, loses {which}: for {seconds} s, or until it is fenced, it has no route to {}.",
+        "Host `{active}`, which runs {}, will lose {which}. For {seconds} s, or until it is fenced, it will have no route to {}.",
         facts.resource,
         addresses.join(", ")
     );
@@ -434,8 +434,8 @@ fn process_killer(facts: &Facts<'_>) -> Result<String> {
     let primitive =
         resource::primitive(&facts.state.configuration, facts.resource).ok_or_else(|| {
             Error::new(
-                format!("`{}` is no primitive of the configuration", facts.resource),
-                "`quorate show` lists them",
+                format!("`{}` is not a primitive", facts.resource),
+                "`quorate show` lists the resources",
             )
         })?;
     if primitive.class.as_deref() == Some("systemd") {
@@ -448,10 +448,10 @@ fn process_killer(facts: &Facts<'_>) -> Result<String> {
         Some(file) => Ok(format!("kill -KILL $(cat {file})")),
         None => Err(Error::new(
             format!(
-                "{} has no `pid` parameter, so its process is not known",
+                "cannot find the process of {}: it has no `pid` or `pidfile` parameter",
                 facts.resource
             ),
-            "name another resource with `--resource`, or kill it by hand and watch `quorate status --watch`",
+            "choose another resource with --resource, or kill the process manually and follow `quorate status --watch`",
         )),
     }
 }

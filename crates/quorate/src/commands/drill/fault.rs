@@ -21,16 +21,16 @@ pub(super) fn parser() -> impl TypedValueParser<Value = Drill> {
 
 fn help(drill: Drill) -> &'static str {
     match drill {
-        Drill::PowerLoss => "The server that runs the resource loses its power",
-        Drill::ProcessDeath => "The resource's process is killed with SIGKILL",
-        Drill::Standby => "The server that runs the resource is put in standby",
-        Drill::Reboot => "The server that runs the resource is rebooted in good order",
-        Drill::OneLinkLost => "The server that runs the resource loses one heartbeat link",
-        Drill::AllLinksLost => "The server that runs the resource loses all heartbeat links",
-        Drill::StandbyLoss => "Another server loses its power",
-        Drill::BothReset => "All servers are reset at once",
-        Drill::LeaderKilled => "The leader's daemon is killed with SIGKILL",
-        Drill::FrozenHost => "Every process of the server that runs the resource is stopped",
+        Drill::PowerLoss => "Power off the server that runs the resource",
+        Drill::ProcessDeath => "Kill the resource's process with SIGKILL",
+        Drill::Standby => "Put the server that runs the resource in standby",
+        Drill::Reboot => "Cleanly reboot the server that runs the resource",
+        Drill::OneLinkLost => "Cut one heartbeat link of the server that runs the resource",
+        Drill::AllLinksLost => "Cut all heartbeat links of the server that runs the resource",
+        Drill::StandbyLoss => "Power off a server that does not run the resource",
+        Drill::BothReset => "Reset all servers at the same time",
+        Drill::LeaderKilled => "Kill the leader's daemon with SIGKILL",
+        Drill::FrozenHost => "Freeze every process on the server that runs the resource",
     }
 }
 

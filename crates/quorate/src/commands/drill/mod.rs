@@ -6,6 +6,7 @@ mod deed;
 mod fault;
 mod outlets;
 mod probe;
+mod problem;
 mod resource;
 mod watch;
 
@@ -19,6 +20,7 @@ use self::budget::{Budget, Forecast};
 use self::deed::{Deed, Facts, Via};
 use self::fault::Drill;
 use self::probe::Probe;
+use self::problem::Problem;
 use self::watch::{Seen, Watch};
 
 pub(super) use self::watch::wait_whole;
@@ -34,29 +36,32 @@ const WATCH_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// What is broken.
+    /// The fault to inject.
     #[arg(value_parser = fault::parser())]
     name: Drill,
-    /// The primitive that is watched [default: the last member of the first group, else the first primitive].
+    /// The primitive to observe [default: the last member of the first group, or else the first
+    /// primitive].
     #[arg(long, short)]
     resource: Option<String>,
-    /// Connect here all the time, as the service's users do [default: the virtual address of the resource's group and the
-    /// usual port of its agent, where both are known].
+    /// Connect to this address continuously to measure the outage [default: the virtual IP address
+    /// of the resource's group and the standard port of its agent, if both are known].
     #[arg(long, value_name = "ADDRESS:PORT")]
     probe: Option<SocketAddr>,
-    /// How a command gets onto another host; `{node}` stands for its name [default: ssh -o BatchMode=yes {node}].
+    /// Command prefix for running commands on another host; `{node}` is replaced with its name
+    /// [default: ssh -o BatchMode=yes {node}].
     #[arg(long, value_name = "COMMAND")]
     via: Option<String>,
-    /// The longest failover that passes [default: the sum of this fault's phases as last measured, plus 50%].
+    /// Maximum failover time that passes [default: the sum of this fault's phases as last measured,
+    /// plus 50%].
     #[arg(long, value_name = "SECONDS", value_parser = parse_seconds)]
     budget: Option<Duration>,
-    /// Only say what would be done.
+    /// Print the steps without running them.
     #[arg(long)]
     show: bool,
-    /// Do not wait afterwards until every node is back.
+    /// Do not wait for all nodes to return afterwards.
     #[arg(long)]
     no_wait: bool,
-    /// How long to wait for that, seconds.
+    /// Seconds to wait for all nodes to return.
     #[arg(long, default_value_t = 600, value_name = "SECONDS")]
     back_within: u64,
 }
@@ -107,17 +112,13 @@ pub fn run(args: Args, context: &Context) -> Result {
     ready::must_be_well(&state, &local, &picture)?;
     let resource = match &args.resource {
         Some(resource) => resource.clone(),
-        None => resource::default(&state).ok_or_else(|| {
-            Error::new(
-                "there is no resource to watch",
-                "name one with `--resource`",
-            )
-        })?,
+        None => resource::default(&state)
+            .ok_or_else(|| Error::new("no resource to observe", "choose one with --resource"))?,
     };
     let place = resource::place(&picture, &resource).ok_or_else(|| {
         Error::new(
-            format!("{resource} does not run anywhere, so nothing can be drilled"),
-            format!("`quorate explain {resource}` says why"),
+            format!("cannot run a drill on {resource}: it is not running"),
+            format!("`quorate explain {resource}` shows the reason"),
         )
     })?;
     let timeouts = timeouts(args.name, &state, &resource)?;
@@ -198,8 +199,8 @@ fn timeouts(drill: Drill, state: &ClusterState, resource: &str) -> Result<Durati
     let longest = quorate_policy::budget::budget(&state.configuration, resource, &fault)
         .ok_or_else(|| {
             Error::new(
-                format!("`{resource}` is no primitive of the configuration"),
-                "`quorate show` lists them",
+                format!("`{resource}` is not a primitive"),
+                "`quorate show` lists the resources",
             )
         })?;
     Ok(Duration::from_millis(longest.total_ms()))
@@ -208,13 +209,13 @@ fn timeouts(drill: Drill, state: &ClusterState, resource: &str) -> Result<Durati
 fn learn(address: SocketAddr, context: &Context) -> Result<Probe> {
     let probe = Probe::learn(address).map_err(|error| {
         Error::new(
-            format!("the service does not answer at {address}: {error}"),
+            format!("the service does not respond at {address}: {error}"),
             "nothing was done; give an address that this host can reach with `--probe ADDRESS:PORT`",
         )
         .exit(Exit::Attention)
     })?;
     if !probe.reaches_process() {
-        context.note(&format!("{address} accepts connections but does not answer, so the probe cannot tell whether its process hangs."));
+        context.note(&format!("{address} accepts connections but sends no response, so the probe cannot detect a hung process."));
     }
     Ok(probe)
 }
@@ -229,8 +230,8 @@ fn announcement(deed: &Deed, via: &Via<'_>, limit: &Limit, probe: Option<SocketA
         text += " A phase that has not been measured yet is added as it is measured in this drill.";
     }
     text += &match probe {
-        Some(probe) => format!("\nThe drill connects to {probe} continuously, and sends a short request if the service does not speak first."),
-        None => "\nThe drill watches the cluster's own word only: `--probe ADDRESS:PORT` would watch the service.".to_owned(),
+        Some(probe) => format!("\nThe drill connects to {probe} continuously, and sends a short request if the service sends no greeting."),
+        None => "\nThe drill relies on the cluster's status only. Use `--probe ADDRESS:PORT` to test the service itself.".to_owned(),
     };
     text
 }
@@ -254,25 +255,23 @@ fn carry_out(deed: &Deed, via: &Via<'_>, watch: &Watch<'_>) -> Result<Seen> {
     for step in &deed.steps {
         running.push(
             via.begin(step)
-                .map_err(|problem| Error::new(problem, "nothing else was done"))?,
+                .map_err(|problem| Error::new(problem, "no further steps were run"))?,
         );
     }
     let mut seen = watch.run(client.as_ref(), begun, begun_ms);
     for step in running {
         // Of a host that was fenced nobody expects an answer.
-        if let Err(problem) = step.end()
+        if let Err(error) = step.end()
             && seen.fenced.is_empty()
         {
-            seen.problems.push(problem);
+            seen.problems.push(Problem::StepFailed { error });
         }
     }
     if let (Some(undo), Some(verb)) = (undo, &deed.undo)
-        && let Err(why) = undo.run()
+        && let Err(error) = undo.run()
     {
-        let verb = verb.join(" ");
-        seen.problems.push(format!(
-            "it is to be taken back with `quorate {verb}`: {why}"
-        ));
+        let command = verb.join(" ");
+        seen.problems.push(Problem::UndoFailed { command, error });
     }
     Ok(seen)
 }
@@ -288,15 +287,13 @@ fn report(
     let allowed = limit.allowed();
     let is_in_budget = seen.failover <= allowed;
     if !is_in_budget {
-        seen.problems.push(format!(
-            "the failover took {:.2} s, more than its budget of {:.2} s; `quorate history` shows each step, and `--budget` sets another limit",
-            seen.failover.as_secs_f64(),
-            allowed.as_secs_f64()
-        ));
+        seen.problems.push(Problem::OverBudget {
+            took: seen.failover,
+            budget: allowed,
+        });
     }
-    if let Some(Err(problem)) = &whole {
-        seen.problems
-            .push(format!("the cluster is not whole again: {problem}"));
+    if let Some(Err(state)) = whole.clone() {
+        seen.problems.push(Problem::NotRecovered { state });
     }
     let is_good = seen.problems.is_empty();
     let whole_s = whole
@@ -312,13 +309,16 @@ fn report(
             Limit::Phases(budget) => budget.0.iter().map(budget::Phase::json).collect(),
             _ => Vec::new(),
         };
+        let problems: Vec<String> = seen.problems.iter().map(Problem::to_string).collect();
+        let codes: Vec<&str> = seen.problems.iter().map(Problem::code).collect();
         println!(
             "{}",
             serde_json::json!({
                 "failover_s": seen.failover.as_secs_f64(), "budget_phases": budget_phases,
                 "drill": drill.name(), "resource": watch.resource, "from": watch.from.node, "to": seen.to,
                 "outage_s": seen.outage.as_secs_f64(), "budget_s": allowed.as_secs_f64(), "in_budget": is_in_budget,
-                "phases": phases, "fenced": seen.fenced, "whole_after_s": whole_s, "problems": seen.problems, "good": is_good,
+                "phases": phases, "fenced": seen.fenced, "whole_after_s": whole_s, "good": is_good,
+                "problems": problems, "problem_codes": codes,
             })
         );
     } else {
@@ -338,12 +338,12 @@ fn report(
             println!("  fenced: {}", seen.fenced.join(", "));
         }
         if let Some(whole_s) = whole_s {
-            println!("  whole again {whole_s:.0} s later");
+            println!("  cluster fully recovered {whole_s:.0} s later");
         }
         for problem in &seen.problems {
             println!("PROBLEM: {problem}");
         }
-        println!("{}", if is_good { "Passed." } else { "Not passed." });
+        println!("{}", if is_good { "Passed." } else { "Failed." });
     }
     if is_good { Exit::Done } else { Exit::Attention }
 }

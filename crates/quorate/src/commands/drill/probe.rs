@@ -41,7 +41,9 @@ impl Probe {
     pub fn learn(address: SocketAddr) -> io::Result<Self> {
         let (request, healthy) = match react(address, &[], GREETING_WITHIN)? {
             Reaction::Sends => (&[][..], Reaction::Sends),
-            Reaction::Closes => return Err(io::Error::other("it closes the connection at once")),
+            Reaction::Closes => {
+                return Err(io::Error::other("the connection was closed immediately"));
+            }
             Reaction::Waits => {
                 let is_postgresql = address.port() == POSTGRESQL_PORT;
                 let request = if is_postgresql {

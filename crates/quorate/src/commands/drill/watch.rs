@@ -6,6 +6,7 @@ use quorate_core::state::{ClusterState, FenceOutcome};
 
 use super::fault::{self, Drill, Expectation};
 use super::probe::{Client, Gaps, Probe};
+use super::problem::Problem;
 use super::resource::{self, Place};
 use crate::context::Context;
 use crate::view::{self, picture::Picture};
@@ -34,7 +35,7 @@ pub(super) struct Seen {
     pub fenced: Vec<String>,
     /// Milestones of the incident, seconds after the fault.
     pub phases: Vec<(String, f64)>,
-    pub problems: Vec<String>,
+    pub problems: Vec<Problem>,
 }
 
 impl Seen {
@@ -102,8 +103,8 @@ impl Watch<'_> {
         let mut gaps = client.map_or(reported, Client::gaps);
         if !has_ended {
             seen.problems.push(match gaps.last.elapsed() < GAP_MAX {
-                true => "nothing came of it while the drill watched".to_owned(),
-                false => "the service did not come back while the drill watched".to_owned(),
+                true => Problem::NoEffect,
+                false => Problem::ServiceDown,
             });
             gaps.served(Instant::now());
         }
@@ -163,32 +164,28 @@ impl Watch<'_> {
     fn judge(&self, state: &ClusterState, seen: &mut Seen) {
         let has_moved = seen.to != self.from.node;
         let is_restarted = self.is_restarted(state, seen);
-        let mut problem = |text: String| seen.problems.push(text);
-        match fault::expectation(self.drill) {
-            Expectation::Stays if has_moved => problem(format!("the service moved to {}", seen.to)),
-            Expectation::Stays if is_restarted => problem("the service was restarted".to_owned()),
-            Expectation::Moves if !has_moved => problem("the service did not move".to_owned()),
+        seen.problems.extend(match fault::expectation(self.drill) {
+            Expectation::Stays if has_moved => Some(Problem::UnexpectedMove {
+                to: seen.to.clone(),
+            }),
+            Expectation::Stays if is_restarted => Some(Problem::UnexpectedRestart),
+            Expectation::Moves if !has_moved => Some(Problem::NotMoved),
             _ if self.drill == Drill::ProcessDeath && !is_restarted => {
-                problem("the dead process was not noticed".to_owned());
+                Some(Problem::FailureNotDetected)
             }
-            _ => {}
-        }
-        let names = seen.fenced.join(" and ");
-        match (fault::fences(self.drill), self.victim) {
-            (Some(false), _) if !seen.fenced.is_empty() => {
-                problem(format!("{names} was fenced, nobody had to be"));
-            }
-            (Some(true), _) if seen.fenced.len() != 1 => {
-                problem(format!(
-                    "{} hosts were fenced ({names}), one had to be",
-                    seen.fenced.len()
-                ));
-            }
-            (Some(true), Some(victim)) if seen.fenced != [victim] => {
-                problem(format!("{names} was fenced, {victim} had to be"));
-            }
-            _ => {}
-        }
+            _ => None,
+        });
+        let fenced = seen.fenced.clone();
+        let problem = match (fault::fences(self.drill), self.victim) {
+            (Some(false), _) if !fenced.is_empty() => Some(Problem::UnexpectedFencing { fenced }),
+            (Some(true), _) if fenced.len() != 1 => Some(Problem::WrongFencingCount { fenced }),
+            (Some(true), Some(victim)) if fenced != [victim] => Some(Problem::WrongNodeFenced {
+                fenced,
+                expected: victim.to_owned(),
+            }),
+            _ => None,
+        };
+        seen.problems.extend(problem);
     }
 }
 
@@ -260,9 +257,9 @@ pub(in crate::commands) fn wait_whole(
                 match absent {
                     Some(node) => Some(format!("{} is {}", node.name, node.state)),
                     None if picture.needs_attention() => {
-                        Some("something needs attention".to_owned())
+                        Some("`quorate status` reports a problem".to_owned())
                     }
-                    None if is_busy(&picture) => Some("actions still run".to_owned()),
+                    None if is_busy(&picture) => Some("actions are still running".to_owned()),
                     None => None,
                 }
             }

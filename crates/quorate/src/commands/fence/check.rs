@@ -28,10 +28,74 @@ struct Checked {
     reset: Option<std::result::Result<f64, String>>,
 }
 
-/// What is wrong with a device, and what to do.
-struct Finding {
-    what: String,
-    way_out: String,
+/// What is wrong with the fencing of a node.
+enum Finding<'a> {
+    NoDevice {
+        node: &'a str,
+        why: &'a str,
+    },
+    /// A device reports a running node as off.
+    WrongPowerState {
+        node: &'a str,
+        reading: &'a Reading,
+    },
+    PowerStateUnknown {
+        node: &'a str,
+        reading: &'a Reading,
+    },
+}
+
+impl Finding<'_> {
+    /// Its name in JSON.
+    fn code(&self) -> &'static str {
+        match self {
+            Self::NoDevice { .. } => "no-fence-device",
+            Self::WrongPowerState { .. } => "wrong-power-state",
+            Self::PowerStateUnknown { .. } => "power-state-unknown",
+        }
+    }
+
+    fn message(&self) -> String {
+        match self {
+            Self::NoDevice { node, why } => format!(
+                "{node} cannot be fenced, so its resources could not be recovered if it failed: {why}"
+            ),
+            Self::WrongPowerState { node, reading } => format!(
+                "{} reports that {node} is off{}, but {node} is online. The device controls another machine or reports \
+                 a wrong state. It would confirm fencing that did not happen, and services could be active on two nodes",
+                reading.device,
+                asked(reading)
+            ),
+            Self::PowerStateUnknown { node, reading } => format!(
+                "{} cannot read the power state of {node}{}: {}",
+                reading.device,
+                asked(reading),
+                reading.state
+            ),
+        }
+    }
+
+    fn next_step(&self) -> String {
+        match self {
+            Self::NoDevice { .. } => {
+                "add or fix its stonith resource with `quorate edit`".to_owned()
+            }
+            Self::WrongPowerState { node, reading } => format!(
+                "fix the device's address, outlet or host map with `quorate edit`, then run `quorate fence check {node}`; \
+                 until then, disable it with `quorate stop {}`",
+                reading.device
+            ),
+            Self::PowerStateUnknown { node, reading } => {
+                let device = &reading.device;
+                match &reading.reader.node {
+                    Some(reader) => format!(
+                        "trace the agent on {reader}: quorate agent {device} power-status --target {node} --trace"
+                    ),
+                    None => format!("check where the device may run: quorate explain {device}"),
+                }
+            }
+        }
+    }
 }
 
 impl Checked {
@@ -40,44 +104,20 @@ impl Checked {
     }
 
     /// The first thing that is wrong.
-    fn finding(&self) -> Option<Finding> {
+    fn finding(&self) -> Option<Finding<'_>> {
         if let Some(why) = &self.without {
-            return Some(Finding {
-                what: format!(
-                    "{} cannot be fenced, so nothing could recover from its loss: {why}",
-                    self.node
-                ),
-                way_out: "add a stonith resource for it, or correct what is there: quorate edit"
-                    .to_owned(),
-            });
+            let node = &self.node;
+            return Some(Finding::NoDevice { node, why });
         }
         self.readings.iter().find_map(|reading| self.judge(reading))
     }
 
-    fn judge(&self, reading: &Reading) -> Option<Finding> {
-        let (device, node, by) = (&reading.device, &self.node, asked(reading));
+    fn judge<'a>(&'a self, reading: &'a Reading) -> Option<Finding<'a>> {
+        let node = &self.node;
         match reading.state.as_str() {
-            "on" => None,
-            "off" if self.is_there => Some(Finding {
-                what: format!(
-                    "{device} says that {node} is off{by}, but {node} answers: the device is pointed at the power of another \
-                     machine, or does not tell the truth. It would confirm a fencing that never was, and services would run twice"
-                ),
-                way_out: format!(
-                    "correct its address, outlet or host map (quorate edit), then: quorate fence check {node}; until then take it \
-                     out of service: quorate stop {device}"
-                ),
-            }),
-            "off" => None,
-            problem => Some(Finding {
-                what: format!("{device} cannot say whether {node} is on{by}: {problem}"),
-                way_out: match &reading.reader.node {
-                    Some(reader) => format!(
-                        "see what it does, on {reader}: quorate agent {device} power-status --target {node} --trace"
-                    ),
-                    None => format!("see where it may run: quorate explain {device}"),
-                },
-            }),
+            "off" if self.is_there => Some(Finding::WrongPowerState { node, reading }),
+            "on" | "off" => None,
+            _ => Some(Finding::PowerStateUnknown { node, reading }),
         }
     }
 
@@ -90,8 +130,9 @@ impl Checked {
                 "not_asked": others.map(|node| &node.0).collect::<Vec<_>>(),
             });
             if let Some(finding) = self.judge(reading) {
-                json["problem"] = serde_json::json!(finding.what);
-                json["way_out"] = serde_json::json!(finding.way_out);
+                json["code"] = serde_json::json!(finding.code());
+                json["problem"] = serde_json::json!(finding.message());
+                json["way_out"] = serde_json::json!(finding.next_step());
             }
             json
         };
@@ -99,19 +140,28 @@ impl Checked {
         let mut json =
             serde_json::json!({"node": self.node, "devices": devices, "good": self.is_good()});
         if let (Some(_), Some(finding)) = (&self.without, self.finding()) {
-            json["problem"] = serde_json::json!(finding.what);
+            json["code"] = serde_json::json!(finding.code());
+            json["problem"] = serde_json::json!(finding.message());
         }
         match &self.reset {
             Some(Ok(seconds)) => json["back_after_s"] = serde_json::json!(seconds),
-            Some(Err(problem)) => json["problem"] = serde_json::json!(problem),
+            Some(Err(problem)) => {
+                json["code"] = serde_json::json!("not-recovered");
+                json["problem"] = serde_json::json!(problem);
+            }
             None => {}
         }
         json
     }
 
     fn text(&self) -> String {
-        let told =
-            |finding: Finding| format!("PROBLEM: {}\n  -> {}\n", finding.what, finding.way_out);
+        let told = |finding: Finding<'_>| {
+            format!(
+                "PROBLEM: {}\n  -> {}\n",
+                finding.message(),
+                finding.next_step()
+            )
+        };
         if let (Some(_), Some(finding)) = (&self.without, self.finding()) {
             return told(finding);
         }
@@ -142,7 +192,7 @@ fn asked(reading: &Reading) -> String {
         [] => format!(" (read by {reader})"),
         _ if is_known => format!(" (read by {reader})"),
         others => format!(
-            " (asked from {reader}; not tried from {})",
+            " (queried from {reader}; not tried from {})",
             others.join(", ")
         ),
     }
@@ -231,20 +281,21 @@ fn must_be_ready(context: &Context, node: &str) -> Result<()> {
 /// One after the other, each only while all is well.
 fn reset_all(context: &Context, all: &mut [Checked], own: &str, patience: Duration) -> Result<()> {
     if let Some(finding) = all.iter().find_map(Checked::finding) {
-        let what = format!("{}; nothing was reset", finding.what);
-        return Err(Error::new(what, finding.way_out).exit(Exit::Attention));
+        let what = format!("{}; nothing was reset", finding.message());
+        return Err(Error::new(what, finding.next_step()).exit(Exit::Attention));
     }
     let names: Vec<&str> = all.iter().map(|one| one.node.as_str()).collect();
     for node in &names {
         must_be_ready(context, node)?;
     }
     let mut text = format!(
-        "Reset without warning, one after the other, each from a peer: {}. What runs there fails over each time; the next one \
-         follows when the cluster is whole again.",
+        "These nodes will be reset without warning, one at a time, each by another node: {}. \
+         Their resources will fail over. Each reset waits until the cluster has recovered from \
+         the previous one.",
         names.join(", ")
     );
     if names.contains(&own) {
-        text += &format!("\nThis very node `{own}` is the last: the command ends with it.");
+        text += &format!("\nThis node, `{own}`, is reset last, which ends this command.");
     }
     context.confirm(&text)?;
     for one in all.iter_mut() {
@@ -258,16 +309,18 @@ fn reset_all(context: &Context, all: &mut [Checked], own: &str, patience: Durati
         client.ask(&request)?;
         one.reset = Some(match wait_whole(context, patience) {
             Ok(_) => Ok(begun.elapsed().as_secs_f64()),
-            Err(problem) => Err(format!("not whole again after its reset: {problem}")),
+            Err(problem) => Err(format!(
+                "the cluster did not recover after the reset: {problem}"
+            )),
         });
         match &one.reset {
             Some(Ok(seconds)) if !context.json => {
-                println!("{} was reset and is back after {seconds:.0} s", one.node);
+                println!("{} was reset and returned after {seconds:.0} s", one.node);
             }
             Some(Err(problem)) => {
                 return Err(Error::new(
                     format!("{}: {problem}", one.node),
-                    "`quorate status` shows it",
+                    "`quorate status` shows the details",
                 )
                 .exit(Exit::Attention));
             }
@@ -310,9 +363,11 @@ mod tests {
         let off = || vec![reading("st-n1", "off", &["n2", "n3"])];
         assert!(!checked(true, off()).is_good());
         assert!(checked(false, off()).is_good());
+        let json = checked(true, off()).json();
+        assert_eq!(json["devices"][0]["code"], "wrong-power-state");
         insta::assert_snapshot!(checked(true, off()).text(), @r"
-        PROBLEM: st-n1 says that n1 is off (read by n2), but n1 answers: the device is pointed at the power of another machine, or does not tell the truth. It would confirm a fencing that never was, and services would run twice
-          -> correct its address, outlet or host map (quorate edit), then: quorate fence check n1; until then take it out of service: quorate stop st-n1
+        PROBLEM: st-n1 reports that n1 is off (read by n2), but n1 is online. The device controls another machine or reports a wrong state. It would confirm fencing that did not happen, and services could be active on two nodes
+          -> fix the device's address, outlet or host map with `quorate edit`, then run `quorate fence check n1`; until then, disable it with `quorate stop st-n1`
         ");
     }
 
@@ -327,10 +382,10 @@ mod tests {
         assert!(!one.is_good());
         insta::assert_snapshot!(one.text(), @r"
         ipmi: n1 is on (read by n2)
-        PROBLEM: outlet cannot say whether n1 is on (asked from n2; not tried from n3): Connection timed out
-          -> see what it does, on n2: quorate agent outlet power-status --target n1 --trace
-        PROBLEM: other cannot say whether n1 is on: no node that may run it is there
-          -> see where it may run: quorate explain other
+        PROBLEM: outlet cannot read the power state of n1 (queried from n2; not tried from n3): Connection timed out
+          -> trace the agent on n2: quorate agent outlet power-status --target n1 --trace
+        PROBLEM: other cannot read the power state of n1: no node that may run it is there
+          -> check where the device may run: quorate explain other
         ");
     }
 
@@ -342,8 +397,8 @@ mod tests {
         };
         assert!(!one.is_good());
         insta::assert_snapshot!(one.text(), @r"
-        PROBLEM: n1 cannot be fenced, so nothing could recover from its loss: st-n1, which could fence it, is stopped (quorate start st-n1)
-          -> add a stonith resource for it, or correct what is there: quorate edit
+        PROBLEM: n1 cannot be fenced, so its resources could not be recovered if it failed: st-n1, which could fence it, is stopped (quorate start st-n1)
+          -> add or fix its stonith resource with `quorate edit`
         ");
     }
 }

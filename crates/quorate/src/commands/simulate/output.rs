@@ -13,10 +13,10 @@ use crate::tools::output::envelope;
 /// Form and place of the answer.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Output {
-    /// `text` or `xml`.
+    /// Output format.
     #[arg(long = "output-as", value_name = "FORMAT", value_parser = ["text", "xml"], default_value = "text")]
     format: String,
-    /// Write the answer there instead of to standard output (`-`).
+    /// Write the output to this file (`-` for standard output).
     #[arg(long = "output-to", value_name = "FILE")]
     to: Option<PathBuf>,
 }

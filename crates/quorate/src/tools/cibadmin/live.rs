@@ -120,7 +120,7 @@ fn configure(
         ..error.into()
     })?;
     if let Err(reason) = backups::keep(current) {
-        eprintln!("cibadmin: no backup was made: {reason}");
+        eprintln!("cibadmin: cannot back up the configuration: {reason}");
     }
     match cluster.ask(&configure::request(current, &change))? {
         Response::Done { .. } => Ok(true),

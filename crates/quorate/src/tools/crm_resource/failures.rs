@@ -292,7 +292,7 @@ pub fn restart(cluster: &mut dyn Cluster, scene: &Scene, given: &Given) -> Resul
     let timed_out = || {
         Said::failed(
             TIMED_OUT,
-            format!("{id} has not restarted in time; the cluster continues with it"),
+            format!("timed out waiting for {id} to restart; the restart continues"),
         )
     };
     loop {

@@ -42,7 +42,7 @@ impl Scene {
     /// The resource of `--resource`, which the command requires.
     pub fn lineage(&self) -> Result<Lineage<'_>, Said> {
         let resource = self.resource.as_deref();
-        let id = without_instance(resource.ok_or_else(|| usage("-r RESOURCE is missing"))?);
+        let id = without_instance(resource.ok_or_else(|| usage("-r RESOURCE is required"))?);
         let configuration = &self.state.configuration;
         Lineage::of(configuration, id).ok_or_else(|| {
             let help = known(configuration, id).err().unwrap_or_default().1;

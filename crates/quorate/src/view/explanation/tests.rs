@@ -84,7 +84,7 @@ fn each_reason_is_said_once() {
 fn what_holds_for_several_nodes_is_one_sentence() {
     let said = told("alone");
     assert!(
-        said.contains("should run nowhere: target-role says that it should be stopped"),
+        said.contains("not placed on any node: target-role says that it should be stopped"),
         "{said}"
     );
     assert!(said.contains("  not on a, b, c: "), "{said}");

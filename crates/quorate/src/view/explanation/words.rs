@@ -25,7 +25,7 @@ impl Report {
         self.lines_text(&mut out);
         self.live_text(&mut out);
         if !self.next.is_empty() {
-            let _ = writeln!(out, "To be done now:");
+            let _ = writeln!(out, "Pending actions:");
             for step in &self.next {
                 let node = step
                     .node
@@ -42,13 +42,13 @@ impl Report {
             if let Some(ms) = self.back_ms_max {
                 let _ = writeln!(
                     out,
-                    "  runs after {} at most, by the timers",
+                    "  running within {}, based on the configured timeouts",
                     times::spell(ms)
                 );
             }
         }
         if !self.history.is_empty() {
-            let _ = writeln!(out, "Lately:");
+            let _ = writeln!(out, "Recent events:");
             for h in &self.history {
                 let _ = writeln!(out, "  {}  {}", when::date(h.at_ms), h.text);
                 for detail in &h.details {
@@ -68,7 +68,7 @@ impl Report {
         if deciding.is_empty() {
             return;
         }
-        let _ = writeln!(out, "Lines that decide:");
+        let _ = writeln!(out, "Configuration lines that decide the placement:");
         for d in deciding {
             let what = d
                 .line
@@ -77,7 +77,7 @@ impl Report {
             let _ = writeln!(
                 out,
                 "  {what}\n      without it: {}",
-                d.otherwise.as_deref().unwrap_or("the same")
+                d.otherwise.as_deref().unwrap_or("no change")
             );
         }
     }
@@ -85,9 +85,9 @@ impl Report {
     fn live_text(&self, out: &mut String) {
         for m in &self.moves {
             let what = if m.is_ban {
-                "may not run on"
+                "is banned from"
             } else {
-                "is wanted on"
+                "prefers"
             };
             let end = match m.expires_ms {
                 Some(end) => format!("for {}", when::ago(end, self.at_ms)),
@@ -108,9 +108,9 @@ fn what_if_text(out: &mut String, w: &WhatIf) {
     }
     if w.before == w.after {
         let same = if w.away_ms_max.is_some() {
-            "is restarted where it is"
+            "restarts in place"
         } else {
-            "nothing changes for it"
+            "no change"
         };
         let _ = writeln!(out, "  {same}: {}", w.after.join(", "));
     } else {
@@ -121,12 +121,12 @@ fn what_if_text(out: &mut String, w: &WhatIf) {
     if let Some(ms) = w.away_ms_max {
         let _ = writeln!(
             out,
-            "  back after {} at most, by the timers",
+            "  running again within {}, based on the configured timeouts",
             times::spell(ms)
         );
     }
     if !w.is_settled {
-        let _ = writeln!(out, "  and it would not come to rest by itself");
+        let _ = writeln!(out, "  the cluster would not settle without intervention");
     }
 }
 
@@ -147,7 +147,7 @@ fn part_text(out: &mut String, p: &Part) {
     };
     let _ = writeln!(out, "{} ({}): {now}", p.id, p.spec);
     if p.chosen.is_none() {
-        let _ = writeln!(out, "  should run nowhere: {}", p.why.text);
+        let _ = writeln!(out, "  not placed on any node: {}", p.why.text);
         rests(out, "      ", &p.why.because_of);
     }
     // What is said of several nodes alike is said once.
@@ -176,7 +176,7 @@ fn part_text(out: &mut String, p: &Part) {
             let verb = if p.now.contains(&v.node) {
                 "runs"
             } else {
-                "is to run"
+                "will run"
             };
             format!("{verb}{role} on {}", v.node)
         } else {

@@ -74,9 +74,9 @@ fn no_tool_changes_the_cluster_when_a_file_is_selected() {
         assert_ne!(ended.code, 0, "{command}: {ended:?}");
     }
     for (variable, what) in [
-        ("CIB_file=missing.xml", "missing.xml cannot be read"),
+        ("CIB_file=missing.xml", "cannot read missing.xml"),
         ("CIB_file=", "empty"),
-        ("CIB_file=../cluster.crm", "cannot be read"),
+        ("CIB_file=../cluster.crm", "cannot read"),
         ("CIB_shadow=missing CIB_shadow_dir=.", "shadow.missing"),
         ("CIB_port=1234", "remote administration"),
     ] {
