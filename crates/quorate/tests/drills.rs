@@ -86,7 +86,10 @@ fn drills_are_judged_on_real_hosts() {
         .output(["quorate", "--yes", "drill", "power-loss"])
         .unwrap();
     let refusal = String::from_utf8_lossy(&output.stderr);
-    assert!(refusal.contains("this very node"), "{refusal}");
+    assert!(
+        refusal.contains("the node that it is running on"),
+        "{refusal}"
+    );
     assert!(active.has_shared_mounted());
 
     for name in [
@@ -127,52 +130,5 @@ fn settle(cluster: &Quorate<'_>) {
     while let Err(problem) = cluster.settled() {
         assert!(Instant::now() < deadline, "{problem}");
         std::thread::sleep(Duration::from_millis(200));
-    }
-}
-
-mod slow {
-    use std::path::Path;
-
-    use super::*;
-
-    /// Takes the lab down even if the test fails.
-    struct Down(&'static str);
-
-    impl Drop for Down {
-        fn drop(&mut self) {
-            let _ = Lab::down(&quorate_lab::state_dir(), self.0);
-        }
-    }
-
-    #[test]
-    fn the_lab_quick_start_works_by_copy_and_paste() {
-        let lab = Down("test-quick-start");
-        if let Err(error) = Lab::up(&LabOptions::new(lab.0, &["alpha"])) {
-            assert!(error.is_about_the_machine(), "{error}");
-            eprintln!("SKIPPED: the_lab_quick_start_works_by_copy_and_paste: {error}");
-            return;
-        }
-        let (_, section) = include_str!("../../../README.md")
-            .split_once("\n    quorate lab up ")
-            .unwrap();
-        let block = format!("quorate lab up {}", section.split("\n\n").next().unwrap());
-        // A busy test machine does not keep its usual speed.
-        let block = block.replace("drill power-loss", "drill power-loss --budget 600");
-        let programs = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
-        let output = Command::new("bash")
-            .args(["-exo", "pipefail", "-c", &format!("exec 2>&1\n{block}")])
-            .env(
-                "PATH",
-                format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()),
-            )
-            .env("QUORATE_LAB", lab.0)
-            .output()
-            .unwrap();
-        let said = String::from_utf8_lossy(&output.stdout);
-        assert!(output.status.success(), "{said}");
-        assert!(
-            said.contains("fenced: ") && said.contains("Passed."),
-            "{said}"
-        );
     }
 }

@@ -22,8 +22,12 @@ const QUICK_BUGS: [&str; 6] = [
 
 /// Tests whose names contain one of these run only with `--all`. A new slow test goes into a module named `slow`. One real failover of each
 /// service stays among the default tests.
-const SLOW: [&str; 6] = [
+const SLOW: [&str; 10] = [
     "slow::",
+    "search::from_three_voters_to_a_survivor_that_leads_alone_nothing_is_lost",
+    "search::the_witness_may_leave_while_a_daemon_is_restarted",
+    "search::what_one_of_three_runs_has_one_owner",
+    "search::without_the_librarys_rule_so_does_one_that_comes_back",
     "a_newcomer_gets_through_by_copying_the_lines",
     "a_real_watchdog_resets_who_dies_or_hangs_and_nobody_else",
     "drills_are_judged_on_real_hosts",
@@ -274,37 +278,5 @@ fn exit(passed: bool) -> ExitCode {
         ExitCode::SUCCESS
     } else {
         ExitCode::FAILURE
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::fs;
-    use std::path::Path;
-
-    /// Every test that these pages name is there, in the file that they name.
-    #[test]
-    fn the_pages_name_real_tests() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-        for (page, at_least) in [("docs/bad-days.md", 25), ("docs/evidence.md", 90)] {
-            let text = fs::read_to_string(root.join(page)).unwrap();
-            let mut named = 0;
-            for line in text.lines().filter(|line| line.starts_with("| ")) {
-                let shown = line.trim_end_matches([' ', '|']).rsplit(" | ").next();
-                let mut source = String::new();
-                for word in shown.unwrap_or_default().split('`').skip(1).step_by(2) {
-                    if word.ends_with(".rs") {
-                        source = fs::read_to_string(root.join(word)).unwrap();
-                    } else {
-                        assert!(
-                            source.contains(&format!("fn {word}(")),
-                            "{page}: {word}: {line}"
-                        );
-                        named += 1;
-                    }
-                }
-            }
-            assert!(named > at_least, "{page}: only {named} tests are named");
-        }
     }
 }

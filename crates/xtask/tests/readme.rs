@@ -1,4 +1,4 @@
-//! The README's "Five minutes on three machines", typed line by line on three hosts with the Debian package; then what
+//! The guide "MySQL on a shared disk", typed line by line on three hosts with the Debian package; then what
 //! an upgrade, a stop and a daemon that stays away do to the database.
 
 use std::io::Write;
@@ -91,9 +91,9 @@ fn type_line(host: &Host, line: &str) -> String {
 
 /// The tour's lines: on which host, and what is typed there.
 fn tour() -> Vec<(String, String)> {
-    let readme = std::fs::read_to_string(root().join("README.md")).unwrap();
+    let readme = std::fs::read_to_string(root().join("docs/guides/shared-disk-mysql.md")).unwrap();
     let (_, section) = readme
-        .split_once("\n## Five minutes on three machines\n")
+        .split_once("\n## Set it up\n")
         .expect("the tour is there");
     let section = section.split("\n## ").next().unwrap_or_default();
     let lines = section
@@ -202,8 +202,8 @@ fn a_newcomer_gets_through_by_copying_the_lines() {
             }
         }
     }
-    let said = type_line(all[2], "quorate fence check --reset");
-    assert_eq!(said.matches("was reset and is back").count(), 2, "{said}");
+    let said = type_line(all[2], "quorate --json fence check --reset");
+    assert_eq!(said.matches("back_after_s").count(), 2, "{said}");
     an_upgrade_moves_nothing(all);
     let active = a_stop_drains(all);
     a_daemon_that_stays_away_is_fenced(active, all);

@@ -10,7 +10,13 @@ fn no_tool_changes_the_cluster_when_a_file_is_selected() {
         return;
     };
     let shell = Shell::on(&node);
-    let cluster = || shell.good("cibadmin -Q | grep -v '<cib \\|<lrm_rsc_op '; ls -R var/backups");
+    // The daemon writes these by itself, the empty set of transient attributes at some time after its start.
+    let own = "<cib |<lrm_rsc_op |transient_attributes|<instance_attributes id=.status-n1./>";
+    let cluster = || {
+        shell.good(&format!(
+            "cibadmin -Q | grep -Ev '{own}'; ls -R var/backups"
+        ))
+    };
     let before = cluster();
     shell.good("cibadmin -Q > shadow.test");
     // Each command, and an XPath that matches after it.
@@ -68,9 +74,9 @@ fn no_tool_changes_the_cluster_when_a_file_is_selected() {
         assert_ne!(ended.code, 0, "{command}: {ended:?}");
     }
     for (variable, what) in [
-        ("CIB_file=missing.xml", "missing.xml cannot be read"),
+        ("CIB_file=missing.xml", "cannot read missing.xml"),
         ("CIB_file=", "empty"),
-        ("CIB_file=../cluster.crm", "cannot be read"),
+        ("CIB_file=../cluster.crm", "cannot read"),
         ("CIB_shadow=missing CIB_shadow_dir=.", "shadow.missing"),
         ("CIB_port=1234", "remote administration"),
     ] {
