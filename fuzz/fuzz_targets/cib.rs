@@ -5,7 +5,7 @@ use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {
     if let Ok(cib) = quorate_model::xml::read::read(text) {
-        let _ = quorate_policy::schedule(&cib, &quorate_policy::Options::default());
+        let _ = quorate_scheduler::schedule(&cib, &quorate_scheduler::Options::default());
         quorate_model::xml::import(text).expect("what is read can be imported");
     }
 });

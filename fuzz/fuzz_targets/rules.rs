@@ -3,8 +3,8 @@
 
 use libfuzzer_sys::fuzz_target;
 use quorate_model::cib::Cib;
-use quorate_policy::Options;
-use quorate_policy::converge::{advance, all_up};
+use quorate_scheduler::Options;
+use quorate_scheduler::converge::{advance, all_up};
 
 /// Longer texts find nothing new and take longer.
 const TEXT_MAX: usize = 2_000;

@@ -2,7 +2,7 @@
 //! Times and durations: no text panics, and what is printed reads the same.
 
 use libfuzzer_sys::fuzz_target;
-use quorate_policy::{score, time};
+use quorate_scheduler::{score, time};
 
 fuzz_target!(|text: &str| {
     if let Some(at) = time::parse(text) {

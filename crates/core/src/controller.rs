@@ -21,8 +21,8 @@ pub(crate) mod votes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_policy::plan::{ActionKind, Plan};
-use quorate_policy::{Options, Owed};
+use quorate_scheduler::plan::{ActionKind, Plan};
+use quorate_scheduler::{Options, Owed};
 
 use crate::admin::TransitionView;
 use crate::apply::Change;

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use quorate_model::cib::{Cib, Primitive};
-use quorate_policy::Options;
-use quorate_policy::plan::{ActionKind, Plan};
+use quorate_scheduler::plan::{ActionKind, Plan};
+use quorate_scheduler::{Memory, Options};
 
 use crate::facts::{self, Quorum};
 use crate::ids::{NodeName, base};
@@ -52,7 +52,7 @@ pub fn plan(alone: &ClusterState, cib: &Cib, wall_ms: i64, scheduler: Scheduler)
         to_probe: facts::to_probe(alone, &[]),
         ..Options::default()
     };
-    orders::without_numbers(scheduler(cib, &options))
+    orders::without_numbers(scheduler(&Memory::default(), cib, &options))
 }
 
 /// All that a node may have to do until it has stopped what it may be running, each with its resource. What is under way there ends first.
@@ -114,7 +114,7 @@ pub fn staying(state: &ClusterState, node: &NodeName, times: [i64; 2]) -> Vec<St
     for wall_ms in times {
         let mut cib = facts::cib(&alone, Quorum::Lost, wall_ms);
         has_to_stop(&mut cib);
-        let plan = plan(&alone, &cib, wall_ms, quorate_policy::schedule);
+        let plan = plan(&alone, &cib, wall_ms, quorate_scheduler::Memory::schedule);
         let stops = plan.actions.iter().filter(|it| it.kind == ActionKind::Stop);
         let stopped: BTreeSet<&str> = stops
             .filter_map(|stop| Some(stop.resource.as_ref()?.id.as_str()))

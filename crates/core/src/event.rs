@@ -7,7 +7,7 @@ use crate::admin::{Request, Response};
 use crate::ids::{BatchId, ClientId, Millis, NodeName, RunId};
 use crate::planner::{PlanId, PlanRequest};
 use crate::store::Batch;
-use quorate_policy::plan::Plan;
+use quorate_scheduler::plan::Plan;
 
 /// What an agent says of a resource that is stopped (OCF resource agent API, `OCF_NOT_RUNNING`).
 pub const NOT_RUNNING: i32 = 7;

@@ -2,7 +2,7 @@
 //!
 //! `ID_last_failure_0` holds every result that was not expected, also a probe that found a healthy service.
 
-use quorate_policy::configured::{Call, Configured, as_configured};
+use quorate_scheduler::configured::{Call, Configured, as_configured};
 
 use crate::apply::undegraded;
 use crate::event::PROMOTED;

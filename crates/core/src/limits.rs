@@ -22,7 +22,8 @@ impl Limits {
     #[must_use]
     pub fn of(state: &ClusterState) -> Self {
         let actions = state.option("node-action-limit");
-        let actions = actions.and_then(|text| quorate_policy::score::parse(text).try_into().ok());
+        let actions =
+            actions.and_then(|text| quorate_scheduler::score::parse(text).try_into().ok());
         let load = state.option("load-threshold").and_then(percent);
         Self {
             actions: actions.filter(|limit| *limit > 0),

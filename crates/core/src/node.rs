@@ -124,7 +124,7 @@ impl Node {
     /// Starts from what is durable and from what runs on this boot already.
     #[must_use]
     pub fn start(start: Start, now: Now) -> (Self, Vec<Effect>) {
-        Self::start_with(start, now, quorate_policy::schedule)
+        Self::start_with(start, now, quorate_scheduler::Memory::schedule)
     }
 
     /// The same with another scheduler, for tests of everything but the policy.

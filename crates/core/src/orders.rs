@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use quorate_model::cib::{Cib, CloneChild, CloneResource, Configuration, Primitive, Resource};
-use quorate_policy::Options;
-use quorate_policy::plan::{Action, ActionKind, Plan};
+use quorate_scheduler::Options;
+use quorate_scheduler::plan::{Action, ActionKind, Plan};
 
 use crate::document;
 use crate::entry::{FailureWeight, Intent};
@@ -50,7 +50,7 @@ pub fn anonymous(configuration: &Configuration) -> BTreeSet<String> {
     names
 }
 
-/// As the scheduler has it (`quorate_policy`, `facts/clone.rs`).
+/// As the scheduler has it ([`quorate_scheduler::resolve::Copies::unique`]).
 fn is_unique(configuration: &Configuration, clone: &CloneResource) -> bool {
     // Init scripts cannot tell instances apart.
     let is_script = |own: &Primitive| own.class.as_deref() == Some("lsb");
@@ -69,7 +69,7 @@ fn is_unique(configuration: &Configuration, clone: &CloneResource) -> bool {
 fn is_single(configuration: &Configuration, clone: &CloneResource) -> bool {
     let own = view::meta_in_order(configuration, &clone.sets);
     for set in own.into_iter().chain(view::all_defaults(configuration)) {
-        match document::value(set, "clone-max").map(quorate_policy::score::parse) {
+        match document::value(set, "clone-max").map(quorate_scheduler::score::parse) {
             Some(1) if set.rule.is_none() => return true,
             Some(1) | None => {}
             Some(_) => return false,
@@ -180,7 +180,7 @@ pub fn call_by_hand(
     task: &str,
     node: Option<&str>,
 ) -> Option<AgentCall> {
-    let mut action = quorate_policy::action_by_hand(cib, options, resource, task, node)?;
+    let mut action = quorate_scheduler::action_by_hand(cib, options, resource, task, node)?;
     forget_number(&mut action);
     Some(call(&action, task.to_owned()))
 }

@@ -9,15 +9,15 @@ use std::fmt;
 use std::sync::Arc;
 
 use quorate_model::cib::Cib;
-use quorate_policy::Options;
-pub use quorate_policy::plan::Plan;
+pub use quorate_scheduler::plan::Plan;
+use quorate_scheduler::{Memory, Options};
 
 use crate::event::Effect;
 use crate::ids::Term;
 use crate::outbox::Outbox;
 
-/// Decides what has to happen: `quorate_policy::schedule`, or a stand-in of a test.
-pub type Scheduler = fn(&Cib, &Options) -> Plan;
+/// Decides what has to happen: [`Memory::schedule`], or a stand-in of a test.
+pub type Scheduler = fn(&Memory, &Cib, &Options) -> Plan;
 
 /// Members from which on plans are made beside the steps.
 pub const ASIDE_FROM: usize = 100;
@@ -55,6 +55,7 @@ pub struct PlanRequest {
     /// Which.
     pub id: PlanId,
     scheduler: Scheduler,
+    memory: Arc<Memory>,
     question: Arc<Question>,
 }
 
@@ -62,7 +63,7 @@ impl PlanRequest {
     /// Makes it. Takes seconds of processor time where the cluster is large.
     #[must_use]
     pub fn make(&self) -> Plan {
-        (self.scheduler)(&self.question.cib, &self.question.options)
+        (self.scheduler)(&self.memory, &self.question.cib, &self.question.options)
     }
 }
 
@@ -94,6 +95,7 @@ pub struct Planner {
     what_for: Use,
     term: Term,
     scheduler: Scheduler,
+    memory: Arc<Memory>,
     last: u64,
     /// On its way.
     wanted: Option<(u64, Arc<Question>)>,
@@ -110,6 +112,7 @@ impl Planner {
             what_for,
             term,
             scheduler,
+            memory: Arc::default(),
             last: 0,
             wanted: None,
             made: Vec::new(),
@@ -135,7 +138,7 @@ impl Planner {
             return Some(plan.clone());
         }
         if !is_aside || self.wasted >= WASTED_MAX {
-            return Some((self.scheduler)(cib, options));
+            return Some((self.scheduler)(&self.memory, cib, options));
         }
         self.want(cib, options, out);
         None
@@ -151,7 +154,7 @@ impl Planner {
         out: &mut Outbox,
     ) -> Option<Plan> {
         if !is_aside {
-            return Some((self.scheduler)(cib, options));
+            return Some((self.scheduler)(&self.memory, cib, options));
         }
         let is_recent = |asked: &Question| {
             (options.now - asked.options.now).abs() <= RECENT_S
@@ -186,6 +189,7 @@ impl Planner {
                 number: self.last,
             },
             scheduler: self.scheduler,
+            memory: Arc::clone(&self.memory),
             question,
         }));
     }
@@ -212,7 +216,7 @@ impl Planner {
 mod tests {
     use super::*;
 
-    fn scheduler(_: &Cib, options: &Options) -> Plan {
+    fn scheduler(_: &Memory, _: &Cib, options: &Options) -> Plan {
         Plan {
             recheck_at: Some(options.now),
             ..Plan::default()

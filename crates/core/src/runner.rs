@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_policy::plan::{Action, ActionId, ActionKind, Plan};
+use quorate_scheduler::plan::{Action, ActionId, ActionKind, Plan};
 
 use crate::ids::{Millis, NodeName, Term};
 use crate::orders::{is_post_notification, is_promotable, primitive_of};
@@ -498,7 +498,7 @@ mod tests {
             expected_rc: 0,
             failure_is_harmless: rng.below(2) == 0,
             priority: i32::try_from(rng.below(3)).unwrap_or(0),
-            reason: quorate_policy::plan::Reason::default(),
+            reason: quorate_scheduler::plan::Reason::default(),
         };
         Plan {
             actions: (0..count).map(|number| action(number, rng)).collect(),

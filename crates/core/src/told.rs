@@ -1,6 +1,6 @@
 //! What the host's log is told of services: one sentence a decision, one a call that changed or found something.
 
-use quorate_policy::plan::{Action, ActionKind};
+use quorate_scheduler::plan::{Action, ActionKind};
 
 use crate::apply::rc_and_status;
 use crate::event::{AgentResult, LogLevel, Outcome};
@@ -97,7 +97,7 @@ pub(crate) fn call(order: &Order, result: &AgentResult) -> Option<(LogLevel, Str
 
 #[cfg(test)]
 mod tests {
-    use quorate_policy::plan::{Reason, ResourceRef};
+    use quorate_scheduler::plan::{Reason, ResourceRef};
 
     use super::*;
     use crate::entry::FailureWeight;

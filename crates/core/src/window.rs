@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_policy::plan::{Action, ActionId, ActionKind, Plan};
+use quorate_scheduler::plan::{Action, ActionId, ActionKind, Plan};
 
 use crate::runner::{is_free, runs_on};
 

@@ -10,9 +10,9 @@ use quorate_core::state::{ClusterState, MemberRole};
 use quorate_core::{devices, document};
 use quorate_model::cib::{Cib, Primitive};
 use quorate_model::{crm, xml};
-use quorate_policy::converge;
-use quorate_policy::faults::Surroundings;
-use quorate_policy::simulate::decision_time;
+use quorate_scheduler::converge;
+use quorate_scheduler::faults::Surroundings;
+use quorate_scheduler::pacemaker::decision_time;
 
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
@@ -32,7 +32,7 @@ pub struct Inputs {
     /// Configuration and status.
     pub cib: Cib,
     /// When it is decided.
-    pub options: quorate_policy::Options,
+    pub options: quorate_scheduler::Options,
     /// The configuration's text, as it was written.
     pub text: String,
     /// What the text is called.
@@ -169,9 +169,9 @@ pub fn clock() -> i64 {
 }
 
 /// How the cluster decides, at this time.
-pub fn options(now: i64) -> quorate_policy::Options {
+pub fn options(now: i64) -> quorate_scheduler::Options {
     #[allow(clippy::needless_update, reason = "the options grow")]
-    quorate_policy::Options {
+    quorate_scheduler::Options {
         now,
         own_rules: true,
         ..Default::default()

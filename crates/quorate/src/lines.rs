@@ -2,7 +2,7 @@
 
 use quorate_model::cib::{Cib, Configuration};
 use quorate_model::crm::{self, Document};
-use quorate_policy::source::{Owner, Source, sets};
+use quorate_scheduler::source::{Owner, Source, sets};
 use serde::Serialize;
 
 /// Characters of a line that are shown.

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use quorate_core::facts::{Quorum, cib};
 use quorate_core::state::ClusterState;
 use quorate_model::crm::MASK;
-use quorate_policy::converge::is_empty;
-use quorate_policy::plan::Plan;
+use quorate_scheduler::converge::is_empty;
+use quorate_scheduler::plan::Plan;
 
 use crate::context::Context;
 use crate::error::{Exit, Result};
@@ -59,7 +59,7 @@ pub fn until(
                 Quorum::Lost
             };
             let options = crate::inputs::options(local.wall_ms / 1000);
-            let plan = quorate_policy::schedule(&cib(&state, quorum, local.wall_ms), &options);
+            let plan = quorate_scheduler::schedule(&cib(&state, quorum, local.wall_ms), &options);
             let is_quiet = picture.running.is_empty() && is_empty(&plan);
             quiet = if is_quiet { quiet + 1 } else { 0 };
             let is_calm = !has_changed && is_over(&state, &picture, &plan);

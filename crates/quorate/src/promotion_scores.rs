@@ -6,7 +6,7 @@ use quorate_model::lint::is_promotable;
 
 /// Gives every instance of each promotable clone the same score on every node, unless the configuration sets scores for that
 /// clone itself. Returns the ids of these clones.
-pub fn assume(cib: &mut Cib, options: &quorate_policy::Options) -> Vec<String> {
+pub fn assume(cib: &mut Cib, options: &quorate_scheduler::Options) -> Vec<String> {
     let configuration = &cib.configuration;
     let attributes = configuration
         .nodes
@@ -32,7 +32,7 @@ pub fn assume(cib: &mut Cib, options: &quorate_policy::Options) -> Vec<String> {
         return clones;
     }
     // The instances of a globally unique clone each have a score of their own.
-    let placements = quorate_policy::schedule(cib, options).placements;
+    let placements = quorate_scheduler::schedule(cib, options).placements;
     let is_instance = |id: &String| base(id) != id && names.iter().any(|name| name == base(id));
     let instances: Vec<String> = placements
         .into_iter()

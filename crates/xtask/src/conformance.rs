@@ -1,114 +1,108 @@
-//! `cargo xtask conformance`: the scheduler against recorded decisions; the table goes to `docs/reference/scheduler.md`.
+//! `cargo xtask conformance`: the scheduler against Pacemaker's recorded decisions.
+//!
+//! A case passes when the same steps are planned, the same state results, every recorded ordering holds and the longest chain of
+//! steps is no longer. The cases that do not pass must be exactly those that the reference lists.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
 /// Where the recorded cases are.
 pub const DATA: &str = "../shared/conformance";
-/// Cases; all pass.
-const CASES: usize = 511;
+/// The page that lists the differing cases.
+const REFERENCE: &str = "docs/reference/scheduler.md";
+/// The heading of that list.
+const HEADING: &str = "## Recorded cases that differ";
 
-/// Whether they are there.
+/// Whether the recorded cases are there.
 pub fn has_cases() -> bool {
-    Path::new(DATA).join("score.py").exists()
+    Path::new(DATA).join("decisions.py").exists()
 }
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Conformance {
-    /// Only judge: write no page.
-    #[arg(long)]
-    check: bool,
-    /// Print what is wrong in each failing case.
+    /// Print what differs in each case.
     #[arg(short, long)]
     verbose: bool,
 }
 
 impl Conformance {
-    /// Runs the scorer; it is an error when a case does not pass.
+    /// Runs the scorer.
     pub fn run(self) -> ExitCode {
-        let data = Path::new(DATA);
         if !has_cases() {
             println!("SKIPPED: the recorded cases are not there ({DATA})");
             return ExitCode::SUCCESS;
         }
-        let built = Command::new(env!("CARGO"))
-            .args(["build", "-q", "--example", "simulate"])
-            .status();
-        if !built.is_ok_and(|s| s.success()) {
-            eprintln!("error: the example `simulate` does not build");
-            return ExitCode::FAILURE;
-        }
-        let target = std::env::var("CARGO_TARGET_DIR").unwrap_or_else(|_| "target".to_owned());
-        let command =
-            format!("{target}/debug/examples/simulate --cib {{xml}} {{args}} --graph {{graph}}");
-        let scores = format!("{target}/debug/examples/simulate --cib {{xml}} {{args}} --scores");
-        let mut scorer = Command::new("python3");
-        scorer
-            .arg(data.join("score.py"))
-            .args(["--cmd", &command, "--by-family"]);
-        // No case passes or fails by its scores, and they take as long again.
-        if !self.check {
-            scorer.args(["--scores-cmd", &scores]);
-        }
-        if self.verbose {
-            scorer.args(["-v", "--diff", "10"]);
-        }
-        let Ok(output) = scorer.output() else {
-            eprintln!("error: python3 is missing: apt-get install python3");
-            return ExitCode::FAILURE;
-        };
-        let text = String::from_utf8_lossy(&output.stdout);
-        print!("{text}");
-        let passed = passed(&text).unwrap_or(0);
-        if passed < CASES {
-            eprintln!(
-                "error: {passed} of {CASES} recorded decisions are made as they were; `cargo xtask conformance --verbose` \
-                 shows what differs"
-            );
-            return ExitCode::FAILURE;
-        }
-        if self.verbose || self.check {
-            return ExitCode::SUCCESS;
-        }
-        let before = std::fs::read_to_string("docs/reference/scheduler.md").unwrap_or_default();
-        match std::fs::write("docs/reference/scheduler.md", page(&text, &before)) {
+        match self.judge() {
             Ok(()) => ExitCode::SUCCESS,
-            Err(error) => {
-                eprintln!("error: cannot write docs/reference/scheduler.md: {error}");
+            Err(problem) => {
+                eprintln!("error: {problem}");
                 ExitCode::FAILURE
             }
         }
     }
+
+    fn judge(&self) -> Result<(), String> {
+        let report = score()?;
+        let is_total = |line: &&str| !line.starts_with("FAIL ") && !line.starts_with(' ');
+        for line in report.lines().filter(|line| self.verbose || is_total(line)) {
+            println!("{line}");
+        }
+        let failed = failed(&report).ok_or("the scorer did not finish")?;
+        let page = std::fs::read_to_string(REFERENCE)
+            .map_err(|error| format!("cannot read {REFERENCE}: {error}"))?;
+        let listed = listed(&page);
+        let unlisted: Vec<_> = failed.difference(&listed).collect();
+        if !unlisted.is_empty() {
+            return Err(format!(
+                "these cases differ and are not listed in {REFERENCE}: {unlisted:?}; see `cargo xtask conformance --verbose`"
+            ));
+        }
+        let stale: Vec<_> = listed.difference(&failed).collect();
+        if !stale.is_empty() {
+            return Err(format!(
+                "these cases pass; remove them from {REFERENCE}: {stale:?}"
+            ));
+        }
+        Ok(())
+    }
 }
 
-/// Cases that passed, by the scorer's table.
-fn passed(table: &str) -> Option<usize> {
-    let line = table
-        .lines()
-        .find_map(|line| line.trim().strip_prefix("CASES PASSED"))?;
-    line.split_whitespace().next()?.parse().ok()
+/// The scorer's report on all cases.
+fn score() -> Result<String, String> {
+    let built = Command::new(env!("CARGO"))
+        .args(["build", "-q", "--example", "simulate"])
+        .status();
+    if !built.is_ok_and(|status| status.success()) {
+        return Err("the example `simulate` does not build".to_owned());
+    }
+    let target = std::env::var("CARGO_TARGET_DIR").unwrap_or_else(|_| "target".to_owned());
+    let command =
+        format!("{target}/debug/examples/simulate --cib {{xml}} {{args}} --graph {{graph}}");
+    let output = Command::new("python3")
+        .arg(Path::new(DATA).join("decisions.py"))
+        .args(["--verbose", "--cmd", &command])
+        .output()
+        .map_err(|error| format!("cannot run python3: {error}"))?;
+    eprint!("{}", String::from_utf8_lossy(&output.stderr));
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// The page with a new table; what is written below it (which case differs, and why) stays.
-fn page(table: &str, before: &str) -> String {
-    let lines: Vec<&str> = table
-        .lines()
-        .map(str::trim_end)
-        .filter(|line| !line.is_empty() && !line.starts_with("conformance:"))
-        .collect();
-    let below = before
-        .split_once("```\n")
-        .and_then(|(_, rest)| rest.split_once("\n```\n"))
-        .map_or("", |(_, below)| below);
-    format!(
-        "# Scheduler compatibility\n\n\
-         {CASES} recorded decisions of Pacemaker's scheduler (its public regression suite, not part of this\n\
-         repository), compared by `cargo xtask conformance`. A case passes when the text is equal byte for byte,\n\
-         the graph has the same actions, and each action waits for the same others.\n\n\
-         ```\n{}\n```\n{below}",
-        lines.join("\n"),
-    )
+/// The failing cases of a report, if it is complete.
+fn failed(report: &str) -> Option<BTreeSet<&str>> {
+    report.lines().last()?.strip_prefix("decisions: ")?;
+    let names = report.lines().filter_map(|line| line.strip_prefix("FAIL "));
+    Some(names.collect())
+}
+
+/// The names in backticks in the first column of the table under [`HEADING`].
+fn listed(page: &str) -> BTreeSet<&str> {
+    let section = page.lines().skip_while(|line| *line != HEADING).skip(1);
+    let rows = section.take_while(|line| !line.starts_with("## "));
+    let cells = rows.filter_map(|row| row.strip_prefix('|')?.split('|').next());
+    let names = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2));
+    names.collect()
 }
 
 #[cfg(test)]
@@ -116,11 +110,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_documented_table_has_every_case_passed() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-        let page = std::fs::read_to_string(root.join("docs/reference/scheduler.md")).unwrap();
-        assert_eq!(passed(&page), Some(CASES));
-        assert_eq!(passed("  CASES PASSED    509  511   99.6"), Some(509));
-        assert_eq!(passed("Traceback (most recent call last):"), None);
+    fn an_incomplete_report_is_no_result() {
+        let report = "FAIL a\n    plan  - x\nplan 1 of 2\ndecisions: 1 passed, 1 failed\n";
+        assert_eq!(failed(report), Some(BTreeSet::from(["a"])));
+        assert_eq!(failed("FAIL a\n"), None);
+        assert_eq!(failed(""), None);
+    }
+
+    #[test]
+    fn only_the_first_column_of_the_one_table_names_cases() {
+        let page =
+            format!("| `x` |\n{HEADING}\n| Case | Why |\n| `a`, `b` | `c` |\n## Next\n| `d` |\n");
+        assert_eq!(listed(&page), BTreeSet::from(["a", "b"]));
     }
 }

@@ -30,10 +30,12 @@ enum Task {
     Soak(soak::Soak),
     /// Measurements; no tests.
     Bench(bench::Bench),
-    /// The scheduler against recorded decisions; writes docs/reference/scheduler.md.
+    /// Compare the scheduler with recorded decisions of Pacemaker.
     Conformance(conformance::Conformance),
     /// The scheduler against the installed peer, on random clusters.
     Compare(compare::Compare),
+    /// Check that nothing moves when a released program is replaced by this one.
+    Upgrade(compare::Upgrade),
     /// Which agent calls which tool with which options; writes docs/reference/agent-tools.md.
     AgentTools,
     /// Format, lints and tests; installs what they need first (as root).
@@ -71,6 +73,7 @@ fn main() -> ExitCode {
     match Task::parse() {
         Task::Conformance(c) => c.run(),
         Task::Compare(compare) => compare.run(),
+        Task::Upgrade(upgrade) => upgrade.run(),
         Task::Demo(demo) => demo.run(),
         Task::Soak(soak) => soak.run(),
         Task::Bench(bench) => bench.run(),

@@ -108,10 +108,7 @@ pub fn test(arguments: &Test) -> ExitCode {
         ));
     }
     if conformance::has_cases() {
-        before.count(step(
-            "recorded decisions",
-            cargo(&["xtask", "conformance", "--check"]),
-        ));
+        before.count(step("recorded decisions", cargo(&["xtask", "conformance"])));
     }
     println!("== tests");
     let begun = Instant::now();

@@ -70,7 +70,7 @@ pub(super) fn timeouts_end(
             configuration,
             ..Cib::default()
         };
-        quorate_policy::duration::each_ms(&cib, wall_ms / 1_000, &operations)
+        quorate_scheduler::duration::each_ms(&cib, wall_ms / 1_000, &operations)
     });
     for (node, (before, now)) in nodes.iter().zip(before.into_iter().zip(now)) {
         if let Some(status) = state.nodes.get_mut(node).filter(|_| before > now) {

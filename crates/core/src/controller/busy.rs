@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_policy::plan::{Action, ActionId, ActionKind, Plan};
+use quorate_scheduler::plan::{Action, ActionId, ActionKind, Plan};
 
 use super::graph::{descendants, followers, without};
 use super::related::{Related, Top};

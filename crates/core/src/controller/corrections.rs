@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_policy::plan::{ActionKind, Plan};
+use quorate_scheduler::plan::{ActionKind, Plan};
 
 use crate::entry::Entry;
 use crate::failures::{corrected, refusals};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_policy::plan::{ActionId, ActionKind};
+use quorate_scheduler::plan::{ActionId, ActionKind};
 
 use crate::admin::FenceAction;
 use crate::devices::{self, Device};
@@ -304,7 +304,7 @@ fn feeding(world: &World<'_>, target: &NodeName) -> Vec<Device> {
 }
 
 pub(super) fn fence_request(
-    action: &quorate_policy::plan::Action,
+    action: &quorate_scheduler::plan::Action,
     target: &NodeName,
     waiter: Waiter,
     world: &World<'_>,

@@ -1,6 +1,6 @@
 //! Walking and editing the action graph of a plan. A set of actions is one flag for each action.
 
-use quorate_policy::plan::{Action, ActionId, Plan};
+use quorate_scheduler::plan::{Action, ActionId, Plan};
 
 /// All that `from` waits for, not looking beyond `barrier`.
 pub(super) fn ancestors(plan: &Plan, from: &[bool], barrier: &[bool]) -> Vec<bool> {

@@ -5,7 +5,7 @@
 //! still count its former life, and all stand still a second time. Decision 0055.
 
 use quorate_model::services;
-use quorate_policy::plan::{Action, ActionKind};
+use quorate_scheduler::plan::{Action, ActionKind};
 
 use crate::event::NOT_RUNNING;
 use crate::facts;

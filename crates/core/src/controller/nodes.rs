@@ -493,6 +493,6 @@ pub(super) fn stop_time(world: &World<'_>, node: &NodeName) -> u64 {
     let wall_ms = world.now.wall_ms;
     let cib = facts::cib(world.state, facts::Quorum::Has, wall_ms);
     let unheard_ms = world.state.node(node).map_or(0, |it| it.stops_longer_ms);
-    quorate_policy::duration::together_ms(&cib, wall_ms / 1_000, &operations)
+    quorate_scheduler::duration::together_ms(&cib, wall_ms / 1_000, &operations)
         .saturating_add(unheard_ms)
 }

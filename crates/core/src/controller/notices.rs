@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_policy::plan::{Action, ActionKind, Plan};
+use quorate_scheduler::plan::{Action, ActionKind, Plan};
 
 use super::graph::{order, without};
 use super::related::{Related, Top};

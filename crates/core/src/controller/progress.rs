@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_policy::plan::{ActionId, ActionKind};
+use quorate_scheduler::plan::{ActionId, ActionKind};
 
 use crate::apply::{failures_of, is_failure, rc_and_status};
 use crate::entry::{AttributeChange, Entry, Report};
@@ -486,7 +486,7 @@ pub(super) fn describe(report: &Report) -> String {
 }
 
 /// How long the result of an action is awaited once it runs.
-pub(super) fn answer_within_ms(action: &quorate_policy::plan::Action) -> u64 {
+pub(super) fn answer_within_ms(action: &quorate_scheduler::plan::Action) -> u64 {
     orders::timeout_ms(action) + ANSWER_GRACE_MS
 }
 
@@ -543,7 +543,7 @@ pub(super) fn send(batches: BTreeMap<NodeName, Vec<Order>>, out: &mut Outbox) {
 
 /// Actions without an executor: the log is their effect.
 pub(super) fn bookkeeping(
-    action: &quorate_policy::plan::Action,
+    action: &quorate_scheduler::plan::Action,
     world: &World<'_>,
     out: &mut Outbox,
 ) {

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_policy::plan::{Action, ActionKind, Plan};
+use quorate_scheduler::plan::{Action, ActionKind, Plan};
 
 use super::graph::{ancestors, descendants, followers, order, without};
 use super::related::{Related, Top};
@@ -172,7 +172,7 @@ pub(super) fn after_probes(plan: &mut Plan, related: &Related<'_>) {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use quorate_policy::plan::{ActionId, Reason, ResourceRef};
+    use quorate_scheduler::plan::{ActionId, Reason, ResourceRef};
 
     use super::*;
 

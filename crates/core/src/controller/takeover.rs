@@ -10,7 +10,7 @@
 
 use std::borrow::Cow;
 
-use quorate_policy::plan::{Action, ActionId, ActionKind, Plan};
+use quorate_scheduler::plan::{Action, ActionId, ActionKind, Plan};
 
 use crate::apply::record_history;
 use crate::entry::{FailureWeight, Report};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use quorate_model::cib::Cib;
-use quorate_policy::Options;
-use quorate_policy::plan::{Action, ActionId, ActionKind, Plan, Reason, ResourceRef};
+use quorate_scheduler::plan::{Action, ActionId, ActionKind, Plan, Reason, ResourceRef};
+use quorate_scheduler::{Memory, Options};
 
 use super::Controller;
 use crate::entry::{Entry, FailureWeight, Report};
@@ -17,7 +17,7 @@ use crate::runner::{Runner, Step};
 use crate::state::{ClusterState, FenceOutcome, FenceRecord, Holder, Member};
 use crate::world::{Contact, World};
 
-fn one_monitor(_: &Cib, _: &Options) -> Plan {
+fn one_monitor(_: &Memory, _: &Cib, _: &Options) -> Plan {
     let monitor = Action {
         kind: ActionKind::Monitor,
         key: "db_monitor_10000".to_owned(),
@@ -184,7 +184,7 @@ thread_local! {
     static PLANS: std::cell::Cell<u32> = const { std::cell::Cell::new(0) };
 }
 
-fn nothing_to_do(_: &Cib, _: &Options) -> Plan {
+fn nothing_to_do(_: &Memory, _: &Cib, _: &Options) -> Plan {
     PLANS.set(PLANS.get() + 1);
     Plan::default()
 }

@@ -34,7 +34,7 @@ pub fn targets_attribute(device: &Device) -> String {
         .cloned()
         .collect();
     public.insert("pcmk_agent".to_owned(), device.agent.clone());
-    let digest = quorate_policy::digest_of(&public);
+    let digest = quorate_scheduler::digest_of(&public);
     format!("{PREFIX}targets-{}-{digest}", device.id)
 }
 

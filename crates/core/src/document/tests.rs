@@ -2,7 +2,7 @@
 //! does not wait for it.
 
 use proptest::prelude::*;
-use quorate_policy::plan::ActionKind;
+use quorate_scheduler::plan::ActionKind;
 
 use crate::facts::{self, Quorum};
 use crate::ids::{Lineage, RaftId};
@@ -48,7 +48,7 @@ proptest! {
             state.nodes.insert(node.into(), NodeStatus { presence, ..NodeStatus::default() });
         }
         let cib = facts::cib(&state, Quorum::Has, 0);
-        let plan = quorate_policy::schedule(&cib, &quorate_policy::Options::default());
+        let plan = quorate_scheduler::schedule(&cib, &quorate_scheduler::Options::default());
         let fences = plan.actions.iter().any(|it| matches!(it.kind, ActionKind::Fence));
         prop_assert_eq!(fences, facts::is_fencing_enabled(&state), "{}", text);
     }

@@ -155,7 +155,7 @@ impl Executor {
             // Results of fence devices come without digests. By this one the scheduler notices that the parameters were corrected.
             let parameters = order.call.parameters.iter().cloned().collect();
             result.digests.get_or_insert_with(|| Digests {
-                all: quorate_policy::digest_of(&parameters),
+                all: quorate_scheduler::digest_of(&parameters),
                 ..Digests::default()
             });
         }

@@ -1,5 +1,5 @@
-use quorate_policy::Options;
-use quorate_policy::plan::ActionKind;
+use quorate_scheduler::Options;
+use quorate_scheduler::plan::ActionKind;
 
 use super::*;
 use crate::apply::{apply, genesis};
@@ -72,7 +72,7 @@ fn stops(state: &ClusterState) -> usize {
         now: 1_700_000_000,
         ..Options::default()
     };
-    let plan = quorate_policy::schedule(&cib, &options);
+    let plan = quorate_scheduler::schedule(&cib, &options);
     let is_stop = |kind: ActionKind| kind == ActionKind::Stop;
     plan.actions.iter().filter(|a| is_stop(a.kind)).count()
 }

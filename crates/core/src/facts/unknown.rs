@@ -1,7 +1,7 @@
 //! What has to be looked at because the cluster itself does not go by what it knew.
 
 use quorate_model::cib::Configuration;
-use quorate_policy::ToProbe;
+use quorate_scheduler::ToProbe;
 
 use crate::ids::{NodeName, base};
 use crate::state::{ClusterState, NodeStatus, Presence, ResourceRecord};

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_policy::plan::ActionKind;
+use quorate_scheduler::plan::ActionKind;
 
 use crate::apply::{is_failure, rc_and_status, record_history};
 use crate::cut_off;

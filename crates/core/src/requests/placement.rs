@@ -1,10 +1,10 @@
 //! Where a resource would run after a move or a ban, by the scheduler that will decide it.
 
 use quorate_model::cib::{AttributeSet, Cib, CloneChild, Resource};
-use quorate_policy::Options;
-use quorate_policy::explain::{NodeVerdict, Standing, explain};
-use quorate_policy::plan::Plan;
-use quorate_policy::source::Source;
+use quorate_scheduler::Options;
+use quorate_scheduler::explain::{NodeVerdict, Standing, explain};
+use quorate_scheduler::plan::Plan;
+use quorate_scheduler::source::Source;
 
 use super::{effects, refusal};
 use crate::admin::Response;
@@ -45,14 +45,14 @@ pub(super) fn check_move(
         return Ok(None);
     }
     let cib = as_if_managed(world, resource, node, changes);
-    let plan = quorate_policy::schedule(&cib, &options(world));
+    let plan = quorate_scheduler::schedule(&cib, &options(world));
     let mut missing = view::leaves(&state.configuration, resource);
     let all = missing.len();
     missing.retain(|leaf| !places(&plan, leaf).any(|place| place == node.0));
     if !missing.is_empty() && missing.len() < all {
         // A member that runs nowhere in any case does not keep its group from moving.
         let before = as_if_managed(world, resource, node, &[]);
-        let before = quorate_policy::schedule(&before, &options(world));
+        let before = quorate_scheduler::schedule(&before, &options(world));
         missing.retain(|leaf| places(&before, leaf).next().is_some());
     }
     if missing.is_empty() {
@@ -107,7 +107,7 @@ pub(super) fn is_left_without_node(
         return false;
     }
     let cib = as_if_managed(world, resource, node, changes);
-    let plan = quorate_policy::schedule(&cib, &options(world));
+    let plan = quorate_scheduler::schedule(&cib, &options(world));
     let leaves = view::leaves(&world.state.configuration, resource);
     leaves.iter().all(|it| places(&plan, it).next().is_none())
 }

@@ -176,7 +176,7 @@ impl Cluster {
             timing: Timing::default(),
             speaks: Level::CURRENT,
         };
-        let (node, effects) = Node::start_with(start, now, quorate_policy::schedule);
+        let (node, effects) = Node::start_with(start, now, quorate_scheduler::Memory::schedule);
         host.node = Some(node);
         self.effects(name, effects);
         self.step(name, Event::Inventory(Vec::new()));

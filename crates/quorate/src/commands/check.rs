@@ -20,7 +20,7 @@ use crate::error::{Error, Exit, Result};
 use crate::inputs::Inputs;
 use crate::ticker::Ticker;
 use crate::{facts, option_files, reader, view};
-use quorate_policy::faults::{Depth, matrix_with_progress};
+use quorate_scheduler::faults::{Depth, matrix_with_progress};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -108,6 +108,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let (services, unknown) = service_files(&args, first_service, &checked)?;
     if !is_alone {
         checked.lint(&facts);
+        checked.find_conflict();
         checked.know_masks(context);
         if checked
             .found
@@ -355,6 +356,33 @@ impl Checked {
     /// What it means.
     pub fn configuration(&self) -> &quorate_model::cib::Configuration {
         &self.configuration
+    }
+
+    /// Adds the constraints under which the cluster would never settle.
+    fn find_conflict(&mut self) {
+        let options = crate::inputs::options(crate::inputs::clock());
+        let Some(conflict) = quorate_scheduler::conflict::find(&self.configuration, &options)
+        else {
+            return;
+        };
+        let message = format!(
+            "these constraints keep the cluster from settling: {}",
+            conflict.constraints.join(", ")
+        );
+        let mut found = Diagnostic::new(Code::Contradiction, message)
+            .because(format!(
+                "each plan undoes the one before: {} would be stopped or demoted again and again",
+                conflict.resources.join(", ")
+            ))
+            .help("remove one of them, or set a `resource-stickiness` that outweighs their scores");
+        let span = |id: &String| self.document.as_ref()?.spans().get(id, "");
+        if let Some((first, others)) = conflict.constraints.split_first() {
+            found = found
+                .at(span(first), "this constraint")
+                .about(first.clone());
+            found = (others.iter()).fold(found, |found, id| found.also(span(id), "and this one"));
+        }
+        self.found.push(found);
     }
 
     /// Adds what the linter finds.

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use quorate_core::view::{leaves, resource_ids};
-use quorate_policy::event::{self, Event, FORMS, judge_quorum};
-use quorate_policy::explain::{Explanation, explain, without_each};
+use quorate_scheduler::event::{self, Event, FORMS, judge_quorum};
+use quorate_scheduler::explain::{Explanation, explain_only, without_each};
 
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
@@ -79,7 +79,7 @@ fn known(inputs: &Inputs, resource: &str) -> Result<Vec<String>> {
 fn report(args: &Args, inputs: &Inputs, parts: &[String], ticker: &Ticker) -> Result<Report> {
     ticker.stage("collecting the reasons for each placement");
     let lines = Lines::new(&inputs.name, &inputs.text, &inputs.cib);
-    let explained = explain(&inputs.cib, &inputs.options);
+    let explained = explain_only(&inputs.cib, &inputs.options, parts);
     let scene = Scene {
         resource: &args.resource,
         parts,
@@ -89,7 +89,7 @@ fn report(args: &Args, inputs: &Inputs, parts: &[String], ticker: &Ticker) -> Re
     };
     if !args.events.is_empty() {
         let (changed, events) = happened(args, inputs)?;
-        let then = explain(&changed, &inputs.options);
+        let then = explain_only(&changed, &inputs.options, parts);
         let scene = Scene {
             cib: &changed,
             ..scene
@@ -126,7 +126,7 @@ fn decisive(
     parts: &[String],
     explained: &Explanation,
     ticker: &Ticker,
-) -> Vec<quorate_policy::explain::WithoutLine> {
+) -> Vec<quorate_scheduler::explain::WithoutLine> {
     if args.quick {
         return Vec::new();
     }

@@ -5,7 +5,7 @@ use quorate_core::devices;
 use quorate_core::facts::{self, Quorum};
 use quorate_core::state::{ClusterState, MemberRole};
 use quorate_model::crm::MASK;
-use quorate_policy::plan::{Action, ActionKind};
+use quorate_scheduler::plan::{Action, ActionKind};
 
 use crate::error::{Error, Exit, Result};
 use crate::view::picture::{NodeLine, Picture};
@@ -72,7 +72,7 @@ fn left_to_do(state: &ClusterState, local: &LocalView) -> Option<String> {
         return None;
     }
     let cib = facts::cib(state, Quorum::Has, local.wall_ms);
-    let plan = quorate_policy::schedule(&cib, &crate::inputs::options(local.wall_ms / 1_000));
+    let plan = quorate_scheduler::schedule(&cib, &crate::inputs::options(local.wall_ms / 1_000));
     let changes_something = |action: &&Action| {
         matches!(
             action.kind,

@@ -7,8 +7,8 @@ use std::process::ExitCode;
 use clap::Parser;
 use quorate_model::cib::Cib;
 use quorate_model::xml;
-use quorate_policy::Options;
-use quorate_policy::simulate::{
+use quorate_scheduler::Options;
+use quorate_scheduler::pacemaker::{
     DotDetail, Format, Injection, Outcome, Request, decision_time, inject, simulate,
 };
 
@@ -182,8 +182,9 @@ pub fn run(args: Args, context: &Context) -> Result {
     let changed = match injections.is_empty() {
         true => None,
         false => {
-            let told =
-                |e: quorate_policy::event::EventError| Error::new(e.what, e.help).exit(Exit::Usage);
+            let told = |e: quorate_scheduler::event::EventError| {
+                Error::new(e.what, e.help).exit(Exit::Usage)
+            };
             Some(inject(&cib, &injections, now).map_err(told)?)
         }
     };

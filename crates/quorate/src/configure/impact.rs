@@ -9,9 +9,9 @@ use quorate_core::ids::{NodeName, base};
 use quorate_core::state::ClusterState;
 use quorate_model::cib::{Configuration, Primitive, SetKind};
 use quorate_model::times;
-use quorate_policy::budget::{Fault, budget};
-use quorate_policy::outage::away_ms;
-use quorate_policy::plan::{ActionKind, Plan};
+use quorate_scheduler::budget::{Fault, budget};
+use quorate_scheduler::outage::away_ms;
+use quorate_scheduler::plan::{ActionKind, Plan};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -88,12 +88,12 @@ impl Impact {
         };
         let now_ms = current.local.wall_ms;
         let decided = |state: &ClusterState| {
-            let options = quorate_policy::Options {
+            let options = quorate_scheduler::Options {
                 now: now_ms / 1000,
                 own_rules: true,
                 ..Default::default()
             };
-            quorate_policy::schedule(&cib(state, quorum, now_ms), &options)
+            quorate_scheduler::schedule(&cib(state, quorum, now_ms), &options)
         };
         let before = decided(&current.state);
         // What an agent refused is probed again once it is corrected.
@@ -174,7 +174,7 @@ impl Impact {
         let running: BTreeSet<String> = running.into_iter().cloned().collect();
         // What happens anyway is not this change's doing.
         let whole = plan.clone();
-        let place = |a: &quorate_policy::plan::Action| (a.kind, a.key.clone(), a.node.clone());
+        let place = |a: &quorate_scheduler::plan::Action| (a.kind, a.key.clone(), a.node.clone());
         let already: BTreeSet<_> = before.actions.iter().map(place).collect();
         plan.actions
             .retain(|action| !already.contains(&place(action)));

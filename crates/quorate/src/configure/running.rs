@@ -7,7 +7,7 @@ use quorate_core::facts::{left_running, member_named};
 use quorate_core::ids::{NodeName, base};
 use quorate_core::running::{Refusal, ask_for_restart, switched, to_restart};
 use quorate_core::state::ClusterState;
-use quorate_policy::plan::Plan;
+use quorate_scheduler::plan::Plan;
 
 use super::{Current, Impact, backups};
 use crate::client::{Client, unexpected, who};

@@ -318,7 +318,7 @@ pub fn crm_standby(arguments: &[String], cluster: &mut dyn Cluster) -> Result<Sa
     let node = node_of(&ask, cluster)?;
     let lifetime = lifetime_of(ask.scope);
     let switch = match &ask.command {
-        Command::Update(value) => match quorate_policy::score::parse_bool(value) {
+        Command::Update(value) => match quorate_scheduler::score::parse_bool(value) {
             Some(true) => Some(Switch::On),
             Some(false) => Some(Switch::Off),
             None => return Err(usage(format!("standby must be on or off, found `{value}`"))),

@@ -1,6 +1,6 @@
 //! `crm_failcount`: how often a resource failed on a node.
 
-use quorate_policy::score;
+use quorate_scheduler::score;
 
 use super::attribute::{member, without_instance};
 use super::cluster::{Cluster, Said, usage};

@@ -525,7 +525,7 @@ fn capacities_and_needs_decide_where_a_resource_runs() {
     );
     let place = |state: &ClusterState| {
         let cib = facts::cib(state, Quorum::Has, 1_800_000_000_000);
-        let plan = quorate_policy::schedule(&cib, &crate::inputs::options(1_800_000_000));
+        let plan = quorate_scheduler::schedule(&cib, &crate::inputs::options(1_800_000_000));
         let mut placements = plan.placements.into_iter();
         placements.find(|one| one.resource == "vm").unwrap().next
     };

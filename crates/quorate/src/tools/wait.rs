@@ -48,7 +48,7 @@ fn pending(state: &ClusterState, local: &LocalView) -> Option<String> {
         return first.or_else(|| Some(format!("transition {}", transition.number)));
     }
     let options = crate::inputs::options(local.wall_ms / 1_000);
-    let plan = quorate_policy::schedule(&cib(state, Quorum::Has, local.wall_ms), &options);
+    let plan = quorate_scheduler::schedule(&cib(state, Quorum::Has, local.wall_ms), &options);
     let action = plan.actions.iter().find(|action| !is_free(action.kind))?;
     let node = action.node.as_deref().unwrap_or("-");
     Some(format!("{} on {node}", action.key))

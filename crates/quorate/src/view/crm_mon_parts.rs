@@ -1,7 +1,7 @@
 //! The sections of `crm_mon`'s text that follow the nodes and resources.
 
 use quorate_core::state::OpRecord;
-use quorate_policy::text;
+use quorate_scheduler::pacemaker;
 
 use super::fence_events::Status;
 use super::picture::{Failure, MoveLine};
@@ -14,10 +14,10 @@ pub fn draw(report: &Report<'_>) -> String {
     let picture = &report.picture;
     let mut out = String::new();
     if report.has(Section::Attributes) {
-        out += &text::section(
+        out += &pacemaker::section(
             &report.cib(),
             picture.at_ms / 1000,
-            text::Section::Attributes,
+            pacemaker::Section::Attributes,
         );
     }
     if report.has(Section::Operations) {
@@ -92,8 +92,8 @@ fn operation(op: &OpRecord, is_timed: bool) -> String {
         );
     }
     let word = match op.status {
-        0 => text::exit_word(op.rc),
-        other => text::status_word(other),
+        0 => pacemaker::exit_word(op.rc),
+        other => pacemaker::status_word(other),
     };
     line + &format!(" rc={} ({word})", op.rc)
 }

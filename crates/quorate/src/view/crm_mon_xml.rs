@@ -2,7 +2,7 @@
 //! `id`, `role`, `active`, `orphaned`, `failed`.
 
 use quorate_core::state::{OpRecord, Presence};
-use quorate_policy::text::{self, Section as Attributes};
+use quorate_scheduler::pacemaker::{self, Section as Attributes};
 
 use super::fence_events::FenceEvent;
 use super::instances::{self, Item};
@@ -53,7 +53,7 @@ pub fn draw(report: &Report<'_>) -> String {
     ];
     let mut out: String = head.iter().flatten().map(Element::document).collect();
     if report.has(Section::Attributes) {
-        out += &text::section_xml(&report.cib(), picture.at_ms / 1000, Attributes::Attributes);
+        out += &pacemaker::section_xml(&report.cib(), picture.at_ms / 1000, Attributes::Attributes);
     }
     out.extend(tail.iter().flatten().map(Element::document));
     out
@@ -276,7 +276,7 @@ fn operation(op: &OpRecord) -> Element {
         .attr("call", op.call_id)
         .attr("task", if is_probe { "probe" } else { &op.operation })
         .attr("rc", op.rc)
-        .attr("rc_text", text::exit_word(op.rc))
+        .attr("rc_text", pacemaker::exit_word(op.rc))
         .maybe(
             "interval",
             (op.interval_ms > 0).then(|| format!("{}ms", op.interval_ms)),

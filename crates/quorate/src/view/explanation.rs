@@ -5,16 +5,16 @@ mod tests;
 mod words;
 
 use quorate_model::cib::Cib;
-use quorate_policy::budget::{Fault, budget};
-use quorate_policy::converge::settle;
-use quorate_policy::event::Event;
-use quorate_policy::explain::{
+use quorate_scheduler::budget::{Fault, budget};
+use quorate_scheduler::converge::settle;
+use quorate_scheduler::event::Event;
+use quorate_scheduler::explain::{
     Component, Explanation, NodeVerdict, Standing, Verdict, WithoutLine,
 };
-use quorate_policy::outage::back_ms;
-use quorate_policy::plan::{Action, ActionKind, Blocked, Placement, Reason};
-use quorate_policy::score;
-use quorate_policy::source::{Source, primitive};
+use quorate_scheduler::outage::back_ms;
+use quorate_scheduler::plan::{Action, ActionKind, Blocked, Placement, Reason};
+use quorate_scheduler::score;
+use quorate_scheduler::source::primitive;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -23,9 +23,6 @@ use super::history::{self, Happening};
 use super::picture::{Failure, MoveLine, Picture};
 use super::resources;
 use crate::lines::{Line, Lines};
-
-/// Reasons that are followed one behind the other at most.
-const CHAIN_MAX: usize = 8;
 
 /// Happenings that are shown, the last ones.
 const HISTORY_MAX: usize = 5;
@@ -40,7 +37,7 @@ pub struct Scene<'a> {
     /// Configuration and status.
     pub cib: &'a Cib,
     /// When.
-    pub options: &'a quorate_policy::Options,
+    pub options: &'a quorate_scheduler::Options,
     /// Where lines stand.
     pub lines: &'a Lines<'a>,
 }
@@ -267,7 +264,6 @@ impl Report {
         events: Vec<String>,
     ) {
         let settled = settle(scene.cib, scene.options);
-        let end = quorate_policy::schedule(&settled.cib, scene.options);
         let configuration = &scene.cib.configuration;
         let is_part = |p: &&Placement| {
             scene
@@ -275,7 +271,7 @@ impl Report {
                 .iter()
                 .any(|id| resources::is_instance(&p.resource, id))
         };
-        let places = |plan: &quorate_policy::plan::Plan| -> Vec<String> {
+        let places = |plan: &quorate_scheduler::plan::Plan| -> Vec<String> {
             plan.placements.iter().filter(is_part).map(place).collect()
         };
         let fenced = settled
@@ -300,7 +296,7 @@ impl Report {
         });
         self.what_if = Some(WhatIf {
             before: places(&now.plan),
-            after: places(&end),
+            after: places(&settled.last),
             away_ms_max: away.max(),
             is_settled: settled.is_settled,
             fenced,
@@ -451,52 +447,11 @@ fn steps(scene: &Scene<'_>, explained: &Explanation, is_part: &impl Fn(&str) -> 
         out.push(Step {
             action: action.key.clone(),
             node: action.node.clone(),
-            why: rooted(plan, action, scene.lines),
+            why: why(&action.reason, scene.lines),
             after: after.collect(),
         });
     }
     out
-}
-
-/// A reason with those behind it: what is stopped because something else is, says why that is.
-fn rooted(plan: &quorate_policy::plan::Plan, action: &Action, lines: &Lines<'_>) -> Why {
-    let mut told = why(&action.reason, lines);
-    let mut at = action;
-    for _ in 0..CHAIN_MAX {
-        let other = at
-            .reason
-            .because_of
-            .iter()
-            .rev()
-            .find_map(|source| match source {
-                Source::Object(id) => Some(id),
-                _ => None,
-            });
-        let Some(other) = other else { break };
-        let mine = |a: &&Action| a.resource.as_ref().is_some_and(|r| r.id == *other);
-        // A stop lies behind what is stopped and what is started again.
-        let next = plan
-            .actions
-            .iter()
-            .filter(mine)
-            .find(|a| matches!(a.kind, ActionKind::Stop | ActionKind::Demote));
-        let Some(next) = next.filter(|next| next.key != at.key) else {
-            break;
-        };
-        told.text
-            .push_str(&format!(", because {}", next.reason.text));
-        for because in why(&next.reason, lines).because_of {
-            if !told
-                .because_of
-                .iter()
-                .any(|known| known.what == because.what)
-            {
-                told.because_of.push(because);
-            }
-        }
-        at = next;
-    }
-    told
 }
 
 fn name(action: &Action) -> String {

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use quorate_model::times;
-use quorate_policy::faults::{Matrix, Outcome, ServiceOutcome, Survival};
+use quorate_scheduler::faults::{Matrix, Outcome, ServiceOutcome, Survival};
 use serde_json::{Value, json};
 
 /// Columns of a table at most; more services are listed below each other.
@@ -228,7 +228,7 @@ pub fn json(matrix: &Matrix) -> Value {
 mod tests {
     use super::*;
     use crate::inputs::Inputs;
-    use quorate_policy::faults::{Depth, matrix};
+    use quorate_scheduler::faults::{Depth, matrix};
     use std::path::Path;
 
     fn shown(path: &Path, depth: Depth) -> String {

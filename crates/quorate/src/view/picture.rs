@@ -4,7 +4,7 @@ use quorate_core::admin::LocalView;
 use quorate_core::facts::{self, Quorum};
 use quorate_core::ids::NodeName;
 use quorate_core::state::{ClusterState, FenceOutcome, MemberRole, NodeStatus, Presence};
-use quorate_policy::standing::{self, Standing};
+use quorate_scheduler::standing::{self, Standing};
 use serde::Serialize;
 
 use super::activity::{self, Role};
@@ -416,8 +416,8 @@ fn failures(state: &ClusterState) -> Vec<Failure> {
                     interval_ms: op.interval_ms,
                     node: name.0.clone(),
                     rc: op.rc,
-                    result: quorate_policy::text::exit_word(op.rc).to_owned(),
-                    status: quorate_policy::text::status_word(op.status).to_owned(),
+                    result: quorate_scheduler::pacemaker::exit_word(op.rc).to_owned(),
+                    status: quorate_scheduler::pacemaker::status_word(op.status).to_owned(),
                     call_id: op.call_id,
                     exit_reason: op.exit_reason.clone(),
                     at_ms: op.changed_wall_ms,
@@ -563,9 +563,9 @@ fn without_a_node(
     }
     let cib = facts::cib(state, Quorum::Has, local.wall_ms);
     let options = crate::inputs::options(local.wall_ms / 1_000);
-    let mut idle = quorate_policy::nowhere::services(&cib, &options);
+    let mut idle = quorate_scheduler::nowhere::services(&cib, &options);
     idle.retain(|service| down.iter().any(|line| line.id == service.what));
-    let blocked = |service: quorate_policy::plan::Blocked| {
+    let blocked = |service: quorate_scheduler::plan::Blocked| {
         let (why, next_step) = (&service.reason.text, &service.way_out);
         Cause::NoEligibleNode { why, next_step }.blocks(&service.what)
     };

@@ -7,7 +7,7 @@ use quorate_core::facts::{self, Quorum, member_named};
 use quorate_core::ids::base;
 use quorate_core::state::{ClusterState, OpRecord};
 use quorate_model::cib::Cib;
-use quorate_policy::standing::{FailCount, Resource};
+use quorate_scheduler::standing::{FailCount, Resource};
 
 use super::fence_events::{self, FenceEvent, Status};
 use super::instances::{self, Item};
@@ -285,7 +285,7 @@ impl<'a> Report<'a> {
         (fail_count.is_some() || !operations.is_empty()).then(|| History {
             id: if is_unique { id } else { base(id) },
             is_orphan: own.is_none_or(|own| own.is_orphan),
-            threshold: own.map_or(quorate_policy::score::INF, |own| own.migration_threshold),
+            threshold: own.map_or(quorate_scheduler::score::INF, |own| own.migration_threshold),
             fail_count,
             operations,
         })

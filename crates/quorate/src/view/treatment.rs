@@ -8,7 +8,7 @@ use quorate_core::devices;
 use quorate_core::document::is_true;
 use quorate_core::ids::{NodeName, base};
 use quorate_core::state::ClusterState;
-use quorate_policy::standing::{Resource, Standing};
+use quorate_scheduler::standing::{Resource, Standing};
 use serde::Serialize;
 
 use super::picture::{Active, MoveLine, NodeLine, Picture, ResourceLine};

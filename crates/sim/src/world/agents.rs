@@ -30,12 +30,12 @@ fn digests(call: &AgentCall) -> Digests {
         parameters.insert("CRM_meta_timeout".to_owned(), timeout.clone());
     }
     let mut digests = Digests {
-        all: quorate_policy::digest_of(&parameters),
+        all: quorate_scheduler::digest_of(&parameters),
         ..Digests::default()
     };
     if call.interval_ms == 0 && parameters.contains_key("data") {
         parameters.retain(|name, _| name == "data");
-        digests.restart = Some(quorate_policy::digest_of(&parameters));
+        digests.restart = Some(quorate_scheduler::digest_of(&parameters));
         digests.force_restart = Some(" data ".to_owned());
     }
     digests

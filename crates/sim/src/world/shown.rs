@@ -40,7 +40,7 @@ pub(crate) fn circle(state: &[u8]) -> Option<String> {
     (1..count).try_for_each(|_| ledger.skip()).ok()?;
     let last: TransitionRecord = ledger.decode().ok().filter(|_| count > 0)?;
     let mut reasons = last.blocked.into_iter().map(|(_, reason, _)| reason);
-    reasons.find(|reason| reason.contains("in a circle"))
+    reasons.find(|reason| reason.contains(quorate_scheduler::CYCLE))
 }
 
 /// What each machine may be running, and may have promoted.

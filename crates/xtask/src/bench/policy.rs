@@ -235,7 +235,7 @@ fn build() -> Result<PathBuf, String> {
             "-q",
             "--release",
             "-p",
-            "quorate-policy",
+            "quorate-scheduler",
             "--example",
             "plan",
         ])

@@ -9,6 +9,9 @@ mod element;
 mod happen;
 mod make;
 mod order;
+mod upgrade;
+
+pub use upgrade::Upgrade;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -16,8 +19,8 @@ use std::process::{Command, ExitCode};
 
 use crate::dice::Dice;
 use element::Element;
-use quorate_policy::Options;
-use quorate_policy::simulate::{Request, simulate};
+use quorate_scheduler::Options;
+use quorate_scheduler::pacemaker::{Request, simulate};
 
 /// The peer.
 const PEER: &str = "crm_simulate";
@@ -419,7 +422,7 @@ fn decide(text: &str, scratch: &Path, worker: usize) -> Option<Both> {
         return None;
     }
     let cib = quorate_model::xml::read::read(text).ok()?;
-    let now = quorate_policy::simulate::decision_time(&cib, None, NOW)?;
+    let now = quorate_scheduler::pacemaker::decision_time(&cib, None, NOW)?;
     let request = Request {
         options: Options {
             now,

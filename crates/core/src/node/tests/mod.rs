@@ -288,7 +288,7 @@ impl Cluster {
             speaks: Level::CURRENT,
         };
         fake::STARTS_WITH_LEASE.set(has_lease);
-        let (node, effects) = Node::start_with(start, now, quorate_policy::schedule);
+        let (node, effects) = Node::start_with(start, now, quorate_scheduler::Memory::schedule);
         host.node = Some(node);
         host.applied = 0;
         self.effects(name, effects);

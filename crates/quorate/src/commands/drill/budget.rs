@@ -10,11 +10,11 @@ use quorate_core::ids::{NodeName, base};
 use quorate_core::state::{ClusterState, FenceOutcome, MemberRole};
 use quorate_core::{devices, document};
 use quorate_model::options::{self, CLUSTER};
-use quorate_policy::budget::Fault;
-use quorate_policy::converge::settle;
-use quorate_policy::event::{self, Event, NodeChange};
-use quorate_policy::outage::back_ms;
-use quorate_policy::plan::{ActionKind, Plan};
+use quorate_scheduler::budget::Fault;
+use quorate_scheduler::converge::settle;
+use quorate_scheduler::event::{self, Event, NodeChange};
+use quorate_scheduler::outage::back_ms;
+use quorate_scheduler::plan::{ActionKind, Plan};
 
 /// The margin is half of the measured phases, and at least this much.
 const MARGIN_MIN_MS: u64 = 500;

@@ -1,7 +1,7 @@
 //! The demo's ten faults as drills: how they are named on the command line, and what a drill allows.
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use quorate_policy::budget::Fault as Budgeted;
+use quorate_scheduler::budget::Fault as Budgeted;
 
 pub(super) use quorate_lab::demo::{Expectation, Fault as Drill};
 

@@ -196,7 +196,7 @@ fn timeouts(drill: Drill, state: &ClusterState, resource: &str) -> Result<Durati
     let Some(fault) = fault::budgeted(drill) else {
         return Ok(Duration::ZERO);
     };
-    let longest = quorate_policy::budget::budget(&state.configuration, resource, &fault)
+    let longest = quorate_scheduler::budget::budget(&state.configuration, resource, &fault)
         .ok_or_else(|| {
             Error::new(
                 format!("`{resource}` is not a primitive"),

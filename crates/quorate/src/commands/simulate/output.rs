@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use quorate_policy::simulate::Format;
+use quorate_scheduler::pacemaker::Format;
 use serde_json::json;
 
 use super::write;

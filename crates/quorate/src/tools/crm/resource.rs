@@ -263,7 +263,7 @@ const MAINTENANCE: Control = ("maintenance", false);
 pub fn maintenance(settings: &Settings, words: &[&str]) -> Option<Result> {
     let (id, is_on) = match *words {
         [id] => (id, true),
-        [id, switch] => (id, quorate_policy::score::parse_bool(switch)?),
+        [id, switch] => (id, quorate_scheduler::score::parse_bool(switch)?),
         _ => return None,
     };
     Some(control(settings, id, MAINTENANCE, is_on))

@@ -3,7 +3,7 @@
 use quorate_core::ids::NodeName;
 use quorate_model::cib::{Colocation, Configuration, Constraint, Location, ResourceSet, Rule};
 use quorate_model::pattern::Names;
-use quorate_policy::score;
+use quorate_scheduler::score;
 
 use super::scene::Scene;
 use crate::tools::cluster::Said;

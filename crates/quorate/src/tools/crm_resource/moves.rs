@@ -232,7 +232,7 @@ fn configured(location: &Location, now: i64) -> Option<Entry> {
     };
     let is_expired = parts().any(|part| match part {
         RulePart::Date { end: Some(end), .. } => {
-            quorate_policy::time::parse(end).is_some_and(|end| end <= now)
+            quorate_scheduler::time::parse(end).is_some_and(|end| end <= now)
         }
         _ => false,
     });

@@ -1,6 +1,5 @@
 //! The cluster state that one call of `crm_resource` works with.
 
-use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use quorate_core::admin::LocalView;
@@ -9,7 +8,7 @@ use quorate_core::ids::NodeName;
 use quorate_core::running::known;
 use quorate_core::state::ClusterState;
 use quorate_model::cib::{Cib, Rule, SetKind};
-use quorate_policy::{RuleFacts, rule_holds};
+use quorate_scheduler::resolve::{Agent, Clock, Condition, Subject};
 
 use crate::tools::attribute::{Scope, member, node_attributes, without_instance};
 use crate::tools::cluster::{Cluster, NO_SUCH, Said, usage};
@@ -79,13 +78,21 @@ impl Scene {
     /// Whether a rule holds now for a resource, on a node or regardless of nodes.
     pub fn holds(&self, rule: &Rule, lineage: &Lineage<'_>, node: Option<&NodeName>) -> bool {
         let attributes = node.map(|node| self.attributes(node));
-        let next_change = Cell::new(None);
-        let facts = RuleFacts {
-            node: attributes.as_ref(),
-            agent: lineage.agent(),
-            ..RuleFacts::new(self.local.wall_ms / 1000, &next_change)
+        let agent = lineage.agent().map(|(class, provider, name)| Agent {
+            class: class.into(),
+            provider: provider.map(Into::into),
+            name: name.into(),
+        });
+        let subject = Subject {
+            agent: agent.as_ref(),
+            ..Subject::default()
         };
-        rule_holds(rule, &facts)
+        let clock = Clock::at(self.local.wall_ms / 1000);
+        let condition = Condition::of(rule, &subject, &clock, &|_| None);
+        match attributes {
+            Some(all) => condition.holds_with(&|name| all.get(name).map(String::as_str)),
+            None => condition == Condition::Always(true),
+        }
     }
 
     /// The effective value of a meta attribute.

@@ -1,7 +1,7 @@
 //! Explanations of a small configuration in which everything runs.
 
-use quorate_policy::event::{self, Event};
-use quorate_policy::explain::explain;
+use quorate_scheduler::event::{self, Event};
+use quorate_scheduler::explain::explain;
 
 use super::{Report, Scene};
 use crate::inputs::Inputs;
@@ -68,10 +68,10 @@ fn each_reason_is_said_once() {
     let said = told("db");
     assert!(said.contains("  runs on a: "), "{said}");
     assert!(
-        said.contains("  not on b: it goes with fs, which runs on a\n"),
+        said.contains("  not on b: it is colocated with fs, which runs on a\n"),
         "{said}"
     );
-    assert_eq!(said.matches("it goes with fs").count(), 1, "{said}");
+    assert_eq!(said.matches("it is colocated with fs").count(), 1, "{said}");
     assert_eq!(
         said.matches("location nor-there db -inf: c").count(),
         1,
@@ -84,7 +84,7 @@ fn each_reason_is_said_once() {
 fn what_holds_for_several_nodes_is_one_sentence() {
     let said = told("alone");
     assert!(
-        said.contains("not placed on any node: target-role says that it should be stopped"),
+        said.contains("not placed on any node: its target-role is Stopped"),
         "{said}"
     );
     assert!(said.contains("  not on a, b, c: "), "{said}");
@@ -95,10 +95,10 @@ fn without_quorum_it_is_said_to_stop_and_why() {
     let said = if_happened("db", "quorum lost");
     assert!(said.contains("now db on a; then db nowhere"), "{said}");
     assert!(
-        said.contains("db_stop_0 on a: there is no quorum (no-quorum-policy=stop)"),
+        said.contains("db_stop_0 on a: the cluster has no quorum (no-quorum-policy=stop)"),
         "{said}"
     );
-    assert_eq!(said.matches("bring back enough nodes").count(), 1, "{said}");
+    assert_eq!(said.matches("bring enough nodes back").count(), 1, "{said}");
 }
 
 #[test]
