@@ -46,8 +46,21 @@ pub(super) fn add(
                     .iter()
                     .any(|it| (it.0, it.1) == (unit, record.node))
             };
-            if is_removed && record.fail_count > 0 && !is_cleared() {
-                add(unit, record.node, Task::ClearFailures, Cause::Removed);
+            // New parameters may be the fix for what failed.
+            let is_outdated = || {
+                course.managed
+                    && record
+                        .activations
+                        .iter()
+                        .any(|it| inputs.drift(unit, record.node, it) != Drift::Same)
+            };
+            if record.fail_count > 0 && !is_cleared() && (is_removed || is_outdated()) {
+                let cause = if is_removed {
+                    Cause::Removed
+                } else {
+                    Cause::ParametersChanged
+                };
+                add(unit, record.node, Task::ClearFailures, cause);
             }
             if !is_removed && record.agent != entry.spec.agent && course.managed {
                 add(unit, record.node, Task::Forget, Cause::AgentChanged);

@@ -150,7 +150,11 @@ fn fits(inputs: Inputs<'_>, unit: UnitId, node: NodeId) -> bool {
                 .is_some_and(|it| replica(it) == replica(unit));
     }
     let agent = &entry.spec.agent;
-    let is_guest = entry.hosts.is_some() && entry.part.is_none();
+    // Guests do not nest, but a remote node can run a bundle's container.
+    let is_guest = match entry.part {
+        Some(Part::Container) => there.kind == NodeKind::Guest,
+        _ => entry.hosts.is_some(),
+    };
     !there.kind.is_remote() || !(agent.is_fence_device() || agent.is_connection() || is_guest)
 }
 

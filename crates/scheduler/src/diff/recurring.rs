@@ -120,14 +120,13 @@ fn suits(operation: &Operation, role: Role) -> bool {
         .map_or(role != Role::Promoted, |it| it == role)
 }
 
-/// Whether a running operation is for another role than the unit will have on a node. A stop ends monitors by itself.
+/// Whether a running operation is for a role that the unit leaves on a node. A stop ends monitors by itself.
 fn is_misplaced(operation: &Operation, course: &Course, node: NodeId) -> bool {
     let there = course.to.filter(|it| it.0 == node);
-    let only_restarts = course.due[Phase::Stop as usize].is_some()
-        && course.is_on(node)
-        && !course.has(Phase::Demote)
-        && !course.has(Phase::Promote);
-    there.is_some_and(|it| !suits(operation, it.1)) && !only_restarts
+    let is_due = |phase| course.due[phase as usize].is_some();
+    let is_left =
+        operation.role == Some(Role::Stopped) || is_due(Phase::Demote) || is_due(Phase::Promote);
+    is_left && there.is_some_and(|it| !suits(operation, it.1))
 }
 
 fn running<'a>(

@@ -101,7 +101,8 @@ fn cause(layout: &Layout<'_>, chore: &Chore) -> Option<Cause> {
     let is_interrupted = match chore.task {
         Task::Monitor(_, Role::Stopped) => steps.course(unit).is_on(chore.node),
         _ => {
-            Phase::ALL.into_iter().any(|it| facts.runs(unit, it))
+            facts.runs(unit, Phase::Start)
+                || facts.runs(unit, Phase::Promote) != facts.runs(unit, Phase::Demote)
                 || reloads_in_place(layout, unit)
                 || is_reconnected && connection.is_some_and(|it| facts.migration(it).is_none())
         }

@@ -76,12 +76,42 @@ impl Graph {
                 (self.edges.iter().filter(|it| is_on_cycle(it)))
                     .for_each(|it| is_cyclic[it.to] = true);
             } else {
-                self.edges
-                    .retain(|it| it.firmness > limit || !is_on_cycle(it));
+                self.thin_out(&component, limit);
             }
         }
         let cyclic = self.steps.iter().zip(is_cyclic).filter(|it| it.1);
         cyclic.map(|it| it.0.work.clone()).collect()
+    }
+
+    /// Drops edges of some firmness, the latest first, as long as they are on a cycle.
+    fn thin_out(&mut self, component: &[Vertex], limit: Firmness) {
+        /// After this many steps of searching, the remaining candidates are dropped without a search.
+        const SEARCH_STEPS_MAX: usize = 1_000_000;
+        let outgoing = self.adjacency(|it| it.from);
+        let mut is_dropped = vec![false; self.edges.len()];
+        let mut seen_for = vec![usize::MAX; self.steps.len()];
+        let mut budget = SEARCH_STEPS_MAX;
+        for (position, edge) in self.edges.iter().enumerate().rev() {
+            if edge.firmness > limit || component[edge.from] != component[edge.to] {
+                continue;
+            }
+            let mut open = vec![edge.to];
+            while let Some(vertex) = open.pop() {
+                if vertex == edge.from || budget == 0 {
+                    is_dropped[position] = true;
+                    break;
+                }
+                if component[vertex] == component[edge.to]
+                    && std::mem::replace(&mut seen_for[vertex], position) != position
+                {
+                    budget = budget.saturating_sub(outgoing[vertex].len());
+                    let onward = outgoing[vertex].iter().filter(|it| !is_dropped[**it]);
+                    open.extend(onward.map(|it| self.edges[*it].to));
+                }
+            }
+        }
+        let mut is_dropped = is_dropped.into_iter();
+        self.edges.retain(|_| is_dropped.next() == Some(false));
     }
 
     /// By vertex: the positions of the edges that `end` assigns to it.

@@ -114,6 +114,16 @@ pub(super) fn order(layout: &mut Layout<'_>, fences: &Fences) {
             }
             Task::Change(Phase::Start) => arrivals.push((node, vertex, Firmness::Advisory)),
             Task::MigrateTo(target) => arrivals.push((target, vertex, Firmness::Precaution)),
+            // The failure of a connection is why its node is fenced, so it must outlast an aborted transition.
+            Task::ClearFailures => {
+                if let Some(fence) = catalog
+                    .unit(unit)
+                    .connects
+                    .and_then(|it| fences.fence[it.index()])
+                {
+                    (layout.graph).edge_as(Firmness::Advisory, fence, vertex, Relation::Fencing);
+                }
+            }
             _ => {}
         }
         if matches!(
@@ -147,7 +157,8 @@ fn after_fencing(
     let Some(fence) = fences.fence[node.index()] else {
         return;
     };
-    if catalog.node(node).container.is_some() || entry.spec.requires >= Requires::Fencing {
+    let waits = catalog.node(node).container.is_some() || entry.spec.requires >= Requires::Fencing;
+    if waits {
         layout.graph.edge(fence, vertex, Relation::Fencing);
     }
     // The other members or instances stop only when it is certain that this one has.
@@ -155,6 +166,7 @@ fn after_fencing(
         .lineage(entry.scope)
         .skip(1)
         .filter(|_| entry.part.is_none() && phase == Phase::Stop);
+    let around = around.filter(|it| waits || catalog.scope(*it).copies().is_some());
     let mut later: Vec<_> = around.filter_map(|it| layout.span((it, phase))).collect();
     // A connection is set up again only to a node that runs nothing.
     let connection = catalog

@@ -69,7 +69,10 @@ impl Probes {
                 .filter_map(|it| catalog.node(*it).container)
             {
                 let probed = layout.probed[catalog.unit(container).scope.index()];
-                let stopped = layout.span_of(container, Phase::Stop).map(|it| it.end);
+                let stop = layout.span_of(container, Phase::Stop);
+                let stopped = stop
+                    .filter(|_| layout.facts.migration(container).is_none())
+                    .map(|it| it.end);
                 for from in probed.into_iter().chain(stopped) {
                     layout.delay_start(Firmness::Advisory, from, unit.scope, Relation::Probe);
                 }
@@ -113,6 +116,11 @@ pub(super) fn precede_stops(layout: &mut Layout<'_>, links: &[Link]) {
             _ => {}
         }
     }
+    for root in catalog.roots.iter().map(|it| catalog.scope(*it)) {
+        if matches!(&root.kind, ScopeKind::Clone(it) if it.ordered) {
+            in_reverse(layout, &root.children);
+        }
+    }
     for (unit, course) in catalog.units.iter().zip(&steps.courses) {
         let Some(stop) = layout.span((unit.scope, Phase::Stop)) else {
             continue;
@@ -124,12 +132,6 @@ pub(super) fn precede_stops(layout: &mut Layout<'_>, links: &[Link]) {
             {
                 wait(layout, from, stop.begin);
             }
-        }
-        // The instances of an ordered clone stop in turn, including those that are yet to be found.
-        let is_ordered =
-            matches!(&catalog.scope(unit.root).kind, ScopeKind::Clone(it) if it.ordered);
-        if let Some(probed) = layout.probed[unit.root.index()].filter(|_| is_ordered) {
-            wait(layout, probed, stop.begin);
         }
         // A connection stops after everything behind it, wherever else that may be found.
         for (node, _) in course
@@ -143,6 +145,22 @@ pub(super) fn precede_stops(layout: &mut Layout<'_>, links: &[Link]) {
                 .and_then(|it| layout.span_of(it, Phase::Stop));
             if let (Some(probed), Some(stop)) = (layout.probed[unit.scope.index()], stop) {
                 wait(layout, probed, stop.begin);
+            }
+        }
+    }
+}
+
+/// The instances of an ordered clone stop in reverse order, including those that are yet to be found.
+fn in_reverse(layout: &mut Layout<'_>, instances: &[ScopeId]) {
+    let mut later = None;
+    for instance in instances.iter().rev() {
+        if let (Some(later), Some(stop)) = (later, layout.span((*instance, Phase::Stop))) {
+            wait(layout, later, stop.begin);
+        }
+        if let Some(probed) = layout.probed[instance.index()] {
+            let all = layout.graph.barrier();
+            for from in later.replace(all).into_iter().chain([probed]) {
+                wait(layout, from, all);
             }
         }
     }
@@ -208,10 +226,12 @@ impl Needs {
 
     fn inherit(&mut self, layout: &mut Layout<'_>, link: Link) {
         let scope = |event: (ScopeId, Phase)| layout.inputs.catalog.scope(event.0);
-        let is_paired = scope(link.first).copies().is_some()
-            && scope(link.then).copies().is_some_and(|it| it.interleave);
-        // Of a group or clone as a whole, one probe decides nothing.
-        let is_decisive = scope(link.first).unit().is_some() || is_paired;
+        // One instance that is found changes nothing for a clone that is running, unless it is paired with another.
+        let is_paired = scope(link.then).copies().is_some_and(|it| it.interleave);
+        let is_decisive = match scope(link.first).copies() {
+            Some(_) => is_paired || layout.span(link.first).is_some(),
+            None => scope(link.first).unit().is_some(),
+        };
         let probed = layout.probed[link.first.0.index()].filter(|_| is_decisive);
         let (first, then) = (self.of(layout, link.first.0), self.of(layout, link.then.0));
         for from in probed.into_iter().chain([first]) {
