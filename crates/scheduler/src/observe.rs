@@ -68,7 +68,7 @@ pub fn observe<'c>(
         );
     }
     totals::allow_fencing(&catalog, &mut observed);
-    totals::block_unstoppable(&mut observed);
+    totals::block_unstoppable(&catalog, &mut observed);
     if catalog.cluster.fencing && !catalog.cluster.has_fence_device {
         // Nothing could be recovered safely, so nothing is started or stopped.
         observed.units.iter_mut().for_each(|it| it.managed = false);
@@ -138,11 +138,8 @@ fn read_histories<'c>(
             remote::derive(catalog, observed, node);
         }
         for entry in entries {
-            // Without fencing, a member that is offline is assumed to run nothing.
-            let is_written_off = current == 0
-                && !catalog.cluster.fencing
-                && observed.node(entry.node).presence == Presence::Offline;
-            if tier(catalog, entry.node) != current || is_written_off {
+            if tier(catalog, entry.node) != current || is_written_off(catalog, observed, entry.node)
+            {
                 continue;
             }
             let states = &observed.nodes;
@@ -154,6 +151,15 @@ fn read_histories<'c>(
         }
     }
     all
+}
+
+/// Without fencing, a node that is offline is assumed to run nothing, unless a connection to it is still open.
+fn is_written_off(catalog: &Catalog, observed: &Observed, id: NodeId) -> bool {
+    let node = catalog.node(id);
+    let is_active = |unit| !observed.unit(unit).active.is_empty();
+    let is_connected =
+        node.connection.is_some_and(is_active) && node.container.is_none_or(is_active);
+    !catalog.cluster.fencing && observed.node(id).presence == Presence::Offline && !is_connected
 }
 
 /// The shutdown locks that the histories record, each with its time.

@@ -391,17 +391,27 @@ fn record_success(history: &mut ResourceHistory, action: &Action, mut result: Op
     put(history, result);
 }
 
-/// Ends a recurring operation. Its failure still counts.
+/// Ends a recurring operation. If it has failed, its entries stay: the failure still counts, and so does a later success.
 fn cancel(history: &mut ResourceHistory, action: &Action) {
     let is_meant = |it: &OperationHistory| {
         it.interval_ms == action.interval_ms && it.operation == operation_of(action)
     };
+    (history.operations).retain(|it| !is_meant(it) || it.status != status::PENDING);
     let has_failed = |it: &OperationHistory| {
-        it.status > status::DONE || it.rc != crate::observe::expected_exit(it)
+        it.status != status::DONE || it.rc != crate::observe::expected_exit(it)
     };
-    (history.operations)
-        .retain(|it| !is_meant(it) || it.status != status::PENDING && has_failed(it));
-    for failure in history.operations.iter_mut().filter(|it| is_meant(it)) {
-        failure.extra.push((CANCELLED.into(), "true".into()));
+    if !history
+        .operations
+        .iter()
+        .any(|it| is_meant(it) && has_failed(it))
+    {
+        history.operations.retain(|it| !is_meant(it));
+    }
+    for result in history
+        .operations
+        .iter_mut()
+        .filter(|it| is_meant(it) && !it.is_cancelled())
+    {
+        result.extra.push((CANCELLED.into(), "true".into()));
     }
 }

@@ -73,6 +73,8 @@ pub(super) fn apply(
 
 /// A unit that is active on a node that is down shows that the node did not go down in order.
 fn contradict(catalog: &Catalog, observed: &mut Observed, unit: UnitId, node: NodeId) {
+    let connection = catalog.node(node).connection.map(|it| observed.unit(it));
+    let is_closed = connection.is_some_and(|it| it.active.is_empty() && !it.failed);
     let state = &mut observed.nodes[node.index()];
     if state.presence != Presence::Offline {
         return;
@@ -80,6 +82,8 @@ fn contradict(catalog: &Catalog, observed: &mut Observed, unit: UnitId, node: No
     if let Some(container) = catalog.node(node).container {
         observed.units[unit.index()].fail();
         fail_guest(observed, node, container);
+    } else if catalog.cluster.fencing && is_closed {
+        state.is_unconfirmed = true;
     } else if catalog.cluster.fencing {
         state.unclean.get_or_insert(Unclean::StillActive(unit));
     }
@@ -124,13 +128,10 @@ fn respond(
         (Response::Fence, ..) => {
             there.unclean.get_or_insert(Unclean::Failed(id));
         }
-        (Response::RestartContainer, _, Some(container)) => match unit.connects {
-            Some(guest) => fail_guest(observed, guest, container),
-            None => {
-                let container = &mut observed.units[container.index()];
-                container.recovery = container.recovery.max(Recovery::RestartFor(id));
-            }
-        },
+        (Response::RestartContainer, _, Some(container)) => {
+            let container = &mut observed.units[container.index()];
+            container.recovery = container.recovery.max(Recovery::RestartFor(id));
+        }
         (Response::Reconnect, ..) => {
             let remote = unit.connects.map(|it| &mut observed.nodes[it.index()]);
             if let Some(remote) = remote.filter(|it| it.fenced_at.is_none()) {

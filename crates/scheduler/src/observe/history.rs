@@ -116,6 +116,7 @@ impl Reader<'_> {
         }
         if reading.role == Role::Stopped {
             reading.activations.clear();
+            reading.pending.take_if(|it| *it == Pending::Monitor);
         }
         reading
     }
@@ -180,8 +181,11 @@ impl Reader<'_> {
         result: &'c OperationHistory,
         later: &[&OperationHistory],
     ) {
-        if Call::of(result) != Call::Recurring {
-            return;
+        match Call::of(result) {
+            Call::Recurring => {}
+            // The node ended the recurring operations before it tried.
+            Call::Stop => return reading.recurring.clear(),
+            _ => return,
         }
         let is_answer = |it: &&OperationHistory| {
             Call::of(it) == Call::Stop

@@ -134,8 +134,8 @@ impl<'c> Survey<'c> {
             let Some(owner) = owner else { continue };
             self.inventory.listed.insert(owner, node);
             // A probe by another agent says nothing about this one.
-let is_foreign = || catalog.unit(owner).spec.agent.name != history.agent;
-if !history.operations.found_nothing() || !history.extra.is_empty() || is_foreign() {
+            let is_foreign = || catalog.unit(owner).spec.agent.name != history.agent;
+            if !history.operations.found_nothing() || !history.extra.is_empty() || is_foreign() {
                 histories.push((owner, history));
             }
         }

@@ -112,6 +112,9 @@ pub struct NodeState {
     pub maintenance: bool,
     /// The value of its `shutdown` attribute, in Unix seconds, if it has asked to shut down.
     pub shutdown: Option<i64>,
+    /// It is a remote node whose connection is stopped, and on which resources may be active. Reconnecting shows their state, so
+    /// it is fenced only if that is impossible.
+    pub is_unconfirmed: bool,
     /// The status section has an entry for it.
     pub is_listed: bool,
     /// It was last seen as a full member.

@@ -16,7 +16,8 @@ pub(super) fn derive(catalog: &Catalog, observed: &mut Observed, id: NodeId) {
     let host = node.container.and_then(|it| observed.unit(it).node());
     let is_host_lost = host.is_some_and(|it| observed.node(it).unclean.is_some());
     let is_online = is_up(connection) && node.container.is_none_or(is_up) && !is_host_lost;
-    let is_unmanaged = !catalog.unit(connection).spec.managed;
+    let is_unmanaged =
+        !catalog.unit(connection).spec.managed || observed.unit(connection).maintenance;
     let state = &mut observed.nodes[id.index()];
     state.host = host;
     state.maintenance |= is_unmanaged;

@@ -173,8 +173,9 @@ pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets:
 }
 
 /// Blocks the units whose agent could not be run to stop them, on nodes that cannot be fenced: only an operator can help.
-pub(super) fn block_unstoppable(observed: &mut Observed) {
-    for state in &mut observed.units {
+pub(super) fn block_unstoppable(catalog: &Catalog, observed: &mut Observed) {
+    let units = catalog.units.iter().zip(&mut observed.units);
+    for (_, state) in units.filter(|it| it.0.connects.is_none()) {
         let has = |node, cause| {
             state
                 .bans

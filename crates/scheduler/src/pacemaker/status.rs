@@ -185,6 +185,9 @@ fn stopped(view: View<'_>, clone: &Scope) -> Vec<Item> {
         .children
         .first()
         .map_or(&[][..], |it| &view.catalog.scope(*it).units);
+    let is_stopped = |it: &UnitId| view.catalog.unit(*it).spec.target_role == Some(Role::Stopped);
+    let is_disabled =
+        View::is_disabled(clone) || !members.is_empty() && members.iter().all(is_stopped);
     let mut lists = BTreeMap::<String, Vec<NodeId>>::new();
     for node in view.nodes().into_iter().filter(|it| !active.contains(it)) {
         let is_known = members.iter().any(|it| view.observed.is_known(*it, node));
@@ -197,7 +200,7 @@ fn stopped(view: View<'_>, clone: &Scope) -> Vec<Item> {
             .find_map(|it| view.observed.record(*it, node)?.unusable);
         let remark = match unusable {
             Some(rc) => format!(" ({})", super::exit_word(rc)),
-            None => remarks([(View::is_disabled(clone), "disabled")]),
+            None => remarks([(is_disabled, "disabled")]),
         };
         lists
             .entry(format!("Stopped{remark}"))

@@ -60,8 +60,19 @@ impl<'a> View<'a> {
 
     /// Whether a node is shown as unclean. The loss of a ticket and the failure of a guest show in the plan only.
     pub fn is_unclean(self, node: NodeId) -> bool {
-        let unclean = self.observed.node(node).unclean;
-        unclean.is_some_and(|it| !matches!(it, Unclean::TicketLost(_) | Unclean::GuestFailed))
+        let (state, cluster) = (self.observed.node(node), &self.catalog.cluster);
+        let is_remote = self.catalog.node(node).kind == NodeKind::Remote
+            && self.catalog.node(node).connection.is_some();
+        let is_unseen = is_remote
+            && !state.is_listed
+            && !Self::is_online(state)
+            && cluster.fencing
+            && cluster.startup_fencing;
+        is_unseen
+            || state.is_unconfirmed
+            || state
+                .unclean
+                .is_some_and(|it| !matches!(it, Unclean::TicketLost(_) | Unclean::GuestFailed))
     }
 
     /// Whether a node is shown as online. A pending one is up, although it can run nothing yet.
