@@ -172,12 +172,11 @@ impl Placer<'_> {
             self.record(unit, node, 0, tally, None);
             return node;
         }
-        match self.veto(unit) {
-            Some(cause) => tally.forbid(cause),
-            None => self.fit(&mut tally, unit),
-        }
-        let stays = self.own_rules && self.is_needed(unit);
-        let best = self.room.best(&tally.total, current, stays);
+        if let Some(cause) = self.veto(unit) { tally.forbid(cause); }
+ let largest = self.fit(&mut tally, unit).map(|node| (node, Tie::Capacity));
+ let stays = current.filter(|_| self.own_rules && self.is_needed(unit));
+ let favorite = largest.or(stays.map(|node| (node, Tie::Current)));
+ let best = self.room.best(&tally.total, current, favorite);
         let node = best.map(|it| it.0);
         let cause = match (current, node) {
             (_, None) => Some(self.closing_cause(&tally, current)),

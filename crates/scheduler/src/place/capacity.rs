@@ -40,8 +40,14 @@ impl Placer<'_> {
             ScopeKind::Group { .. } => *scope.children.first()?,
             _ => root,
         };
-        // It will go where its primaries go, so their scores count as its own.
-        let mut scores = self.tallies[item.index()].total.clone();
+        let mut tally = self.tallies[item.index()].clone();
+ if item != root {
+ let members = self.links.dependents(item).filter(|it| it.origin.is_none());
+ self.consider(&mut tally, item, members, Reach::Exclude);
+ tally.total.add(&self.room.unusable());
+ }
+ // It will go where its primaries go, so their scores count as its own.
+ let mut scores = tally.total;
         let mut seen = BTreeSet::from([item]);
         let mut open: Vec<_> = self
             .links
@@ -54,7 +60,7 @@ impl Placer<'_> {
             let theirs = &self.tallies[link.primary.index()].total;
             let sum = scores.zip(theirs, |own, theirs| {
                 let theirs = if weight < 0.0 { theirs.max(0) } else { theirs };
-                score::add(own, share(own, theirs, weight, Reach::Exclude))
+                score::add(own, share(own, theirs, weight))
             });
             if seen.insert(link.primary) && self.room.is_open(&sum) {
                 scores = sum;
@@ -67,20 +73,17 @@ impl Placer<'_> {
             }
         }
         let current = (scope.units.iter()).find_map(|unit| self.observed.unit(*unit).node());
-        let here = current.map_or(-INF, |node| scores.on(node));
+        let current = current.filter(|node| self.room.is_usable(*node));
+let here = current.map_or(-INF, |node| scores.on(node));
         Some((here, nodes.iter().map(|it| scores.on(*it)).collect()))
     }
 
     /// Closes the nodes that lack the capacity for a unit. If some node can hold it together with all that must run beside it,
-    /// only such nodes stay open; otherwise it prefers the largest.
-    pub(super) fn fit(&self, tally: &mut Tally, unit: UnitId) {
-        if self.catalog.cluster.strategy == Strategy::Default {
-            return;
-        }
+    /// only such nodes stay open; otherwise the result is the largest node, which wins a tie.
+ pub(super) fn fit(&self, tally: &mut Tally, unit: UnitId) -> Option<NodeId> {
+ if self.catalog.cluster.strategy == Strategy::Default { return None; }
         let together = self.need_with_companions(unit);
-        if together.iter().all(|it| *it == 0) {
-            return;
-        }
+        if together.iter().all(|it| *it == 0) { return None; }
         let mut open: Vec<_> = self.room.open(&tally.total).map(|it| it.0).collect();
         open.sort_unstable_by_key(|node| self.room.rank(*node));
         let fits = (open.iter()).any(|node| self.room.lacks(*node, &together).is_none());
@@ -99,13 +102,8 @@ impl Placer<'_> {
             true => b,
             false => a,
         };
-        if let Some(largest) = open.into_iter().reduce(larger)
-            && let Some(kind) = self.room.lacks(largest, &together).filter(|_| !fits)
-            && self.room.lacks(largest, own).is_none()
-        {
-            tally.add(Cause::Capacity(kind), Scores::one(largest, INF));
-        }
-    }
+open.into_iter().reduce(larger).filter(|_| !fits)
+}
 
     /// The utilization of a unit and of all unplaced units that mandatory colocations tie to it.
     fn need_with_companions(&self, unit: UnitId) -> Vec<i64> {

@@ -176,11 +176,13 @@ impl Placer<'_> {
         let mut way = vec![item];
         let mut on_way = BTreeSet::from([item]);
         let (mut seen, mut steps) = (BTreeSet::new(), 0);
+// Negative on the nodes that a dependent cannot use. What depends on that one does not raise them again.
+let mut lowered = Scores::default();
         while let Some((link, outermost, weight, depth)) = open.pop() {
             for left in way.drain(depth..) {
                 on_way.remove(&left);
             }
-            steps += 1;
+            steps += 1; if depth == 1 { lowered = Scores::default(); }
             let is_new = seen.insert(link.dependent) || steps <= WAYS_MAX;
             if on_way.contains(&link.dependent) || !is_new || !self.has_influence(link) {
                 continue;
@@ -197,10 +199,16 @@ impl Placer<'_> {
                 outermost
             };
             let wanted = self.spread(by, wanted);
-            let term = (tally.total).zip(&wanted, |own, wanted| share(own, wanted, weight, reach));
+            let mut term = (tally.total).zip(&wanted, |own, wanted| share(own, wanted, weight));
             if reach == Reach::Rank {
-                tally.loosen(&term);
-            }
+ term = term.zip(&lowered, |share, lowered| if lowered < 0 { 0 } else { share });
+ let is_closing = |own, share| own >= 0 && score::add(own, share) < 0;
+ lowered.add(&tally.total.zip(&term, |own, it| -Score::from(own > 0 && is_closing(own, it))));
+ term = tally.total.zip(&term, |own, share| match is_closing(own, share) {
+    true => own.min(1) - own.min(INF - 1),
+    false => share,
+ });
+ tally.loosen(&term); }
             if !term.is_zero() && !self.room.is_open(&tally.total.zip(&term, score::add)) {
                 continue;
             }
@@ -218,19 +226,15 @@ impl Placer<'_> {
 }
 
 /// What a dependent's score on a node adds to the primary's `own`.
-pub(super) fn share(own: Score, wanted: Score, weight: f64, reach: Reach) -> Score {
+pub(super) fn share(own: Score, wanted: Score, weight: f64) -> Score {
     if own <= -INF || wanted == 0 {
         return 0;
     }
     #[expect(clippy::cast_possible_truncation, reason = "at most INFINITY")]
-    let share = match (weight * f64::from(wanted)).round() as Score {
+    match (weight * f64::from(wanted)).round() as Score {
         // However weak the link, it breaks a tie in its own direction.
         0 if weight < 0.0 => -1,
         0 => 1,
         share => share,
-    };
-    match reach {
-        Reach::Rank if own >= 0 && score::add(own, share) < 0 => own.min(1) - own.min(INF - 1),
-        _ => share,
     }
 }

@@ -172,11 +172,10 @@ impl Links {
                         continue;
                     }
                     open.push(Todo::Emit(Task::Decide(item)));
-                    let links = self.primaries[item.index()].iter().rev().copied();
-                    let (mandatory, optional): (Vec<_>, Vec<_>) =
-                        links.partition(|it| self.all[*it].is_mandatory());
                     // The instances of a clone follow their primaries together, once all are placed.
-                    let is_unit = catalog.scope(item).unit().is_some();
+ let is_unit = catalog.scope(item).unit().is_some();
+ let links = self.primaries[item.index()].iter().rev().copied();
+ let (mandatory, optional): (Vec<_>, Vec<_>) = links.partition(|it| is_unit && self.all[*it].is_mandatory());
                     optional
                         .into_iter()
                         .for_each(|it| follow(&mut open, it, is_unit));
@@ -224,7 +223,7 @@ fn items(catalog: &Catalog, id: ScopeId, complete: bool) -> Vec<ScopeId> {
     }
 }
 
-/// The first member of a group chooses the node for all, so it must respect the mandatory colocations of the others.
+/// The first member of a group chooses the node for all, so it must respect the colocations of the others.
 fn inherited(catalog: &Catalog, link: &Link) -> Option<Link> {
     let group = catalog.scope(link.dependent).parent?;
     let scope = catalog.scope(group);
@@ -236,7 +235,6 @@ fn inherited(catalog: &Catalog, link: &Link) -> Option<Link> {
             ..
         }
     ) && link.origin.is_some()
-        && link.is_mandatory()
         && first != link.dependent
         && catalog.root_of(link.primary) != group;
     applies.then(|| Link {

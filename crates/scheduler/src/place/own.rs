@@ -1,6 +1,6 @@
 //! The terms that an item has before anything is placed: locations, health, tickets, failures and stickiness.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::pairing::Unpaired;
 use super::tally::Tally;
@@ -102,7 +102,8 @@ impl<'a> Own<'a> {
 
     fn locations(&mut self) {
         let catalog = self.catalog;
-        let mut enabled = vec![Vec::new(); catalog.scopes.len()];
+        let dependents: BTreeSet<_> = catalog.colocations.iter().map(|it| it.dependent).collect();
+let mut enabled = vec![Vec::new(); catalog.scopes.len()];
         let mut exclusive: Vec<Option<Vec<NodeId>>> = vec![None; catalog.scopes.len()];
         for (index, location) in catalog.locations.iter().enumerate() {
             if location.role == Some(Role::Promoted) {
@@ -124,13 +125,16 @@ impl<'a> Own<'a> {
                     ..
                 }
             );
-            let mut scores = Scores::of(matched.iter().copied(), 0);
-            for item in self.items(location.scope) {
-                self.add(item, Cause::Location(index), scores.clone());
-                // The members of a group add up their preferences, so only the first gets the group's. A ban holds for all.
-                if is_chain {
-                    scores = scores.map(|score| if score <= -INF { score } else { 0 });
-                }
+            let scores = Scores::of(matched.iter().copied(), 0);
+ for (position, item) in self.items(location.scope).into_iter().enumerate() {
+ // The members of a group add up their preferences, so only the first gets the group's. A member with a colocation
+ // of its own also gets the bans, or it would draw its primary to a node that the group cannot use.
+ if position == 0 || !is_chain {
+ self.add(item, Cause::Location(index), scores.clone());
+ } else if dependents.contains(&item) {
+ let bans = scores.map(|score| if score <= -INF { score } else { 0 });
+ self.add(item, Cause::Location(index), bans);
+ }
                 if !catalog.cluster.symmetric {
                     enabled[item.index()].extend(nodes.clone());
                 }
@@ -156,8 +160,10 @@ impl<'a> Own<'a> {
                 true => health.map(|score| score.max(0)),
                 false => health.clone(),
             };
-            if !catalog.cluster.symmetric {
-                let nodes = enabled[item.index()].iter().copied();
+            // The connection of a guest goes where the guest does.
+ let unit = root.unit().map(|it| catalog.unit(it));
+ let is_implied = unit.is_some_and(|it| it.connects.is_some() && it.container.is_some());
+ if !catalog.cluster.symmetric && !is_implied { let nodes = enabled[item.index()].iter().copied();
                 self.add(item, Cause::NotEnabled, Scores::only(nodes));
             }
             // Health counts once for every member of a group.
@@ -247,16 +253,15 @@ impl<'a> Own<'a> {
             if ticket.is_some_and(|it| it.is_usable()) {
                 continue;
             }
-            for unit in &self.catalog.scope(dependency.scope).units {
-                let is_active = !self.observed.unit(*unit).active.is_empty();
-                let needs_it = dependency.role != Some(Role::Promoted);
-                let is_banned = match dependency.loss {
-                    LossPolicy::Stop => true,
-                    LossPolicy::Demote => needs_it,
-                    LossPolicy::Fence | LossPolicy::Freeze => needs_it && !is_active,
-                };
-                if is_banned {
-                    let item = self.catalog.unit(*unit).scope;
+            let units = &self.catalog.scope(dependency.scope).units;
+            let is_active = units.iter().any(|it| !self.observed.unit(*it).active.is_empty());
+            // A ticket in standby has not been lost, so it is given up in an orderly way.
+            let is_frozen = dependency.loss == LossPolicy::Freeze
+                && is_active
+                && !ticket.is_some_and(|it| it.granted);
+            let is_needed = dependency.role != Some(Role::Promoted);
+            if dependency.loss == LossPolicy::Stop || is_needed && !is_frozen {
+                for item in self.items(dependency.scope) {
                     self.tallies[item.index()].forbid(Cause::Ticket(index));
                 }
             }

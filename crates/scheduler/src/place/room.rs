@@ -150,12 +150,12 @@ impl Room {
         decisive.unwrap_or((self.rank(a).cmp(&self.rank(b)), Tie::Name))
     }
 
-    /// The best node, and what decided if another had the same score. With `stays`, the current node wins every tie.
+    /// The best node, and what decided if another had the same score. A `favorite` wins every tie.
     pub fn best(
         &self,
         scores: &Scores,
         current: Option<NodeId>,
-        stays: bool,
+        favorite: Option<(NodeId, Tie)>,
     ) -> Option<(NodeId, Option<Tie>)> {
         // Of the nodes without a score of their own, only the first two in the queue can win or come second.
         let contenders = match self.strategy {
@@ -163,7 +163,7 @@ impl Room {
             _ => 2,
         };
         let listed = scores.listed().iter().map(|it| it.0);
-        let mut nodes: Vec<_> = (listed.chain(current))
+        let mut nodes: Vec<_> = (listed.chain(current).chain(favorite.map(|it| it.0)))
             .filter(|node| self.admits(scores, *node))
             .chain(self.unlisted(scores).take(contenders))
             .collect();
@@ -171,9 +171,10 @@ impl Room {
         nodes.retain(|node| scores.on(*node) == top);
         nodes.sort_unstable_by_key(|node| self.rank(*node));
         nodes.dedup();
-        if let Some(node) = current.filter(|node| stays && nodes.contains(node)) {
-            return Some((node, (nodes.len() > 1).then_some(Tie::Current)));
-        }
+        // Load alone does not take a resource from a node that it has a preference for.
+ let preferred = current.filter(|_| top > 0).map(|node| (node, Tie::Current));
+ if let Some((node, tie)) = favorite.into_iter().chain(preferred).find(|it| nodes.contains(&it.0)) {
+ return Some((node, (nodes.len() > 1).then_some(tie))); }
         let better = |a: NodeId, b: NodeId| match self.settle(a, b, current).0 {
             Ordering::Greater => b,
             _ => a,

@@ -242,7 +242,7 @@ impl<'c> Expansion<'c> {
         let entry = self.catalog.scope(scope);
         let spec = entry.unit().map(|unit| &self.catalog.unit(unit).spec);
         let subject = Subject {
-            parameters: spec.map(|spec| spec.parameters.fixed()),
+            parameters: spec.map(|spec| &spec.parameters),
             meta: Some(&entry.meta),
             captures,
             ..Subject::default()
@@ -280,7 +280,10 @@ impl<'c> Expansion<'c> {
         };
         let mut sides = self.sides(&written.sets);
         if sides.is_empty() {
-            sides.push(self.side(written.resource.as_ref(), written.role.as_ref()));
+ // Only one side of a colocation may be a template or a tag.
+ let mut names = [&written.resource, &written.with].into_iter().flatten();
+ if names.all(|name| self.resource(name).is_none()) { return; }
+ sides.push(self.side(written.resource.as_ref(), written.role.as_ref()));
             sides.push(self.side(written.with.as_ref(), written.with_role.as_ref()));
         }
         for (index, side) in sides.iter().enumerate() {

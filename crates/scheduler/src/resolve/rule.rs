@@ -6,7 +6,7 @@ use std::cmp::Ordering;
 use quorate_model::cib::{Extra, Rule, RulePart};
 use quorate_model::text::Text;
 
-use super::{Agent, Attributes};
+use super::{Agent, Attributes, Values};
 use crate::time;
 
 /// What is left of a rule once everything but the node is known.
@@ -28,8 +28,9 @@ pub struct Test {
     /// The node attribute.
     pub attribute: Text,
     operation: Text,
-    value: Option<Text>,
-    value_type: Option<Text>,
+    /// The value to compare with is that of the name `value` in these; otherwise it is `value` itself.
+source: Option<Box<Values>>,
+value: Option<Text>, value_type: Option<Text>,
 }
 
 /// What a rule is evaluated for, apart from the node.
@@ -40,7 +41,7 @@ pub struct Subject<'a> {
     /// For `op_expression`: the name and the interval in milliseconds.
     pub operation: Option<(&'a str, u64)>,
     /// For `value-source="param"`.
-    pub parameters: Option<&'a Attributes>,
+    pub parameters: Option<&'a Values>,
     /// For `value-source="meta"`.
     pub meta: Option<&'a Attributes>,
     /// For `%0` to `%9`: what `rsc-pattern` matched.
@@ -217,15 +218,15 @@ impl Condition {
                 value_source,
                 ..
             } => {
-                let from = |values: Option<&Attributes>| values?.get(value.as_deref()?).cloned();
+                
                 Self::Test(Test {
                     attribute: subject.expand(attribute),
                     operation: operation.to_ascii_lowercase().into(),
-                    value: match value_source.as_deref() {
-                        Some("param") => from(subject.parameters),
-                        Some("meta") => from(subject.meta),
-                        _ => value.as_ref().map(Text::from),
-                    },
+                    source: match value_source.as_deref() {
+ Some("param") => Some(Box::new(subject.parameters.cloned().unwrap_or_default())),
+ Some("meta") => Some(Box::new(subject.meta.cloned().unwrap_or_default().into())),
+ _ => None, },
+ value: value.as_ref().map(Text::from),
                     value_type: value_type.as_ref().map(Text::from),
                 })
             }
@@ -264,15 +265,16 @@ impl Condition {
             Self::Always(value) => *value,
             Self::All(parts) => parts.iter().all(|it| it.holds_with(attribute)),
             Self::Any(parts) => parts.iter().any(|it| it.holds_with(attribute)),
-            Self::Test(test) => test.holds(attribute(&test.attribute)),
+            Self::Test(test) => {
+ let value = test.value.as_deref();
+ let value = match &test.source { Some(source) => value.and_then(|name| source.get_with(name, attribute)), None => value };
+ test.holds(attribute(&test.attribute), value) }
         }
     }
 }
 
 impl Test {
-    fn holds(&self, actual: Option<&str>) -> bool {
-        let compared = || Some(self.compare(actual?, self.value.as_deref()?));
-        let is_equal = || compared().map_or(actual == self.value.as_deref(), Ordering::is_eq);
+    fn holds(&self, actual: Option<&str>, value: Option<&str>) -> bool { let compared = || Some(self.compare(actual?, value?)); let is_equal = || compared().map_or(actual == value, Ordering::is_eq);
         match self.operation.as_str() {
             "defined" => actual.is_some(),
             "not_defined" => actual.is_none(),
