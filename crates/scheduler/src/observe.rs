@@ -109,6 +109,7 @@ fn read_nodes(catalog: &Catalog, cib: &Cib, entries: &[Entry<'_>], now: i64) -> 
         if gives_up && state.presence == Presence::Online {
             state.unclean.get_or_insert(Unclean::NoQuorum);
         }
+        state.capacity = membership::capacity(&context, catalog, id, entry);
         observed.nodes.push(state);
         deadline.inspect(|it| observed.recheck(*it, now));
     }

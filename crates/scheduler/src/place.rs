@@ -172,11 +172,13 @@ impl Placer<'_> {
             self.record(unit, node, 0, tally, None);
             return node;
         }
-        if let Some(cause) = self.veto(unit) { tally.forbid(cause); }
- let largest = self.fit(&mut tally, unit).map(|node| (node, Tie::Capacity));
- let stays = current.filter(|_| self.own_rules && self.is_needed(unit));
- let favorite = largest.or(stays.map(|node| (node, Tie::Current)));
- let best = self.room.best(&tally.total, current, favorite);
+        if let Some(cause) = self.veto(unit) {
+            tally.forbid(cause);
+        }
+        let largest = self.fit(&mut tally, unit).map(|node| (node, Tie::Capacity));
+        let stays = current.filter(|_| self.own_rules && self.is_needed(unit));
+        let favorite = largest.or(stays.map(|node| (node, Tie::Current)));
+        let best = self.room.best(&tally.total, current, favorite);
         let node = best.map(|it| it.0);
         let cause = match (current, node) {
             (_, None) => Some(self.closing_cause(&tally, current)),

@@ -4,7 +4,9 @@ use quorate_model::cib::{Configuration, SetKind};
 use quorate_model::status;
 
 use super::{NodeState, Presence, Unclean};
-use crate::resolve::{Attributes, Clock, Cluster, Condition, Node, NodeKind, Subject};
+use crate::resolve::{
+    Attributes, Catalog, Clock, Cluster, Condition, Node, NodeId, NodeKind, Subject,
+};
 use crate::score::{is_true, parse_bool};
 
 /// What reading the state of a node depends on.
@@ -98,6 +100,28 @@ fn attributes(
         attributes.insert("#site-name".into(), site);
     }
     attributes
+}
+
+/// What a node provides: its transient utilization attributes over the configured ones.
+pub(super) fn capacity(
+    context: &Context<'_>,
+    catalog: &Catalog,
+    node: NodeId,
+    entry: Option<&status::NodeState>,
+) -> Vec<i64> {
+    let mut capacity = catalog.node(node).capacity.clone();
+    let sets = entry.into_iter().flat_map(|it| &it.transient);
+    let sets = context.configuration.in_order(sets, SetKind::Utilization);
+    for setting in sets
+        .into_iter()
+        .rev()
+        .flat_map(|set| context.configuration.settings(set))
+    {
+        if let Some(kind) = catalog.capacities.iter().position(|it| it == setting.name) {
+            capacity[kind] = setting.value.trim().parse().unwrap_or(0);
+        }
+    }
+    capacity
 }
 
 /// The fields of a member's `node_state`.

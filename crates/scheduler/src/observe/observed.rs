@@ -125,6 +125,8 @@ pub struct NodeState {
     pub host: Option<NodeId>,
     /// Transient attributes over permanent ones, and the built-in ones.
     pub attributes: Attributes,
+    /// What it provides of each of `Catalog::capacities`: transient utilization attributes over permanent ones.
+    pub capacity: Vec<i64>,
 }
 
 impl NodeState {
@@ -205,6 +207,8 @@ pub struct UnitState {
     pub maintenance: bool,
     /// `on-fail=block` or `multiple-active=block` has made it unmanaged.
     pub blocked: bool,
+    /// Only `loss-policy=freeze` has made it unmanaged.
+    pub is_frozen: bool,
     /// It is active on several nodes, other than by a migration. With `multiple-active=stop_only`, `bans` has an entry too. An
     /// entry of `active` on an unclean node does not count if the unit does not require fencing.
     pub is_multiple: bool,
@@ -363,11 +367,5 @@ impl Ticket {
     #[must_use]
     pub fn is_usable(self) -> bool {
         self.granted && !self.standby
-    }
-
-    /// Whether it was granted once and is not usable now, so that `loss-policy` applies.
-    #[must_use]
-    pub fn is_lost(self) -> bool {
-        !self.is_usable() && (self.granted || self.last_granted.is_some())
     }
 }

@@ -140,7 +140,7 @@ pub(super) fn apply_locks(
     }
 }
 
-/// Reads the tickets, and applies `loss-policy=fence`.
+/// Reads the tickets, and applies `loss-policy=fence` and `freeze`.
 pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets: &[TicketState]) {
     for ticket in tickets {
         let state = Ticket {
@@ -153,16 +153,24 @@ pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets:
         };
         observed.tickets.insert((&ticket.id).into(), state);
     }
-    for dependency in catalog
-        .tickets
-        .iter()
-        .filter(|it| it.loss == LossPolicy::Fence)
-    {
+    for dependency in &catalog.tickets {
         let ticket = observed.tickets.get(&dependency.ticket);
         if ticket.is_some_and(|it| it.granted) {
             continue;
         }
-        for unit in &catalog.scope(dependency.scope).units {
+        let units = &catalog.scope(dependency.scope).units;
+        let is_active = units.iter().any(|it| !observed.unit(*it).active.is_empty());
+        for unit in units
+            .iter()
+            .filter(|_| is_active && dependency.loss == LossPolicy::Freeze)
+        {
+            let state = &mut observed.units[unit.index()];
+            state.is_frozen |= std::mem::take(&mut state.managed);
+        }
+        for unit in units
+            .iter()
+            .filter(|_| dependency.loss == LossPolicy::Fence)
+        {
             let active = observed.units[unit.index()].active.iter();
             for (node, _) in active.filter(|it| dependency.role.is_none_or(|role| role == it.1)) {
                 let unclean = &mut observed.nodes[node.index()].unclean;

@@ -19,7 +19,7 @@ pub(super) type Entry = (String, Element);
 pub(super) fn entries(decision: &Decision<'_>, request: &Request) -> Vec<Entry> {
     let view = View::of(&decision.situation);
     let mut free: Vec<Vec<i64>> = view
-        .catalog
+        .observed
         .nodes
         .iter()
         .map(|it| it.capacity.clone())
@@ -102,7 +102,9 @@ fn capacities(view: View<'_>, comment: &str, free: &[Vec<i64>]) -> Vec<Entry> {
         let element = Element::new("capacity")
             .with("node", node.name.as_str())
             .with("comment", comment);
-        let amounts = free[id.index()].iter().zip(&node.capacity);
+        let amounts = free[id.index()]
+            .iter()
+            .zip(&view.observed.node(id).capacity);
         let amounts = amounts.map(|(free, all)| (*free != 0 || *all != 0).then_some(*free));
         with_amounts(
             view,

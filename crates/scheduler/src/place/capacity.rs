@@ -41,13 +41,13 @@ impl Placer<'_> {
             _ => root,
         };
         let mut tally = self.tallies[item.index()].clone();
- if item != root {
- let members = self.links.dependents(item).filter(|it| it.origin.is_none());
- self.consider(&mut tally, item, members, Reach::Exclude);
- tally.total.add(&self.room.unusable());
- }
- // It will go where its primaries go, so their scores count as its own.
- let mut scores = tally.total;
+        if item != root {
+            let members = self.links.dependents(item).filter(|it| it.origin.is_none());
+            self.consider(&mut tally, item, members, Reach::Exclude);
+            tally.total.add(&self.room.unusable());
+        }
+        // It will go where its primaries go, so their scores count as its own.
+        let mut scores = tally.total;
         let mut seen = BTreeSet::from([item]);
         let mut open: Vec<_> = self
             .links
@@ -74,16 +74,20 @@ impl Placer<'_> {
         }
         let current = (scope.units.iter()).find_map(|unit| self.observed.unit(*unit).node());
         let current = current.filter(|node| self.room.is_usable(*node));
-let here = current.map_or(-INF, |node| scores.on(node));
+        let here = current.map_or(-INF, |node| scores.on(node));
         Some((here, nodes.iter().map(|it| scores.on(*it)).collect()))
     }
 
     /// Closes the nodes that lack the capacity for a unit. If some node can hold it together with all that must run beside it,
     /// only such nodes stay open; otherwise the result is the largest node, which wins a tie.
- pub(super) fn fit(&self, tally: &mut Tally, unit: UnitId) -> Option<NodeId> {
- if self.catalog.cluster.strategy == Strategy::Default { return None; }
+    pub(super) fn fit(&self, tally: &mut Tally, unit: UnitId) -> Option<NodeId> {
+        if self.catalog.cluster.strategy == Strategy::Default {
+            return None;
+        }
         let together = self.need_with_companions(unit);
-        if together.iter().all(|it| *it == 0) { return None; }
+        if together.iter().all(|it| *it == 0) {
+            return None;
+        }
         let mut open: Vec<_> = self.room.open(&tally.total).map(|it| it.0).collect();
         open.sort_unstable_by_key(|node| self.room.rank(*node));
         let fits = (open.iter()).any(|node| self.room.lacks(*node, &together).is_none());
@@ -102,8 +106,8 @@ let here = current.map_or(-INF, |node| scores.on(node));
             true => b,
             false => a,
         };
-open.into_iter().reduce(larger).filter(|_| !fits)
-}
+        open.into_iter().reduce(larger).filter(|_| !fits)
+    }
 
     /// The utilization of a unit and of all unplaced units that mandatory colocations tie to it.
     fn need_with_companions(&self, unit: UnitId) -> Vec<i64> {

@@ -99,13 +99,16 @@ impl Placer<'_> {
         let primary = self.catalog.scope(link.primary);
         let lacks_roles = link.dependent_role.is_some()
             || link.primary_role.is_some() && primary.unit().is_some();
-        if !self.is_decided[link.primary.index()] || lacks_roles || self.is_out_of_reach(link) {
+        if !self.is_decided[link.primary.index()] || lacks_roles {
             return;
         }
         let cause = Cause::Primary {
             colocation: link.origin,
             scope: link.primary,
         };
+        if let Some(relay) = self.relay(link) {
+            return tally.add(cause, Scores::only(self.site(relay)));
+        }
         let beside = self.beside(link);
         if link.score >= INF {
             return tally.add(cause, beside);
@@ -137,13 +140,18 @@ impl Placer<'_> {
         }
     }
 
-    /// A connection cannot run on a remote node, so it is free if its container does.
-    fn is_out_of_reach(&self, link: &Link) -> bool {
-        let unit = |scope| self.catalog.scope(scope).unit();
-        let host = unit(link.primary).and_then(|it| self.site(it));
-        link.origin.is_none()
-            && unit(link.dependent).is_some_and(|it| self.catalog.unit(it).connects.is_some())
-            && host.is_some_and(|it| self.catalog.node(it).kind.is_remote())
+    /// A connection cannot run on a remote node. If its container does, it runs beside the connection to that node.
+    fn relay(&self, link: &Link) -> Option<UnitId> {
+        let unit = |scope| {
+            self.catalog
+                .scope(scope)
+                .unit()
+                .filter(|_| link.origin.is_none())
+        };
+        self.catalog.unit(unit(link.dependent)?).connects?;
+        self.catalog
+            .node(self.site(unit(link.primary)?)?)
+            .connection
     }
 
     /// Whether the preferences of a link's dependent count for its primary.
@@ -152,15 +160,11 @@ impl Placer<'_> {
             let mut units = self.catalog.scope(scope).units.iter();
             units.any(|unit| !self.observed.unit(*unit).active.is_empty())
         };
-        // Reconnecting interrupts everything on a guest, so a healthy connection asks for no move.
+        // A replica's connection can always reach its container.
         let dependent = self.catalog.scope(link.dependent).unit();
-        let is_settled_connection = dependent.is_some_and(|it| {
-            let state = self.observed.unit(it);
-            self.catalog.unit(it).part == Some(Part::Connection)
-                && !state.failed
-                && state.active.len() == 1
-        });
-        !is_settled_connection && !link.is_inherited && (link.influence || !is_active(link.primary))
+        let is_connection =
+            dependent.is_some_and(|it| self.catalog.unit(it).part == Some(Part::Connection));
+        !is_connection && !link.is_inherited && (link.influence || !is_active(link.primary))
     }
 
     /// Adds the preferences of the dependents that `first` leads to, and of their dependents, each weighted by the scores of the
@@ -176,13 +180,16 @@ impl Placer<'_> {
         let mut way = vec![item];
         let mut on_way = BTreeSet::from([item]);
         let (mut seen, mut steps) = (BTreeSet::new(), 0);
-// Negative on the nodes that a dependent cannot use. What depends on that one does not raise them again.
-let mut lowered = Scores::default();
+        // Negative on the nodes that a dependent cannot use. What depends on that one does not raise them again.
+        let mut lowered = Scores::default();
         while let Some((link, outermost, weight, depth)) = open.pop() {
             for left in way.drain(depth..) {
                 on_way.remove(&left);
             }
-            steps += 1; if depth == 1 { lowered = Scores::default(); }
+            steps += 1;
+            if depth == 1 {
+                lowered = Scores::default();
+            }
             let is_new = seen.insert(link.dependent) || steps <= WAYS_MAX;
             if on_way.contains(&link.dependent) || !is_new || !self.has_influence(link) {
                 continue;
@@ -201,14 +208,22 @@ let mut lowered = Scores::default();
             let wanted = self.spread(by, wanted);
             let mut term = (tally.total).zip(&wanted, |own, wanted| share(own, wanted, weight));
             if reach == Reach::Rank {
- term = term.zip(&lowered, |share, lowered| if lowered < 0 { 0 } else { share });
- let is_closing = |own, share| own >= 0 && score::add(own, share) < 0;
- lowered.add(&tally.total.zip(&term, |own, it| -Score::from(own > 0 && is_closing(own, it))));
- term = tally.total.zip(&term, |own, share| match is_closing(own, share) {
-    true => own.min(1) - own.min(INF - 1),
-    false => share,
- });
- tally.loosen(&term); }
+                term = term.zip(
+                    &lowered,
+                    |share, lowered| if lowered < 0 { 0 } else { share },
+                );
+                let is_closing = |own, share| own >= 0 && score::add(own, share) < 0;
+                lowered.add(&tally.total.zip(&term, |own, it| {
+                    -Score::from(own > 0 && is_closing(own, it))
+                }));
+                term = tally
+                    .total
+                    .zip(&term, |own, share| match is_closing(own, share) {
+                        true => own.min(1) - own.min(INF - 1),
+                        false => share,
+                    });
+                tally.loosen(&term);
+            }
             if !term.is_zero() && !self.room.is_open(&tally.total.zip(&term, score::add)) {
                 continue;
             }

@@ -76,13 +76,13 @@ impl Placer<'_> {
         let nodes = u32::try_from(self.room.open(&shared.total).count()).unwrap_or(u32::MAX);
         let ranked = candidates.iter().map(|it| it.scope).collect();
         // The instance with the highest promotion score in reach has the first choice.
- let reachable = self.room.open(&vacant).map(|it| it.1).max().unwrap_or(0);
- candidates.sort_by_key(|it| {
- let state = self.observed.unit(it.lead);
- let score = state.node().map(|node| taken.on(node).max(reachable));
- (state.managed, state.active.len() != 1, Reverse(score))
- });
- let mut waiting = Vec::new();
+        let reachable = self.room.open(&vacant).map(|it| it.1).max().unwrap_or(0);
+        candidates.sort_by_key(|it| {
+            let state = self.observed.unit(it.lead);
+            let score = state.node().map(|node| taken.on(node).max(reachable));
+            (state.managed, state.active.len() != 1, Reverse(score))
+        });
+        let mut waiting = Vec::new();
         for mut candidate in candidates {
             // An active instance is not drawn to the promotion score of a node that has an instance already.
             let promotion = match self.observed.unit(candidate.lead).node() {

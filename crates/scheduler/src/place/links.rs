@@ -173,9 +173,10 @@ impl Links {
                     }
                     open.push(Todo::Emit(Task::Decide(item)));
                     // The instances of a clone follow their primaries together, once all are placed.
- let is_unit = catalog.scope(item).unit().is_some();
- let links = self.primaries[item.index()].iter().rev().copied();
- let (mandatory, optional): (Vec<_>, Vec<_>) = links.partition(|it| is_unit && self.all[*it].is_mandatory());
+                    let is_unit = catalog.scope(item).unit().is_some();
+                    let links = self.primaries[item.index()].iter().rev().copied();
+                    let (mandatory, optional): (Vec<_>, Vec<_>) =
+                        links.partition(|it| is_unit && self.all[*it].is_mandatory());
                     optional
                         .into_iter()
                         .for_each(|it| follow(&mut open, it, is_unit));

@@ -73,11 +73,10 @@ impl<'a> Own<'a> {
         };
         own.locations();
         for (order, closed) in unpaired {
-            own.add(
-                catalog.orders[*order].then,
-                Cause::Order(*order),
-                closed.clone(),
-            );
+            let entry = &catalog.orders[*order];
+            for clone in entry.first.iter().chain([&entry.then]) {
+                own.add(*clone, Cause::Order(*order), closed.clone());
+            }
         }
         own.node_kinds();
         own.tickets();
@@ -103,7 +102,7 @@ impl<'a> Own<'a> {
     fn locations(&mut self) {
         let catalog = self.catalog;
         let dependents: BTreeSet<_> = catalog.colocations.iter().map(|it| it.dependent).collect();
-let mut enabled = vec![Vec::new(); catalog.scopes.len()];
+        let mut enabled = vec![Vec::new(); catalog.scopes.len()];
         let mut exclusive: Vec<Option<Vec<NodeId>>> = vec![None; catalog.scopes.len()];
         for (index, location) in catalog.locations.iter().enumerate() {
             if location.role == Some(Role::Promoted) {
@@ -126,15 +125,15 @@ let mut enabled = vec![Vec::new(); catalog.scopes.len()];
                 }
             );
             let scores = Scores::of(matched.iter().copied(), 0);
- for (position, item) in self.items(location.scope).into_iter().enumerate() {
- // The members of a group add up their preferences, so only the first gets the group's. A member with a colocation
- // of its own also gets the bans, or it would draw its primary to a node that the group cannot use.
- if position == 0 || !is_chain {
- self.add(item, Cause::Location(index), scores.clone());
- } else if dependents.contains(&item) {
- let bans = scores.map(|score| if score <= -INF { score } else { 0 });
- self.add(item, Cause::Location(index), bans);
- }
+            for (position, item) in self.items(location.scope).into_iter().enumerate() {
+                // The members of a group add up their preferences, so only the first gets the group's. A member with a colocation
+                // of its own also gets the bans, or it would draw its primary to a node that the group cannot use.
+                if position == 0 || !is_chain {
+                    self.add(item, Cause::Location(index), scores.clone());
+                } else if dependents.contains(&item) {
+                    let bans = scores.map(|score| if score <= -INF { score } else { 0 });
+                    self.add(item, Cause::Location(index), bans);
+                }
                 if !catalog.cluster.symmetric {
                     enabled[item.index()].extend(nodes.clone());
                 }
@@ -161,9 +160,10 @@ let mut enabled = vec![Vec::new(); catalog.scopes.len()];
                 false => health.clone(),
             };
             // The connection of a guest goes where the guest does.
- let unit = root.unit().map(|it| catalog.unit(it));
- let is_implied = unit.is_some_and(|it| it.connects.is_some() && it.container.is_some());
- if !catalog.cluster.symmetric && !is_implied { let nodes = enabled[item.index()].iter().copied();
+            let unit = root.unit().map(|it| catalog.unit(it));
+            let is_implied = unit.is_some_and(|it| it.connects.is_some() && it.container.is_some());
+            if !catalog.cluster.symmetric && !is_implied {
+                let nodes = enabled[item.index()].iter().copied();
                 self.add(item, Cause::NotEnabled, Scores::only(nodes));
             }
             // Health counts once for every member of a group.
@@ -253,14 +253,8 @@ let mut enabled = vec![Vec::new(); catalog.scopes.len()];
             if ticket.is_some_and(|it| it.is_usable()) {
                 continue;
             }
-            let units = &self.catalog.scope(dependency.scope).units;
-            let is_active = units.iter().any(|it| !self.observed.unit(*it).active.is_empty());
-            // A ticket in standby has not been lost, so it is given up in an orderly way.
-            let is_frozen = dependency.loss == LossPolicy::Freeze
-                && is_active
-                && !ticket.is_some_and(|it| it.granted);
-            let is_needed = dependency.role != Some(Role::Promoted);
-            if dependency.loss == LossPolicy::Stop || is_needed && !is_frozen {
+            // What `loss-policy=freeze` holds in place is unmanaged, and does not look at its sheet.
+            if dependency.loss == LossPolicy::Stop || dependency.role != Some(Role::Promoted) {
                 for item in self.items(dependency.scope) {
                     self.tallies[item.index()].forbid(Cause::Ticket(index));
                 }

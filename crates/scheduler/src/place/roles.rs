@@ -182,9 +182,11 @@ impl Placer<'_> {
                 merit.add(cause, Scores::one(node, score));
             }
             // A group is promoted as a whole or not at all.
- let absent = units.iter().find(|it| self.chosen[it.index()].node.is_none());
- let absent = absent.and_then(|it| self.chosen[it.index()].cause);
- let obstacle = missing.map(|it| Cause::Ticket(it.0)).or(absent);
+            let absent = units
+                .iter()
+                .find(|it| self.chosen[it.index()].node.is_none());
+            let absent = absent.and_then(|it| self.chosen[it.index()].cause);
+            let obstacle = missing.map(|it| Cause::Ticket(it.0)).or(absent);
             if let Some(cause) = obstacle.or_else(|| units.iter().find_map(|it| self.obstacle(*it)))
             {
                 merit.forbid(cause);

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use super::{Scores, Tie};
-use crate::observe::Observed;
+use crate::observe::{NodeState, Observed};
 use crate::resolve::{Catalog, NodeId, NodeKind, Strategy};
 use crate::score::{INF, Score};
 
@@ -23,17 +23,21 @@ pub(super) struct Room {
 impl Room {
     pub fn new(catalog: &Catalog, observed: &Observed) -> Self {
         let mut by_name: Vec<_> = catalog.node_ids().collect();
-        by_name.sort_by(|a, b| natural(&catalog.node(*a).name, &catalog.node(*b).name));
+        by_name.sort_by_cached_key(|node| catalog.node(*node).name.to_ascii_lowercase());
         let mut rank = vec![0; by_name.len()];
         for (position, node) in (0..).zip(&by_name) {
             rank[node.index()] = position;
         }
-        let capacity = |node: &crate::resolve::Node| node.capacity.clone();
+        let capacity = |node: &NodeState| {
+            let mut capacity = node.capacity.clone();
+            capacity.resize(catalog.capacities.len(), 0);
+            capacity
+        };
         let mut room = Room {
             strategy: catalog.cluster.strategy,
             usable: vec![false; by_name.len()],
             load: vec![0; by_name.len()],
-            free: catalog.nodes.iter().map(capacity).collect(),
+            free: observed.nodes.iter().map(capacity).collect(),
             rank,
             queue: BTreeSet::new(),
         };
@@ -172,9 +176,14 @@ impl Room {
         nodes.sort_unstable_by_key(|node| self.rank(*node));
         nodes.dedup();
         // Load alone does not take a resource from a node that it has a preference for.
- let preferred = current.filter(|_| top > 0).map(|node| (node, Tie::Current));
- if let Some((node, tie)) = favorite.into_iter().chain(preferred).find(|it| nodes.contains(&it.0)) {
- return Some((node, (nodes.len() > 1).then_some(tie))); }
+        let preferred = current.filter(|_| top > 0).map(|node| (node, Tie::Current));
+        if let Some((node, tie)) = favorite
+            .into_iter()
+            .chain(preferred)
+            .find(|it| nodes.contains(&it.0))
+        {
+            return Some((node, (nodes.len() > 1).then_some(tie)));
+        }
         let better = |a: NodeId, b: NodeId| match self.settle(a, b, current).0 {
             Ordering::Greater => b,
             _ => a,
@@ -183,19 +192,4 @@ impl Room {
         let second = nodes.into_iter().filter(|it| *it != winner).reduce(better);
         Some((winner, second.map(|it| self.settle(winner, it, current).1)))
     }
-}
-
-/// Compares names without regard to case, and the numbers in them by value: `node2` precedes `node10`.
-fn natural(a: &str, b: &str) -> Ordering {
-    fn pieces(name: &str) -> impl Iterator<Item = (u8, usize, &[u8])> {
-        let runs = (name.as_bytes()).chunk_by(|a, b| a.is_ascii_digit() && b.is_ascii_digit());
-        runs.map(|run| match run[0] {
-            b'0'..=b'9' => {
-                let digits = &run[run.iter().take_while(|it| **it == b'0').count()..];
-                (b'0', digits.len(), digits)
-            }
-            other => (other.to_ascii_lowercase(), 0, &run[..0]),
-        })
-    }
-    pieces(a).cmp(pieces(b)).then_with(|| a.cmp(b))
 }

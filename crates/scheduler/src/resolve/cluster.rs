@@ -203,7 +203,13 @@ impl Cluster {
             "migrate-on-red" => (Some(fixed(0)), fixed(0)),
             "only-green" => (Some(fixed(-INF)), fixed(-INF)),
             "progressive" => (Some(configured), configured),
-            "custom" => (None, configured),
+            "custom" => (
+                Some(Health {
+                    base: 0,
+                    ..configured
+                }),
+                configured,
+            ),
             _ => (None, Health::default()),
         }
     }

@@ -280,10 +280,12 @@ impl<'c> Expansion<'c> {
         };
         let mut sides = self.sides(&written.sets);
         if sides.is_empty() {
- // Only one side of a colocation may be a template or a tag.
- let mut names = [&written.resource, &written.with].into_iter().flatten();
- if names.all(|name| self.resource(name).is_none()) { return; }
- sides.push(self.side(written.resource.as_ref(), written.role.as_ref()));
+            // Only one side of a colocation may be a template or a tag.
+            let mut names = [&written.resource, &written.with].into_iter().flatten();
+            if names.all(|name| self.resource(name).is_none()) {
+                return;
+            }
+            sides.push(self.side(written.resource.as_ref(), written.role.as_ref()));
             sides.push(self.side(written.with.as_ref(), written.with_role.as_ref()));
         }
         for (index, side) in sides.iter().enumerate() {
@@ -368,8 +370,19 @@ impl<'c> Expansion<'c> {
                 }));
                 continue;
             }
-            for first in side.tail() {
-                let later = next.head().iter();
+            // A set stands for its ends only if `sequential` is written out.
+            let is_chain = |side: &Side<'_>| side.set.is_some_and(|set| set.sequential.is_some());
+            for first in if is_chain(side) {
+                side.tail()
+            } else {
+                &side.members
+            } {
+                let later = if is_chain(next) {
+                    next.head()
+                } else {
+                    &next.members
+                }
+                .iter();
                 into.extend(later.map(|then| order(&[*first], *then, both, kind)));
             }
         }

@@ -29,8 +29,9 @@ pub struct Test {
     pub attribute: Text,
     operation: Text,
     /// The value to compare with is that of the name `value` in these; otherwise it is `value` itself.
-source: Option<Box<Values>>,
-value: Option<Text>, value_type: Option<Text>,
+    source: Option<Box<Values>>,
+    value: Option<Text>,
+    value_type: Option<Text>,
 }
 
 /// What a rule is evaluated for, apart from the node.
@@ -217,19 +218,21 @@ impl Condition {
                 value_type,
                 value_source,
                 ..
-            } => {
-                
-                Self::Test(Test {
-                    attribute: subject.expand(attribute),
-                    operation: operation.to_ascii_lowercase().into(),
-                    source: match value_source.as_deref() {
- Some("param") => Some(Box::new(subject.parameters.cloned().unwrap_or_default())),
- Some("meta") => Some(Box::new(subject.meta.cloned().unwrap_or_default().into())),
- _ => None, },
- value: value.as_ref().map(Text::from),
-                    value_type: value_type.as_ref().map(Text::from),
-                })
-            }
+            } => Self::Test(Test {
+                attribute: subject.expand(attribute),
+                operation: operation.to_ascii_lowercase().into(),
+                source: match value_source.as_deref() {
+                    Some("param") => {
+                        Some(Box::new(subject.parameters.cloned().unwrap_or_default()))
+                    }
+                    Some("meta") => {
+                        Some(Box::new(subject.meta.cloned().unwrap_or_default().into()))
+                    }
+                    _ => None,
+                },
+                value: value.as_ref().map(Text::from),
+                value_type: value_type.as_ref().map(Text::from),
+            }),
             RulePart::ResourceType {
                 class,
                 provider,
@@ -266,15 +269,21 @@ impl Condition {
             Self::All(parts) => parts.iter().all(|it| it.holds_with(attribute)),
             Self::Any(parts) => parts.iter().any(|it| it.holds_with(attribute)),
             Self::Test(test) => {
- let value = test.value.as_deref();
- let value = match &test.source { Some(source) => value.and_then(|name| source.get_with(name, attribute)), None => value };
- test.holds(attribute(&test.attribute), value) }
+                let value = test.value.as_deref();
+                let value = match &test.source {
+                    Some(source) => value.and_then(|name| source.get_with(name, attribute)),
+                    None => value,
+                };
+                test.holds(attribute(&test.attribute), value)
+            }
         }
     }
 }
 
 impl Test {
-    fn holds(&self, actual: Option<&str>, value: Option<&str>) -> bool { let compared = || Some(self.compare(actual?, value?)); let is_equal = || compared().map_or(actual == value, Ordering::is_eq);
+    fn holds(&self, actual: Option<&str>, value: Option<&str>) -> bool {
+        let compared = || Some(self.compare(actual?, value?));
+        let is_equal = || compared().map_or(actual == value, Ordering::is_eq);
         match self.operation.as_str() {
             "defined" => actual.is_some(),
             "not_defined" => actual.is_none(),

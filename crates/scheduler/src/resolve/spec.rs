@@ -109,7 +109,7 @@ pub struct Spec {
     pub maintenance: bool,
     /// `priority`.
     pub priority: Score,
-    /// `resource-stickiness`.
+    /// `resource-stickiness`; a negative one counts as 0.
     pub stickiness: Score,
     /// `critical`.
     pub critical: bool,
@@ -348,7 +348,7 @@ impl Spec {
             managed: !maintenance && flag(&meta, "is-managed") != Some(false),
             maintenance,
             priority: number("priority").unwrap_or(0),
-            stickiness: number("resource-stickiness").unwrap_or(0),
+            stickiness: number("resource-stickiness").unwrap_or(0).max(0),
             critical: flag(&meta, "critical") != Some(false),
             requires: requirement(word("requires").as_deref(), &agent, cluster),
             migration_threshold: threshold.unwrap_or(INF),

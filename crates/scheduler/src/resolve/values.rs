@@ -47,12 +47,19 @@ impl Values {
     }
 
     /// One value on a node whose attributes `attribute` gives.
- pub(super) fn get_with<'v>(&self, name: &str, attribute: &dyn Fn(&str) -> Option<&'v str>) -> Option<&str> {
- let mut layers = self.layers.iter().filter(|it| it.0.holds_with(attribute));
- layers.find_map(|it| it.1.get(name)).map(Text::as_str).or_else(|| self.get(name))
- }
+    pub(super) fn get_with<'v>(
+        &self,
+        name: &str,
+        attribute: &dyn Fn(&str) -> Option<&'v str>,
+    ) -> Option<&str> {
+        let mut layers = self.layers.iter().filter(|it| it.0.holds_with(attribute));
+        layers
+            .find_map(|it| it.1.get(name))
+            .map(Text::as_str)
+            .or_else(|| self.get(name))
+    }
 
- /// Whether any value depends on the node.
+    /// Whether any value depends on the node.
     #[must_use]
     pub fn varies(&self) -> bool {
         !self.layers.is_empty()
