@@ -176,9 +176,10 @@ impl Placer<'_> {
             tally.forbid(cause);
         }
         let largest = self.fit(&mut tally, unit).map(|node| (node, Tie::Capacity));
-        let stays = current.filter(|_| self.own_rules && self.is_needed(unit));
-        let favorite = largest.or(stays.map(|node| (node, Tie::Current)));
-        let best = self.room.best(&tally.total, current, favorite);
+        let stays =
+            current.filter(|_| self.own_rules && (largest.is_some() || self.is_needed(unit)));
+        let favorites = [stays.map(|node| (node, Tie::Current)), largest];
+        let best = self.room.best(&tally.total, current, favorites);
         let node = best.map(|it| it.0);
         let cause = match (current, node) {
             (_, None) => Some(self.closing_cause(&tally, current)),

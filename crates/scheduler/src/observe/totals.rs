@@ -164,8 +164,7 @@ pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets:
             .iter()
             .filter(|_| is_active && dependency.loss == LossPolicy::Freeze)
         {
-            let state = &mut observed.units[unit.index()];
-            state.is_frozen |= std::mem::take(&mut state.managed);
+            observed.units[unit.index()].managed = false;
         }
         for unit in units
             .iter()

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::colocation::{Reach, share};
-use super::links::priority;
+use super::links::{Link, priority};
 use super::tally::Tally;
 use super::{Cause, Placer, Scores};
 use crate::resolve::{NodeId, ScopeId, ScopeKind, Strategy, UnitId};
@@ -14,8 +14,7 @@ impl Placer<'_> {
     /// The resources in the order in which they choose. Connections are first: they decide which remote nodes are usable.
     pub(super) fn turns(&self) -> Vec<ScopeId> {
         let catalog = self.catalog;
-        let mut by_name: Vec<_> = catalog.node_ids().collect();
-        by_name.sort_by_key(|node| self.room.rank(*node));
+        let nodes = self.room.by_preference();
         let mut roots = catalog.roots.clone();
         roots.sort_by_cached_key(|root| {
             let unit = catalog.scope(*root).unit();
@@ -24,7 +23,7 @@ impl Placer<'_> {
             let is_migrating = unit.is_some_and(|it| self.observed.unit(it).migration.is_some());
             let claim = match catalog.cluster.strategy {
                 Strategy::Default => None,
-                _ => self.claim(*root, &by_name),
+                _ => self.claim(*root, &nodes),
             };
             let kind = (is_connection, is_connection && is_migrating);
             Reverse((kind, priority(catalog, *root), claim))
@@ -73,7 +72,7 @@ impl Placer<'_> {
             }
         }
         let current = (scope.units.iter()).find_map(|unit| self.observed.unit(*unit).node());
-        let current = current.filter(|node| self.room.is_usable(*node));
+
         let here = current.map_or(-INF, |node| scores.on(node));
         Some((here, nodes.iter().map(|it| scores.on(*it)).collect()))
     }
@@ -110,15 +109,14 @@ impl Placer<'_> {
     }
 
     /// The utilization of a unit and of all unplaced units that mandatory colocations tie to it.
-    fn need_with_companions(&self, unit: UnitId) -> Vec<i64> {
+    fn need_with_companions(&self, id: UnitId) -> Vec<i64> {
         let catalog = self.catalog;
-        let unit = catalog.unit(unit);
+        // A running resource is not moved to make room for an instance of a clone, which has other nodes.
+        let counts_clones = !self.own_rules || self.observed.unit(id).active.is_empty();
+        let is_clone = |item| catalog.scope(item).unit().is_none();
         let mut need = vec![0_i64; catalog.capacities.len()];
-        let mut open = vec![unit.scope];
-        let mut seen = BTreeSet::from([unit.scope]);
-        let own_clone = catalog.scope(unit.root).copies().map(|_| unit.root);
-        open.extend(own_clone);
-        seen.extend(own_clone);
+        let mut open = vec![catalog.unit(id).scope];
+        let mut seen = BTreeSet::from([open[0]]);
         while let Some(item) = open.pop() {
             let scope = catalog.scope(item);
             // Of a clone, one instance has to fit.
@@ -126,26 +124,27 @@ impl Placer<'_> {
                 .children
                 .first()
                 .map_or(scope, |it| catalog.scope(*it));
-            for unit in instance.units.iter().filter(|_| Some(item) != own_clone) {
+            for unit in &instance.units {
                 for (sum, part) in need.iter_mut().zip(&catalog.unit(*unit).spec.utilization) {
                     *sum = sum.saturating_add(*part);
                 }
             }
-            let links = self
+            let binds = |link: &&Link| {
+                link.score >= INF && link.attribute.is_none() && link.dependent_role.is_none()
+            };
+            let primaries = self
                 .links
                 .primaries(item)
-                .chain(self.links.dependents(item));
-            for link in links.filter(|link| link.score >= INF && link.attribute.is_none()) {
-                let other = if link.primary == item {
-                    link.dependent
-                } else {
-                    link.primary
-                };
-                let is_tied = link.dependent_role.is_none() && !self.is_decided[other.index()];
-                if is_tied && seen.insert(other) {
-                    open.push(other);
-                }
-            }
+                .filter(binds)
+                .map(|it| it.primary);
+            let dependents = self
+                .links
+                .dependents(item)
+                .filter(binds)
+                .map(|it| it.dependent);
+            let others = (primaries.filter(|it| !is_clone(*it)))
+                .chain(dependents.filter(|it| counts_clones || !is_clone(*it)));
+            open.extend(others.filter(|it| !self.is_decided[it.index()] && seen.insert(*it)));
         }
         need
     }

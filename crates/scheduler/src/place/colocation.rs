@@ -197,7 +197,7 @@ impl Placer<'_> {
             let weight: f64 = weight * f64::from(link.score) / f64::from(INF);
             let mut wanted = self.tallies[link.dependent.index()].total.clone();
             // What must stay away draws the primary to the nodes that it cannot use only if it has no node to spare.
-            if weight < 0.0 && self.room.open(&wanted).take(2).count() != 1 {
+            if weight < 0.0 && wanted.allowed(self.catalog.nodes.len()) != 1 {
                 wanted = wanted.map(|score| score.max(0));
             }
             let by = if link.attribute.is_some() {
@@ -207,6 +207,9 @@ impl Placer<'_> {
             };
             let wanted = self.spread(by, wanted);
             let mut term = (tally.total).zip(&wanted, |own, wanted| share(own, wanted, weight));
+            if !term.is_zero() && !self.room.is_open(&tally.total.zip(&term, score::add)) {
+                continue;
+            }
             if reach == Reach::Rank {
                 term = term.zip(
                     &lowered,
@@ -223,9 +226,6 @@ impl Placer<'_> {
                         false => share,
                     });
                 tally.loosen(&term);
-            }
-            if !term.is_zero() && !self.room.is_open(&tally.total.zip(&term, score::add)) {
-                continue;
             }
             let cause = Cause::Dependent {
                 colocation: link.origin,

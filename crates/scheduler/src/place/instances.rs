@@ -53,9 +53,10 @@ impl Placer<'_> {
         let gate = self.gate(root, of_clone);
         let shared = self.with_colocations(root, start.clone(), &gate);
         let mut candidates = self.candidates(root);
+        let is_welcome = |node| self.room.is_usable(node) && start.total.on(node) > -INF;
         candidates.sort_by_cached_key(|it| {
             let state = self.observed.unit(it.lead);
-            let node = state.node().filter(|node| self.room.is_usable(*node));
+            let node = state.node().filter(|node| is_welcome(*node));
             let on = |scores: &Scores| node.map(|node| scores.on(node));
             let units = &self.catalog.scope(it.scope).units;
             let has_failed = units.iter().any(|unit| self.observed.unit(*unit).failed);
@@ -80,7 +81,14 @@ impl Placer<'_> {
         candidates.sort_by_key(|it| {
             let state = self.observed.unit(it.lead);
             let score = state.node().map(|node| taken.on(node).max(reachable));
-            (state.managed, state.active.len() != 1, Reverse(score))
+            // One that must leave its node is the last, so that it is stopped if there are not places for all.
+            let must_leave = state.node().is_some_and(|node| !is_welcome(node));
+            (
+                state.managed,
+                must_leave,
+                state.active.len() != 1,
+                Reverse(score),
+            )
         });
         let mut waiting = Vec::new();
         for mut candidate in candidates {
@@ -243,9 +251,9 @@ impl Placer<'_> {
             {
                 self.inform(link);
             }
-            let site = self.chosen[lead.index()].node;
-            let is_loose = entry.part.is_none() && links.primaries(entry.scope).next().is_none();
-            if is_loose || site.is_none() {
+            // The members of an instance share a node even if the group is not colocated.
+            if entry.part.is_none() && links.primaries(entry.scope).next().is_none() {
+                let site = self.chosen[lead.index()].node;
                 let cause = Cause::Primary {
                     colocation: None,
                     scope: catalog.unit(lead).scope,

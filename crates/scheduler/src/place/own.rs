@@ -177,6 +177,10 @@ impl<'a> Own<'a> {
             }
             if let Some(nodes) = exclusive[item.index()].take() {
                 let only = Scores::only(nodes);
+                // An exclusive location overrides `never` on its nodes.
+                for unit in &catalog.scope(item).units {
+                    self.discovery[unit.index()] = Scores::default();
+                }
                 self.forbid_probes(item, &only);
                 self.add(item, Cause::Exclusive, only);
             }

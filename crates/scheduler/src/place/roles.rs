@@ -109,7 +109,15 @@ impl Placer<'_> {
             Reverse((keeps_role, rank, state.role))
         });
         let mut by_node = vec![0; self.catalog.nodes.len()];
-        let mut total = 0;
+        // A promoted instance that has failed and is left alone still has the role.
+        let stranded = instances
+            .iter()
+            .filter_map(|it| self.promotable_units(*it).next());
+        let stranded = stranded.filter(|it| {
+            let state = self.observed.unit(*it);
+            !state.managed && state.role == Role::Promoted && self.site(*it).is_none()
+        });
+        let mut total = u32::try_from(stranded.count()).unwrap_or(u32::MAX);
         for mut it in contenders {
             let state = self.observed.unit(it.units[0]);
             let on_node = &mut by_node[it.node.index()];

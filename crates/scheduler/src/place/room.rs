@@ -76,6 +76,22 @@ impl Room {
         }
     }
 
+    /// All nodes: the usable ones first, and with the balanced strategy the large ones.
+    pub fn by_preference(&self) -> Vec<NodeId> {
+        let mut nodes: Vec<_> = (0..self.usable.len()).map(NodeId::at).collect();
+        let is_balanced = self.strategy == Strategy::Balanced;
+        let larger = |node| {
+            let others = (0..self.usable.len())
+                .map(NodeId::at)
+                .filter(|_| is_balanced);
+            others
+                .filter(|other| self.by_capacity(*other, node).is_lt())
+                .count()
+        };
+        nodes.sort_by_cached_key(|node| (!self.is_usable(*node), larger(*node), self.rank(*node)));
+        nodes
+    }
+
     /// `-INFINITY` for the nodes that are not usable.
     pub fn unusable(&self) -> Scores {
         let nodes = (0..self.usable.len()).map(NodeId::at);
@@ -154,12 +170,12 @@ impl Room {
         decisive.unwrap_or((self.rank(a).cmp(&self.rank(b)), Tie::Name))
     }
 
-    /// The best node, and what decided if another had the same score. A `favorite` wins every tie.
+    /// The best node, and what decided if another had the same score. The `favorites` win a tie, in their order.
     pub fn best(
         &self,
         scores: &Scores,
         current: Option<NodeId>,
-        favorite: Option<(NodeId, Tie)>,
+        favorites: [Option<(NodeId, Tie)>; 2],
     ) -> Option<(NodeId, Option<Tie>)> {
         // Of the nodes without a score of their own, only the first two in the queue can win or come second.
         let contenders = match self.strategy {
@@ -167,18 +183,21 @@ impl Room {
             _ => 2,
         };
         let listed = scores.listed().iter().map(|it| it.0);
-        let mut nodes: Vec<_> = (listed.chain(current).chain(favorite.map(|it| it.0)))
-            .filter(|node| self.admits(scores, *node))
-            .chain(self.unlisted(scores).take(contenders))
-            .collect();
+        let mut nodes: Vec<_> = (listed
+            .chain(current)
+            .chain(favorites.iter().flatten().map(|it| it.0)))
+        .filter(|node| self.admits(scores, *node))
+        .chain(self.unlisted(scores).take(contenders))
+        .collect();
         let top = nodes.iter().map(|node| scores.on(*node)).max()?;
         nodes.retain(|node| scores.on(*node) == top);
         nodes.sort_unstable_by_key(|node| self.rank(*node));
         nodes.dedup();
         // Load alone does not take a resource from a node that it has a preference for.
         let preferred = current.filter(|_| top > 0).map(|node| (node, Tie::Current));
-        if let Some((node, tie)) = favorite
+        if let Some((node, tie)) = favorites
             .into_iter()
+            .flatten()
             .chain(preferred)
             .find(|it| nodes.contains(&it.0))
         {

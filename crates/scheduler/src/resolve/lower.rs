@@ -11,7 +11,7 @@ use quorate_model::text::Text;
 use super::spec::{Context, flag};
 use super::values::fill;
 use super::{
-    Agent, Attributes, Catalog, Copies, NodeKind, Operation, Scope, ScopeId, ScopeKind, Spec,
+    Agent, Attributes, Catalog, Copies, NodeKind, Operation, Role, Scope, ScopeId, ScopeKind, Spec,
     Subject, Unit, UnitId, Values, bundle, ms, nodes,
 };
 
@@ -174,10 +174,13 @@ impl<'c> Lowering<'c> {
         let inherited = self.template(primitive);
         let inherited = inherited.map_or_else(Vec::new, |it| self.operations_of(it, &spec.agent));
         // An operation replaces the template's operations of the same name and role.
-        let promoted = |it: &Operation| it.role.filter(|role| *role == super::Role::Promoted);
+        let role = |it: &Operation| {
+            it.role
+                .filter(|it| matches!(it, Role::Promoted | Role::Stopped))
+        };
         let inherited = inherited.into_iter().filter(|it| {
             let mut own = spec.operations.iter();
-            !own.any(|own| own.name == it.name && promoted(own) == promoted(it))
+            !own.any(|own| own.name == it.name && role(own) == role(it))
         });
         spec.operations = inherited.chain(spec.operations.iter().cloned()).collect();
         let reconnect = spec.parameters.get("reconnect_interval").and_then(ms);
