@@ -19,7 +19,7 @@ const WAYS_MAX: usize = 4_096;
 pub(super) enum Reach {
     /// They may rule it out, as long as another is left.
     Exclude,
-    /// They only rank the nodes. A clone does not give up an instance for what depends on it.
+    /// They only rank the nodes. A clone does not give up a node or a promotion for what depends on it.
     Rank,
 }
 
@@ -160,11 +160,15 @@ impl Placer<'_> {
             let mut units = self.catalog.scope(scope).units.iter();
             units.any(|unit| !self.observed.unit(*unit).active.is_empty())
         };
-        // A replica's connection can always reach its container.
+        // Reconnecting interrupts everything in a replica, so a healthy connection asks for no move.
         let dependent = self.catalog.scope(link.dependent).unit();
-        let is_connection =
-            dependent.is_some_and(|it| self.catalog.unit(it).part == Some(Part::Connection));
-        !is_connection && !link.is_inherited && (link.influence || !is_active(link.primary))
+        let is_settled_connection = dependent.is_some_and(|it| {
+            let state = self.observed.unit(it);
+            self.catalog.unit(it).part == Some(Part::Connection)
+                && !state.failed
+                && state.active.len() == 1
+        });
+        !is_settled_connection && !link.is_inherited && (link.influence || !is_active(link.primary))
     }
 
     /// Adds the preferences of the dependents that `first` leads to, and of their dependents, each weighted by the scores of the

@@ -18,6 +18,8 @@ struct Candidate {
     lead: UnitId,
     /// The terms that it does not share with the other instances.
     own: Tally,
+    /// The promotion scores among them.
+    promotion: Scores,
 }
 
 /// The instances that have a node.
@@ -59,11 +61,12 @@ impl Placer<'_> {
             let node = state.node().filter(|node| is_welcome(*node));
             let on = |scores: &Scores| node.map(|node| scores.on(node));
             let units = &self.catalog.scope(it.scope).units;
-            let has_failed = units.iter().any(|unit| self.observed.unit(*unit).failed);
+            let has_failed =
+                node.is_some() && units.iter().any(|unit| self.observed.unit(*unit).failed);
             let sum = on(&followed.total).zip(on(&it.own.total));
             (
                 state.managed,
-                state.active.is_empty(),
+                node.is_none(),
                 state.active.len() > 1,
                 Reverse(on(&self.tallies[root.index()].total)),
                 has_failed,
@@ -81,13 +84,16 @@ impl Placer<'_> {
         candidates.sort_by_key(|it| {
             let state = self.observed.unit(it.lead);
             let score = state.node().map(|node| taken.on(node).max(reachable));
-            // One that must leave its node is the last, so that it is stopped if there are not places for all.
-            let must_leave = state.node().is_some_and(|node| !is_welcome(node));
+            // One that is banned from its node is the last, so that it is stopped if there are not places for all.
+            let is_banned = state
+                .node()
+                .is_some_and(|node| start.total.on(node) <= -INF);
+            let is_settled = matches!(state.active[..], [(node, _)] if is_welcome(node));
             (
                 state.managed,
-                must_leave,
-                state.active.len() != 1,
-                Reverse(score),
+                is_banned,
+                !is_settled,
+                Reverse(score.filter(|_| is_settled)),
             )
         });
         let mut waiting = Vec::new();
@@ -98,7 +104,8 @@ impl Placer<'_> {
                 Some(node) => Scores::one(node, taken.on(node)),
                 None => taken.clone(),
             };
-            candidate.own.add(Cause::PromotionScore, promotion);
+            candidate.own.add(Cause::PromotionScore, promotion.clone());
+            candidate.promotion = promotion;
             if !self.observed.unit(candidate.lead).managed {
                 census.count(self.decide(candidate.lead, Tally::default()));
             } else if let Some(node) = self.staying(&candidate, &shared, copies, &census, nodes) {
@@ -116,19 +123,28 @@ impl Placer<'_> {
         for candidate in waiting {
             let nodes = self.catalog.node_ids();
             let full = nodes.filter(|node| census.by_node[node.index()] >= copies.node_max);
-            let mut own = candidate.own;
-            own.add(Cause::NodeLimit, Scores::of(full.map(|it| (it, -INF)), 0));
+            let mut limits = Tally::default();
+            limits.add(Cause::NodeLimit, Scores::of(full.map(|it| (it, -INF)), 0));
             if census.total >= copies.max {
-                own.forbid(Cause::Limit);
+                limits.forbid(Cause::Limit);
             }
-            let with_own = |mut tally: Tally| {
-                tally.extend(&own);
-                tally
-            };
-            let mut tally = with_own(shared.clone());
+            let mut tally = shared.clone();
+            tally.extend(&candidate.own);
+            tally.extend(&limits);
             // A preference that the other instances could afford must not keep this one from the nodes that are left.
-            if !self.room.is_open(&tally.total) && self.room.is_open(&own.total) {
-                tally = self.with_colocations(root, with_own(start.clone()), &gate);
+            if !self.room.is_open(&tally.total) && self.room.is_open(&limits.total) {
+                let item = self.catalog.unit(candidate.lead).scope;
+                tally = start.clone();
+                tally.extend(&self.tallies[item.index()]);
+                tally.add(Cause::PromotionScore, candidate.promotion);
+                tally.extend(&limits);
+                tally = self.with_colocations(root, tally, &gate);
+                self.consider(
+                    &mut tally,
+                    item,
+                    self.links.dependents(item),
+                    Reach::Exclude,
+                );
             }
             census.count(self.decide(candidate.lead, tally));
             self.complete(candidate.scope, candidate.lead);
@@ -146,7 +162,12 @@ impl Placer<'_> {
 
     fn with_colocations(&self, root: ScopeId, mut tally: Tally, gate: &Tally) -> Tally {
         self.follow_all(&mut tally, root);
-        self.consider(&mut tally, root, self.links.dependents(root), Reach::Rank);
+        self.consider(
+            &mut tally,
+            root,
+            self.links.dependents(root),
+            Reach::Exclude,
+        );
         tally.extend(gate);
         tally
     }
@@ -192,7 +213,12 @@ impl Placer<'_> {
 
             self.consider(&mut own, item, self.links.dependents(item), Reach::Exclude);
             let scope = *scope;
-            Some(Candidate { scope, lead, own })
+            Some(Candidate {
+                scope,
+                lead,
+                own,
+                promotion: Scores::default(),
+            })
         });
         candidates.collect()
     }
