@@ -21,15 +21,14 @@ pub enum Drift {
 
 /// Compares a recorded result with the configuration, for a node with these attributes.
 ///
-/// Without `own_rules`, a history that differs only in private parameters counts as equal, because reports have their
-/// passwords replaced.
+/// A result with a secure digest counts as equal if it differs only in private parameters, because Pacemaker's reports have
+/// their passwords replaced. A running cluster stores no such digests.
 #[must_use]
 pub fn compare(
     catalog: &Catalog,
     unit: UnitId,
     node: &Attributes,
     result: &OperationHistory,
-    own_rules: bool,
 ) -> Drift {
     let recorded = match result.digest.as_deref() {
         // An empty digest marks a service that was adopted while it ran.
@@ -50,7 +49,7 @@ pub fn compare(
         }
     }
     let lists = |list: &str, name: &str| list.split_whitespace().any(|it| it == name);
-    if let Some(secure) = result.secure_digest.as_deref().filter(|_| !own_rules) {
+    if let Some(secure) = result.secure_digest.as_deref() {
         let private = result.secure_params.as_deref().unwrap_or(PRIVATE);
         let is_device = catalog.unit(unit).spec.agent.is_fence_device();
         let is_public = |name: &str| !(lists(private, name) || is_device && is_for_fencer(name));

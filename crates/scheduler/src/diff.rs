@@ -68,12 +68,6 @@ impl Inputs<'_> {
         let container = entry.container.filter(|_| entry.part.is_some());
         let host = container.and_then(|it| self.observed.unit(it).node());
         let attributes = &self.observed.node(host.unwrap_or(node)).attributes;
-        definition::compare(
-            self.catalog,
-            unit,
-            attributes,
-            result,
-            self.options.own_rules,
-        )
+        definition::compare(self.catalog, unit, attributes, result)
     }
 }

@@ -54,7 +54,11 @@ pub(super) fn add(
                         .iter()
                         .any(|it| inputs.drift(unit, record.node, it) != Drift::Same)
             };
-            if record.fail_count > 0 && !is_cleared() && (is_removed || is_outdated()) {
+            if record.fail_count > 0
+                && observed.has_history(unit, record.node)
+                && !is_cleared()
+                && (is_removed || is_outdated())
+            {
                 let cause = if is_removed {
                     Cause::Removed
                 } else {

@@ -123,7 +123,6 @@ fn change(inputs: Inputs<'_>, device: UnitId, node: NodeId, courses: &[Course]) 
         let entry = format!("{}:{}:{digest}", spec.id, spec.agent.name);
         Some(attributes.get(name)?.split(',').any(|it| it == entry))
     };
-    let is_public_same =
-        !inputs.options.own_rules && lists("#digests-secure", &public) == Some(true);
+    let is_public_same = lists("#digests-secure", &public) == Some(true);
     (!lists("#digests-all", &all)? && !is_public_same).then_some(Cause::ParametersChanged)
 }

@@ -118,7 +118,7 @@ fn sight<'c>(
             Call::of(result),
             Call::Start | Call::Probe | Call::Recurring
         ) && is_last_failure(result)
-            && definition::compare(catalog, unit, &state.attributes, result, options.own_rules)
+            && definition::compare(catalog, unit, &state.attributes, result)
                 != Drift::Same
     };
     if spec.managed && !state.maintenance && results().any(is_outdated) {

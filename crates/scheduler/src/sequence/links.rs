@@ -147,25 +147,6 @@ impl<'a> Links<'a> {
         }
     }
 
-    /// The event that `then` waits for. Pacemaker lets it follow the start of a bundle in place of its promotion, unless the two
-    /// are interleaved.
-    fn awaited(&self, first: Event, then: Event) -> Event {
-        let Inputs {
-            catalog, options, ..
-        } = self.inputs;
-        let is_bundle = matches!(catalog.scope(first.0).kind, ScopeKind::Bundle { .. });
-        let is_paired = catalog
-            .scope(then.0)
-            .copies()
-            .is_some_and(|it| it.interleave);
-        match first.1 {
-            Phase::Promote if is_bundle && !is_paired && !options.own_rules => {
-                (first.0, Phase::Start)
-            }
-            _ => first,
-        }
-    }
-
     fn order(&mut self, index: usize, order: &Order) {
         let catalog = self.inputs.catalog;
         let relation = Relation::Order(index);
@@ -179,7 +160,7 @@ impl<'a> Links<'a> {
         };
         let is_mandatory = order.kind == OrderKind::Mandatory;
         for first in firsts.iter().copied() {
-            self.link(self.awaited(first, then), then, relation, is_mandatory);
+            self.link(first, then, relation, is_mandatory);
             if order.symmetrical {
                 self.link(inverse(then), inverse(first), relation, is_mandatory);
             }

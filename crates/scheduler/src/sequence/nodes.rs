@@ -103,6 +103,10 @@ pub(super) fn order(layout: &mut Layout<'_>, fences: &Fences) {
                 after_fencing(layout, fences, vertex, (*unit, *node, *phase));
                 continue;
             }
+            Work::Implied(_, node, _) => {
+                arrivals.push((*node, vertex, Firmness::Advisory));
+                continue;
+            }
             _ => continue,
         };
         around_unfencing(layout, fences, vertex, (unit, node, &task));
@@ -167,14 +171,18 @@ fn after_fencing(
         .skip(1)
         .filter(|_| entry.part.is_none() && phase == Phase::Stop);
     let around = around.filter(|it| waits || catalog.scope(*it).copies().is_some());
-    let mut later: Vec<_> = around.filter_map(|it| layout.span((it, phase))).collect();
-    // A connection is set up again only to a node that runs nothing.
+    let later: Vec<_> = around.filter_map(|it| layout.span((it, phase))).collect();
+    // A connection is set up again only to a node that runs nothing, and it is not given up before it can be.
     let connection = catalog
         .node(node)
         .connection
         .filter(|_| catalog.node(node).container.is_none());
     let connection = connection.filter(|it| layout.facts.runs(*it, Phase::Start));
-    later.extend(connection.and_then(|it| layout.span_of(it, Phase::Stop)));
+    if let Some(stop) = connection.and_then(|it| layout.span_of(it, Phase::Stop)) {
+        for all in [fences.by_devices, fences.of_guests] {
+            (layout.graph).edge_as(Firmness::Precaution, all, stop.begin, Relation::Fencing);
+        }
+    }
     for span in later {
         (layout.graph).edge_as(Firmness::Precaution, fence, span.begin, Relation::Fencing);
     }

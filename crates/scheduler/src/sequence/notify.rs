@@ -4,7 +4,7 @@ use super::graph::{Firmness, Vertex};
 use super::layout::Layout;
 use super::{Cause, Inputs, Moment, Notice, Phase, Relation, Task, Work};
 use crate::Owed;
-use crate::resolve::{Catalog, NodeId, Role, ScopeId, UnitId};
+use crate::resolve::{Catalog, NodeId, NodeKind, Role, ScopeId, UnitId};
 
 /// An instance on a node.
 type Site = (UnitId, NodeId);
@@ -166,17 +166,46 @@ impl Roster {
             "resource",
             inactive.map(|it| unit_name(*it)).collect(),
         );
-        let mut all: Vec<_> = catalog.node_ids().map(node_name).collect();
-        all.sort_unstable();
-        let available = self
+        let mut all: Vec<_> = catalog.node_ids().collect();
+        all.sort_by_key(|it| node_name(*it));
+        let is_available = |node: &&NodeId| {
+            let node = catalog.node(**node);
+            node.kind != NodeKind::Bundle
+                || node
+                    .container
+                    .is_some_and(|it| catalog.unit(it).root == self.root)
+        };
+        set(
+            "all",
+            "uname",
+            all.iter().map(|it| node_name(*it)).collect(),
+        );
+        set(
+            "available",
+            "uname",
+            all.iter()
+                .filter(is_available)
+                .map(|it| node_name(*it))
+                .collect(),
+        );
+        if self
             .instances
             .iter()
-            .filter_map(|it| steps.course(*it).target());
-        let mut available: Vec<_> = available.map(node_name).collect();
-        available.sort_unstable();
-        available.dedup();
-        set("all", "uname", all);
-        set("available", "uname", available);
+            .any(|it| catalog.unit(*it).spec.uses_host_attributes)
+        {
+            let host = |node: NodeId| {
+                catalog
+                    .node(node)
+                    .container
+                    .and_then(|it| steps.course(it).source())
+                    .unwrap_or(node)
+            };
+            set(
+                "all",
+                "hosts",
+                all.iter().map(|it| node_name(host(*it))).collect(),
+            );
+        }
         Notice { variables }
     }
 }
