@@ -139,8 +139,14 @@ fn read_histories<'c>(
             remote::derive(catalog, observed, node);
         }
         for entry in entries {
-            if tier(catalog, entry.node) != current || is_written_off(catalog, observed, entry.node)
-            {
+            if tier(catalog, entry.node) != current {
+                continue;
+            }
+            if is_written_off(catalog, observed, entry.node) {
+                // A node behind a connection can return within one transition, and is probed then.
+                for unit in catalog.unit_ids().filter(|_| current > 0) {
+                    observed.known.remove(unit, entry.node);
+                }
                 continue;
             }
             let states = &observed.nodes;

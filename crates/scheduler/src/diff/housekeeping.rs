@@ -57,7 +57,7 @@ pub(super) fn add(
             if record.fail_count > 0
                 && observed.has_history(unit, record.node)
                 && !is_cleared()
-                && (is_removed || is_outdated())
+                && (is_removed && course.managed || is_outdated())
             {
                 let cause = if is_removed {
                     Cause::Removed

@@ -36,7 +36,9 @@ pub(super) fn courses(inputs: Inputs<'_>, units: &[Course]) -> Vec<NodeCourse> {
         let own = &mut nodes[node.index()];
         own.reachable &= !is_cut;
         // Without a connection, only fencing can stop what is active there.
-        if is_cut && connection.to.is_none() && is_used[node.index()] && catalog.cluster.fencing {
+        let is_closed = is_cut || observed.node(node).is_unconfirmed;
+        if is_closed && connection.to.is_none() && is_used[node.index()] && catalog.cluster.fencing
+        {
             (own.fence).get_or_insert((Fencing::Device, Cause::Unreachable(node)));
         }
     }

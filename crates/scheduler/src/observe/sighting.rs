@@ -112,14 +112,13 @@ fn sight<'c>(
         lapse = is_dated.then_some(Lapse::Expired);
     }
     let reading = history.map(|it| reader.read(it, count)).unwrap_or_default();
-    // The new parameters may be the fix.
+    // The new parameters may be the fix, even if only a password has changed.
     let is_outdated = |result: &OperationHistory| {
         matches!(
             Call::of(result),
             Call::Start | Call::Probe | Call::Recurring
         ) && is_last_failure(result)
-            && definition::compare(catalog, unit, &state.attributes, result)
-                != Drift::Same
+            && definition::compare(catalog, unit, &state.attributes, result) != Drift::Same
     };
     if spec.managed && !state.maintenance && results().any(is_outdated) {
         (count.sum, lapse) = (0, Some(Lapse::ParametersChanged));
