@@ -140,7 +140,7 @@ pub(super) fn apply_locks(
     }
 }
 
-/// Reads the tickets, and applies `loss-policy=fence`.
+/// Reads the tickets, and applies `loss-policy=fence` and `freeze`.
 pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets: &[TicketState]) {
     for ticket in tickets {
         let state = Ticket {
@@ -153,16 +153,23 @@ pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets:
         };
         observed.tickets.insert((&ticket.id).into(), state);
     }
-    for dependency in catalog
-        .tickets
-        .iter()
-        .filter(|it| it.loss == LossPolicy::Fence)
-    {
+    for dependency in &catalog.tickets {
         let ticket = observed.tickets.get(&dependency.ticket);
         if ticket.is_some_and(|it| it.granted) {
             continue;
         }
-        for unit in &catalog.scope(dependency.scope).units {
+        let units = &catalog.scope(dependency.scope).units;
+        let is_active = units.iter().any(|it| !observed.unit(*it).active.is_empty());
+        for unit in units
+            .iter()
+            .filter(|_| is_active && dependency.loss == LossPolicy::Freeze)
+        {
+            observed.units[unit.index()].managed = false;
+        }
+        for unit in units
+            .iter()
+            .filter(|_| dependency.loss == LossPolicy::Fence)
+        {
             let active = observed.units[unit.index()].active.iter();
             for (node, _) in active.filter(|it| dependency.role.is_none_or(|role| role == it.1)) {
                 let unclean = &mut observed.nodes[node.index()].unclean;
@@ -173,8 +180,9 @@ pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets:
 }
 
 /// Blocks the units whose agent could not be run to stop them, on nodes that cannot be fenced: only an operator can help.
-pub(super) fn block_unstoppable(observed: &mut Observed) {
-    for state in &mut observed.units {
+pub(super) fn block_unstoppable(catalog: &Catalog, observed: &mut Observed) {
+    let units = catalog.units.iter().zip(&mut observed.units);
+    for (_, state) in units.filter(|it| it.0.connects.is_none()) {
         let has = |node, cause| {
             state
                 .bans

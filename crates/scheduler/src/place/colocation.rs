@@ -19,7 +19,7 @@ const WAYS_MAX: usize = 4_096;
 pub(super) enum Reach {
     /// They may rule it out, as long as another is left.
     Exclude,
-    /// They only rank the nodes. A clone does not give up an instance for what depends on it.
+    /// They only rank the nodes. A clone does not give up a node or a promotion for what depends on it.
     Rank,
 }
 
@@ -99,13 +99,16 @@ impl Placer<'_> {
         let primary = self.catalog.scope(link.primary);
         let lacks_roles = link.dependent_role.is_some()
             || link.primary_role.is_some() && primary.unit().is_some();
-        if !self.is_decided[link.primary.index()] || lacks_roles || self.is_out_of_reach(link) {
+        if !self.is_decided[link.primary.index()] || lacks_roles {
             return;
         }
         let cause = Cause::Primary {
             colocation: link.origin,
             scope: link.primary,
         };
+        if let Some(relay) = self.relay(link) {
+            return tally.add(cause, Scores::only(self.site(relay)));
+        }
         let beside = self.beside(link);
         if link.score >= INF {
             return tally.add(cause, beside);
@@ -137,13 +140,18 @@ impl Placer<'_> {
         }
     }
 
-    /// A connection cannot run on a remote node, so it is free if its container does.
-    fn is_out_of_reach(&self, link: &Link) -> bool {
-        let unit = |scope| self.catalog.scope(scope).unit();
-        let host = unit(link.primary).and_then(|it| self.site(it));
-        link.origin.is_none()
-            && unit(link.dependent).is_some_and(|it| self.catalog.unit(it).connects.is_some())
-            && host.is_some_and(|it| self.catalog.node(it).kind.is_remote())
+    /// A connection cannot run on a remote node. If its container does, it runs beside the connection to that node.
+    fn relay(&self, link: &Link) -> Option<UnitId> {
+        let unit = |scope| {
+            self.catalog
+                .scope(scope)
+                .unit()
+                .filter(|_| link.origin.is_none())
+        };
+        self.catalog.unit(unit(link.dependent)?).connects?;
+        self.catalog
+            .node(self.site(unit(link.primary)?)?)
+            .connection
     }
 
     /// Whether the preferences of a link's dependent count for its primary.
@@ -152,7 +160,7 @@ impl Placer<'_> {
             let mut units = self.catalog.scope(scope).units.iter();
             units.any(|unit| !self.observed.unit(*unit).active.is_empty())
         };
-        // Reconnecting interrupts everything on a guest, so a healthy connection asks for no move.
+        // Reconnecting interrupts everything in a replica, so a healthy connection asks for no move.
         let dependent = self.catalog.scope(link.dependent).unit();
         let is_settled_connection = dependent.is_some_and(|it| {
             let state = self.observed.unit(it);
@@ -176,11 +184,16 @@ impl Placer<'_> {
         let mut way = vec![item];
         let mut on_way = BTreeSet::from([item]);
         let (mut seen, mut steps) = (BTreeSet::new(), 0);
+        // Negative on the nodes that a dependent cannot use. What depends on that one does not raise them again.
+        let mut lowered = Scores::default();
         while let Some((link, outermost, weight, depth)) = open.pop() {
             for left in way.drain(depth..) {
                 on_way.remove(&left);
             }
             steps += 1;
+            if depth == 1 {
+                lowered = Scores::default();
+            }
             let is_new = seen.insert(link.dependent) || steps <= WAYS_MAX;
             if on_way.contains(&link.dependent) || !is_new || !self.has_influence(link) {
                 continue;
@@ -188,7 +201,7 @@ impl Placer<'_> {
             let weight: f64 = weight * f64::from(link.score) / f64::from(INF);
             let mut wanted = self.tallies[link.dependent.index()].total.clone();
             // What must stay away draws the primary to the nodes that it cannot use only if it has no node to spare.
-            if weight < 0.0 && self.room.open(&wanted).take(2).count() != 1 {
+            if weight < 0.0 && wanted.allowed(self.catalog.nodes.len()) != 1 {
                 wanted = wanted.map(|score| score.max(0));
             }
             let by = if link.attribute.is_some() {
@@ -197,12 +210,26 @@ impl Placer<'_> {
                 outermost
             };
             let wanted = self.spread(by, wanted);
-            let term = (tally.total).zip(&wanted, |own, wanted| share(own, wanted, weight, reach));
-            if reach == Reach::Rank {
-                tally.loosen(&term);
-            }
+            let mut term = (tally.total).zip(&wanted, |own, wanted| share(own, wanted, weight));
             if !term.is_zero() && !self.room.is_open(&tally.total.zip(&term, score::add)) {
                 continue;
+            }
+            if reach == Reach::Rank {
+                term = term.zip(
+                    &lowered,
+                    |share, lowered| if lowered < 0 { 0 } else { share },
+                );
+                let is_closing = |own, share| own >= 0 && score::add(own, share) < 0;
+                lowered.add(&tally.total.zip(&term, |own, it| {
+                    -Score::from(own > 0 && is_closing(own, it))
+                }));
+                term = tally
+                    .total
+                    .zip(&term, |own, share| match is_closing(own, share) {
+                        true => own.min(1) - own.min(INF - 1),
+                        false => share,
+                    });
+                tally.loosen(&term);
             }
             let cause = Cause::Dependent {
                 colocation: link.origin,
@@ -218,19 +245,15 @@ impl Placer<'_> {
 }
 
 /// What a dependent's score on a node adds to the primary's `own`.
-pub(super) fn share(own: Score, wanted: Score, weight: f64, reach: Reach) -> Score {
+pub(super) fn share(own: Score, wanted: Score, weight: f64) -> Score {
     if own <= -INF || wanted == 0 {
         return 0;
     }
     #[expect(clippy::cast_possible_truncation, reason = "at most INFINITY")]
-    let share = match (weight * f64::from(wanted)).round() as Score {
+    match (weight * f64::from(wanted)).round() as Score {
         // However weak the link, it breaks a tie in its own direction.
         0 if weight < 0.0 => -1,
         0 => 1,
         share => share,
-    };
-    match reach {
-        Reach::Rank if own >= 0 && score::add(own, share) < 0 => own.min(1) - own.min(INF - 1),
-        _ => share,
     }
 }

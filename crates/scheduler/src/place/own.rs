@@ -1,6 +1,6 @@
 //! The terms that an item has before anything is placed: locations, health, tickets, failures and stickiness.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::pairing::Unpaired;
 use super::tally::Tally;
@@ -73,11 +73,10 @@ impl<'a> Own<'a> {
         };
         own.locations();
         for (order, closed) in unpaired {
-            own.add(
-                catalog.orders[*order].then,
-                Cause::Order(*order),
-                closed.clone(),
-            );
+            let entry = &catalog.orders[*order];
+            for clone in entry.first.iter().chain([&entry.then]) {
+                own.add(*clone, Cause::Order(*order), closed.clone());
+            }
         }
         own.node_kinds();
         own.tickets();
@@ -102,6 +101,7 @@ impl<'a> Own<'a> {
 
     fn locations(&mut self) {
         let catalog = self.catalog;
+        let dependents: BTreeSet<_> = catalog.colocations.iter().map(|it| it.dependent).collect();
         let mut enabled = vec![Vec::new(); catalog.scopes.len()];
         let mut exclusive: Vec<Option<Vec<NodeId>>> = vec![None; catalog.scopes.len()];
         for (index, location) in catalog.locations.iter().enumerate() {
@@ -124,12 +124,15 @@ impl<'a> Own<'a> {
                     ..
                 }
             );
-            let mut scores = Scores::of(matched.iter().copied(), 0);
-            for item in self.items(location.scope) {
-                self.add(item, Cause::Location(index), scores.clone());
-                // The members of a group add up their preferences, so only the first gets the group's. A ban holds for all.
-                if is_chain {
-                    scores = scores.map(|score| if score <= -INF { score } else { 0 });
+            let scores = Scores::of(matched.iter().copied(), 0);
+            for (position, item) in self.items(location.scope).into_iter().enumerate() {
+                // The members of a group add up their preferences, so only the first gets the group's. A member with a colocation
+                // of its own also gets the bans, or it would draw its primary to a node that the group cannot use.
+                if position == 0 || !is_chain {
+                    self.add(item, Cause::Location(index), scores.clone());
+                } else if dependents.contains(&item) {
+                    let bans = scores.map(|score| if score <= -INF { score } else { 0 });
+                    self.add(item, Cause::Location(index), bans);
                 }
                 if !catalog.cluster.symmetric {
                     enabled[item.index()].extend(nodes.clone());
@@ -156,7 +159,10 @@ impl<'a> Own<'a> {
                 true => health.map(|score| score.max(0)),
                 false => health.clone(),
             };
-            if !catalog.cluster.symmetric {
+            // The connection of a guest goes where the guest does.
+            let unit = root.unit().map(|it| catalog.unit(it));
+            let is_implied = unit.is_some_and(|it| it.connects.is_some() && it.container.is_some());
+            if !catalog.cluster.symmetric && !is_implied {
                 let nodes = enabled[item.index()].iter().copied();
                 self.add(item, Cause::NotEnabled, Scores::only(nodes));
             }
@@ -171,6 +177,10 @@ impl<'a> Own<'a> {
             }
             if let Some(nodes) = exclusive[item.index()].take() {
                 let only = Scores::only(nodes);
+                // An exclusive location overrides `never` on its nodes.
+                for unit in &catalog.scope(item).units {
+                    self.discovery[unit.index()] = Scores::default();
+                }
                 self.forbid_probes(item, &only);
                 self.add(item, Cause::Exclusive, only);
             }
@@ -247,16 +257,9 @@ impl<'a> Own<'a> {
             if ticket.is_some_and(|it| it.is_usable()) {
                 continue;
             }
-            for unit in &self.catalog.scope(dependency.scope).units {
-                let is_active = !self.observed.unit(*unit).active.is_empty();
-                let needs_it = dependency.role != Some(Role::Promoted);
-                let is_banned = match dependency.loss {
-                    LossPolicy::Stop => true,
-                    LossPolicy::Demote => needs_it,
-                    LossPolicy::Fence | LossPolicy::Freeze => needs_it && !is_active,
-                };
-                if is_banned {
-                    let item = self.catalog.unit(*unit).scope;
+            // What `loss-policy=freeze` holds in place is unmanaged, and does not look at its sheet.
+            if dependency.loss == LossPolicy::Stop || dependency.role != Some(Role::Promoted) {
+                for item in self.items(dependency.scope) {
                     self.tallies[item.index()].forbid(Cause::Ticket(index));
                 }
             }

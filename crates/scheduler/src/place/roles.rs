@@ -109,7 +109,15 @@ impl Placer<'_> {
             Reverse((keeps_role, rank, state.role))
         });
         let mut by_node = vec![0; self.catalog.nodes.len()];
-        let mut total = 0;
+        // A promoted instance that has failed and is left alone still has the role.
+        let stranded = instances
+            .iter()
+            .filter_map(|it| self.promotable_units(*it).next());
+        let stranded = stranded.filter(|it| {
+            let state = self.observed.unit(*it);
+            !state.managed && state.role == Role::Promoted && self.site(*it).is_none()
+        });
+        let mut total = u32::try_from(stranded.count()).unwrap_or(u32::MAX);
         for mut it in contenders {
             let state = self.observed.unit(it.units[0]);
             let on_node = &mut by_node[it.node.index()];
@@ -181,7 +189,12 @@ impl Placer<'_> {
                 };
                 merit.add(cause, Scores::one(node, score));
             }
-            let obstacle = missing.map(|it| Cause::Ticket(it.0));
+            // A group is promoted as a whole or not at all.
+            let absent = units
+                .iter()
+                .find(|it| self.chosen[it.index()].node.is_none());
+            let absent = absent.and_then(|it| self.chosen[it.index()].cause);
+            let obstacle = missing.map(|it| Cause::Ticket(it.0)).or(absent);
             if let Some(cause) = obstacle.or_else(|| units.iter().find_map(|it| self.obstacle(*it)))
             {
                 merit.forbid(cause);

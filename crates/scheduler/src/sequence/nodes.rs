@@ -103,6 +103,10 @@ pub(super) fn order(layout: &mut Layout<'_>, fences: &Fences) {
                 after_fencing(layout, fences, vertex, (*unit, *node, *phase));
                 continue;
             }
+            Work::Implied(_, node, _) => {
+                arrivals.push((*node, vertex, Firmness::Advisory));
+                continue;
+            }
             _ => continue,
         };
         around_unfencing(layout, fences, vertex, (unit, node, &task));
@@ -114,6 +118,16 @@ pub(super) fn order(layout: &mut Layout<'_>, fences: &Fences) {
             }
             Task::Change(Phase::Start) => arrivals.push((node, vertex, Firmness::Advisory)),
             Task::MigrateTo(target) => arrivals.push((target, vertex, Firmness::Precaution)),
+            // The failure of a connection is why its node is fenced, so it must outlast an aborted transition.
+            Task::ClearFailures => {
+                if let Some(fence) = catalog
+                    .unit(unit)
+                    .connects
+                    .and_then(|it| fences.fence[it.index()])
+                {
+                    (layout.graph).edge_as(Firmness::Advisory, fence, vertex, Relation::Fencing);
+                }
+            }
             _ => {}
         }
         if matches!(
@@ -147,7 +161,8 @@ fn after_fencing(
     let Some(fence) = fences.fence[node.index()] else {
         return;
     };
-    if catalog.node(node).container.is_some() || entry.spec.requires >= Requires::Fencing {
+    let waits = catalog.node(node).container.is_some() || entry.spec.requires >= Requires::Fencing;
+    if waits {
         layout.graph.edge(fence, vertex, Relation::Fencing);
     }
     // The other members or instances stop only when it is certain that this one has.
@@ -155,14 +170,19 @@ fn after_fencing(
         .lineage(entry.scope)
         .skip(1)
         .filter(|_| entry.part.is_none() && phase == Phase::Stop);
-    let mut later: Vec<_> = around.filter_map(|it| layout.span((it, phase))).collect();
-    // A connection is set up again only to a node that runs nothing.
+    let around = around.filter(|it| waits || catalog.scope(*it).copies().is_some());
+    let later: Vec<_> = around.filter_map(|it| layout.span((it, phase))).collect();
+    // A connection is set up again only to a node that runs nothing, and it is not given up before it can be.
     let connection = catalog
         .node(node)
         .connection
         .filter(|_| catalog.node(node).container.is_none());
     let connection = connection.filter(|it| layout.facts.runs(*it, Phase::Start));
-    later.extend(connection.and_then(|it| layout.span_of(it, Phase::Stop)));
+    if let Some(stop) = connection.and_then(|it| layout.span_of(it, Phase::Stop)) {
+        for all in [fences.by_devices, fences.of_guests] {
+            (layout.graph).edge_as(Firmness::Precaution, all, stop.begin, Relation::Fencing);
+        }
+    }
     for span in later {
         (layout.graph).edge_as(Firmness::Precaution, fence, span.begin, Relation::Fencing);
     }
