@@ -396,6 +396,9 @@ pub enum Response {
         /// The next step.
         #[n(1)]
         help: String,
+        /// The stable code (`reason::RefusalCode`), as text so that a client can pass on one that it does not know.
+        #[n(2)]
+        code: Option<String>,
     },
     /// The replicated state (`state::ClusterState::decode`) and this node's view.
     #[n(1)]
@@ -502,6 +505,10 @@ pub struct LocalView {
     #[n(12)]
     #[cbor(default)]
     pub last_entry: (Term, LogIndex),
+    /// The stable code (`reason::WaitCode`) of each of the first `waits`. Those that the daemon appends have none.
+    #[n(13)]
+    #[cbor(default)]
+    pub wait_codes: Vec<String>,
 }
 
 /// A peer as one node sees it.

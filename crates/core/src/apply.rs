@@ -23,6 +23,7 @@ use crate::devices;
 use crate::entry::{AttributeChange, Entry, Intent};
 use crate::ids::{Incarnation, Lineage, LogIndex, NodeName, Term, base};
 use crate::level::Level;
+use crate::reason::{ChangeEvent, Refusal};
 use crate::running::ask_for_restart;
 use crate::start::Genesis;
 use crate::state::{
@@ -58,7 +59,7 @@ pub enum Change {
     /// Bookkeeping: nothing to be decided anew.
     Record,
     /// The entry did not fit and changed nothing: why.
-    Void(String),
+    Void(Refusal),
 }
 
 /// Applies one entry's bytes. `term` is the entry's own.
@@ -179,23 +180,15 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             wall_ms,
         } => {
             for (id, change) in changes {
-                let told = |record: &MoveRecord| {
-                    let verb = if record.score.starts_with('-') {
-                        "may not run on"
-                    } else {
-                        "is to run on"
-                    };
-                    format!("{} {verb} {}", record.resource, record.node)
-                };
                 let what = match change {
                     Some(record) => {
-                        let what = told(&record);
+                        let what = moved(&record).stored();
                         state.moves.insert(id, record);
                         what
                     }
                     None => {
                         let before = state.moves.remove(&id);
-                        before.map_or(id, |record| format!("taken back: {}", told(&record)))
+                        before.map_or(id, |record| cleared(record).stored())
                     }
                 };
                 note(state, index, who.clone(), what, wall_ms);
@@ -214,14 +207,11 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
                 record.last_granted = Some(wall_ms / 1_000);
                 unheard::granted(state, index, &ticket);
             }
-            let verb = if is_granted { "granted" } else { "revoked" };
-            note(
-                state,
-                index,
-                who,
-                format!("ticket {ticket} {verb}"),
-                wall_ms,
-            );
+            let event = match is_granted {
+                true => ChangeEvent::TicketGranted { ticket },
+                false => ChangeEvent::TicketRevoked { ticket },
+            };
+            note(state, index, who, event.stored(), wall_ms);
             vec![Change::Status]
         }
         Entry::Token {
@@ -231,7 +221,7 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
         } => {
             state.tokens.retain(|_, end| *end > wall_ms);
             if state.tokens.len() >= TOKENS_MAX {
-                return void("too many open join tokens");
+                return void(Refusal::TooManyTokens);
             }
             state.tokens.insert(hash, expires_wall_ms);
             vec![Change::Record]
@@ -255,14 +245,14 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             who,
             wall_ms,
         } => {
-            let verb = if is_revoked { "revoked" } else { "given back" };
-            let what = format!("rights of the operator {operator} {verb}");
-            if is_revoked {
-                state.revoked.insert(operator);
+            let event = if is_revoked {
+                state.revoked.insert(operator.clone());
+                ChangeEvent::Revoked { operator }
             } else {
                 state.revoked.remove(&operator);
-            }
-            note(state, index, who, what, wall_ms);
+                ChangeEvent::Restored { operator }
+            };
+            note(state, index, who, event.stored(), wall_ms);
             vec![Change::Record]
         }
         Entry::Transition(record) => transition(state, record),
@@ -273,7 +263,10 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
                 state,
                 index,
                 who,
-                format!("restart {}", places(&what)),
+                ChangeEvent::Restart {
+                    places: places(&what),
+                }
+                .stored(),
                 wall_ms,
             );
             vec![Change::Status]
@@ -281,7 +274,23 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
     }
 }
 
-/// Resources with their nodes, in words.
+fn moved(record: &MoveRecord) -> ChangeEvent {
+    let (resource, node) = (record.resource.clone(), record.node.clone());
+    match record.score.starts_with('-') {
+        true => ChangeEvent::Banned { resource, node },
+        false => ChangeEvent::Moved { resource, node },
+    }
+}
+
+fn cleared(record: MoveRecord) -> ChangeEvent {
+    let (resource, node) = (record.resource, record.node);
+    match record.score.starts_with('-') {
+        true => ChangeEvent::BanCleared { resource, node },
+        false => ChangeEvent::MoveCleared { resource, node },
+    }
+}
+
+/// Resources with their nodes, in words. The text is part of the replicated state and must not change.
 fn places(what: &[(NodeName, String)]) -> String {
     let places = what
         .iter()
@@ -289,8 +298,8 @@ fn places(what: &[(NodeName, String)]) -> String {
     places.collect::<Vec<_>>().join(", ")
 }
 
-fn void(why: &str) -> Vec<Change> {
-    vec![Change::Void(why.to_owned())]
+fn void(why: Refusal) -> Vec<Change> {
+    vec![Change::Void(why)]
 }
 
 /// The state a cluster begins with; every founder derives the same.
@@ -353,7 +362,7 @@ fn configure(
     wall_ms: i64,
 ) -> Vec<Change> {
     if based_on != state.document.revision {
-        return void("the configuration has changed since");
+        return void(Refusal::Stale);
     }
     let was_resting = crate::facts::is_in_maintenance(state);
     let was_fenced = crate::facts::is_fencing_enabled(state);
@@ -381,7 +390,10 @@ fn configure(
     state.document.revision += 1;
     state.document.who.clone_from(&who);
     state.document.wall_ms = wall_ms;
-    let what = format!("configuration, revision {}", state.document.revision);
+    let what = ChangeEvent::Configured {
+        revision: state.document.revision,
+    }
+    .stored();
     note(state, index, who, what, wall_ms);
     let mut changes = vec![Change::Configuration];
     changes.extend(devices_changed(state, failing));
@@ -533,7 +545,10 @@ fn forget(
             state,
             index,
             who,
-            format!("clean up {}", names.join(", ")),
+            ChangeEvent::Cleanup {
+                places: names.join(", "),
+            }
+            .stored(),
             wall_ms,
         );
     }

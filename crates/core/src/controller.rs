@@ -34,6 +34,7 @@ use crate::message::{Message, Order};
 use crate::orders;
 use crate::outbox::{Outbox, Purpose, To};
 use crate::planner::{PlanId, Planner, Scheduler, Use};
+use crate::reason::{FenceCause, NodeEvent, Trigger, Wait};
 use crate::runner::Runner;
 use crate::state::{ClusterState, NodeStatus, OwedNotice, Presence, TransitionRecord};
 use crate::world::World;
@@ -120,7 +121,7 @@ pub struct Controller {
     /// Timelines that are not complete: node, begin (monotonic), begin (wall).
     open_incidents: BTreeMap<NodeName, OpenIncident>,
     /// The last wait that was said.
-    pub waits: Option<String>,
+    pub waits: Option<Wait>,
     /// Notifications whose delivery is on its way into the log.
     told: BTreeSet<OwedNotice>,
     /// The last death after which a start was said to be held back.
@@ -159,7 +160,7 @@ impl Controller {
             numbered: 0,
             runner: None,
             histories: Histories::default(),
-            dirty: Some("a leader was elected".to_owned()),
+            dirty: Some(Trigger::Elected.stored()),
             not_before: Millis(0),
             takeover_failed: None,
             streak: 0,
@@ -198,7 +199,7 @@ impl Controller {
     }
 
     /// News from outside: what runs is void, decide anew.
-    pub fn disturb(&mut self, why: &str) {
+    pub fn disturb(&mut self, why: &Trigger) {
         self.streak = 0;
         self.replan(why);
     }
@@ -208,39 +209,38 @@ impl Controller {
     pub fn not_accepted(&mut self, now: Millis) {
         self.not_before = self.not_before.max(now.plus(RETRY_MS));
         self.told.clear();
-        self.replan("an entry was not accepted");
+        self.replan(&Trigger::EntryDropped);
     }
 
-    fn replan(&mut self, why: &str) {
+    fn replan(&mut self, why: &Trigger) {
         if let Some(runner) = &mut self.runner {
-            runner.abort(why);
+            runner.abort(&why.stored());
         }
         self.replan_after_notifications(why);
     }
 
     /// For news that changes neither who can be notified nor what has happened.
-    fn replan_after_notifications(&mut self, why: &str) {
+    fn replan_after_notifications(&mut self, why: &Trigger) {
         if let Some(runner) = &mut self.runner {
-            runner.close(why);
+            runner.close(&why.stored());
         }
         if self.dirty.is_none() {
-            self.dirty = Some(why.to_owned());
+            self.dirty = Some(why.stored());
         }
     }
 
     /// An entry was applied. `is_own`: the running transition asked for it.
     pub fn changed(&mut self, change: &Change, is_own: bool, world: &World<'_>, out: &mut Outbox) {
         match change {
-            Change::Configuration if !is_own => self.disturb("the configuration changed"),
-            Change::Members => self.disturb("the members changed"),
+            Change::Configuration if !is_own => self.disturb(&Trigger::Configuration),
+            Change::Members => self.disturb(&Trigger::Members),
             Change::Node(node) => {
                 self.proposed.remove(node);
                 self.needs_no_device(node, world);
                 self.ended_with_its_boot(node, world);
                 self.try_anew(node, world);
                 if !is_own {
-                    let reason = world.state.node(node).map_or("", |status| &status.reason);
-                    self.disturb(&format!("{node} {reason}"));
+                    self.disturb(&node_changed(world.state, node));
                 }
             }
             Change::Intents(names) => self.intents_stand(names, world, out),
@@ -248,7 +248,7 @@ impl Controller {
             Change::Status if !is_own => self.status_changed(world.state),
             // A transition that only cleared failures or histories: what they kept from starting may start now.
             Change::Status if self.runner.is_none() && self.streak <= FOLLOW_UPS_MAX => {
-                self.replan("failures were cleared");
+                self.replan(&Trigger::FailuresCleared);
             }
             Change::Status
             | Change::Configuration
@@ -261,17 +261,16 @@ impl Controller {
 
     /// Agents set attributes in the middle of their operations, which must not cost the notifications of these.
     fn status_changed(&mut self, state: &ClusterState) {
-        const WHY: &str = "the status changed";
         let is_in_maintenance = |node: &NodeStatus| {
             let sets = [&node.permanent, &node.transient];
             let mut values = sets.into_iter().filter_map(|set| set.get("maintenance"));
             values.any(|value| crate::document::is_true(value))
         };
         if state.nodes.values().any(is_in_maintenance) {
-            return self.disturb(WHY);
+            return self.disturb(&Trigger::Status);
         }
         self.streak = 0;
-        self.replan_after_notifications(WHY);
+        self.replan_after_notifications(&Trigger::Status);
     }
 
     /// A plan that was made beside the steps is there.
@@ -323,10 +322,10 @@ impl Controller {
             && at.saturating_mul(1_000) <= world.now.wall_ms
         {
             self.recheck_wall_s = None;
-            self.disturb("a time in the configuration was reached");
+            self.disturb(&Trigger::TimeReached);
         }
         if self.is_at_rest() && self.look_again <= world.now.mono {
-            self.disturb("time has passed (cluster-recheck-interval)");
+            self.disturb(&Trigger::Recheck);
         }
         if self.dirty.is_none() {
             return;
@@ -397,7 +396,7 @@ impl Controller {
                 // The plan is as right as ever: no reason to end a daemon.
                 out.log(
                     LogLevel::Error,
-                    "What the last plan knew of the resources' histories was wrong; they were written anew. Please report this.",
+                    "The scheduler's cached operation history was inconsistent and has been rebuilt. Please report this as a bug.",
                 );
                 cib = anew;
             }
@@ -491,7 +490,9 @@ impl Controller {
         if self.streak > STREAK_MAX {
             out.log(
                 LogLevel::Warn,
-                format!("{STREAK_MAX} transitions in a row led nowhere new; the next ones wait."),
+                format!(
+                    "{STREAK_MAX} consecutive transitions made no progress; delaying the next one."
+                ),
             );
             self.not_before = world.now.mono.plus(STREAK_PAUSE_MS);
             self.streak = STREAK_MAX - 2;
@@ -707,7 +708,7 @@ fn forget_moves(world: &World<'_>, out: &mut Outbox) {
         .map(|(id, _)| (id.clone(), None))
         .collect();
     if !changes.is_empty() {
-        let (who, wall_ms) = ("its expiry".to_owned(), world.now.wall_ms);
+        let (who, wall_ms) = ("expiry".to_owned(), world.now.wall_ms);
         out.propose(
             Purpose::Own,
             Entry::Moves {
@@ -716,5 +717,21 @@ fn forget_moves(world: &World<'_>, out: &mut Outbox) {
                 wall_ms,
             },
         );
+    }
+}
+
+/// The trigger for a change of a node's presence.
+fn node_changed(state: &ClusterState, node: &NodeName) -> Trigger {
+    let status = state.node(node);
+    let (node, reason) = (node.clone(), status.map_or("", |status| &status.reason));
+    match status.is_some_and(|status| status.presence == Presence::Fenced) {
+        true => Trigger::Fenced {
+            node,
+            cause: FenceCause::read(reason),
+        },
+        false => Trigger::Node {
+            node,
+            event: NodeEvent::read(reason),
+        },
     }
 }

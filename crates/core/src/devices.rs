@@ -385,7 +385,7 @@ pub(crate) fn levels_among(
 pub fn why_none(state: &ClusterState, target: &NodeName) -> String {
     match topology::levels(&of(state), state, target) {
         Err(why) => why.to_string(),
-        Ok(_) => "no device that can fence it and did not lie about it is configured".to_owned(),
+        Ok(_) => "every device that could fence it has reported a false power-off".to_owned(),
     }
 }
 

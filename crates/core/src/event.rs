@@ -6,6 +6,7 @@
 use crate::admin::{Request, Response};
 use crate::ids::{BatchId, ClientId, Millis, NodeName, RunId};
 use crate::planner::{PlanId, PlanRequest};
+use crate::reason::Halt;
 use crate::store::Batch;
 use quorate_policy::plan::Plan;
 
@@ -150,7 +151,7 @@ pub enum Effect {
     /// Stop the daemon now. Resources go on; `clean` after a drain.
     Halt {
         /// Why.
-        reason: String,
+        reason: Halt,
         /// An orderly end.
         clean: bool,
     },

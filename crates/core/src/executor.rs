@@ -301,7 +301,7 @@ impl Executor {
             out.log(
                 LogLevel::Debug,
                 format!(
-                    "Refused order {} of an older term or another boot.",
+                    "Rejected action {}: it is from an older term or for another boot.",
                     order.name
                 ),
             );
@@ -325,7 +325,7 @@ impl Executor {
             return;
         }
         if self.is_late(&order) {
-            let since = "a later plan looked at it or changed it";
+            let since = "a later transition probed or changed the resource";
             self.does_not_begin(&order, since, now, out);
             return;
         }
@@ -419,7 +419,7 @@ impl Executor {
             out.log(
                 LogLevel::Warn,
                 format!(
-                    "Refused order {}: too many wait for {resource}.",
+                    "Rejected action {}: too many actions are queued for {resource}.",
                     order.name
                 ),
             );

@@ -22,17 +22,13 @@ use crate::executor::{Coordinator, Executor};
 use crate::ids::{Boot, Millis, NodeName, Now, PairRequest, Term};
 use crate::message::Message;
 use crate::outbox::{Outbox, To};
+use crate::reason::{DeviceRefusal, FenceCause};
 use crate::state::{ClusterState, Evidence, FenceOutcome, FenceRecord};
 use begun::Notes;
 use power_on::PowerOn;
 pub use power_on::{LeftOff, stays_off, was_ordered_off, was_to_stay_off};
 use record::{doing, failed_outcome, finish, note_error};
 
-/// What a node says in place of a device whose target answers it. The asking may have been held back, and the silence that it was for
-/// be over; or the target is lost for who asked, and for nobody else.
-pub(crate) const ANSWERS_HERE: &str = "it answers this node";
-/// Whoever was asked for word of a run has not begun it, and never will.
-pub(crate) const NOT_BEGUN: &str = "it was not begun here";
 /// Between two readings of the power state.
 const POLL_MS: u64 = 300;
 /// How long a machine may take to be read as off after the device said so.
@@ -240,7 +236,10 @@ impl FencingCoordinator {
             FenceAction::On => LogLevel::Info,
             FenceAction::Off | FenceAction::Reboot => LogLevel::Warn,
         };
-        out.log(level, format!("{what} {target}: {}.", request.reason));
+        out.log(
+            level,
+            format!("{what} {target}: {}.", FenceCause::read(&request.reason)),
+        );
         let wanted = match is_unfencing && self.is_going_off(&target, request.boot) {
             true => Err("it is being fenced".to_owned()),
             false => levels::wanted(context.state, &target, request.action, is_unfencing),
@@ -301,7 +300,7 @@ impl FencingCoordinator {
             }
             // Its device may be at it still, and ends that boot then.
             self.switch_back(&old, context, executor, out);
-            "another fencing took its place".clone_into(&mut old.last_error);
+            "superseded by another fencing request".clone_into(&mut old.last_error);
             finish(&old, failed_outcome(&old), context)
         });
         self.begin_device(&target, context, executor, out);
@@ -369,7 +368,10 @@ impl FencingCoordinator {
         let device = current(job).clone();
         if action != "power-status" && devices::is_out_of_service(context.state, &device.id) {
             // What it has switched off already it reads, and switches on again.
-            job.last_error = format!("{0} was stopped meanwhile (quorate start {0})", device.id);
+            job.last_error = format!(
+                "{0} has since been stopped (run `quorate start {0}`)",
+                device.id
+            );
             job.overdue = context.now.mono;
             job.run = 0;
             return;
@@ -391,7 +393,7 @@ impl FencingCoordinator {
             runners.splice(..0, is_there.then(|| target.clone()));
         }
         if runners.is_empty() {
-            job.last_error = format!("no node that is there may run {}", device.id);
+            job.last_error = format!("no online node is allowed to run {}", device.id);
             job.overdue = context.now.mono;
             job.run = 0;
             return;
@@ -467,8 +469,9 @@ impl FencingCoordinator {
         job.overdue = Millis(u64::MAX);
         job.asked = None;
         let is_success = result.outcome == Outcome::Exited(0);
-        let has_not_begun = result.exit_reason == NOT_BEGUN;
-        if has_not_begun || (result.exit_reason == ANSWERS_HERE && !is_sure(job)) {
+        let refusal = DeviceRefusal::read(&result.exit_reason);
+        let has_not_begun = refusal == DeviceRefusal::NotStarted;
+        if has_not_begun || (refusal == DeviceRefusal::TargetResponds && !is_sure(job)) {
             job.is_sure |= !has_not_begun;
             if job.phase == Phase::Acting && job.request.action != FenceAction::On {
                 // Its daemon may have been started anew since it had the device act. One that did nothing is switched on without harm.
@@ -618,7 +621,7 @@ impl FencingCoordinator {
                 }
                 // It was a leader's, which this node is no more: the next one may have seen to it already.
                 Phase::Delay { .. } if job.waiters.is_empty() => {
-                    let why = "this node does not lead any more";
+                    let why = "this node is no longer the leader";
                     finished.extend(self.leave_off(&target, why, context, executor, out));
                 }
                 Phase::Delay { until } if until <= now => {
@@ -648,7 +651,7 @@ impl FencingCoordinator {
                     job.run = 0;
                     job.asked = None;
                     if job.last_error.is_empty() {
-                        job.last_error = format!("no answer from {}", job.runner);
+                        job.last_error = format!("no response from {}", job.runner);
                     }
                     finished.extend(self.try_again(&target, context, executor, out));
                 }
@@ -700,7 +703,13 @@ impl FencingCoordinator {
             let times = overtaken(&self.overtaken, target, now) + 1;
             self.overtaken.insert(target.clone(), (times, now));
         }
-        self.leave_off(target, "it answers in a new boot", context, executor, out)
+        self.leave_off(
+            target,
+            "the target has rebooted and is responding",
+            context,
+            executor,
+            out,
+        )
     }
 
     /// An operator has made sure that this boot is off: no device tries any more, lest it end the next one. Unless somebody
@@ -742,7 +751,13 @@ impl FencingCoordinator {
                 && matches!(job.phase, Phase::Delay { .. } | Phase::Noting { .. })
         };
         let target = self.jobs.iter().find(|(_, job)| is_it(job))?.0.clone();
-        self.leave_off(&target, "it would be of no use", context, executor, out)
+        self.leave_off(
+            &target,
+            "fencing would no longer restore quorum",
+            context,
+            executor,
+            out,
+        )
     }
 
     /// The lead is lost: no action waits any longer. What a device has begun goes on.

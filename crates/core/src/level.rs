@@ -64,8 +64,8 @@ impl Level {
     #[must_use]
     pub fn too_old_for(self, cluster: Self) -> String {
         format!(
-            "the cluster runs at level {cluster}, and this version speaks level {self} at most: install the version that \
-             the other nodes have (or take the cluster back first, there: quorate version --hold {self})"
+            "the cluster uses protocol version {cluster}, but this node supports at most {self}: install the version that the other \
+             nodes run (or first run `quorate version --hold {self}` on one of them)"
         )
     }
 }

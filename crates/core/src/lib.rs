@@ -31,6 +31,7 @@ pub mod orders;
 pub mod outbox;
 pub mod pair;
 pub mod planner;
+pub mod reason;
 pub mod requests;
 pub mod retries;
 pub mod rng;

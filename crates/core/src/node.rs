@@ -34,6 +34,7 @@ use crate::level::Level;
 use crate::message::Message;
 use crate::outbox::{Outbox, Purpose, To};
 use crate::planner::Scheduler;
+use crate::reason::Halt;
 use crate::requests::{Origin, Requests};
 use crate::start::{Start, Timing};
 use crate::state::{ClusterState, FenceOutcome, MemberRole};
@@ -160,7 +161,7 @@ impl Node {
             Ok((engine, outputs)) => (Some(engine), outputs),
             Err(error) => {
                 effects.push(Effect::Halt {
-                    reason: format!("this node's stored state cannot be used: {error}"),
+                    reason: error.into(),
                     clean: false,
                 });
                 (None, Vec::new())
@@ -251,7 +252,7 @@ impl Node {
             Event::StoreFailed(why) => {
                 self.engine = None;
                 out.effect(Effect::Halt {
-                    reason: format!("the state cannot be made durable: {why}"),
+                    reason: Halt::WriteFailed { error: why },
                     clean: false,
                 });
             }
@@ -493,6 +494,7 @@ impl Node {
             match self.requests.close(id) {
                 Some(Origin::Client(client)) => next.effect(Effect::Reply { client, response }),
                 Some(Origin::Node(node, id)) => {
+                    let response = response.at_level(self.state.level);
                     next.send(To::Node(node), Message::Answer { id, response });
                 }
                 None => {}
@@ -734,11 +736,12 @@ impl Node {
     }
 
     /// Logs a sentence and raises an alert where an operator must act.
-    fn alarm(&self, text: String, node: &NodeName, out: &mut Outbox) {
+    fn alarm(&self, code: &str, text: String, node: &NodeName, out: &mut Outbox) {
         out.effect(Effect::Alert(vec![
             ("CRM_alert_kind".to_owned(), "fencing".to_owned()),
             ("CRM_alert_node".to_owned(), node.0.clone()),
             ("CRM_alert_desc".to_owned(), text.clone()),
+            ("CRM_alert_code".to_owned(), code.to_owned()),
         ]));
         out.log(LogLevel::Error, text);
     }

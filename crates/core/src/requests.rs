@@ -14,8 +14,6 @@ mod room;
 mod running;
 mod standby;
 
-pub use moves::NOTHING_TO_CLEAR;
-
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use quorate_model::cib::SetKind;
@@ -26,11 +24,12 @@ use crate::admin::{Access, FenceAction, Lifetime, OnErrors, Request, Response, S
 use crate::apply::add_score;
 use crate::dampening;
 use crate::document::TEXT_BYTES_MAX;
-use crate::engine::{MemberChange, QUORUM_SILENT};
+use crate::engine::MemberChange;
 use crate::entry::{AttributeChange, Entry};
 use crate::facts;
 use crate::ids::{ClientId, LogIndex, Millis, NodeName, Session};
 use crate::outbox::{Outbox, Purpose};
+use crate::reason::{ChangeEvent, Refusal};
 use crate::running::known;
 use crate::world::World;
 use histories::{cleanup, reprobe};
@@ -39,16 +38,6 @@ use moves::{MoveKind, clear, moves};
 use power::{confirm, fence, removable};
 use rights::rights;
 use running::{restart, run};
-
-/// What a request is refused with while nobody leads: after a start or an election that is over in a moment.
-const NO_LEADER: &str = "no leader is known: this node has no quorum at the moment";
-
-/// Whether a refusal is over in a moment, and nothing came of the request: an election, or members that meet each other
-/// for the first time. Who asks may ask again by himself.
-#[must_use]
-pub fn is_passing(reason: &str) -> bool {
-    reason == NO_LEADER || reason == QUORUM_SILENT
-}
 
 /// Requests that wait for their answer.
 const WAITING_MAX: usize = 1_024;
@@ -145,22 +134,17 @@ impl Requests {
 
     /// The answer to something that turned out void: a configuration gives a conflict.
     #[must_use]
-    pub fn void(&self, id: u64, why: &str, world: &World<'_>) -> Response {
+    pub fn void(&self, id: u64, why: Refusal, world: &World<'_>) -> Response {
         if self.applies.contains(&id) {
             return conflict(world);
         }
-        let help = if why.contains("join token") {
-            joins::NEW_TOKEN
-        } else {
-            "look at the present state (quorate status) and ask again"
-        };
-        refused(why, help)
+        why.into()
     }
 
     /// This node was removed: the answers to those who asked for it.
     pub fn removed(&mut self) -> Vec<(u64, Response)> {
         let leaves = std::mem::take(&mut self.leaves);
-        let answer = |id| (id, done("this node is no member any more"));
+        let answer = |id| (id, done("this node was removed from the cluster"));
         leaves.into_iter().map(answer).collect()
     }
 
@@ -197,7 +181,7 @@ impl Requests {
             return Wanted::Nothing;
         };
         if is_passed_on && !forwarded::may_answer(world) {
-            out.answers.push((id, no_leader()));
+            out.answers.push((id, Refusal::NoLeader.into()));
             return Wanted::Nothing;
         }
         if let Request::Shutdown = request {
@@ -220,10 +204,7 @@ impl Requests {
         }
         if let Request::Recover { lost, who } = request {
             if has_leader {
-                let answer = refused(
-                    "the cluster has a leader and a quorum: nothing is to be recovered",
-                    "take a node that is gone for good out with: quorate remove NODE",
-                );
+                let answer = Refusal::HasQuorum.into();
                 out.answers.push((id, answer));
                 return Wanted::Nothing;
             }
@@ -237,15 +218,10 @@ impl Requests {
                     return Wanted::PairFence(id, node, action, who);
                 }
                 // That would be a recovery by force, without what `recover` looks at, says and asks.
-                Request::ConfirmFenced { node, .. } => refused(
-                    NO_LEADER,
-                    &format!(
-                        "a confirmation does not bring a quorum back: start {node}, or as many voters as make a majority; \
-                         if that is impossible for ever, go on without them: quorate recover --lost {node} (name every \
-                         other voter)"
-                    ),
-                ),
-                _ => no_leader(),
+                Request::ConfirmFenced { node, .. } => {
+                    Refusal::ConfirmWithoutQuorum { node }.into()
+                }
+                _ => Refusal::NoLeader.into(),
             };
             out.answers.push((id, answer));
             return Wanted::Nothing;
@@ -304,7 +280,7 @@ impl Requests {
             } => {
                 let entry = configure(world, text, based_on, errors, who)?;
                 self.applies.insert(id);
-                ("the configuration is in force".to_owned(), entry)
+                ("the configuration was applied".to_owned(), entry)
             }
             Request::Attribute {
                 node,
@@ -326,15 +302,12 @@ impl Requests {
                     Access::Delete | Access::Get => None,
                 };
                 if before == value {
-                    return Err(Box::new(done("it is so already")));
+                    return Err(Box::new(done("nothing changed")));
                 }
                 let status = world.state.node(&node);
                 let is_set = status.is_some_and(|status| status.permanent.contains_key(&name));
                 if value.is_none() && lifetime == Lifetime::Forever && !is_set {
-                    return Err(refusal(
-                        format!("the configuration sets {name} on {node}"),
-                        "change it there: quorate edit",
-                    ));
+                    return Err(Refusal::AttributeConfigured { name, node }.into());
                 }
                 if let Some(value) = &value {
                     maintenance::lasts(&node, (&name, value), lifetime)?;
@@ -345,10 +318,18 @@ impl Requests {
                     Some(value) => value,
                     None => "-",
                 };
-                let what = format!("{name}={shown} on {node}");
+                let event = ChangeEvent::Attribute {
+                    name: name.clone(),
+                    value: shown.to_owned(),
+                    node: node.clone(),
+                };
                 // What agents and hosts note for themselves is no operator's change.
                 let is_note = lifetime != Lifetime::Forever || name.starts_with('#');
-                let recorded = if is_note { String::new() } else { what.clone() };
+                let recorded = if is_note {
+                    String::new()
+                } else {
+                    event.stored()
+                };
                 let entry = match lifetime {
                     Lifetime::Reboot => Entry::Attributes {
                         changes: dampening::changes(world.state, &node, &name, value.as_deref()),
@@ -358,7 +339,7 @@ impl Requests {
                     },
                     _ => attributes(world, vec![(node, name, value, lifetime)], who, recorded),
                 };
-                (what, entry)
+                (event.to_string(), entry)
             }
             Request::Standby {
                 node,
@@ -394,7 +375,7 @@ impl Requests {
                 node,
                 who,
             } => {
-                let nothing = || done("nothing has failed: there is nothing to clean up");
+                let nothing = || done("there are no failures to clean up");
                 cleanup(world, resource.as_deref(), node, who)?
                     .ok_or_else(|| Box::new(nothing()))?
             }
@@ -453,16 +434,15 @@ impl Requests {
                 let node = member(world, &node)?;
                 forwarded::still_means(world, &node, admitted_wall_ms)?;
                 removable(world, &node)?;
-                if let Some(silent) = world.missed_without(&node).first() {
-                    return Err(refusal(
-                        format!(
-                            "{silent} does not answer: without {node}, too, there would be no quorum"
-                        ),
-                        format!("start {silent}, or remove it first: quorate remove {silent}"),
-                    ));
+                if let Some(offline) = world.missed_without(&node).first() {
+                    return Err(Refusal::RemovalLosesQuorum {
+                        offline: (*offline).clone(),
+                        node,
+                    }
+                    .into());
                 }
                 // Committed, it makes the leader change the members; a start that is on its way into the log makes it void.
-                (format!("{node} retires"), Entry::Retire { node })
+                (format!("removing {node}"), Entry::Retire { node })
             }
             Request::Level { hold, .. } => {
                 out.members.push((Some(id), MemberChange::Level { hold }));
@@ -471,8 +451,10 @@ impl Requests {
             Request::Transfer { node } => {
                 let node = member(world, &node)?;
                 out.transfer = Some(node.clone());
-                out.answers
-                    .push((id, done(&format!("{node} is asked to lead"))));
+                out.answers.push((
+                    id,
+                    done(&format!("requested a leadership transfer to {node}")),
+                ));
                 return Ok(None);
             }
             Request::Fence {
@@ -490,11 +472,7 @@ impl Requests {
             | Request::Shutdown
             | Request::FenceCheck { .. }
             | Request::Recover { .. } => {
-                let answer = refused(
-                    "this request is for a local client only",
-                    "ask the node itself",
-                );
-                return Err(Box::new(answer));
+                return Err(Refusal::LocalOnly.into());
             }
         };
         Ok(Some(proposal))
@@ -510,27 +488,6 @@ fn may_be_so_already(request: &Request) -> bool {
             | Request::Cleanup { .. }
             | Request::Run { .. }
     )
-}
-
-/// The answer while nobody leads.
-pub(crate) fn no_leader() -> Response {
-    refused(NO_LEADER, "see why with: quorate status")
-}
-
-/// A refusal.
-#[must_use]
-pub fn refused(reason: &str, help: &str) -> Response {
-    Response::Refused {
-        reason: reason.to_owned(),
-        help: help.to_owned(),
-    }
-}
-
-fn refusal(reason: impl Into<String>, help: impl Into<String>) -> Box<Response> {
-    Box::new(Response::Refused {
-        reason: reason.into(),
-        help: help.into(),
-    })
 }
 
 fn done(text: &str) -> Response {
@@ -549,7 +506,7 @@ fn conflict(world: &World<'_>) -> Response {
     }
 }
 
-fn member(world: &World<'_>, node: &NodeName) -> Result<NodeName, Box<Response>> {
+pub(crate) fn member(world: &World<'_>, node: &NodeName) -> Result<NodeName, Box<Response>> {
     if let Some(name) = facts::member_named(world.state, &node.0) {
         return Ok(name.clone());
     }
@@ -559,10 +516,11 @@ fn member(world: &World<'_>, node: &NodeName) -> Result<NodeName, Box<Response>>
         .keys()
         .map(|name| name.0.as_str())
         .collect();
-    Err(refusal(
-        format!("{node} is no member of this cluster"),
-        format!("its members are: {}", names.join(", ")),
-    ))
+    Err(Refusal::UnknownNode {
+        node: node.clone(),
+        members: names.join(", "),
+    }
+    .into())
 }
 
 fn attribute(world: &World<'_>, node: &NodeName, name: &str, lifetime: Lifetime) -> Option<String> {
@@ -613,13 +571,6 @@ fn attributes(
     }
 }
 
-/// Why `recover` is refused there, and what to do.
-pub const NOT_ON_A_WITNESS: (&str, &str) = (
-    "this node is a witness: alone it runs nothing, and can let nobody join",
-    "recover on a server; where none is left, or this node's configuration is newer: quorate backup FILE here, and quorate restore FILE \
-     there (on a new one after quorate init)",
-);
-
 fn configure(
     world: &World<'_>,
     text: String,
@@ -628,10 +579,12 @@ fn configure(
     who: String,
 ) -> Result<Entry, Box<Response>> {
     if text.len() > TEXT_BYTES_MAX {
-        return Err(refusal(
-            format!("the configuration has {} bytes", text.len()),
-            format!("at most {TEXT_BYTES_MAX} are taken"),
-        ));
+        return Err(Refusal::TooLarge {
+            what: "configuration",
+            bytes: text.len(),
+            most: TEXT_BYTES_MAX,
+        }
+        .into());
     }
     let revision = world.state.document.revision;
     if based_on.is_some_and(|based_on| based_on != revision) {
@@ -644,10 +597,10 @@ fn configure(
                 name: "configuration",
                 text: &text,
             };
-            return Err(refusal(
-                diag::render_all(&diagnostics, source, false),
-                "correct it (quorate check --fix proposes how), or load the rest with --force",
-            ));
+            return Err(Refusal::InvalidConfiguration {
+                diagnostics: diag::render_all(&diagnostics, source, false),
+            }
+            .into());
         }
     }
     room::for_elections(world, &text)?;
@@ -662,5 +615,5 @@ fn configure(
 }
 
 fn known_resource(world: &World<'_>, resource: &str) -> Result<(), Box<Response>> {
-    known(&world.state.configuration, resource).map_err(|(reason, help)| refusal(reason, help))
+    known(&world.state.configuration, resource).map_err(Into::into)
 }

@@ -44,12 +44,12 @@ impl Retries {
     #[must_use]
     pub fn told(self, failures: u32) -> String {
         match self.pause_ms {
-            _ if !self.are_spent(failures) => "it is tried again".to_owned(),
-            u64::MAX => "it is not tried again by itself".to_owned(),
+            _ if !self.are_spent(failures) => "it will be retried".to_owned(),
+            u64::MAX => "it will not be retried automatically".to_owned(),
             pause if pause % 60_000 == 0 => {
-                format!("it is tried only every {} min now", pause / 60_000)
+                format!("it is now retried only every {} min", pause / 60_000)
             }
-            pause => format!("it is tried only every {} s now", pause / 1_000),
+            pause => format!("it is now retried only every {} s", pause / 1_000),
         }
     }
 }
@@ -63,13 +63,13 @@ mod tests {
         let retries = Retries::default();
         let waits: Vec<u64> = (1..=11).map(|n| retries.wait_ms(n) / 1_000).collect();
         assert_eq!(waits, [2, 4, 8, 16, 32, 60, 60, 60, 60, 900, 900]);
-        assert_eq!(retries.told(9), "it is tried again");
-        assert_eq!(retries.told(10), "it is tried only every 15 min now");
+        assert_eq!(retries.told(9), "it will be retried");
+        assert_eq!(retries.told(10), "it is now retried only every 15 min");
         let pause_ms = u64::MAX;
         let ends = Retries {
             pause_ms,
             ..retries
         };
-        assert_eq!(ends.told(10), "it is not tried again by itself");
+        assert_eq!(ends.told(10), "it will not be retried automatically");
     }
 }

@@ -9,6 +9,7 @@ use crate::engine::{Member, MemberRole};
 use crate::event::{Part, Peer};
 use crate::ids::{Boot, Incarnation, NodeName, RaftId};
 use crate::level::Level;
+use crate::reason::Refusal;
 use crate::start::Founder;
 use crate::wire::entry::{Addresses, Change, ChangeKind, LevelChange, Pair, Started};
 
@@ -286,22 +287,22 @@ impl Roster {
     /// The cluster's level changes, where it may.
     ///
     /// # Errors
-    /// Why not, as a sentence: the level stays as it is.
-    pub fn set_level(&mut self, index: u64, change: &LevelChange) -> Result<(), String> {
+    /// Why not: the level stays as it is.
+    pub fn set_level(&mut self, index: u64, change: &LevelChange) -> Result<(), Refusal> {
         let (from, to) = (self.level, change.level);
         if to < Level::FIRST {
-            return Err(format!("there is no level below {}", Level::FIRST));
+            return Err(Refusal::VersionTooLow {
+                lowest: Level::FIRST,
+            });
         }
         if to > from.next() || from > to.next() {
-            return Err(format!(
-                "the cluster runs at level {from}, and changes it by one at a time"
-            ));
+            return Err(Refusal::VersionStep { current: from });
         }
         if to > from && self.is_level_held {
-            return Err(format!("an operator holds the cluster at level {from}"));
+            return Err(Refusal::VersionHeld { current: from });
         }
         if to > from && !self.all_speak(to) {
-            return Err(format!("not every member speaks level {to}"));
+            return Err(Refusal::VersionUnsupported { wanted: to });
         }
         if to < from {
             self.lowered_at = index;

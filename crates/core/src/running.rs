@@ -8,11 +8,9 @@ use quorate_model::{diag, xml};
 use crate::admin::Switch;
 use crate::document::{self, value};
 use crate::ids::{NodeName, base};
+use crate::reason::Refusal;
 use crate::state::{ClusterState, Presence, ResourceRecord};
 use crate::view;
-
-/// Why something cannot be done, and the next step.
-pub type Refusal = (String, String);
 
 const ROLE: &str = "target-role";
 const STOPPED: &str = "Stopped";
@@ -33,17 +31,18 @@ pub struct Switched {
 pub fn in_maintenance(text: &str, switch: Switch) -> Result<String, Refusal> {
     const OPTION: &str = "maintenance-mode";
     let wanted = switch == Switch::On;
-    let by_hand = || "change it by hand: quorate edit".to_owned();
+
     let text = document::as_crm(text);
     let statement = format!("property {OPTION}={wanted}");
     let edited = crm::parse(&text)
         .0
         .define(&statement, OnExisting::Refuse)
-        .map_err(|error| (error.to_string(), by_hand()))?;
+        .map_err(|error| Refusal::CannotEdit {
+            error: error.to_string(),
+        })?;
     let after = document::derive(&edited.text);
     if document::option(&after, OPTION).is_some_and(document::is_true) != wanted {
-        let reason = format!("the configuration sets {OPTION} in more than one place");
-        return Err((reason, by_hand()));
+        return Err(Refusal::OptionRepeated { option: OPTION });
     }
     Ok(edited.text)
 }
@@ -158,13 +157,18 @@ pub fn known(configuration: &Configuration, resource: &str) -> Result<(), Refusa
         return Ok(());
     }
     let nearest = diag::nearest(resource, ids.iter().map(String::as_str));
-    Err((
-        format!("there is no resource {resource}"),
-        match nearest {
-            Some(id) => format!("did you mean {id}?"),
-            None => "see the resources with: quorate status".to_owned(),
-        },
-    ))
+    Err(unknown(resource, nearest))
+}
+
+fn unknown(resource: &str, nearest: Option<&str>) -> Refusal {
+    let advice = match nearest {
+        Some(id) => format!("did you mean `{id}`?"),
+        None => "`quorate status` lists the resources".to_owned(),
+    };
+    Refusal::UnknownResource {
+        resource: resource.to_owned(),
+        advice,
+    }
 }
 
 /// The configuration in which a resource is to run (on) or to stay stopped (off).
@@ -176,7 +180,7 @@ pub fn switched(text: &str, resource: &str, switch: Switch) -> Result<Switched, 
     known(document.configuration(), resource)?;
     let parts = parts(document.configuration());
     let Some(own) = parts.iter().find(|part| part.id == resource) else {
-        return Err((format!("there is no resource {resource}"), String::new()));
+        return Err(unknown(resource, None));
     };
     let (words, notes) = match switch {
         Switch::Off => words_to_stop(document.configuration(), &parts, own),
@@ -189,7 +193,9 @@ pub fn switched(text: &str, resource: &str, switch: Switch) -> Result<Switched, 
     for (id, role) in &words {
         let text = document
             .set_pair(id, SetKind::Meta, ROLE, *role)
-            .map_err(|why| (why.to_string(), "change it with: quorate edit".to_owned()))?;
+            .map_err(|why| Refusal::CannotEdit {
+                error: why.to_string(),
+            })?;
         document = crm::parse(&text).0;
     }
     Ok(Switched {
@@ -202,9 +208,8 @@ fn read(text: &str) -> Result<Document, Refusal> {
     if !text.trim_start().starts_with('<') {
         return Ok(crm::parse(text).0);
     }
-    let (cib, _) = xml::import(text).map_err(|why| {
-        let help = "put a configuration in force that can be read: quorate apply FILE";
-        (why.to_string(), help.to_owned())
+    let (cib, _) = xml::import(text).map_err(|why| Refusal::UnreadableConfiguration {
+        error: why.to_string(),
     })?;
     Ok(crm::from_cib(&cib.configuration))
 }
@@ -230,13 +235,14 @@ fn words_to_stop<'a>(
         if let Some(role) = part.role_of_template(configuration).filter(runs) {
             words.push((part.id, Some(STOPPED)));
             notes.push(format!(
-                "{0} is stopped by itself, since its template says target-role={role}; it needs a start of its own: quorate start {0}",
+                "{0} gets its own target-role=Stopped because its template sets target-role={role}; start it separately with `quorate \
+                 start {0}`",
                 part.id
             ));
         } else if let Some(role) = part.role() {
             words.push((part.id, None));
             notes.push(format!(
-                "target-role={role} of {} is taken out: it would go on running",
+                "removed target-role={role} from {}, which would otherwise keep running",
                 part.id
             ));
         }
@@ -251,10 +257,10 @@ fn words_to_start<'a>(
 ) -> Result<Words<'a>, Refusal> {
     let role_of = |id: &str| parts.iter().find(|part| part.id == id)?.role();
     if let Some(whole) = own.wholes.iter().find(|whole| is_stopped(role_of(whole))) {
-        return Err((
-            format!("{} is part of {whole}, which is stopped", own.id),
-            format!("start all of it: quorate start {whole}"),
-        ));
+        return Err(Refusal::ParentStopped {
+            resource: own.id.to_owned(),
+            parent: (*whole).to_owned(),
+        });
     }
     let elsewhere = own
         .role_of_template(configuration)
@@ -273,7 +279,7 @@ fn words_to_start<'a>(
         .filter(|part| is_stopped(part.role().or_else(|| part.role_of_template(configuration))));
     let notes = stopped.map(|part| {
         format!(
-            "{0} was stopped by itself and stays so: quorate start {0}",
+            "{0} was stopped separately and stays stopped; start it with `quorate start {0}`",
             part.id
         )
     });
@@ -303,13 +309,11 @@ pub fn to_restart(
         found.extend(own.map(|(id, _)| (name.clone(), id.clone())));
     }
     if found.is_empty() {
-        let place = node.map_or_else(|| "nowhere".to_owned(), |node| format!("not on {node}"));
-        return Err((
-            format!("{resource} runs {place}: there is nothing to restart"),
-            format!(
-                "see why with: quorate explain {resource}; start it with: quorate start {resource}"
-            ),
-        ));
+        let place = node.map_or_else(String::new, |node| format!(" on {node}"));
+        return Err(Refusal::NotRunning {
+            resource: resource.to_owned(),
+            place,
+        });
     }
     Ok(found)
 }
@@ -405,9 +409,9 @@ clone w web
     #[test]
     fn a_member_is_not_started_in_a_stopped_group_and_says_which_it_is() {
         let stopped = off(TEXT, "all").text.unwrap();
-        let (reason, help) = switched(&stopped, "db", Switch::On).unwrap_err();
-        assert!(reason.contains("part of all"), "{reason}");
-        assert!(help.ends_with("quorate start all"), "{help}");
+        let refusal = switched(&stopped, "db", Switch::On).unwrap_err();
+        let (resource, parent) = ("db".to_owned(), "all".to_owned());
+        assert_eq!(refusal, Refusal::ParentStopped { resource, parent });
         let both = off(&stopped, "db").text.unwrap();
         let started = on(&both, "all");
         assert!(started.notes[0].contains("quorate start db"), "{started:?}");
@@ -422,10 +426,7 @@ clone w web
 
     #[test]
     fn a_name_that_nothing_has_is_refused_with_the_nearest() {
-        let (reason, help) = switched(TEXT, "dbb", Switch::Off).unwrap_err();
-        assert!(
-            reason.contains("no resource dbb") && help.contains("db"),
-            "{reason} {help}"
-        );
+        let refusal = switched(TEXT, "dbb", Switch::Off).unwrap_err();
+        assert_eq!(refusal, unknown("dbb", Some("db")));
     }
 }

@@ -11,6 +11,7 @@ use quorate_model::cib::Configuration;
 use crate::event::Digests;
 use crate::ids::{Boot, Incarnation, Lineage, LogIndex, NodeName, RaftId, Session, Term};
 use crate::level::Level;
+use crate::reason::Halt;
 use crate::shared::Shared;
 
 /// Entries of the fencing history that are kept.
@@ -740,7 +741,7 @@ pub struct ChangeRecord {
 pub enum SnapshotError {
     /// Written by a version that this one does not know.
     #[error(
-        "the state is written at level {found}, and this version reads level {speaks} at most: install the version that the other nodes have"
+        "the state uses protocol version {found}, but this node supports at most {speaks}: install the version that the other nodes run"
     )]
     Version {
         /// Its level.
@@ -749,11 +750,24 @@ pub enum SnapshotError {
         speaks: Level,
     },
     /// Cut short or damaged.
-    #[error("the state cannot be decoded: wipe this node and let it join again")]
+    #[error("the state cannot be decoded: wipe this node and join it again")]
     Damaged(#[source] minicbor::decode::Error),
     /// Nothing there.
-    #[error("the state is empty: wipe this node and let it join again")]
+    #[error("the state is empty: wipe this node and join it again")]
     Empty,
+}
+
+impl From<SnapshotError> for Halt {
+    fn from(error: SnapshotError) -> Self {
+        match error {
+            SnapshotError::Version { .. } => Self::VersionTooOld {
+                detail: error.to_string(),
+            },
+            _ => Self::BadState {
+                error: error.to_string(),
+            },
+        }
+    }
 }
 
 impl ClusterState {

@@ -5,6 +5,7 @@ use quorate_policy::plan::{Action, ActionKind};
 use crate::apply::rc_and_status;
 use crate::event::{AgentResult, LogLevel, Outcome};
 use crate::message::Order;
+use crate::reason::{LogLine, Trigger};
 
 /// Resources that one sentence names at most for each verb and node.
 const NAMED_MAX: usize = 20;
@@ -42,7 +43,8 @@ pub(crate) fn decision(trigger: &str, actions: &[Action]) -> Option<String> {
             format!("{verb} {}{more} on {node}", named.join(", "))
         })
         .collect();
-    (!deeds.is_empty()).then(|| format!("Decided ({trigger}): {}.", deeds.join("; ")))
+    let trigger = Trigger::read(trigger);
+    (!deeds.is_empty()).then(|| format!("Planned ({trigger}): {}.", deeds.join("; ")))
 }
 
 /// What is worth a word, in the order in which it usually happens.
@@ -65,16 +67,18 @@ pub(crate) fn call(order: &Order, result: &AgentResult) -> Option<(LogLevel, Str
     let (rc, status) = rc_and_status(result.outcome);
     let is_look = action == "monitor";
     if status == 0 && rc == order.expected_rc {
-        let text = format!(
-            "{action} of {resource} is done after {} ms.",
-            result.took_ms
-        );
+        let text = LogLine::Completed {
+            action: action.clone(),
+            resource: resource.clone(),
+            took_ms: result.took_ms,
+        }
+        .to_string();
         return (!is_look).then_some((LogLevel::Info, text));
     }
     if crate::failures::is_found_running(action, order.call.interval_ms, (rc, status)) {
         return Some((
             LogLevel::Info,
-            format!("{resource} was found running here."),
+            format!("A probe found {resource} running on this node."),
         ));
     }
     // Debian's galera agent knows no such action, and its clone has `notify` all the same.
@@ -84,9 +88,9 @@ pub(crate) fn call(order: &Order, result: &AgentResult) -> Option<(LogLevel, Str
     let reason = match result.outcome {
         _ if !result.exit_reason.is_empty() => result.exit_reason.clone(),
         Outcome::Exited(rc) => format!("exit code {rc}"),
-        Outcome::TimedOut => "it took longer than its timeout".to_owned(),
-        Outcome::NotRun => "it could not be run".to_owned(),
-        Outcome::Lost => "what became of it is not known".to_owned(),
+        Outcome::TimedOut => "timed out".to_owned(),
+        Outcome::NotRun => "the agent could not be run".to_owned(),
+        Outcome::Lost => "the result is unknown".to_owned(),
     };
     let text = format!(
         "{action} of {resource} FAILED after {} ms: {reason}.",
@@ -141,16 +145,16 @@ mod tests {
         let good = Outcome::Exited(0);
         assert_eq!(
             said(&order("start", 0, 0), good, ""),
-            Some((
-                LogLevel::Info,
-                "start of db is done after 40 ms.".to_owned()
-            ))
+            Some((LogLevel::Info, "start of db completed in 40 ms.".to_owned()))
         );
         assert_eq!(said(&order("monitor", 10_000, 0), good, ""), None);
         assert_eq!(said(&order("monitor", 0, 7), Outcome::Exited(7), ""), None);
         assert_eq!(
             said(&order("monitor", 0, 7), good, ""),
-            Some((LogLevel::Info, "db was found running here.".to_owned()))
+            Some((
+                LogLevel::Info,
+                "A probe found db running on this node.".to_owned()
+            ))
         );
         assert_eq!(
             said(
@@ -167,7 +171,7 @@ mod tests {
         assert_eq!(said(&order("notify", 0, 0), unknown, "usage"), None);
         assert!(said(&order("promote", 0, 0), unknown, "").is_some());
         let (_, text) = said(&order("stop", 0, 0), Outcome::TimedOut, "").unwrap();
-        assert!(text.contains("longer than its timeout"), "{text}");
+        assert!(text.contains("timed out"), "{text}");
     }
 
     #[test]
@@ -202,7 +206,7 @@ mod tests {
         ];
         assert_eq!(
             decision("a was lost", &actions).as_deref(),
-            Some("Decided (a was lost): fence a; start fs, db on b.")
+            Some("Planned (a was lost): fence a; start fs, db on b.")
         );
         assert_eq!(decision("a look", &actions[1..2]), None);
     }

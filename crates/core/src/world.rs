@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::engine::Blocked;
 use crate::ids::{Incarnation, LogIndex, Millis, NodeName, Now, Term};
 use crate::lease::PATIENCE;
+use crate::reason::{LossDetail, NodeEvent};
 use crate::state::{ClusterState, MemberRole, Presence};
 
 /// A daemon that died has so many detection times to come back, as long as its host lives.
@@ -49,19 +50,18 @@ impl Contact {
 
     /// Why the peer counts as lost, for people.
     #[must_use]
-    pub fn loss(&self, now: Millis) -> String {
-        let silent = now.since(self.lost_since);
-        let mut words = format!("was lost: no answer for {silent} ms");
-        if self.writing_ms >= TOLD_WRITING_MS {
-            words += &format!(
-                "; its disk had not ended a write for {} s",
-                self.writing_ms / 1000
-            );
+    pub fn loss(&self, now: Millis) -> NodeEvent {
+        let seconds = self.writing_ms / 1000;
+        let detail = match (self.writing_ms >= TOLD_WRITING_MS, self.refused.is_some()) {
+            (false, false) => LossDetail::Nothing,
+            (true, false) => LossDetail::Disk { seconds },
+            (false, true) => LossDetail::Daemon,
+            (true, true) => LossDetail::DiskAndDaemon { seconds },
+        };
+        NodeEvent::Silent {
+            silent_ms: now.since(self.lost_since),
+            detail,
         }
-        if self.refused.is_some() {
-            words += "; its host lives, but its daemon is gone and stays away (`journalctl -u quorate` there says why)";
-        }
-        words
     }
 }
 

@@ -154,7 +154,7 @@ impl World for Shell {
             Effect::WatchdogUntil(until) => self.watchdog.allow_until(until),
             Effect::Halt { reason, clean } => {
                 return Some(Ending {
-                    reason,
+                    reason: reason.to_string(),
                     is_clean: clean,
                 });
             }

@@ -139,6 +139,7 @@ impl Cluster {
                 let refuse = |reason: &str| Response::Refused {
                     reason: reason.into(),
                     help: "help".into(),
+                    code: None,
                 };
                 let response = if node.name.0 == "n1" {
                     refuse("there is a node named n1 already")

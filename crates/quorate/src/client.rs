@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use quorate_core::admin::{Request, Response};
 use quorate_core::ids::NodeName;
-use quorate_core::requests::is_passing;
+use quorate_core::reason::RefusalCode;
 use quorate_node::config::{PORT, complete_address};
 use quorate_node::remote::client::RemoteStream;
 
@@ -136,8 +136,9 @@ impl Client {
         loop {
             self.send(request)?;
             match self.next()? {
-                Response::Refused { reason, .. }
-                    if is_passing(&reason) && begun.elapsed() < ELECTION_MAX =>
+                response
+                    if response.refusal().is_some_and(RefusalCode::is_transient)
+                        && begun.elapsed() < ELECTION_MAX =>
                 {
                     std::thread::sleep(Duration::from_millis(100));
                 }
@@ -168,7 +169,7 @@ impl Client {
         match sent.and_then(|()| self.stream.flush()) {
             // Who may not ask is told so at once, and the connection is closed.
             Err(e) if e.kind() == std::io::ErrorKind::BrokenPipe => match self.next() {
-                Ok(Response::Refused { reason, help }) => Err(Error::new(reason, help)),
+                Ok(refusal @ Response::Refused { .. }) => accepted(refusal).map(drop),
                 _ => Err(gone(e)),
             },
             sent => sent.map_err(gone),
@@ -209,8 +210,12 @@ impl Client {
 }
 
 fn accepted(response: Response) -> Result<Response, Error> {
+    let known = response.refusal().map(|code| code.as_str().to_owned());
     match response {
-        Response::Refused { reason, help } => Err(Error::new(reason, help)),
+        Response::Refused { reason, help, code } => Err(Error {
+            code: code.or(known),
+            ..Error::new(reason, help)
+        }),
         response => Ok(response),
     }
 }

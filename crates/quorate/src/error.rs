@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use crate::context::Context;
+use quorate_core::reason::Refusal;
 
 /// The exit codes, for the help text.
 pub const EXIT_CODES: &str = "Exit codes:\n  0  success\n  1  failed or refused\n  2  incorrect usage\n  3  the configuration \
@@ -42,6 +43,8 @@ pub struct Error {
     pub help: String,
     /// With which code the process ends.
     pub exit: Exit,
+    /// The stable code, if the cluster refused a request.
+    pub code: Option<String>,
 }
 
 impl Error {
@@ -51,6 +54,7 @@ impl Error {
             reason: reason.into(),
             help: help.into(),
             exit: Exit::Failed,
+            code: None,
         }
     }
 
@@ -66,7 +70,7 @@ impl Error {
         if context.json {
             println!(
                 "{}",
-                serde_json::json!({"error": {"reason": self.reason, "help": self.help, "exit": self.exit as u8}})
+                serde_json::json!({"error": {"reason": self.reason, "help": self.help, "exit": self.exit as u8, "code": self.code}})
             );
         } else {
             eprint!("{}", self.lines());
@@ -82,6 +86,15 @@ impl Error {
             lines.push_str(&format!("  help: {help}\n"));
         }
         lines
+    }
+}
+
+impl From<Refusal> for Error {
+    fn from(refusal: Refusal) -> Self {
+        Self {
+            code: Some(refusal.code().as_str().to_owned()),
+            ..Self::new(refusal.to_string(), refusal.help())
+        }
     }
 }
 

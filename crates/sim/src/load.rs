@@ -18,6 +18,7 @@ use quorate_core::ids::{
 use quorate_core::level::Level;
 use quorate_core::node::Node;
 use quorate_core::planner::PlanRequest;
+use quorate_core::reason::LogLine;
 use quorate_core::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
 use quorate_core::store::Saved;
 
@@ -262,7 +263,9 @@ impl<'c> World<'c> {
                 }
                 Effect::RunAgent { run, call } => self.run_agent(number, run, &call),
                 Effect::Plan(request) => self.make_plan(number, &request),
-                Effect::Log { text, .. } if text.starts_with("This node leads") => {
+                Effect::Log { text, .. }
+                    if matches!(LogLine::read(&text), LogLine::Leading { .. }) =>
+                {
                     self.leader = Some(number);
                 }
                 _ => {}

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_core::event::Outcome;
 use quorate_core::ids::{Boot, Session};
+use quorate_core::reason::HaltCode;
 use quorate_core::state::FenceRecord;
 
 use crate::time::{SECOND, Time};
@@ -407,8 +408,8 @@ pub enum Fact {
     DaemonDown {
         /// Where.
         host: Host,
-        /// Why.
-        why: String,
+        /// Why it exited, if it did so by itself.
+        halt: Option<HaltCode>,
     },
     /// An agent's run began.
     RunBegins {

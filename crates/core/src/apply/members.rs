@@ -7,6 +7,7 @@ use super::{Change, void};
 use crate::engine;
 use crate::ids::{LogIndex, NodeName, RaftId};
 use crate::level::Level;
+use crate::reason::{NodeEvent, Refusal};
 use crate::start::Founder;
 use crate::state::{ClusterState, Member, MemberRole, NodeStatus, Presence};
 
@@ -25,13 +26,11 @@ pub(crate) fn token_problem(
     state: &ClusterState,
     token_hash: &str,
     wall_ms: i64,
-) -> Option<&'static str> {
+) -> Option<Refusal> {
     match state.tokens.get(token_hash) {
         Some(end) if *end > wall_ms => None,
-        Some(_) => Some("the join token has expired"),
-        None => Some(
-            "the join token is not known, was used already, or is of another version or authority",
-        ),
+        Some(_) => Some(Refusal::TokenExpired),
+        None => Some(Refusal::TokenUnknown),
     }
 }
 
@@ -50,7 +49,9 @@ pub(super) fn admit(
     // One that the consensus never took in (the leader changed meanwhile) may try again.
     let known = state.members.get(&node.name);
     if known.is_some_and(|member| member.raft_id != RaftId(0)) {
-        return void("a node of that name is a member already: remove it first");
+        return void(Refusal::NameTaken {
+            node: node.name.clone(),
+        });
     }
     state.tokens.remove(token_hash);
     state.members.insert(
@@ -71,7 +72,7 @@ pub(super) fn admit(
         NodeStatus {
             since_wall_ms: wall_ms,
             presence: Presence::Left,
-            reason: "has not started yet".to_owned(),
+            reason: NodeEvent::NotStarted.stored(),
             ..NodeStatus::default()
         },
     );
@@ -83,10 +84,13 @@ pub(super) fn admit(
 pub(super) fn retire(state: &mut ClusterState, index: LogIndex, node: &NodeName) -> Vec<Change> {
     let held: Vec<&str> = state.held_by(node).collect();
     if !held.is_empty() {
-        return void(&format!("{node} may be running {}", held.join(", ")));
+        return void(Refusal::HasResources {
+            node: node.clone(),
+            resources: held.join(", "),
+        });
     }
     let Some(status) = state.nodes.get_mut(node) else {
-        return void("the node is no member");
+        return void(Refusal::NotMember { node: node.clone() });
     };
     status.retired_at = Some(index);
     vec![Change::Status]
@@ -96,7 +100,7 @@ pub(super) fn retire(state: &mut ClusterState, index: LogIndex, node: &NodeName)
 pub(super) fn keep(state: &mut ClusterState, node: &NodeName, retired_at: LogIndex) -> Vec<Change> {
     let status = state.nodes.get_mut(node);
     let Some(status) = status.filter(|status| status.retired_at == Some(retired_at)) else {
-        return void("the node is gone, or its removal was asked for anew");
+        return void(Refusal::Stale);
     };
     status.retired_at = None;
     vec![Change::Status]
@@ -175,7 +179,7 @@ mod tests {
         let mut newcomer = node("c");
         newcomer.name = NodeName::from("n4");
         let refused = admit(&mut state, &newcomer, "late", 1_000);
-        let expired = Change::Void("the join token has expired".to_owned());
+        let expired = Change::Void(Refusal::TokenExpired);
         assert_eq!(refused, [expired]);
         assert!(!state.members.contains_key(&newcomer.name));
         assert!(matches!(

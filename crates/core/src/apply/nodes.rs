@@ -6,6 +6,7 @@ use super::{Change, histories, owed, unheard, void};
 use crate::devices::{self, Device};
 use crate::facts;
 use crate::ids::{Boot, Incarnation, LogIndex, NodeName, base};
+use crate::reason::{NodeEvent, Refusal};
 use crate::shared::Shared;
 use crate::state::{
     Certificate, ClusterState, Evidence, FENCING_HISTORY_MAX, FenceOutcome, FenceRecord, Holder,
@@ -168,7 +169,7 @@ pub(super) struct Joined {
 pub(super) fn node_up(state: &mut ClusterState, node: NodeName, joined: &Joined) -> Vec<Change> {
     let incarnation = joined.incarnation;
     if !state.members.contains_key(&node) {
-        return void("the node is no member");
+        return void(Refusal::Stale);
     }
     let waiting = waiting_for(state, &node);
     let status = state.nodes.entry(node.clone()).or_default();
@@ -177,7 +178,7 @@ pub(super) fn node_up(state: &mut ClusterState, node: NodeName, joined: &Joined)
     if status.certificate.as_ref().is_some_and(is_dead)
         || (is_same_boot && !status.distrusted.is_empty())
     {
-        return void("this boot of the node was fenced");
+        return void(Refusal::Stale);
     }
     status.distrusted.clear();
     let before = std::mem::replace(&mut status.presence, Presence::Online);
@@ -211,7 +212,7 @@ pub(super) fn node_up(state: &mut ClusterState, node: NodeName, joined: &Joined)
     }
     status.incarnation = incarnation;
     status.since_wall_ms = joined.wall_ms;
-    status.reason = "joined".to_owned();
+    status.reason = NodeEvent::Joined.stored();
     status.has_history = true;
     status.fence_failures = 0;
     status.unfence_failures = 0;
@@ -255,10 +256,10 @@ pub(super) fn node_lost(
     let goes_on = facts::is_fencing_enabled(state) || !has_heard;
     let awaits_fencing = !held.is_empty() && goes_on;
     let Some(status) = state.nodes.get_mut(&node) else {
-        return void("the node is not known");
+        return void(Refusal::Stale);
     };
     if status.incarnation != incarnation {
-        return void("the node lives another life");
+        return void(Refusal::Stale);
     }
     // Whoever left, was fenced or ran out of its lease in this life cannot be lost once more, unless just that is doubted.
     let may_be_lost = match status.presence {
@@ -267,7 +268,7 @@ pub(super) fn node_lost(
         Presence::Lost => false,
     };
     if !may_be_lost {
-        return void("the node is not there already");
+        return void(Refusal::Stale);
     }
     status.presence = Presence::Lost;
     status.since_wall_ms = loss.wall_ms;
@@ -295,7 +296,7 @@ pub(super) fn node_expired(
     let applied = state.applied;
     let status = state.nodes.entry(node.clone()).or_default();
     if status.incarnation.boot != boot || status.presence != Presence::Lost {
-        return void("the node is no longer lost");
+        return void(Refusal::Stale);
     }
     status.presence = Presence::Expired;
     status.ended_at = applied;
@@ -313,15 +314,15 @@ pub(super) fn node_left(
 ) -> Vec<Change> {
     let applied = state.applied;
     let Some(status) = state.nodes.get_mut(&node) else {
-        return void("the node is not known");
+        return void(Refusal::Stale);
     };
     if status.incarnation != incarnation || status.presence != Presence::Online {
-        return void("the node is not there");
+        return void(Refusal::Stale);
     }
     status.presence = Presence::Left;
     status.ended_at = applied;
     status.since_wall_ms = wall_ms;
-    status.reason = "was shut down".to_owned();
+    status.reason = NodeEvent::ShutDown.stored();
     status.transient.clear();
     status.private.clear();
     // A device that it was still starting ends with it, and is no reason to fence it.
@@ -413,7 +414,7 @@ pub(crate) fn make_room(history: &mut VecDeque<FenceRecord>, most: usize) {
 
 pub(super) fn fencing(state: &mut ClusterState, mut record: FenceRecord) -> Vec<Change> {
     if state.fencing.contains(&record) {
-        return void("it is known already");
+        return void(Refusal::Stale);
     }
     if matches!(record.outcome, FenceOutcome::Failed(_))
         && crate::seeded::has(crate::seeded::Bug::FailedFencingCounts)
@@ -485,7 +486,7 @@ pub(super) fn fencing(state: &mut ClusterState, mut record: FenceRecord) -> Vec<
                 }
                 status.presence = Presence::Lost;
                 status.since_wall_ms = record.wall_ms;
-                status.reason = "spoke after its fencing was confirmed".to_owned();
+                status.reason = NodeEvent::Refuted.stored();
             }
         }
     }

@@ -8,6 +8,7 @@ use crate::entry::{FailureWeight, Report};
 use crate::event::{Outcome, PROMOTED};
 use crate::facts;
 use crate::ids::{Incarnation, NodeName, Term};
+use crate::reason::Refusal;
 use crate::shared::Shared;
 use crate::state::{
     Certificate, ClusterState, Holder, NodeStatus, OpRecord, RECENT_MAX, ResourceRecord,
@@ -20,15 +21,15 @@ pub(crate) fn results(
     reports: Vec<Report>,
 ) -> Vec<Change> {
     let Some(status) = state.nodes.get_mut(&node) else {
-        return void("the node is not known");
+        return void(Refusal::Stale);
     };
     if status.incarnation.boot != incarnation.boot {
-        return void("results of another boot");
+        return void(Refusal::Stale);
     }
     // One that was on its way all the while may say that something was found running there: it is no more.
     let is_dead = |certificate: &Certificate| certificate.boot == incarnation.boot;
     if status.certificate.as_ref().is_some_and(is_dead) {
-        return void("results of a boot that was fenced");
+        return void(Refusal::Stale);
     }
     let mut last = 0;
     let mut changes = Vec::new();

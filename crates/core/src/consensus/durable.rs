@@ -148,9 +148,8 @@ impl Consensus {
             Err(_) if expected.voters.is_empty() => {}
             Err(error) => {
                 // To go on would mean to count other votes than the rest does.
-                let why = format!(
-                    "the change of the members in log entry {index} cannot be made: {error}"
-                );
+                let why =
+                    format!("cannot apply the membership change in log entry {index}: {error}");
                 out.push(Out::Broken(why));
                 return;
             }

@@ -19,11 +19,12 @@ const NUMBER_MAX: u64 = u64::MAX / 2;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Unfit {
     /// It is malformed or of a kind that no peer sends.
-    #[error("a malformed message: {0}")]
+    #[error("malformed message: {0}")]
     Malformed(&'static str),
     /// This log is shorter than what this node acknowledged.
     #[error(
-        "the leader remembers entry {remembered} of this node's log, which ends at {last}: its disk has lost acknowledged writes; wipe its state directory and join it again"
+        "this node acknowledged log entry {remembered}, but its log ends at {last}: its disk has lost acknowledged writes; wipe its \
+         state directory and join it again"
     )]
     LogTooShort {
         /// What the leader remembers.
@@ -33,7 +34,7 @@ pub enum Unfit {
     },
     /// Entries contradict what is committed here.
     #[error(
-        "the leader's entry {index} contradicts one that is committed here: one of the two disks is a copy or damaged"
+        "the leader's log entry {index} conflicts with an entry committed on this node: one of the two disks is damaged or a copy"
     )]
     Contradiction {
         /// Which entry.
@@ -48,16 +49,16 @@ pub enum Unfit {
 pub fn admit(node: &RawNode<MemoryLog>, message: &Message) -> Result<(), Unfit> {
     let raft = &node.raft;
     if message.to != raft.id || message.from == raft.id || message.from == 0 {
-        return Err(Unfit::Malformed("wrong address"));
+        return Err(Unfit::Malformed("wrong sender or recipient"));
     }
     if message.term == 0 {
         // The library takes term 0 for its own.
-        return Err(Unfit::Malformed("no term"));
+        return Err(Unfit::Malformed("missing term"));
     }
     // Who has just joined knows no term yet.
     let is_far = raft.term > 0 && message.term > raft.term.saturating_add(TERMS_AHEAD_MAX);
     if is_far || message.term > NUMBER_MAX || message.index > NUMBER_MAX {
-        return Err(Unfit::Malformed("a term or index that no cluster reaches"));
+        return Err(Unfit::Malformed("term or index out of range"));
     }
     let last = raft.raft_log.last_index();
     match message.get_msg_type() {
@@ -77,7 +78,7 @@ pub fn admit(node: &RawNode<MemoryLog>, message: &Message) -> Result<(), Unfit> 
                 return Err(Unfit::Malformed("acknowledges entries that do not exist"));
             }
             if message.reject_hint > message.index {
-                return Err(Unfit::Malformed("refuses what it was not sent"));
+                return Err(Unfit::Malformed("rejects entries that were not sent"));
             }
             Ok(())
         }
@@ -85,7 +86,9 @@ pub fn admit(node: &RawNode<MemoryLog>, message: &Message) -> Result<(), Unfit> 
         MessageType::MsgTimeoutNow => {
             // Campaigning while entries are not durable would break an assumption of the library.
             if raft.raft_log.persisted != last {
-                return Err(Unfit::Malformed("not ready to take over"));
+                return Err(Unfit::Malformed(
+                    "leadership transfer before the log is durable",
+                ));
             }
             Ok(())
         }
@@ -94,7 +97,7 @@ pub fn admit(node: &RawNode<MemoryLog>, message: &Message) -> Result<(), Unfit> 
         | MessageType::MsgRequestPreVote
         | MessageType::MsgRequestPreVoteResponse
         | MessageType::MsgHeartbeatResponse => Ok(()),
-        _ => Err(Unfit::Malformed("a kind that no peer sends")),
+        _ => Err(Unfit::Malformed("unexpected message type")),
     }
 }
 
@@ -104,22 +107,22 @@ fn entries(node: &RawNode<MemoryLog>, message: &Message) -> Result<(), Unfit> {
     if (message.index == 0) != (message.log_term == 0)
         || message.entries.iter().any(|e| e.term == 0)
     {
-        return Err(Unfit::Malformed("an entry without a term"));
+        return Err(Unfit::Malformed("entry without a term"));
     }
     if message.log_term > message.term {
-        return Err(Unfit::Malformed("terms run backwards"));
+        return Err(Unfit::Malformed("terms out of order"));
     }
     let mut term = message.log_term;
     let mut expected = message.index;
     for entry in &message.entries {
         expected = expected
             .checked_add(1)
-            .ok_or(Unfit::Malformed("indexes overflow"))?;
+            .ok_or(Unfit::Malformed("index overflow"))?;
         if entry.index != expected {
-            return Err(Unfit::Malformed("entries with gaps"));
+            return Err(Unfit::Malformed("gap between entries"));
         }
         if entry.term < term || entry.term > message.term {
-            return Err(Unfit::Malformed("terms run backwards"));
+            return Err(Unfit::Malformed("terms out of order"));
         }
         term = entry.term;
         // What an earlier leader had not committed may come late; the library leaves it alone.
@@ -149,20 +152,16 @@ fn snapshot(message: &Message) -> Result<(), Unfit> {
         || metadata.term == 0
         || metadata.term > message.term
     {
-        return Err(Unfit::Malformed("a snapshot of no place"));
+        return Err(Unfit::Malformed("snapshot with an invalid index or term"));
     }
     if voters.is_empty() || !is_unique(voters) || !is_unique(&state.learners) {
-        return Err(Unfit::Malformed(
-            "a snapshot with an impossible configuration",
-        ));
+        return Err(Unfit::Malformed("snapshot with an invalid membership"));
     }
     if !state.voters_outgoing.is_empty()
         || !state.learners_next.is_empty()
         || state.learners.iter().any(|id| voters.contains(id))
     {
-        return Err(Unfit::Malformed(
-            "a snapshot with an impossible configuration",
-        ));
+        return Err(Unfit::Malformed("snapshot with an invalid membership"));
     }
     Ok(())
 }

@@ -235,7 +235,7 @@ fn read<T: for<'b> minicbor::Decode<'b, ()>>(
 pub(crate) fn not_understood(what: &str, error: &dyn std::fmt::Display) -> StoreError {
     StoreError::TooNew {
         what: format!(
-            "{what} is not understood by this version ({error}): install the version that the other nodes have"
+            "this version cannot read {what} ({error}): install the version that the other nodes run"
         ),
     }
 }
@@ -250,8 +250,9 @@ fn damaged(what: impl Into<String>) -> StoreError {
 /// They do not.
 pub fn decode(saved: &Saved) -> Result<Disk, StoreError> {
     let record: DiskRecord =
-        read(saved, DISK_KEY)?.ok_or_else(|| damaged("it does not say whose it is"))?;
-    let starts: u64 = read(saved, STARTS_KEY)?.ok_or_else(|| damaged("no record of starts"))?;
+        read(saved, DISK_KEY)?.ok_or_else(|| damaged("the node identity record is missing"))?;
+    let starts: u64 =
+        read(saved, STARTS_KEY)?.ok_or_else(|| damaged("the start counter is missing"))?;
     let hard: HardRecord = read(saved, HARD_KEY)?.unwrap_or_default();
     let snapshot: SnapshotRecord = read(saved, SNAPSHOT_KEY)?.unwrap_or_default();
     let configuration: ConfigurationRecord = read(saved, CONFIGURATION_KEY)?.unwrap_or_default();
@@ -262,7 +263,7 @@ pub fn decode(saved: &Saved) -> Result<Disk, StoreError> {
             .map_err(|error| not_understood(&format!("log entry {number}"), &error))?;
         if entry.index != number {
             return Err(damaged(format!(
-                "log entry {number} says it is {}",
+                "log entry {number} has the index {}",
                 entry.index
             )));
         }
@@ -270,7 +271,7 @@ pub fn decode(saved: &Saved) -> Result<Disk, StoreError> {
     }
     let mut log = MemoryLog::new(snapshot);
     log.load(entries)
-        .map_err(|what| damaged(format!("the log does not fit its snapshot: {what}")))?;
+        .map_err(|what| damaged(format!("the log does not match its snapshot: {what}")))?;
 
     let mut applied = log.snapshot_index();
     if configuration.index > applied {

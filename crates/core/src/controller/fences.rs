@@ -13,6 +13,7 @@ use crate::fencing::{FenceRequest, Finished, LeftOff, Waiter, stays_off, was_to_
 use crate::ids::{Incarnation, NodeName};
 use crate::orders;
 use crate::outbox::{Outbox, Purpose};
+use crate::reason::{FenceCause, NodeEvent, Trigger};
 use crate::runner::Step;
 use crate::state::{Evidence, FenceOutcome, FenceRecord, Member, MemberRole, Presence};
 use crate::world::World;
@@ -155,7 +156,9 @@ impl Controller {
             self.try_later(record, world, out);
         }
         if !is_awaited || !is_confirmed {
-            self.replan(&format!("the fencing of {target} ended"));
+            self.replan(&Trigger::FencingEnded {
+                node: target.clone(),
+            });
         }
     }
 
@@ -175,15 +178,16 @@ impl Controller {
         if retries.are_spent(failures) {
             let next = retries.told(failures);
             let (what, way_out) = match (record.is_on(), record.devices.first()) {
-                (true, Some(device)) => ("Unfencing", format!("quorate cleanup {device}")),
+                (true, Some(device)) => ("Unfencing", format!("run `quorate cleanup {device}`")),
                 (true, None) => (
                     "Unfencing",
-                    "start or configure the devices that let it in".to_owned(),
+                    "start or configure its unfencing devices".to_owned(),
                 ),
-                _ => ("Fencing", format!("quorate fence {target}")),
+                _ => ("Fencing", format!("run `quorate fence {target}`")),
             };
-            let text =
-                format!("{what} {target} has failed {failures} times: {next}. At once: {way_out}");
+            let text = format!(
+                "{what} {target} has failed {failures} times; {next}. To retry now, {way_out}."
+            );
             out.log(LogLevel::Error, text);
         }
     }
@@ -329,7 +333,12 @@ pub(super) fn fence_request(
         action: how,
         reason: lost.map_or_else(
             || action.reason.text.clone(),
-            |node| format!("it {}", node.reason),
+            |node| {
+                FenceCause::Lost {
+                    event: NodeEvent::read(&node.reason),
+                }
+                .stored()
+            },
         ),
         waiter,
         yields_ms: 0,

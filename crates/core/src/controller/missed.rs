@@ -47,7 +47,7 @@ pub(super) fn hold(action: &Action, world: &World<'_>) -> Option<Hold> {
     (left > 0).then(|| Hold {
         until: world.now.mono.plus(left),
         death_wall_ms: death.changed_wall_ms,
-        text: format!("{id} starts again on {node} in {left} ms, when its equals have missed it."),
+        text: format!("Restarting {id} on {node} in {left} ms, after the other instances have detected its failure."),
     })
 }
 

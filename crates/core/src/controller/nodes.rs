@@ -10,6 +10,7 @@ use crate::ids::{Incarnation, Millis, NodeName};
 use crate::lease::{DRIFT_PERMILLE, PATIENCE};
 use crate::message::{Message, NodeInventory};
 use crate::outbox::{Outbox, Purpose, To};
+use crate::reason::{IncidentEvent, LogLine, NodeEvent, Trigger, Wait};
 use crate::state::{ClusterState, Incident, MemberRole, Presence};
 use crate::world::World;
 
@@ -45,9 +46,7 @@ impl Controller {
             self.foreign.remove(node);
         } else if self.foreign.insert(node.clone(), foreign.clone()) != Some(foreign) {
             // Not begun for this leader: what was planned did not know of it.
-            self.replan(&format!(
-                "{node} does something that this leader did not order"
-            ));
+            self.replan(&Trigger::ForeignAction { node: node.clone() });
         }
         let status = world.state.node(node);
         let is_known = status.is_some_and(|status| {
@@ -71,7 +70,10 @@ impl Controller {
         }
         self.reports(node, inventory.incarnation, inventory.reports, world, out);
         if self.joined.insert(node.clone(), inventory.incarnation) != Some(inventory.incarnation) {
-            self.disturb(&format!("{node} joined"));
+            self.disturb(&Trigger::Node {
+                node: node.clone(),
+                event: NodeEvent::Joined,
+            });
         }
     }
 
@@ -249,20 +251,17 @@ impl Controller {
     ) {
         let contact = world.contacts.get(name).filter(|_| was_met);
         let since = contact.map_or(world.now.mono, |contact| contact.lost_since);
-        let reason = contact.map_or_else(
-            || "was not seen since this leader began".to_owned(),
-            |contact| contact.loss(world.now.mono),
-        );
+        let event = contact.map_or(NodeEvent::Unseen, |contact| contact.loss(world.now.mono));
         // Of a contact that ended every node's log knows already.
         if !was_met {
-            out.log(LogLevel::Warn, format!("{name} {reason}."));
+            out.log(LogLevel::Warn, LogLine::peer_lost(name, &event).to_string());
         }
         out.propose(
             Purpose::Record,
             Entry::NodeLost {
                 node: name.clone(),
                 incarnation,
-                reason,
+                reason: event.stored(),
                 wall_ms: world.now.wall_ms,
                 is_doubted: doubts(world, name),
                 applied: contact.and_then(|contact| contact.applied),
@@ -271,7 +270,7 @@ impl Controller {
         );
         let ago = i64::try_from(world.now.mono.since(since)).unwrap_or(0);
         let open = OpenIncident {
-            what: format!("{name} was lost"),
+            what: IncidentEvent::NodeLost { node: name.clone() }.stored(),
             began: since,
             began_wall_ms: world.now.wall_ms - ago,
         };
@@ -307,9 +306,9 @@ impl Controller {
     }
 
     /// Why it is too early to plan, if it is.
-    pub(super) fn unsettled(&self, world: &World<'_>) -> Option<String> {
+    pub(super) fn unsettled(&self, world: &World<'_>) -> Option<Wait> {
         if world.is_outstanding {
-            return Some("its own entries are on their way into the log".to_owned());
+            return Some(Wait::Committing);
         }
         for (name, member) in &world.state.members {
             if member.raft_id.0 == 0 {
@@ -322,24 +321,24 @@ impl Controller {
                 (Some(incarnation), _) if is_undead(world.state, name, incarnation) => {}
                 (Some(incarnation), Presence::Online | Presence::Lost) => {
                     if self.joined.get(name) != Some(&incarnation) {
-                        return Some(format!("{name} has not told what runs there"));
+                        return Some(Wait::NoInventory { node: name.clone() });
                     }
                     // Of an earlier boot it may have been certified.
                     if node.presence == Presence::Lost {
-                        return Some(format!("{name} is coming back"));
+                        return Some(Wait::Rejoining { node: name.clone() });
                     }
                     if node.incarnation != incarnation && node.presence == Presence::Online {
-                        return Some(format!("{name} is joining in a new life"));
+                        return Some(Wait::Restarted { node: name.clone() });
                     }
                 }
                 // It speaks, so it is about to join; to fence it now (a first leader: itself) would be wrong.
-                (Some(_), Presence::Unseen) => return Some(format!("{name} is joining")),
+                (Some(_), Presence::Unseen) => return Some(Wait::Joining { node: name.clone() }),
                 (Some(_), _) => {}
                 (None, _) if is_rival(world, name) => {
-                    return Some(format!("{name} goes on in another lineage"));
+                    return Some(Wait::Rival { node: name.clone() });
                 }
                 (None, _) if doubts(world, name) => {
-                    return Some(format!("{name} was not seen since this node started alone"));
+                    return Some(Wait::UnseenSinceStart { node: name.clone() });
                 }
                 (None, Presence::Online | Presence::Unseen)
                     if facts::takes_part(world.state, name) =>
@@ -350,7 +349,7 @@ impl Controller {
                             .option("startup-fencing")
                             .is_some_and(|text| !document::is_true(text));
                     if !is_excused {
-                        return Some(format!("{name} has not been seen yet"));
+                        return Some(Wait::Unseen { node: name.clone() });
                     }
                 }
                 (None, Presence::Lost)
@@ -358,16 +357,13 @@ impl Controller {
                         && !facts::runs_on(world.state, node)
                         && world.state.held_by(name).next().is_some() =>
                 {
-                    return Some(format!(
-                        "{name} is lost and will not be fenced (stonith-enabled=false): what ran there is started \
-                         elsewhere when it must have stopped it"
-                    ));
+                    return Some(Wait::SelfStop { node: name.clone() });
                 }
                 (None, _) => {}
             }
         }
         let node = self.foreign.keys().next()?;
-        Some(format!("actions of an older leader still run on {node}"))
+        Some(Wait::FormerActions { node: node.clone() })
     }
 }
 

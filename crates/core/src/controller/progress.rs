@@ -13,6 +13,7 @@ use crate::ids::{Incarnation, Millis, NodeName};
 use crate::message::{Message, Order};
 use crate::orders;
 use crate::outbox::{Outbox, Purpose, To};
+use crate::reason::{IncidentEvent, TransitionEnd, Trigger};
 use crate::runner::{Runner, Step, is_free};
 use crate::state::{ClusterState, Presence, TransitionRecord};
 use crate::world::World;
@@ -55,8 +56,8 @@ impl Controller {
                 // Not begun: the intent stays open until the next plan's stop or probe closes it.
                 runner.set(id, Step::Failed);
                 self.dirty
-                    .get_or_insert_with(|| "an action was not begun".to_owned());
-                runner.abort("an action was not begun");
+                    .get_or_insert_with(|| Trigger::NotStarted.stored());
+                runner.abort(&Trigger::NotStarted.stored());
                 continue;
             }
             dispatch(runner, id, world, &mut batches);
@@ -84,25 +85,25 @@ impl Controller {
                     // Shown by the status until the next plan; that one comes within a second.
                     self.blocked.push((
                         resource.to_owned(),
-                        format!("it may be running on {} still", holders.join(", ")),
-                        "find out with: quorate reprobe; if that node is gone: quorate fence NODE"
+                        format!("it may still be running on {}", holders.join(", ")),
+                        "run `quorate reprobe` to check; if that node is unreachable, run `quorate fence NODE`"
                             .to_owned(),
                     ));
                 }
                 let why = if holders.is_empty() {
-                    "its node takes nothing any more".to_owned()
+                    "its node no longer accepts actions".to_owned()
                 } else {
-                    format!("it may be running on {} still", holders.join(", "))
+                    format!("it may still be running on {}", holders.join(", "))
                 };
                 out.log(
                     LogLevel::Warn,
-                    format!("Did not begin {}: {why}.", action.key),
+                    format!("Did not start {}: {why}.", action.key),
                 );
             }
         }
         if is_ours {
             self.not_before = world.now.mono.plus(1_000);
-            self.replan("an intent did not stand");
+            self.replan(&Trigger::IntentRejected);
         }
     }
 
@@ -138,7 +139,7 @@ impl Controller {
                 foreign.remove(&report.action);
                 if foreign.is_empty() {
                     self.foreign.remove(node);
-                    self.replan("an older leader's action ended");
+                    self.replan(&Trigger::FormerActionEnded);
                 }
             }
             let is_known = self.taken.get(node).is_some_and(|(session, last)| {
@@ -214,12 +215,16 @@ impl Controller {
             if is_harmless {
                 runner.set(id, Step::Failed);
             } else {
-                let why = format!("{} on {node} gave {}", report.key, describe(report));
+                let why = Trigger::Failed {
+                    key: report.key.clone(),
+                    node: node.clone(),
+                    result: describe(report),
+                };
                 if is_announced {
-                    runner.close_after_failure(id, &why);
+                    runner.close_after_failure(id, &why.stored());
                 } else {
                     runner.set(id, Step::Failed);
-                    runner.abort(&why);
+                    runner.abort(&why.stored());
                 }
                 self.streak = 0;
                 self.replan_after_notifications(&why);
@@ -238,9 +243,16 @@ impl Controller {
             return;
         }
         let why = if is_expected {
-            format!("{} on {node} is well again", report.key)
+            Trigger::Recovered {
+                key: report.key.clone(),
+                node: node.clone(),
+            }
         } else {
-            format!("{} on {node} gave {}", report.key, describe(report))
+            Trigger::Failed {
+                key: report.key.clone(),
+                node: node.clone(),
+                result: describe(report),
+            }
         };
         self.disturb(&why);
     }
@@ -260,7 +272,11 @@ impl Controller {
         }
         let took = report.result.took_ms;
         let open = OpenIncident {
-            what: format!("{} failed on {node}", report.resource),
+            what: IncidentEvent::ResourceFailed {
+                resource: report.resource.clone(),
+                node: node.clone(),
+            }
+            .stored(),
             began: Millis(world.now.mono.0.saturating_sub(took)),
             began_wall_ms: world.now.wall_ms - i64::try_from(took).unwrap_or(0),
         };
@@ -290,10 +306,12 @@ impl Controller {
         let Some(runner) = &self.runner else { return };
         super::notices::delivered(runner, &mut self.told, world, out);
         if let Some(action) = runner.due_for_replan() {
-            let why = format!("{} ended", action.key);
+            let why = Trigger::ActionEnded {
+                key: action.key.clone(),
+            };
             self.replan_after_notifications(&why);
         } else if runner.holds_up_the_rest(world.now.mono) {
-            self.replan_after_notifications("what had to come first is done");
+            self.replan_after_notifications(&Trigger::UrgentDone);
         }
         let Some(runner) = &self.runner else { return };
         let is_void = self.dirty.is_some() && runner.is_idle();
@@ -323,12 +341,12 @@ impl Controller {
                     .and_then(|n| facts::member_named(world.state, n));
                 let Some(target) = target else {
                     runner.set(id, Step::Failed);
-                    runner.abort("a node that is no member cannot be fenced");
+                    runner.abort(&Trigger::FenceTargetUnknown.stored());
                     continue;
                 };
                 if is_rival(world, target) {
                     runner.set(id, Step::Failed);
-                    runner.abort("it goes on in another lineage");
+                    runner.abort(&Trigger::OtherLineage.stored());
                     continue;
                 }
                 self.fencing.insert(target.clone());
@@ -379,7 +397,7 @@ impl Controller {
             runner.set(*id, Step::Failed);
         }
         if !ended.is_empty() {
-            self.replan(&format!("{node} was started anew"));
+            self.replan(&Trigger::Restarted { node: node.clone() });
         }
     }
 
@@ -419,14 +437,14 @@ impl Controller {
                         Step::Failed
                     },
                 );
-                why = Some(format!("{key} was under way on a node that is gone"));
+                why = Some(Trigger::NodeGone { key });
                 continue;
             }
             if let Step::Dispatched { sent, overdue } = runner.step(id) {
                 if overdue <= now {
                     let key = action.key.clone();
                     runner.set(id, Step::Failed);
-                    why = Some(format!("{key} was not answered in time"));
+                    why = Some(Trigger::Overdue { key });
                 } else if now.since(sent) >= RETRY_MS {
                     dispatch(runner, id, world, &mut batches);
                     if let Step::Dispatched { sent, .. } = runner.step(id) {
@@ -437,7 +455,7 @@ impl Controller {
         }
         send(batches, out);
         if let Some(why) = why {
-            out.log(LogLevel::Warn, format!("The transition is void: {why}."));
+            out.log(LogLevel::Warn, format!("Cancelled the transition: {why}."));
             self.replan(&why);
         }
     }
@@ -447,9 +465,11 @@ impl Controller {
             return;
         };
         let end = match runner.aborted() {
-            Some(why) => format!("replaced: {why}"),
-            None if runner.done() == runner.plan.actions.len() => "complete".to_owned(),
-            None => "incomplete".to_owned(),
+            Some(why) => TransitionEnd::Replaced {
+                trigger: why.to_owned(),
+            },
+            None if runner.done() == runner.plan.actions.len() => TransitionEnd::Complete,
+            None => TransitionEnd::Incomplete,
         };
         out.propose(
             Purpose::Ledger,
@@ -460,12 +480,12 @@ impl Controller {
                 wall_ms: world.now.wall_ms,
                 actions: Vec::new(),
                 blocked: Vec::new(),
-                end,
+                end: end.stored(),
                 end_wall_ms: world.now.wall_ms,
             }),
         );
         if runner.has_acted && self.dirty.is_none() {
-            self.dirty = Some("a transition ended".to_owned());
+            self.dirty = Some(Trigger::TransitionEnded.stored());
         }
     }
 }
@@ -475,8 +495,8 @@ pub(super) fn describe(report: &Report) -> String {
     let (rc, status) = rc_and_status(report.result.outcome);
     let what = match status {
         2 => "a timeout".to_owned(),
-        4 => "an error: it cannot be run".to_owned(),
-        _ => format!("{rc}"),
+        4 => "an error: the agent cannot be run".to_owned(),
+        _ => format!("exit code {rc}"),
     };
     if report.result.exit_reason.is_empty() {
         what
@@ -517,7 +537,7 @@ pub(super) fn dispatch(
         }
         None => {
             runner.set(id, Step::Failed);
-            runner.abort("an action names a node that is no member");
+            runner.abort(&Trigger::ActionNodeUnknown.stored());
         }
     }
 }

@@ -88,7 +88,7 @@ fn transitions_have_numbers_of_their_own_before_the_log_knows_them() {
     let mut begun = Vec::new();
     for _ in 0..3 {
         let mut out = Outbox::default();
-        controller.disturb("news");
+        controller.disturb(&crate::reason::Trigger::Status);
         controller.advance(&world, &mut out);
         begun.extend(
             out.proposals

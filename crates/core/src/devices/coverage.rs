@@ -3,6 +3,7 @@
 use super::{Device, of, topology};
 use crate::facts;
 use crate::ids::NodeName;
+use crate::reason::Wait;
 use crate::state::{ClusterState, Member, MemberRole};
 
 /// Why a server is not protected, and the fix.
@@ -12,6 +13,18 @@ pub struct Gap {
     pub why: String,
     /// What the operator can do.
     pub help: String,
+    /// The stable code.
+    pub code: &'static str,
+}
+
+impl From<Wait> for Gap {
+    fn from(wait: Wait) -> Self {
+        Self {
+            why: wait.to_string(),
+            help: wait.help(),
+            code: wait.code().as_str(),
+        }
+    }
 }
 
 /// All servers that are not protected.
@@ -44,22 +57,15 @@ fn gap_among(devices: &[Device], state: &ClusterState, server: &NodeName) -> Opt
     let has_watchdog = status.is_some_and(|status| status.watchdog_ms.is_some());
     match topology::levels(devices, state, server) {
         Err(_) if has_watchdog && !is_of_pair => None,
-        Err(why) => Some(Gap {
-            why: format!(
-                "it cannot be fenced: {why}. If it fails, its resources stay blocked"
-            ),
-            help: format!(
-                "add a fence device for {server}, or add {server} to `pcmk_host_list` or `pcmk_host_map` of a device that controls it \
-                 (`quorate edit`); then run `quorate fence check {server}`"
-            ),
-        }),
+        Err(why) => Some(
+            Wait::NotFenceable {
+                node: server.clone(),
+                why: why.to_string(),
+            }
+            .into(),
+        ),
         Ok(levels) if is_of_pair && !levels.iter().any(|level| confirms_power_off(level)) => {
-            Some(Gap {
-                why: "no fence device can confirm that it is powered off. If it fails, the other node has no quorum"
-                    .to_owned(),
-                help: "add a device that reads the power state (such as fence_ipmilan), or a third voter: `quorate join --witness`"
-                    .to_owned(),
-            })
+            Some(Wait::NoPowerReading.into())
         }
         Ok(_) => None,
     }

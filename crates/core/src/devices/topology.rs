@@ -15,19 +15,19 @@ use crate::state::ClusterState;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoLevels {
     /// Nothing is configured that could fence it.
-    #[error("no device that can fence it is configured")]
+    #[error("no fence device is configured for it")]
     NoDevice,
     /// An operator has taken what could out of service.
-    #[error("{0}, which could fence it, is stopped (quorate start {0})")]
+    #[error("its fence device {0} is stopped (run `quorate start {0}`)")]
     Stopped(String),
     /// It may be meant by this pattern, which nobody can read.
     #[error(
-        "the target pattern `{0}` of the fencing topology cannot be read, and may mean this node"
+        "the target pattern `{0}` in the fencing topology is invalid and may apply to this node"
     )]
     Pattern(String),
     /// What its topology says cannot be done.
     #[error(
-        "each of its fencing levels has a device that is stopped, not configured, or for other nodes, or has only heuristics"
+        "none of its fencing levels is usable: each has only heuristics, or a device that is stopped, undefined or for other nodes"
     )]
     Devices,
 }

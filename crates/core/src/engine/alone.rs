@@ -73,8 +73,8 @@ impl Engine {
                 self.log(
                     LogLevel::Error,
                     format!(
-                        "{from} has entry {} of the log, and this node, the only voter by its disk, has not: the disk is an \
-                         old one, and what was decided here since the start is void.",
+                        "{from} has log entry {}, but this node does not, although its disk lists it as the only voter. The disk is \
+                         outdated, and this node's decisions since it started are invalid.",
                         answer.applied
                     ),
                 );

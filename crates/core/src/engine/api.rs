@@ -7,12 +7,10 @@ use crate::ids::{
     Tag, Term,
 };
 use crate::level::Level;
+use crate::reason::{Refusal, Wait};
 use crate::retries::Retries;
 use crate::start::{Genesis, Identity};
 use crate::store::Saved;
-
-/// Why a change of the members was not proposed: the leader's lease ran out, or new voters have not answered it yet.
-pub const QUORUM_SILENT: &str = "the quorum does not answer at the moment";
 
 /// Everything an engine needs to start.
 #[derive(Debug, Clone)]
@@ -352,8 +350,8 @@ pub enum EngineOutput {
     ProposalDropped {
         /// Which.
         tag: Tag,
-        /// Why, as a sentence.
-        reason: String,
+        /// Why.
+        reason: Refusal,
         /// `true`: it may be committed nevertheless (the leader changed meanwhile).
         maybe_committed: bool,
     },
@@ -429,7 +427,7 @@ impl Blocked {
     }
 }
 
-/// Why a node does not take part (for the status; each has a way out in its text).
+/// Why a node does not take part (for the status).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Blocked {
     /// R7: a member of a pair has started and has not met its peer; or a member without a vote the only one that has one.
@@ -472,15 +470,11 @@ pub enum Blocked {
     OtherLineage {
         /// The peer.
         peer: NodeName,
-        /// Which disk to wipe and how.
-        help: String,
     },
     /// The cluster does not accept this disk (removed, restored from a copy, or of another cluster).
     Refused {
-        /// Who said so.
-        by: NodeName,
-        /// Why and what to do.
-        help: String,
+        /// Who rejects it, and why.
+        why: Wait,
     },
 }
 

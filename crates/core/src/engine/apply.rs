@@ -8,6 +8,7 @@ use crate::consensus::Out;
 use crate::consensus::saved::{SnapshotContent, SnapshotRecord};
 use crate::event::{Effect, Link, LogLevel};
 use crate::ids::{LogIndex, Tag, Term};
+use crate::reason::{Halt, Refusal};
 use crate::roster;
 use crate::transfer::{Progress, SNAPSHOT_BYTES_MAX};
 use crate::wire::entry::{Change, ChangeKind, Content, LevelChange, LogEntry, Origin, Record};
@@ -35,7 +36,7 @@ impl Engine {
             Out::Entry { index, term, data } => self.apply(index, term, &data),
             Out::Changed { index, change } => self.apply_change(index, &change),
             Out::Installed(snapshot) => self.installed(&snapshot),
-            Out::Broken(why) => self.halt(why),
+            Out::Broken(error) => self.halt(Halt::RaftFailed { error }),
             Out::Noted(batch) => {
                 if self.start_batch == Some(batch) {
                     self.start_batch = None;
@@ -59,9 +60,10 @@ impl Engine {
         let record = match Record::decode(data) {
             Ok(record) => record,
             Err(error) => {
-                self.halt(format!(
-                    "log entry {index} is not understood by this version ({error}); upgrade this node"
-                ));
+                self.halt(Halt::UnreadableEntry {
+                    index,
+                    error: error.to_string(),
+                });
                 return;
             }
         };
@@ -71,7 +73,7 @@ impl Engine {
                 if payload.level > self.roster.level {
                     // The cluster was taken back while it was under way: a member may not be able to read it.
                     if let Some(tag) = tag {
-                        self.drop_proposal(tag, "the cluster's level changed meanwhile", false);
+                        self.drop_proposal(tag, Refusal::VersionChanged, false);
                     }
                     return;
                 }
@@ -171,20 +173,22 @@ impl Engine {
         self.proposed.level = None;
         if let Err(why) = self.roster.set_level(index, change) {
             if let Some(tag) = tag {
-                self.drop_proposal(tag, &why, false);
+                self.drop_proposal(tag, why, false);
             }
             return;
         }
         let now = self.roster.level;
         if now > self.life.speaks {
-            self.halt(self.life.speaks.too_old_for(now));
+            self.halt(Halt::VersionTooOld {
+                detail: self.life.speaks.too_old_for(now),
+            });
             return;
         }
         self.membership(index, tag);
         if now != before {
             self.log(
                 LogLevel::Info,
-                format!("The cluster runs at level {now} from now on."),
+                format!("The cluster now uses protocol version {now}."),
             );
         }
         if now < before {
@@ -240,7 +244,7 @@ impl Engine {
                 self.restore(LogIndex(snapshot.index), Some(content));
                 self.announce_peers();
             }
-            Err(error) => self.halt(format!("the leader's snapshot: {error}")),
+            Err(error) => self.halt(error.into()),
         }
     }
 
@@ -308,8 +312,8 @@ impl Engine {
             self.log(
                 LogLevel::Error,
                 format!(
-                    "The replicated state has {} MiB, more than another node can be sent: the log grows in every node's memory. Delete what nobody \
-                     needs: nodes' attributes, resources, failures (`quorate cleanup`).",
+                    "The replicated state is {} MiB, too large to send to another node, so the log keeps growing in memory on every \
+                     node. Delete unused node attributes and resources, and clear failures with `quorate cleanup`.",
                     bytes.len() >> 20
                 ),
             );
@@ -381,10 +385,7 @@ impl Engine {
                 }
             }
             Ok(None) => {}
-            Err(error) => self.log(
-                LogLevel::Error,
-                format!("A message cannot be sent: {error}."),
-            ),
+            Err(error) => self.log(LogLevel::Error, format!("Cannot send a message: {error}.")),
         }
     }
 

@@ -48,7 +48,7 @@ impl Engine {
             .map(LogEntry::from_library)
             .collect::<Result<_, _>>()
             .map_err(|error| StoreError::Damaged {
-                what: format!("a configuration entry: {error}"),
+                what: format!("invalid membership entry: {error}"),
             })?;
         let snapshot_index = disk.log.snapshot_index();
         let mut rng = Rng::new(start.seed);

@@ -7,6 +7,7 @@
 use super::Engine;
 use crate::event::LogLevel;
 use crate::ids::{Millis, NodeName};
+use crate::reason::Halt;
 use crate::seeded::Bug;
 
 /// Detection times that a leader waits for one write. To lead anew costs the others less than a wait does.
@@ -83,7 +84,7 @@ impl Engine {
         }
         if !std::mem::replace(&mut self.writing.is_told, true) {
             let text = format!(
-                "This host's disk has been at one write for {took_ms} ms: until it ends, nothing that the log decides takes effect here."
+                "A disk write has been pending for {took_ms} ms. Until it completes, no cluster decision takes effect on this node."
             );
             self.log(LogLevel::Error, text);
         }
@@ -99,11 +100,9 @@ impl Engine {
             || self.pair_peer().is_some() && !able.is_empty() && self.discord().is_none()
             || self.can_leader_go_on();
         if took_ms >= self.given_up_ms() && can_others && self.settings.is_replaceable {
-            self.halt(format!(
-                "this host's disk has not ended a write for {} s (`journalctl -k` may say why); what runs here starts on another node, \
-                 as soon as this one is off",
-                took_ms / 1000
-            ));
+            self.halt(Halt::DiskHung {
+                seconds: took_ms / 1000,
+            });
         }
     }
 

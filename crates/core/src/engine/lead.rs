@@ -251,7 +251,7 @@ impl Engine {
         {
             // Fencing back would kill the one that serves.
             return Some(
-                "the peer had this node powered off and goes on alone, but this node lives; reboot it".to_owned(),
+                "the other node fenced this node and continues alone, but this node is still running; reboot it".to_owned(),
             );
         }
         let reason = self.disagreement()?;
@@ -272,10 +272,12 @@ impl Engine {
         let barred = match self.settings.pair_fencing {
             PairFencing::Allowed | PairFencing::Ordered => None,
             PairFencing::NoDevice => {
-                Some("no fence device can power the peer off and read back that it is off")
+                Some("no fence device can power off the other node and confirm its power state")
             }
-            PairFencing::Disabled => Some("fencing is switched off (stonith-enabled=false)"),
-            PairFencing::Maintenance => Some("the cluster is in maintenance: nobody is fenced"),
+            PairFencing::Disabled => Some("fencing is disabled (stonith-enabled=false)"),
+            PairFencing::Maintenance => {
+                Some("fencing is suspended while the cluster is in maintenance")
+            }
         };
         if barred.is_some() {
             return barred.map(str::to_owned);
@@ -286,7 +288,7 @@ impl Engine {
     /// What keeps either of a pair from going on without the other one, whatever devices there are.
     pub(super) fn discord(&self) -> Option<String> {
         if self.consensus.has_configuration_above() {
-            return Some("a change of the members is under way".to_owned());
+            return Some("a membership change is in progress".to_owned());
         }
         if !self.roster.departing.is_empty() {
             let names: Vec<_> = self
@@ -296,7 +298,7 @@ impl Engine {
                 .map(|departing| departing.name.0.as_str())
                 .collect();
             return Some(format!(
-                "{} was removed, and never said that it has stopped",
+                "{} was removed but has not confirmed that it stopped",
                 names.join(", ")
             ));
         }
@@ -305,8 +307,8 @@ impl Engine {
             return None;
         }
         Some(
-            "since the last start of either node they have not agreed on each other; it takes part again as soon \
-             as the peer is back, or after `quorate recover` when you have made sure that the peer is off"
+            "the two nodes have not synchronized since one of them last started; reconnect the other node, or verify that it is \
+             powered off and run `quorate recover`"
                 .to_owned(),
         )
     }
@@ -388,7 +390,7 @@ impl Engine {
         };
         if self.settings.retries.are_spent(failures) {
             let text = format!(
-                "Fencing {peer} has failed {failures} times: {next}. At once: quorate fence {peer}"
+                "Fencing {peer} has failed {failures} times; {next}. To retry now, run `quorate fence {peer}`."
             );
             self.log(LogLevel::Error, text);
         }
@@ -404,7 +406,7 @@ impl Engine {
         };
         self.log(
             LogLevel::Warn,
-            format!("{name} is confirmed to be off: this node goes on alone."),
+            format!("{name} is confirmed powered off; this node continues alone."),
         );
         self.ended.insert(name.clone(), (proof.boot, self.now));
         let change = removal(
@@ -426,13 +428,15 @@ impl Engine {
         if let Some(reason) = self.force_refused(off) {
             self.log(
                 LogLevel::Error,
-                format!("This node cannot go on alone: {reason}."),
+                format!("This node cannot continue alone: {reason}."),
             );
             return;
         }
         self.log(
             LogLevel::Warn,
-            format!("An administrator forces this node to go on alone under lineage {lineage}."),
+            format!(
+                "An operator forced this node to continue alone, in the new lineage {lineage}."
+            ),
         );
         self.lineage = lineage;
         // Who spoke against it is gone by that word.
@@ -484,7 +488,7 @@ impl Engine {
     /// Why an administrator's word is not enough: somebody else may be alive.
     fn force_refused(&self, off: &[NodeName]) -> Option<String> {
         if self.is_removed || self.consensus.is_stopped() || self.roster.members.is_empty() {
-            return Some("it is no member, or does so already".to_owned());
+            return Some("it is not a member, or is already continuing alone".to_owned());
         }
         if self.consensus.is_installing() {
             return Some(
@@ -493,18 +497,18 @@ impl Engine {
         }
         let own = self.roster.members.get(&self.id);
         if own.is_some_and(crate::roster::Record::is_remote) {
-            return Some("it has no vote, and a remote member never gets one".to_owned());
+            return Some("it is a remote member and has no vote".to_owned());
         }
         for (&id, record) in &self.roster.members {
             if id == self.id {
                 continue;
             }
             if self.contacts.is_met(&record.name) {
-                return Some(format!("{} answers", record.name));
+                return Some(format!("{} is responding", record.name));
             }
             if record.role == Role::Voter && !off.contains(&record.name) {
                 return Some(format!(
-                    "{} votes and is not confirmed to be off",
+                    "{} is a voter and is not confirmed powered off",
                     record.name
                 ));
             }

@@ -32,7 +32,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub use api::{
     Blocked, ContactState, EngineInput, EngineOutput, EngineStart, Member, MemberChange,
-    MemberRole, PairFencing, QUORUM_SILENT, Restored, Settings,
+    MemberRole, PairFencing, Restored, Settings,
 };
 pub use apply::LOG_ENTRIES_MAX;
 
@@ -44,6 +44,7 @@ use crate::ids::{BatchId, Boot, Lineage, LogIndex, Millis, NodeName, Session, Ta
 use crate::lease::{ExecutorLease, Succession, leader_lease_until, lease_ms};
 use crate::level::Level;
 use crate::pair::Pair;
+use crate::reason::{Halt, LogLine};
 use crate::rng::Rng;
 use crate::roster::Roster;
 use crate::start::Founder;
@@ -230,7 +231,9 @@ impl Engine {
                     self.send(&to, None, Body::Manager(bytes));
                 } else {
                     let length = bytes.len();
-                    let text = format!("Did not send {to} a message: {length} bytes are too many.");
+                    let text = format!(
+                        "Did not send a message to {to}: {length} bytes exceeds the size limit."
+                    );
                     self.log(LogLevel::Warn, text);
                 }
             }
@@ -439,7 +442,7 @@ impl Engine {
         if late > interval {
             self.log(
                 LogLevel::Warn,
-                format!("This daemon did not run for {late} ms."),
+                LogLine::Stalled { late_ms: late }.to_string(),
             );
             // No longer than it stood still: who stalls every second would never fence anybody.
             self.pair
@@ -599,7 +602,7 @@ impl Engine {
     }
 
     /// Going on without what it cannot read would make this node's state differ from the others'.
-    fn halt(&mut self, reason: String) {
+    fn halt(&mut self, reason: Halt) {
         self.is_halted = true;
         self.outputs.push(EngineOutput::Effect(Effect::Halt {
             reason,

@@ -1,8 +1,9 @@
 //! Proposals of the manager: entries and changes of the members.
 
-use super::{Engine, EngineOutput, MemberChange, PAYLOAD_BYTES_MAX, QUORUM_SILENT};
+use super::{Engine, EngineOutput, MemberChange, PAYLOAD_BYTES_MAX};
 use crate::ids::{Boot, Incarnation, NodeName, Session, Tag};
 use crate::level::Level;
+use crate::reason::Refusal;
 use crate::roster::Role;
 use crate::wire::entry::{
     Certificate, Change, ChangeKind, Forget, LevelChange, Origin, Payload, Record,
@@ -37,11 +38,11 @@ enum Others {
 impl Engine {
     pub(super) fn propose(&mut self, tag: Tag, payload: Vec<u8>, level: Level) {
         if payload.len() > PAYLOAD_BYTES_MAX {
-            self.drop_proposal(tag, "it is longer than an entry may be", false);
+            self.drop_proposal(tag, Refusal::EntryTooLarge, false);
             return;
         }
         if self.proposals.len() >= PROPOSALS_MAX {
-            self.drop_proposal(tag, "too many proposals are under way", false);
+            self.drop_proposal(tag, Refusal::Busy, false);
             return;
         }
         let role = self.consensus.role();
@@ -50,7 +51,7 @@ impl Engine {
             if self.propose_payload(origin, payload, level) {
                 self.proposals.insert(tag, self.now);
             } else {
-                self.drop_proposal(tag, "the log does not take more at the moment", false);
+                self.drop_proposal(tag, Refusal::LogUnavailable, false);
             }
             return;
         }
@@ -64,11 +65,7 @@ impl Engine {
                 };
                 self.send(&leader, None, Body::Forward(forward));
             }
-            _ => self.drop_proposal(
-                tag,
-                "no leader is known: there is no quorum at the moment",
-                false,
-            ),
+            _ => self.drop_proposal(tag, Refusal::NotForwarded, false),
         }
     }
 
@@ -89,10 +86,10 @@ impl Engine {
         self.consensus.propose(record.encode())
     }
 
-    pub(super) fn drop_proposal(&mut self, tag: Tag, reason: &str, maybe_committed: bool) {
+    pub(super) fn drop_proposal(&mut self, tag: Tag, reason: Refusal, maybe_committed: bool) {
         self.outputs.push(EngineOutput::ProposalDropped {
             tag,
-            reason: reason.to_owned(),
+            reason,
             maybe_committed,
         });
     }
@@ -100,10 +97,10 @@ impl Engine {
     /// The leader or the term changed: what is under way may or may not be committed.
     pub(super) fn forget_proposals(&mut self) {
         for tag in std::mem::take(&mut self.proposals).into_keys() {
-            self.drop_proposal(tag, "the leader changed meanwhile", true);
+            self.drop_proposal(tag, Refusal::LeaderChanged, true);
         }
         for (tag, _) in std::mem::take(&mut self.changes) {
-            self.drop_proposal(tag, "the leader changed meanwhile", false);
+            self.drop_proposal(tag, Refusal::NotLeader, false);
         }
     }
 
@@ -117,15 +114,15 @@ impl Engine {
             .collect();
         for tag in late {
             self.proposals.remove(&tag);
-            self.drop_proposal(tag, "no answer came in time", true);
+            self.drop_proposal(tag, Refusal::TimedOut, true);
         }
     }
 
     pub(super) fn request_change(&mut self, tag: Tag, change: MemberChange) {
         if self.leads().is_none() {
-            self.drop_proposal(tag, "this node does not lead", false);
+            self.drop_proposal(tag, Refusal::NotLeader, false);
         } else if self.changes.len() >= CHANGES_MAX {
-            self.drop_proposal(tag, "too many changes of the members are under way", false);
+            self.drop_proposal(tag, Refusal::Busy, false);
         } else {
             self.changes.push_back((tag, change));
         }
@@ -146,7 +143,7 @@ impl Engine {
 
     fn take_turn(&mut self, tag: Tag, change: &MemberChange) -> Turn {
         if !self.has_lease() {
-            self.drop_proposal(tag, QUORUM_SILENT, false);
+            self.drop_proposal(tag, Refusal::QuorumSilent, false);
             return Turn::Taken;
         }
         if !self.hears_quorum() {
@@ -171,7 +168,7 @@ impl Engine {
 
     fn add(&mut self, tag: Tag, name: &NodeName, addresses: &[String], promote: bool) -> Turn {
         if *name == self.name {
-            self.drop_proposal(tag, "a node of this name leads this cluster", false);
+            self.drop_proposal(tag, Refusal::NameOfLeader { node: name.clone() }, false);
             return Turn::Taken;
         }
         if let Some((id, record)) = self.roster.by_name(name) {
@@ -179,14 +176,10 @@ impl Engine {
                 self.forget(id, Origin::default());
             } else if record.incarnation.is_none() && record.addresses == addresses {
                 // Asked for twice, since the first answer was late: one of them is being given its number just now.
-                self.drop_proposal(tag, "a node of this name was admitted a moment ago", false);
+                self.drop_proposal(tag, Refusal::JustAdmitted { node: name.clone() }, false);
                 return Turn::Taken;
             } else if !self.propose_removal(id, name, None, Origin::default()) {
-                self.drop_proposal(
-                    tag,
-                    "the older member of this name cannot be removed",
-                    false,
-                );
+                self.drop_proposal(tag, Refusal::CannotReplace { node: name.clone() }, false);
                 return Turn::Taken;
             }
             return Turn::Later;
@@ -218,7 +211,7 @@ impl Engine {
                 self.change(tag, &change)
             }
             _ => {
-                self.drop_proposal(tag, "no learner has this name", false);
+                self.drop_proposal(tag, Refusal::NotLearner { node: name.clone() }, false);
                 Turn::Taken
             }
         }
@@ -231,8 +224,8 @@ impl Engine {
             .by_name(name)
             .filter(|(id, record)| *id != self.id && record.role == Role::Voter);
         let Some((id, record)) = voter else {
-            let reason = format!("{name} has no vote to give back");
-            self.drop_proposal(tag, &reason, false);
+            let reason = Refusal::NotVoter { node: name.clone() };
+            self.drop_proposal(tag, reason, false);
             return Turn::Taken;
         };
         let has_ended = |life: Incarnation| {
@@ -243,16 +236,16 @@ impl Engine {
         if !record.incarnation.is_some_and(has_ended)
             || self.contacts.life(name).is_some_and(is_back)
         {
-            let reason = format!("{name} keeps its vote, since it has started anew");
-            self.drop_proposal(tag, &reason, false);
+            let reason = Refusal::VoterRestarted { node: name.clone() };
+            self.drop_proposal(tag, reason, false);
             return Turn::Taken;
         }
         match self.others(id) {
             Others::Answer => {}
             Others::AreLate => return Turn::Later,
             Others::AreLost => {
-                let reason = format!("{name} keeps its vote, since another voter does not answer");
-                self.drop_proposal(tag, &reason, false);
+                let reason = Refusal::VoteNeeded { node: name.clone() };
+                self.drop_proposal(tag, reason, false);
                 return Turn::Taken;
             }
         }
@@ -270,7 +263,7 @@ impl Engine {
 
     fn remove(&mut self, tag: Tag, name: &NodeName, is_off: bool) -> Turn {
         let Some((id, record)) = self.roster.by_name(name) else {
-            self.drop_proposal(tag, "no member has this name", false);
+            self.drop_proposal(tag, Refusal::NotMember { node: name.clone() }, false);
             return Turn::Taken;
         };
         if record.role == Role::Returning {
@@ -289,9 +282,9 @@ impl Engine {
             match next {
                 Some(voter) => {
                     self.consensus.transfer(voter);
-                    self.drop_proposal(tag, "leadership was handed over first; ask again", false);
+                    self.drop_proposal(tag, Refusal::HandedOver, false);
                 }
-                None => self.drop_proposal(tag, "it is the last voter", false),
+                None => self.drop_proposal(tag, Refusal::NoSuccessor { node: name.clone() }, false),
             }
             return Turn::Taken;
         }
@@ -300,8 +293,7 @@ impl Engine {
                 Others::Answer => {}
                 Others::AreLate => return Turn::Later,
                 Others::AreLost => {
-                    let reason =
-                        "without it there would be no quorum: another voter does not answer";
+                    let reason = Refusal::VoteNeeded { node: name.clone() };
                     self.drop_proposal(tag, reason, false);
                     return Turn::Taken;
                 }
@@ -313,7 +305,7 @@ impl Engine {
         if self.propose_removal(id, name, proof, origin) {
             self.proposals.insert(tag, self.now);
         } else {
-            self.drop_proposal(tag, "it is the last voter", false);
+            self.drop_proposal(tag, Refusal::LastVoter { node: name.clone() }, false);
         }
         Turn::Taken
     }
@@ -398,8 +390,10 @@ impl Engine {
         if hold.is_some_and(|level| level < self.roster.level)
             && let Some(away) = away
         {
-            let reason = format!("{} does not answer", away.name);
-            self.drop_proposal(tag, &reason, false);
+            let reason = Refusal::DowngradeOffline {
+                node: away.name.clone(),
+            };
+            self.drop_proposal(tag, reason, false);
             return Turn::Taken;
         }
         let record = Record::Level(LevelChange {
@@ -410,7 +404,7 @@ impl Engine {
         if self.consensus.propose(record.encode()) {
             self.proposals.insert(tag, self.now);
         } else {
-            self.drop_proposal(tag, "the log does not take more at the moment", false);
+            self.drop_proposal(tag, Refusal::LogUnavailable, false);
         }
         Turn::Taken
     }

@@ -6,6 +6,7 @@ use crate::contact::Life;
 use crate::event::{Link, LogLevel};
 use crate::ids::{Boot, Millis, NodeName, RaftId};
 use crate::lease::lease_ms;
+use crate::reason::{self, Halt};
 use crate::start::Founder;
 use crate::wire::raft_message::{Kind, RaftMessage};
 use crate::wire::{Answer, Body, Chunk, Forward, Frame, Probe, Refusal, extent};
@@ -37,7 +38,7 @@ impl Engine {
             Err(error) => {
                 self.log(
                     LogLevel::Debug,
-                    format!("A frame of {from} is ignored: {error}."),
+                    format!("Ignored a frame from {from}: {error}."),
                 );
                 return;
             }
@@ -187,7 +188,7 @@ impl Engine {
             }
             Body::ForwardRefused(tag) => {
                 if self.proposals.remove(&tag).is_some() {
-                    self.drop_proposal(tag, "the leader has changed", false);
+                    self.drop_proposal(tag, reason::Refusal::NotLeader, false);
                 }
             }
             Body::Manager(bytes) => self.outputs.push(EngineOutput::Message {
@@ -369,7 +370,7 @@ impl Engine {
         if let Err(unfit) = self.consensus.step(message.to_library(id)) {
             self.log(
                 LogLevel::Error,
-                format!("A message of {from} is refused: {unfit}."),
+                format!("Rejected a message from {from}: {unfit}."),
             );
             if matches!(unfit, Unfit::LogTooShort { .. }) {
                 // An old state of the disk: what it promised since is forgotten, its votes among it.
@@ -404,15 +405,15 @@ impl Engine {
             return;
         };
         if let Some(message) = &message
-            && let Some(unfit) = self.unfit(&message.get_snapshot().data)
+            && let Some(unfit) = self.unfit(from, &message.get_snapshot().data)
         {
             // Not acknowledged: the leader would send the same again at once, and so for ever.
-            let unfit = format!("the snapshot of {from} is refused: {unfit}");
+
             if self.roster.members.is_empty() || role.leader == id {
                 // This version is too old: there is nothing that it could do here, and whoever looks after it must read why.
                 self.halt(unfit);
             } else {
-                self.log(LogLevel::Error, format!("{unfit}."));
+                self.log(LogLevel::Error, format!("Ignored a snapshot: {unfit}."));
             }
             return;
         }
@@ -422,25 +423,33 @@ impl Engine {
         {
             self.log(
                 LogLevel::Error,
-                format!("A snapshot of {from} is refused: {unfit}."),
+                format!("Rejected a snapshot from {from}: {unfit}."),
             );
         }
     }
 
     /// Why this version cannot go on with a snapshot, if it cannot.
-    fn unfit(&self, snapshot: &[u8]) -> Option<String> {
+    fn unfit(&self, from: &NodeName, snapshot: &[u8]) -> Option<Halt> {
+        let rejected = |error| Halt::SnapshotRejected {
+            from: from.clone(),
+            error,
+        };
         let speaks = self.life.speaks;
         if let Some(why) = extent::refuses(self.state_bytes_max, snapshot) {
-            return Some(why);
+            return Some(rejected(why));
         }
         match super::begin::decode_content(snapshot) {
             Ok(content) if content.roster.level <= speaks => {
                 // Behind the level, which its first byte is.
                 let manager = content.manager.as_deref().and_then(|bytes| bytes.get(1..));
-                manager.and_then(|state| extent::refuses(self.state_bytes_max, state))
+                manager
+                    .and_then(|state| extent::refuses(self.state_bytes_max, state))
+                    .map(rejected)
             }
-            Ok(content) => Some(speaks.too_old_for(content.roster.level)),
-            Err(_) => Some("it is not understood by this version; upgrade this node".to_owned()),
+            Ok(content) => Some(Halt::VersionTooOld {
+                detail: speaks.too_old_for(content.roster.level),
+            }),
+            Err(_) => Some(Halt::UnreadableSnapshot { from: from.clone() }),
         }
     }
 

@@ -3,11 +3,11 @@
 //! Who is gone votes no more. Of a pair the vote of whoever has been removed may be missed all the same: the other one, which led, had it
 //! commit its own removal, and was started anew before it had that on disk. By its disk there are two voters still.
 
-use super::report::removed_help;
 use super::{Engine, EngineOutput};
 use crate::consensus::saved::{self, DiskRecord};
 use crate::event::{Link, LogLevel};
 use crate::ids::NodeName;
+use crate::reason::Wait;
 use crate::wire::entry::{Change, ChangeKind};
 use crate::wire::{Body, Removal};
 
@@ -44,7 +44,13 @@ impl Engine {
     pub(super) fn acknowledge_removal(&mut self) {
         self.is_removed = true;
         self.outputs.push(EngineOutput::Removed);
-        self.log(LogLevel::Error, removed_help());
+        self.log(
+            LogLevel::Error,
+            Wait::Removed {
+                by: self.name.clone(),
+            }
+            .help(),
+        );
         let mut names: Vec<_> = self
             .roster
             .members

@@ -2,6 +2,7 @@
 
 use super::{Blocked, Engine, EngineOutput, PairFencing, Standing};
 use crate::ids::{NodeName, Term};
+use crate::reason::Wait;
 use crate::roster::{Departing, Record, Role};
 use crate::wire::Refusal;
 
@@ -146,45 +147,20 @@ impl Engine {
         blocked.extend(self.hung_disks().into_iter().map(hangs));
         if self.is_removed && self.refusals.is_empty() {
             blocked.push(Blocked::Refused {
-                by: self.name.clone(),
-                help: removed_help(),
+                why: Wait::Removed {
+                    by: self.name.clone(),
+                },
             });
         }
         for (by, (refusal, _)) in &self.refusals {
+            let by = by.clone();
+            let refused = |why| Blocked::Refused { why };
             blocked.push(match refusal {
-                Refusal::OtherLineage => Blocked::OtherLineage {
-                    peer: by.clone(),
-                    help: format!(
-                        "{by} and {} belong to different lineages of the cluster, because one of them was forced \
-                         to go on alone. Decide whose data is right, stop the other node, wipe its state \
-                         directory and join it again.",
-                        self.name
-                    ),
-                },
-                Refusal::Removed => Blocked::Refused {
-                    by: by.clone(),
-                    help: removed_help(),
-                },
-                Refusal::Stale => Blocked::Refused {
-                    by: by.clone(),
-                    help: "The cluster knows a later start of this node's disk: it was restored, or there is a copy of it. If \
-                           a copy runs elsewhere, stop that first. Then remove this node (`quorate remove` on another \
-                           one), wipe its state directory and join it again."
-                        .to_owned(),
-                },
-                Refusal::Ghost => Blocked::Refused {
-                    by: by.clone(),
-                    help: format!(
-                        "{by} had this node powered off and goes on alone, but this node lives: its fence device \
-                         does not work. Reboot this node, and repair the device."
-                    ),
-                },
-                Refusal::OtherName => Blocked::Refused {
-                    by: by.clone(),
-                    help: "This node's number belongs to a member of another name. Wipe this node's state directory \
-                           and join it again."
-                        .to_owned(),
-                },
+                Refusal::OtherLineage => Blocked::OtherLineage { peer: by },
+                Refusal::Removed => refused(Wait::Removed { by }),
+                Refusal::Stale => refused(Wait::StaleDisk { by }),
+                Refusal::Ghost => refused(Wait::FencedButRunning { by }),
+                Refusal::OtherName => refused(Wait::OtherName { by }),
             });
         }
         if blocked != self.reported.blocked {
@@ -192,11 +168,4 @@ impl Engine {
             self.outputs.push(EngineOutput::Blocked(blocked));
         }
     }
-}
-
-/// What is to be done with a node that is no member any more, or must not be one with this disk.
-pub(super) fn removed_help() -> String {
-    "This node was removed from the cluster, or its disk is an earlier state or a copy of a member's. Remove it where it is a member still \
-     (`quorate remove` on another one), wipe its state directory and join it again."
-        .to_owned()
 }

@@ -215,7 +215,7 @@ pub(super) fn verdict(order: &Order, mut look: AgentResult) -> AgentResult {
     }
     AgentResult {
         outcome: Outcome::Exited(1),
-        exit_reason: "the daemon was restarted meanwhile and found it not done".to_owned(),
+        exit_reason: "the daemon restarted during the operation, and a probe found that the operation had not completed".to_owned(),
         ..look
     }
 }

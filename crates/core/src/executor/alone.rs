@@ -49,7 +49,7 @@ impl Executor {
         }
         // One that does not know yet asks again when it does. One that never will is told: it waits for the result.
         if !self.alone.is_untold && order.kind == OrderKind::Begin {
-            let since = "this node stopped what it ran for want of a quorum";
+            let since = "this node lost quorum and stopped its resources";
             self.does_not_begin(order, since, now, out);
         }
         true
@@ -70,13 +70,10 @@ impl Executor {
     ) {
         out.log(
             LogLevel::Info,
-            format!(
-                "Did not begin {}: it was ordered before {since}.",
-                order.key
-            ),
+            format!("Cancelled {}: it was requested before {since}.", order.key),
         );
         let not_begun = AgentResult {
-            exit_reason: format!("it was ordered before {since}"),
+            exit_reason: format!("cancelled: it was requested before {since}"),
             ..super::exited(1)
         };
         self.keep(order, not_begun, now);

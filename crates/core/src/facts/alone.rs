@@ -213,24 +213,25 @@ pub fn what_is_left_running(
                 format!(" (it was started by {})", known.agent)
             });
             let why = format!(
-                "it may be running on {node} still: it is not installed there any more, or its agent refuses the parameters, and nobody can look{agent}"
+                "it may still be running on {node} and cannot be probed: it is no longer installed there, or its agent rejects the \
+                 parameters{agent}"
             );
             let way_out = format!(
-                "install it there again, or correct them, then: quorate reprobe {node}; or have {node} rebooted: quorate fence {node}"
+                "reinstall it or fix the parameters, then run `quorate reprobe {node}`; or reboot the node with `quorate fence {node}`"
             );
             return (id.to_owned(), why, way_out);
         }
         let why = if status.is_some_and(|status| status.awaits_fencing) {
             format!(
-                "it may be running on {node} still, which was lost and may not have heard that fencing is switched off"
+                "it may still be running on {node}, which may have been lost before it received stonith-enabled=false"
             )
         } else {
             format!(
-                "it may be running on {node} still, which was not to stop it, or could not, when it left or was cut off"
+                "it may still be running on {node}, which was not required or not able to stop it when it went offline"
             )
         };
         let way_out = format!(
-            "bring {node} back; if you have made sure that it is off: quorate fence confirm {node}"
+            "bring {node} back online, or verify that it is powered off and run `quorate fence confirm {node}`"
         );
         (id.to_owned(), why, way_out)
     });

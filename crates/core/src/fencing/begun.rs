@@ -370,7 +370,7 @@ impl FencingCoordinator {
             return;
         }
         let text = format!(
-            "{target} may have been switched off once more by a slow device, after it was fenced: it is powered on."
+            "Powering on {target}: a slow fence device may have powered it off again after it was fenced."
         );
         out.log(LogLevel::Warn, text);
         let off = LeftOff {
@@ -440,7 +440,7 @@ impl FencingCoordinator {
             if is_wanted && !crate::seeded::has(Bug::BegunForgotten) {
                 if !left.is_told {
                     let text = format!(
-                        "{target} was being switched off when whoever had asked for that ended: it is powered on again."
+                        "Powering on {target}: the daemon that requested its power-off exited before the fencing finished."
                     );
                     out.log(LogLevel::Warn, text);
                 }

@@ -35,10 +35,7 @@ impl FencingCoordinator {
             }
             (FenceAction::On, FenceAction::On) if job.is_unfencing => {
                 // Only who answers is let in.
-                let text = format!(
-                    "{} is on, and is being let in by its devices",
-                    request.target
-                );
+                let text = format!("{} is powered on and is being unfenced", request.target);
                 answer(&request.waiter, text, out);
                 return None;
             }
@@ -70,7 +67,7 @@ impl FencingCoordinator {
         }
         if request.action == FenceAction::On {
             let target = &request.target;
-            let text = format!("{target} is being powered off, and is powered on after that");
+            let text = format!("{target} is being powered off, and will be powered on afterwards");
             answer(&request.waiter, text, out);
         } else {
             job.waiters.push(request.waiter);

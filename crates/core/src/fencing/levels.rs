@@ -26,7 +26,7 @@ pub(super) fn wanted(
     if let Some(gate) = gates.iter().find(|gate| gate.is_stopped) {
         let id = &gate.id;
         return Err(format!(
-            "{id}, which has to let it in, is stopped (quorate start {id})"
+            "its unfencing device {id} is stopped (run `quorate start {id}`)"
         ));
     }
     let levels = match action {
@@ -36,7 +36,7 @@ pub(super) fn wanted(
     };
     if levels.is_empty() && !devices::levels(state, target).is_empty() {
         return Err(
-            "its fence devices do not switch power; reboot it, and it is unfenced when it rejoins"
+            "its fence devices do not control power; reboot it, and it will be unfenced when it rejoins"
                 .to_owned(),
         );
     }
@@ -110,7 +110,7 @@ pub(super) fn is_from_before_a_maintenance(job: &Job, state: &ClusterState) -> b
 }
 
 /// What is said of a fencing that began under another configuration.
-const CORRECTED: &str = "its devices were configured anew meanwhile";
+const CORRECTED: &str = "its fence devices were reconfigured";
 
 /// The level that it is at is none of the node's any more: the operator may have corrected an outlet's number, or added the second one. What
 /// he has only stopped ends what it has begun.
@@ -198,20 +198,16 @@ impl FencingCoordinator {
             self.power_on(&job, context, executor, out);
         }
         let (level, is_done) = match (job.request.action, evidence) {
-            (FenceAction::On, _) if job.is_unfencing => {
-                (LogLevel::Info, "is let in by its devices")
-            }
-            (FenceAction::On, _) => (LogLevel::Info, "is powered on"),
-            (_, Evidence::PowerOff) => {
-                (LogLevel::Warn, "is fenced: its power was read back as off")
-            }
+            (FenceAction::On, _) if job.is_unfencing => (LogLevel::Info, "was unfenced"),
+            (FenceAction::On, _) => (LogLevel::Info, "was powered on"),
+            (_, Evidence::PowerOff) => (LogLevel::Warn, "was fenced (power state confirmed off)"),
             _ if !has_switched_power => (
                 LogLevel::Warn,
-                "is fenced: it may still run, and stays cut off until it has rebooted; done",
+                "was fenced (it may still be running, and stays isolated until it reboots)",
             ),
             _ => (
                 LogLevel::Warn,
-                "is fenced: the device said so and cannot read the power state,",
+                "was fenced (the device reported success but cannot read the power state)",
             ),
         };
         let took_ms = context.now.mono.since(job.began);
@@ -245,7 +241,7 @@ impl FencingCoordinator {
             Outcome::Exited(0) => {
                 let device = &current(job).id;
                 job.last_error =
-                    format!("{device} was switched on again before the others were off");
+                    format!("{device} was powered on again before the other devices were off");
             }
             // A management board has lost its own power when the outlet behind it was switched off.
             _ if !has_its_like(job) => {
@@ -269,7 +265,7 @@ impl FencingCoordinator {
         }
         // It was a leader's, which this node is no more: the next one may have seen to it, and the machine may be in another boot.
         if self.jobs.get(target)?.waiters.is_empty() {
-            let why = "this node does not lead any more";
+            let why = "this node is no longer the leader";
             return self.leave_off(target, why, context, executor, out);
         }
         let job = self.jobs.get_mut(target)?;
@@ -286,7 +282,10 @@ impl FencingCoordinator {
         let device = current(job);
         if job.tries >= device.tries("off") {
             let what = doing(job.request.action, job.is_unfencing);
-            let text = format!("{what} {target} by {}: {}.", device.id, job.last_error);
+            let text = format!(
+                "{what} {target} with {} failed: {}.",
+                device.id, job.last_error
+            );
             out.log(LogLevel::Warn, text);
             if switch_on::is_it(job) {
                 return self.next_to_switch_on(target, context, executor, out);
@@ -327,7 +326,7 @@ impl FencingCoordinator {
         let mut text = format!("{what} {target} failed: {}.", job.last_error);
         if job.request.action != FenceAction::On {
             text += &format!(
-                " What it held stays blocked; if you have made sure that it is off, say: quorate {way_out} {target}"
+                " Its resources stay blocked. If you have verified that it is powered off, run `quorate {way_out} {target}`."
             );
         }
         out.log(LogLevel::Error, text);
@@ -343,11 +342,11 @@ impl FencingCoordinator {
         executor: &mut Executor,
         out: &mut Outbox,
     ) -> Option<Finished> {
-        let text = format!("{target} does not answer any more: it is not unfenced.");
+        let text = format!("Cancelled unfencing of {target}: it stopped responding.");
         out.log(LogLevel::Warn, text);
         self.leave_off(
             target,
-            "it does not answer any more",
+            "the target stopped responding",
             context,
             executor,
             out,
@@ -406,7 +405,7 @@ impl FencingCoordinator {
         } else if job.request.action == FenceAction::On || is_wanted(job) {
             return None;
         } else if job.was_silent && (context.is_reachable)(target) {
-            "it answers again"
+            "the target is responding again"
         } else if is_from_before_a_maintenance(job, context.state) {
             "the cluster is in maintenance"
         } else {
@@ -414,7 +413,7 @@ impl FencingCoordinator {
         };
         out.log(
             LogLevel::Warn,
-            format!("{target} is not fenced any more: {why}."),
+            format!("Cancelled fencing of {target}: {why}."),
         );
         self.leave_off(target, why, context, executor, out)
     }

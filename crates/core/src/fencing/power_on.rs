@@ -138,11 +138,11 @@ impl FencingCoordinator {
             let target = &left.target;
             let text = match left.wait_ms {
                 0 => format!(
-                    "{target} was fenced by an earlier leader, and may be off still: it is powered on."
+                    "Powering on {target}: a former leader fenced it, and it may still be off."
                 ),
                 wait_ms => format!(
-                    "{target} is back since it was to be fenced: all that feeds it is switched on in {} s, when no device can be at it any \
-                     more.",
+                    "{target} returned after its fencing was requested. Switching on all of its power feeds in {} s, when no fence \
+                     action can still be running.",
                     wait_ms / 1_000
                 ),
             };
@@ -174,7 +174,7 @@ impl FencingCoordinator {
     ) {
         for left in back {
             let text = format!(
-                "{} was lost to an earlier leader, which may have begun to fence it: all that feeds it is switched on.",
+                "Switching on all power feeds of {}: a former leader may have started to fence it.",
                 left.target
             );
             out.log(LogLevel::Info, text);
@@ -292,7 +292,7 @@ impl FencingCoordinator {
             let is_needless = is_due(on) && on.has_answered && is_stopped();
             if is_needless {
                 let (device, target) = (&on.device.id, &on.target);
-                let text = format!("{device} was stopped before it had powered {target} on. That has come back: see that all that feeds it is on.");
+                let text = format!("{device} was stopped before it powered on {target}. {target} has returned; check that all of its power feeds are on.");
                 out.log(LogLevel::Warn, text);
             }
             !is_needless
@@ -386,7 +386,7 @@ impl FencingCoordinator {
 
 fn cannot_power_on(on: &PowerOn, out: &mut Outbox) {
     let text = format!(
-        "{} could not be powered on again by {}: do it by hand.",
+        "Could not power on {} with {}. Power it on manually.",
         on.target, on.device.id
     );
     out.log(LogLevel::Error, text);

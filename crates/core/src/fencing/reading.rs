@@ -112,7 +112,8 @@ impl FencingCoordinator {
             Outcome::Exited(0) => {
                 if job.said_off {
                     let device = &current(job).id;
-                    job.last_error = format!("{device} said off, but the power state is still on");
+                    job.last_error =
+                        format!("{device} reported success, but the power state is still on");
                 }
                 self.try_again(target, context, executor, out)
             }

@@ -4,6 +4,7 @@ use super::{Context, Finished, Job, Phase, Waiter, current};
 use crate::admin::FenceAction;
 use crate::devices::Device;
 use crate::event::{AgentResult, Outcome};
+use crate::reason::DeviceRefusal;
 use crate::state::{FenceOutcome, FenceRecord};
 
 /// What is done to a node, as the log has it.
@@ -21,8 +22,9 @@ pub(super) fn note_error(job: &mut Job, result: &AgentResult) {
     } else {
         result.exit_reason.as_str()
     };
+    let words = DeviceRefusal::read(words).to_string();
     job.last_error = match result.outcome {
-        Outcome::TimedOut => format!("no answer within {} ms", result.took_ms),
+        Outcome::TimedOut => format!("timed out after {} ms", result.took_ms),
         Outcome::NotRun => format!("the agent cannot be run: {words}"),
         Outcome::Lost => "the daemon that ran it was restarted".to_owned(),
         Outcome::Exited(rc) if words.is_empty() => format!("exit code {rc}"),

@@ -92,5 +92,5 @@ impl FencingCoordinator {
 }
 
 fn still_off(device: &str) -> String {
-    format!("{device} said on, but the power state is still off")
+    format!("{device} reported success, but the power state is still off")
 }

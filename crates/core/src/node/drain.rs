@@ -6,6 +6,7 @@ use crate::event::{Effect, LogLevel};
 use crate::facts;
 use crate::ids::{Millis, NodeName, base};
 use crate::outbox::{Outbox, Purpose};
+use crate::reason::{ChangeEvent, Halt};
 use crate::state::{MemberRole, Presence};
 
 use super::Node;
@@ -33,7 +34,7 @@ impl Node {
     /// Begins to drain (once).
     pub(super) fn begin_drain(&mut self, request: Option<u64>, out: &mut Outbox) {
         if self.drain.is_none() {
-            out.log(LogLevel::Info, "Leaves in good order: drains first.");
+            out.log(LogLevel::Info, "Shutting down: draining this node first.");
             self.executor.drain();
         }
         let began = self.now.mono;
@@ -68,19 +69,9 @@ impl Node {
         if has_left {
             self.end_drain(&mut drain, out);
         } else if now.since(drain.began) >= self.timing.drain_ms {
-            self.halt(
-                &drain,
-                "the drain took too long; what still runs goes on",
-                false,
-                out,
-            );
+            self.halt(&drain, Halt::DrainTimeout, false, out);
         } else if is_alone && holds_nothing && self.executor.is_idle() {
-            self.halt(
-                &drain,
-                "nothing runs here, and no leader is known",
-                true,
-                out,
-            );
+            self.halt(&drain, Halt::Idle, true, out);
         } else if self.leader.is_some() && (is_due || is_just_ready) {
             drain.asked = Some(now);
             self.ask_to_leave(out);
@@ -111,7 +102,10 @@ impl Node {
                         is_private: false,
                     }],
                     who: self.name.0.clone(),
-                    what: format!("{} shuts down", self.name),
+                    what: ChangeEvent::Shutdown {
+                        node: self.name.clone(),
+                    }
+                    .stored(),
                     wall_ms,
                 },
             );
@@ -163,7 +157,7 @@ impl Node {
             let waited = now.since(since);
             let is_missed = votes::next_to_give_up(&self.world()).is_some();
             if !is_missed || waited >= DEMOTION_MS + 2 * self.settings.detection_ms {
-                self.halt(drain, "drained", true, out);
+                self.halt(drain, Halt::Drained, true, out);
             }
             return;
         }
@@ -177,7 +171,7 @@ impl Node {
                     out.transfer = Some(next);
                 }
             }
-            _ => self.halt(drain, "drained", true, out),
+            _ => self.halt(drain, Halt::Drained, true, out),
         }
     }
 
@@ -199,7 +193,7 @@ impl Node {
         next.map(|(name, _)| name.clone())
     }
 
-    fn halt(&mut self, drain: &Drain, reason: &str, clean: bool, out: &mut Outbox) {
+    fn halt(&mut self, drain: &Drain, reason: Halt, clean: bool, out: &mut Outbox) {
         if self.engine.take().is_none() {
             return;
         }
@@ -209,14 +203,11 @@ impl Node {
                 continue;
             };
             let response = crate::admin::Response::Done {
-                text: reason.to_owned(),
+                text: reason.to_string(),
                 index: self.state.applied,
             };
             out.effect(Effect::Reply { client, response });
         }
-        out.effect(Effect::Halt {
-            reason: reason.to_owned(),
-            clean,
-        });
+        out.effect(Effect::Halt { reason, clean });
     }
 }

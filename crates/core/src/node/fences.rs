@@ -8,6 +8,7 @@ use crate::executor::{Coordinator, Executor};
 use crate::fencing::{Context, FencingCoordinator, Finished, Waiter};
 use crate::ids::{Boot, LogIndex, NodeName, Term};
 use crate::outbox::{Outbox, Purpose};
+use crate::reason::{DeviceRefusal, FenceCause, Refusal};
 use crate::state::{Evidence, FenceOutcome, FenceRecord};
 
 /// What another node's coordinator wants of a device: the fields of [`crate::message::Message::RunDevice`].
@@ -39,12 +40,14 @@ impl Node {
         let is_outdated = said_in.is_some_and(|said_in| said_in < self.executor.term())
             && matches!(call.action.as_str(), "off" | "reboot");
         let why_not = match (is_sure, is_up) {
-            _ if is_outdated => Some("a newer leader is known here"),
-            (false, true) => Some(crate::fencing::ANSWERS_HERE),
-            _ => is_word.then_some(crate::fencing::NOT_BEGUN),
+            _ if is_outdated => Some(DeviceRefusal::NewerLeader),
+            (false, true) => Some(DeviceRefusal::TargetResponds),
+            _ => is_word.then_some(DeviceRefusal::NotStarted),
         };
-        let is_refused =
-            why_not.is_some_and(|why| self.executor.refuse_device(id, term, &by, &call, why));
+        let is_refused = why_not.is_some_and(|why| {
+            self.executor
+                .refuse_device(id, term, &by, &call, &why.stored())
+        });
         if let Some(boot) = reboots.filter(|_| !is_refused && !is_word) {
             self.with_fencing(|fencing, context, _| fencing.runs_for(&call, boot, context));
         }
@@ -62,7 +65,7 @@ impl Node {
             action: if is_reboot { "reboot" } else { "off" }.to_owned(),
             devices: vec![call.resource.clone()],
             by: self.name.clone(),
-            reason: "it led, and had itself fenced".to_owned(),
+            reason: FenceCause::Leader.stored(),
             outcome: FenceOutcome::Confirmed(Evidence::Device),
             wall_ms: self.now.wall_ms,
             took_ms: 0,
@@ -127,7 +130,8 @@ impl Node {
             // This node did not go on alone, so the other one may have: a record that counts later, when both speak again,
             // would start here what runs there.
             if let FenceOutcome::Confirmed(_) = outcome {
-                let why = "it may run on: no device read its power back as off";
+                let why =
+                    "the target may still be running: no device confirmed that its power is off";
                 *outcome = FenceOutcome::Failed(why.to_owned());
             }
         }
@@ -174,24 +178,16 @@ fn answer(record: &FenceRecord) -> crate::admin::Response {
             text: format!("{} is {done}", record.target),
             index: LogIndex(0),
         },
-        FenceOutcome::Failed(why) => crate::requests::refused(
-            &format!("{doing} {} failed: {why}", record.target),
-            &if record.devices.is_empty() {
-                format!(
-                    "add a stonith resource that can fence {0}, or correct what is there (quorate edit); if it is off: \
-                     quorate fence confirm {0}",
-                    record.target
-                )
-            } else {
-                format!(
-                    "try the device by hand: quorate fence check {}",
-                    record.target
-                )
-            },
-        ),
-        FenceOutcome::Refuted => crate::requests::refused(
-            &format!("{} answers after it was fenced", record.target),
-            "its fence device lies: check it, or add another",
-        ),
+        FenceOutcome::Failed(why) => {
+            let (node, why) = (record.target.clone(), why.clone());
+            match record.devices.is_empty() {
+                true => Refusal::NoUsableDevice { doing, node, why }.into(),
+                false => Refusal::FencingFailed { doing, node, why }.into(),
+            }
+        }
+        FenceOutcome::Refuted => Refusal::FencingRefuted {
+            node: record.target.clone(),
+        }
+        .into(),
     }
 }

@@ -10,6 +10,7 @@ use crate::facts;
 use crate::ids::{Boot, LogIndex, NodeName, Tag, Term};
 use crate::message::Message;
 use crate::outbox::{Outbox, Purpose};
+use crate::reason::{ALERT_FENCING_REFUTED, ChangeEvent, FenceCause, LogLine, Refusal};
 use crate::running;
 use crate::state::{ClusterState, Evidence, FenceOutcome, FenceRecord, Presence};
 
@@ -88,7 +89,7 @@ impl Node {
                     Ok(message) => self.message(from, message, out),
                     Err(error) => out.log(
                         LogLevel::Warn,
-                        format!("A message of {from} cannot be decoded: {error}."),
+                        format!("Cannot decode a message from {from}: {error}."),
                     ),
                 }
             }
@@ -121,7 +122,7 @@ impl Node {
                     contact.is_foreign = false;
                 }
                 for reason in &blocked {
-                    if let Blocked::OtherLineage { peer, .. } = reason {
+                    if let Blocked::OtherLineage { peer } = reason {
                         self.contacts.entry(peer.clone()).or_default().is_foreign = true;
                     }
                 }
@@ -133,7 +134,7 @@ impl Node {
                 reason,
                 maybe_committed,
             } => {
-                self.dropped(tag, &reason, maybe_committed, out);
+                self.dropped(tag, reason, maybe_committed, out);
             }
         }
     }
@@ -178,7 +179,7 @@ impl Node {
                 Err(error) => {
                     self.engine = None;
                     out.effect(Effect::Halt {
-                        reason: error.to_string(),
+                        reason: error.into(),
                         clean: false,
                     });
                     return;
@@ -226,7 +227,10 @@ impl Node {
             && let Some(change) = self.state.changes.back()
             && change.index == index
         {
-            out.log(LogLevel::Info, format!("{}: {}.", change.who, change.what));
+            out.log(
+                LogLevel::Info,
+                format!("{}: {}.", change.who, ChangeEvent::read(&change.what)),
+            );
         }
         let purpose = tag.and_then(|tag| self.tags.remove(&tag));
         if let Some(tag) = tag {
@@ -236,7 +240,7 @@ impl Node {
         if self.state.broken.is_some() {
             out.log(
                 LogLevel::Error,
-                "The log holds an entry that this version does not know: it decides nothing any more; upgrade it.",
+                "This version cannot read an entry of the replicated log, so this node has stopped making decisions. Upgrade it.",
             );
         }
         self.keep_what_was_heard();
@@ -250,7 +254,7 @@ impl Node {
             _ => None,
         });
         if let Some(why) = void {
-            let response = self.requests.void(request, &why, &self.world());
+            let response = self.requests.void(request, why, &self.world());
             out.answers.push((request, response));
             return;
         }
@@ -358,7 +362,7 @@ impl Node {
             let entry = Entry::Configure {
                 text,
                 based_on: document.revision,
-                who: format!("the removal of {}", names.join(", ")),
+                who: format!("removal of {}", names.join(", ")),
                 wall_ms: self.now.wall_ms,
             };
             out.propose(Purpose::Record, entry);
@@ -453,7 +457,10 @@ impl Node {
             out.answers.push((request, Response::Done { text, index }));
         }
         self.executor.send_pending(self.now, out);
-        out.log(LogLevel::Info, format!("This node leads in term {term}."));
+        out.log(
+            LogLevel::Info,
+            LogLine::Leading { term: term.0 }.to_string(),
+        );
         self.show_soon();
     }
 
@@ -502,7 +509,7 @@ impl Node {
                 }
                 contact.is_up = true;
                 contact.refused = None;
-                out.log(LogLevel::Info, format!("{peer} answers."));
+                out.log(LogLevel::Info, format!("{peer} is responding."));
                 self.spare_peer(peer, out);
                 let (life, wall_ms) = ((peer, incarnation.boot), self.now.wall_ms);
                 if self
@@ -526,7 +533,10 @@ impl Node {
                 contact.applied = applied;
                 contact.writing_ms = writing_ms;
                 contact.noticed = now;
-                out.log(LogLevel::Warn, format!("{peer} {}.", contact.loss(now)));
+                out.log(
+                    LogLevel::Warn,
+                    LogLine::peer_lost(peer, &contact.loss(now)).to_string(),
+                );
             }
         }
         self.show_soon();
@@ -545,10 +555,9 @@ impl Node {
     }
 
     fn disproved(&mut self, target: &NodeName, boot: Boot, out: &mut Outbox) {
-        self.alarm(
-            format!(
-                "{target} answers although its power-off was confirmed: its fence device cannot be trusted; what it \
-                 held stays blocked until another device or an operator (quorate fence confirm {target}) vouches."
+        self.alarm(ALERT_FENCING_REFUTED, format!(
+                "{target} is responding although its power-off was confirmed: its fence device cannot be trusted. Its resources stay \
+                 blocked until another device fences it, or you power it off and run `quorate fence confirm {target}`."
             ),
             target,
             out,
@@ -564,7 +573,7 @@ impl Node {
                 action: "off".to_owned(),
                 devices: Vec::new(),
                 by: self.name.clone(),
-                reason: "it spoke after its fencing was confirmed".to_owned(),
+                reason: FenceCause::Refuted.stored(),
                 outcome: FenceOutcome::Refuted,
                 wall_ms: self.now.wall_ms,
                 took_ms: 0,
@@ -573,7 +582,7 @@ impl Node {
         );
     }
 
-    fn dropped(&mut self, tag: Tag, reason: &str, maybe_committed: bool, out: &mut Outbox) {
+    fn dropped(&mut self, tag: Tag, reason: Refusal, maybe_committed: bool, out: &mut Outbox) {
         self.unlogged.dropped(tag);
         let request = match self.tags.remove(&tag) {
             Some(Purpose::Answer { request, .. }) => Some(request),
@@ -604,19 +613,13 @@ impl Node {
                     // Nobody waits for an answer.
                     out.log(
                         LogLevel::Warn,
-                        format!("The members stay as they are: {reason}."),
+                        format!("The membership was not changed: {reason}."),
                     );
                 }
                 asked.flatten()
             }
         };
         let Some(request) = request else { return };
-        let help = if maybe_committed {
-            "it may have been accepted nevertheless: look first (quorate status)"
-        } else {
-            "try again; quorate status shows who leads"
-        };
-        out.answers
-            .push((request, crate::requests::refused(reason, help)));
+        out.answers.push((request, reason.into()));
     }
 }

@@ -117,15 +117,15 @@ impl Node {
             let leader = self.leader.as_ref().filter(|leader| **leader != self.name);
             let text = match leader {
                 _ if self.is_cast_out() => {
-                    "This node was fenced and has power still: it stops what it runs, and takes nothing until it is rebooted.".to_owned()
+                    "This node was fenced but is still powered on. It is stopping its resources and will start none until it is rebooted.".to_owned()
                 }
                 _ if facts::is_in_maintenance(&self.state) => {
-                    "Without quorum, and in maintenance: what runs goes on.".to_owned()
+                    "No quorum, but the cluster is in maintenance: resources keep running.".to_owned()
                 }
                 Some(leader) => format!(
-                    "{leader} leads and does not hear this node, which counts as lost: no-quorum-policy is {policy}."
+                    "The leader {leader} receives no messages from this node and considers it lost: applying no-quorum-policy={policy}."
                 ),
-                None => format!("Without quorum for too long: no-quorum-policy is {policy}."),
+                None => format!("Quorum was not regained in time: applying no-quorum-policy={policy}."),
             };
             out.log(LogLevel::Warn, text);
         }

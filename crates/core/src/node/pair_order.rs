@@ -13,7 +13,7 @@ use crate::fencing::{FenceRequest, Waiter};
 use crate::ids::{Boot, NodeName, PairRequest};
 use crate::outbox::Outbox;
 use crate::pair;
-use crate::requests::{no_leader, refused};
+use crate::reason::{FenceCause, NodeEvent, Refusal};
 
 use super::Node;
 
@@ -73,7 +73,7 @@ impl Node {
             _ => false,
         };
         if !self.blocked.iter().any(is_it) {
-            return Err(Box::new(no_leader()));
+            return Err(Refusal::NoLeader.into());
         }
         self.pair_order = Some(PairOrder {
             peer: peer.clone(),
@@ -87,10 +87,7 @@ impl Node {
         };
         self.pair_order = None;
         self.refresh_settings();
-        Err(Box::new(refused(
-            &format!("this node may not go on without {peer}: {why}"),
-            &format!("start {peer}; if it is off for good: quorate recover --lost {peer}"),
-        )))
+        Err(Refusal::PeerNeeded { node: peer, why }.into())
     }
 
     /// What else keeps this node from fencing its peer, as the engine has just said.
@@ -118,13 +115,19 @@ impl Node {
         let is_ordered = order.is_some();
         let (action, reason, waits) = match order {
             Some(order) => {
-                let reason = format!("{} asked for it", order.who);
+                let reason = FenceCause::Requested {
+                    who: order.who.clone(),
+                }
+                .stored();
                 (order.action, reason, order.request.take())
             }
             None => {
                 let contact = self.contacts.get(target);
                 let loss = contact.map(|contact| contact.loss(self.now.mono));
-                let reason = format!("it {}", loss.unwrap_or_else(|| "was lost".to_owned()));
+                let reason = FenceCause::Lost {
+                    event: loss.unwrap_or(NodeEvent::Lost),
+                }
+                .stored();
                 // An operator may have just had it switched off, or want that of all that are fenced.
                 let wanted = self.state.option("stonith-action");
                 let stays_off = matches!(wanted, Some("off" | "poweroff"))
@@ -168,9 +171,8 @@ impl Node {
         };
         self.refresh_settings();
         if let Some(request) = order.request {
-            let reason = format!("{peer} answers: it was not fenced");
-            let help = format!("if it shall be fenced all the same: quorate fence {peer}");
-            out.answers.push((request, refused(&reason, &help)));
+            out.answers
+                .push((request, Refusal::PeerReturned { node: peer.clone() }.into()));
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::executor::Coordinator;
 use crate::ids::{Millis, NodeName, Term};
 use crate::message::Message;
 use crate::outbox::{Outbox, To};
-use crate::requests::refused;
+use crate::reason::{DeviceRefusal, Refusal};
 
 use super::Node;
 
@@ -54,10 +54,7 @@ impl Node {
         let levels = devices::levels(&self.state, &target);
         if levels.is_empty() {
             let why = devices::why_none(&self.state, &target);
-            let answer = refused(
-                &format!("{target} cannot be fenced: {why}"),
-                "add a stonith resource for it, or correct what is there: quorate edit",
-            );
+            let answer = Refusal::NotFenceable { node: target, why }.into();
             out.answers.push((request, answer));
             return;
         }
@@ -76,7 +73,7 @@ impl Node {
                 others: runners.collect(),
             };
             let Some(runner) = reader.node.clone() else {
-                let why = "no node that may run it is there".to_owned();
+                let why = "no online node is allowed to run it".to_owned();
                 check.say(device.id, why, reader);
                 continue;
             };
@@ -131,8 +128,8 @@ impl Node {
             Outcome::Exited(0) => "on".to_owned(),
             Outcome::Exited(2) => "off".to_owned(),
             Outcome::Exited(rc) if result.exit_reason.is_empty() => format!("exit code {rc}"),
-            Outcome::Exited(_) => result.exit_reason.clone(),
-            Outcome::TimedOut => "no answer in time".to_owned(),
+            Outcome::Exited(_) => DeviceRefusal::read(&result.exit_reason).to_string(),
+            Outcome::TimedOut => "timed out".to_owned(),
             Outcome::NotRun => format!("cannot read the power state: {}", result.exit_reason),
             Outcome::Lost => "unknown".to_owned(),
         };
@@ -171,7 +168,7 @@ impl Node {
                     continue;
                 };
                 if reading.until <= now {
-                    late.push((*run, format!("{runner} did not answer in time")));
+                    late.push((*run, format!("{runner} did not respond in time")));
                 } else if reading.again <= now {
                     reading.again = now.plus(ASK_MS);
                     ask(*run, runner, &reading.call, out);

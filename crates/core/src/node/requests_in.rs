@@ -13,7 +13,8 @@ use crate::executor::Lease;
 use crate::failures::is_found_running;
 use crate::ids::{ClientId, Lineage, LogIndex, NodeName};
 use crate::outbox::Outbox;
-use crate::requests::{Origin, Wanted, refused};
+use crate::reason::{FenceCause, NodeEvent, Refusal, Wait};
+use crate::requests::{Origin, Wanted};
 use crate::start::{Founder, Identity};
 use crate::state::FenceOutcome;
 
@@ -61,10 +62,13 @@ impl Node {
     pub(super) fn why_it_must_stay(&self, node: &NodeName) -> Option<Response> {
         self.controller.as_ref()?;
         let target = self.fencing.switches_off_another(node)?;
-        Some(refused(
-            &format!("{target} is being fenced: {node} stays a member until that is over"),
-            "try again in a moment; quorate status shows the fencing",
-        ))
+        Some(
+            Refusal::RemovalDuringFencing {
+                node: node.clone(),
+                target: target.clone(),
+            }
+            .into(),
+        )
     }
 
     fn shown_state(&self) -> Response {
@@ -101,6 +105,7 @@ impl Node {
                 }
             })
             .collect();
+        let waits = self.waits();
         LocalView {
             name: self.name.0.clone(),
             incarnation: self.incarnation,
@@ -110,7 +115,14 @@ impl Node {
             has_lease: self.lease() == Lease::Valid,
             peers,
             transition: self.transition(),
-            waits: self.waits(),
+            waits: waits
+                .iter()
+                .map(|wait| (wait.to_string(), wait.help()))
+                .collect(),
+            wait_codes: waits
+                .iter()
+                .map(|wait| wait.code().as_str().to_owned())
+                .collect(),
             wall_ms: self.now.wall_ms,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             removed: self
@@ -140,7 +152,7 @@ impl Node {
         !member.is_remote || self.controller.is_some()
     }
 
-    fn waits(&self) -> Vec<(String, String)> {
+    fn waits(&self) -> Vec<Wait> {
         let is_held_back = self.is_fencing_held_back();
         // All others have to be off for that.
         let others = self.state.members.keys();
@@ -148,22 +160,19 @@ impl Node {
         let lost: String = others.map(|name| format!(" --lost {name}")).collect();
         let gone = match self.state.members.len() > 2 {
             true => format!(
-                "if it is off for good, power the others off as well: quorate recover{lost}"
+                "if it is permanently powered off, power off the other nodes too and run `quorate recover{lost}`"
             ),
-            false => format!("if it is off for good: quorate recover{lost}"),
+            false => format!("if it is permanently powered off, run `quorate recover{lost}`"),
         };
         let said = |blocked| said(blocked, is_held_back, &gone);
-        let mut waits: Vec<(String, String)> = self.blocked.iter().map(said).collect();
+        let mut waits: Vec<Wait> = self.blocked.iter().map(said).collect();
         if let Some(controller) = &self.controller {
-            if let Some(why) = &controller.waits {
-                waits.push((format!("it decides nothing yet: {why}"), String::new()));
-            }
-            for (what, why, way_out) in &controller.blocked {
-                waits.push((format!("{what}: {why}"), way_out.clone()));
-            }
+            waits.extend(controller.waits.clone());
+            let blocked = controller.blocked.iter().cloned();
+            waits.extend(blocked.map(|(what, why, advice)| Wait::Resource { what, why, advice }));
         }
-        if let Some(why) = &self.state.broken {
-            waits.push((why.clone(), "upgrade this node's software".to_owned()));
+        if let Some(error) = self.state.broken.clone() {
+            waits.push(Wait::UnreadableEntry { error });
         }
         waits
     }
@@ -195,13 +204,7 @@ impl Node {
     fn force(&mut self, named: &[NodeName], who: &str) -> Result<String, Box<Response>> {
         let mut lost = BTreeSet::new();
         for name in named {
-            let Some(member) = crate::facts::member_named(&self.state, &name.0) else {
-                return Err(Box::new(refused(
-                    &format!("{name} is no member"),
-                    "see the members: quorate status",
-                )));
-            };
-            lost.insert(member.clone());
+            lost.insert(crate::requests::member(&self.world(), name)?);
         }
         self.may_force(&lost)?;
         let old = self.state.lineage.0;
@@ -213,19 +216,16 @@ impl Node {
             off: lost.iter().cloned().collect(),
         });
         if self.engine.as_ref().map(Engine::lineage) != Some(lineage) {
-            return Err(Box::new(refused(
-                "this node cannot go on alone",
-                "its log says why: journalctl -t quorate",
-            )));
+            return Err(Refusal::RecoverFailed.into());
         }
         for node in &lost {
             self.unlogged.keep(crate::state::FenceRecord {
                 boot: self.state.boot(node),
                 target: node.clone(),
                 action: "off".to_owned(),
-                devices: vec![format!("the word of {who}")],
+                devices: vec![format!("confirmation by {who}")],
                 by: self.name.clone(),
-                reason: "an operator confirmed that it is off".to_owned(),
+                reason: FenceCause::Confirmed.stored(),
                 outcome: FenceOutcome::Confirmed(crate::state::Evidence::Operator),
                 wall_ms: self.now.wall_ms,
                 took_ms: 0,
@@ -234,35 +234,26 @@ impl Node {
         }
         let names: Vec<&str> = lost.iter().map(|name| name.0.as_str()).collect();
         let (names, verb) = match names.as_slice() {
-            [one] => ((*one).to_owned(), "counts"),
-            many => (many.join(", "), "count"),
+            [one] => ((*one).to_owned(), "is"),
+            many => (many.join(", "), "are"),
         };
-        Ok(format!("{names} {verb} as off; this node goes on alone"))
+        Ok(format!(
+            "{names} {verb} recorded as powered off; this node continues alone"
+        ))
     }
 
     /// Whether nobody else can be alive if these are off.
     fn may_force(&self, lost: &BTreeSet<NodeName>) -> Result<(), Box<Response>> {
         let own = self.state.members.get(&self.name);
         if own.is_some_and(|own| own.is_remote) {
-            return Err(Box::new(refused(
-                "this node is a remote member: it has no vote, and cannot go on alone",
-                "recover on a node that votes; where none is left: quorate init on a new one, and apply a backup there",
-            )));
+            return Err(Refusal::RecoverOnRemote.into());
         }
         if own.is_some_and(|own| own.is_witness) {
-            let (reason, help) = crate::requests::NOT_ON_A_WITNESS;
-            return Err(Box::new(refused(reason, help)));
+            return Err(Refusal::RecoverOnWitness.into());
         }
         let mut contacts = self.contacts.iter();
         if let Some((name, _)) = contacts.find(|(name, it)| it.is_foreign && lost.contains(*name)) {
-            return Err(Box::new(refused(
-                &format!(
-                    "{name} answers, from another lineage: it is not off, and may be running the services"
-                ),
-                &format!(
-                    "choose one of the two: to keep {name}, `quorate leave --wipe` here and join it; to keep this node, power {name} off first"
-                ),
-            )));
+            return Err(Refusal::RecoverRival { node: name.clone() }.into());
         }
         let answering = self
             .state
@@ -270,18 +261,11 @@ impl Node {
             .keys()
             .find(|name| self.contacts.get(*name).is_some_and(|c| c.is_up));
         if let Some(name) = answering {
-            let help = if lost.contains(name) {
-                "power it off first".to_owned()
-            } else {
-                format!(
-                    "start as many voters as make a majority; if that cannot be, power {name} off as well, name it, too, \
-                     and let it join again afterwards, wiped (`quorate leave --wipe` there)"
-                )
-            };
-            return Err(Box::new(refused(
-                &format!("{name} answers: it is not off"),
-                &help,
-            )));
+            let node = name.clone();
+            return Err(match lost.contains(name) {
+                true => Refusal::RecoverLostResponds { node }.into(),
+                false => Refusal::RecoverOtherResponds { node }.into(),
+            });
         }
         // Another voter may live on the other side of a cut, and lead there. Anybody else may have been given since what is to be
         // started here: this node's log may be old.
@@ -293,20 +277,13 @@ impl Node {
             .map(|name| name.0.as_str())
             .collect();
         if !unnamed.is_empty() {
-            return Err(Box::new(refused(
-                &format!(
-                    "{} may be alive: there is no quorum, and it is not confirmed off",
-                    unnamed.join(", ")
-                ),
-                "start or reconnect a majority of the voters; if that is impossible for ever: quorate recover --lost \
-                 NODE for each of them",
-            )));
+            return Err(Refusal::RecoverUnconfirmed {
+                nodes: unnamed.join(", "),
+            }
+            .into());
         }
         if lost.is_empty() || lost.contains(&self.name) {
-            return Err(Box::new(refused(
-                "name the other members, all of them, and not this node",
-                "see the members: quorate status",
-            )));
+            return Err(Refusal::RecoverWrongNodes.into());
         }
         Ok(())
     }
@@ -318,7 +295,7 @@ impl Node {
                 Response::Admitted(self.identity_of(&name))
             }
             _ => Response::Done {
-                text: "the members are changed".to_owned(),
+                text: "the membership was changed".to_owned(),
                 index,
             },
         };
@@ -359,7 +336,7 @@ impl Node {
             Entry::NodeUp { node, .. } => self.alert("node", &node, "member", Vec::new(), out),
             Entry::NodeLost { node, reason, .. } => {
                 // Programs compare the word; the reason is for people.
-                let more = vec![("CRM_alert_reason", reason)];
+                let more = vec![("CRM_alert_reason", NodeEvent::read(&reason).to_string())];
                 self.alert("node", &node, "lost", more, out);
             }
             Entry::NodeLeft { node, .. } => self.alert("node", &node, "left", Vec::new(), out),
@@ -367,7 +344,7 @@ impl Node {
                 let text = match &record.outcome {
                     FenceOutcome::Confirmed(_) => "OK".to_owned(),
                     FenceOutcome::Failed(why) => format!("failed: {why}"),
-                    FenceOutcome::Refuted => "answers after its fencing".to_owned(),
+                    FenceOutcome::Refuted => "responded after it was fenced".to_owned(),
                 };
                 let task = vec![("CRM_alert_task", record.action.clone())];
                 self.alert("fencing", &record.target, &text, task, out);
@@ -445,54 +422,28 @@ impl Node {
 
 /// What keeps a node from taking part, and the way out. `is_held_back`: a device could fence the peer, and the operator
 /// has the cluster keep its hands off. `gone`: what to do where the peer does not come back.
-fn said(blocked: &Blocked, is_held_back: bool, gone: &str) -> (String, String) {
-    match blocked {
-        Blocked::WaitingForPeer { peer } => (
-            format!("has started and waits for {peer}"),
-            format!("start {peer}; {gone}"),
-        ),
-        Blocked::NotEligible { peer, why } if is_held_back => (
-            format!("{peer} is lost, and this node may not go on alone: {why}"),
-            format!(
-                "start or reconnect {peer}; or have it powered off, then this node goes on without it: quorate fence {peer}"
-            ),
-        ),
-        Blocked::NotEligible { peer, why } => (
-            format!("{peer} is lost, and this node may not go on alone: {why}"),
-            format!("start {peer}; {gone}"),
-        ),
-        Blocked::Departing { peer } => (
-            format!(
-                "{peer} was removed and has not said that it has stopped: until that is sure, neither of the two voters can \
-                 go on without the other"
-            ),
-            format!(
-                "start {peer} once more; if it is off and stays off: quorate fence confirm {peer}"
-            ),
-        ),
-        Blocked::DiskHangs { node } => (
-            format!("the disk of {node} has taken a write and does not end it"),
-            format!(
-                "see what the kernel says of it (journalctl -k there); if it cannot be helped, reboot {node}"
-            ),
-        ),
-        Blocked::FencingPeer { peer } => (format!("{peer} is being fenced"), String::new()),
+fn said(blocked: &Blocked, is_held_back: bool, gone: &str) -> Wait {
+    let recover = gone.to_owned();
+    match blocked.clone() {
+        Blocked::WaitingForPeer { peer } => Wait::PeerNotSeen { peer, recover },
+        Blocked::NotEligible { peer, why } if is_held_back => {
+            Wait::PeerLostFencingSuspended { peer, why }
+        }
+        Blocked::NotEligible { peer, why } => Wait::PeerLost { peer, why, recover },
+        Blocked::Departing { peer } => Wait::RemovalUnconfirmed { peer },
+        Blocked::DiskHangs { node } => Wait::DiskHung { node },
+        Blocked::FencingPeer { peer } => Wait::FencingPeer { peer },
         Blocked::FencingFailed {
             peer,
             failures,
             next,
-        } => (
-            format!("{peer} is lost, and fencing it failed {failures} times; {next}"),
-            format!(
-                "check its fence device (quorate fence check {peer}) and try it at once (quorate fence {peer}), or start \
-                 {peer}; {gone}"
-            ),
-        ),
-        Blocked::OtherLineage { peer, help } => {
-            (format!("{peer} belongs to another lineage"), help.clone())
-        }
-        Blocked::Refused { by, help } => (format!("{by} refuses this node"), help.clone()),
-        #[allow(unreachable_patterns)]
-        other => (format!("{other:?}"), String::new()),
+        } => Wait::FencingPeerFailed {
+            peer,
+            failures,
+            next,
+            recover,
+        },
+        Blocked::OtherLineage { peer } => Wait::OtherLineage { peer },
+        Blocked::Refused { why } => why,
     }
 }

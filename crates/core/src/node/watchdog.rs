@@ -100,9 +100,10 @@ impl Node {
     fn too_short(&self) -> String {
         let detection_ms = self.settings.detection_ms;
         format!(
-            "The watchdog's time (`watchdog_s` in node.toml) is {} ms, less than {WATCHDOG_WAITS} times `detection-time` ({detection_ms} ms): it could reset \
-             this host while a leader is elected. So nobody's recovery counts on it, and a cluster without fence devices starts nothing. \
-             Set `watchdog_s` to {} or more, then: systemctl restart quorate, which empties this node first. Or set `detection-time` to less.",
+            "The watchdog timeout (`watchdog_s` in node.toml) is {} ms, less than {WATCHDOG_WAITS} times `detection-time` \
+             ({detection_ms} ms), so it could reset this host during a leader election. Recovery will not rely on this watchdog, and a \
+             cluster without fence devices will not start resources. Set `watchdog_s` to {} or more and run `systemctl restart \
+             quorate` (this drains the node first), or lower `detection-time`.",
             self.timing.watchdog_timeout_ms,
             (WATCHDOG_WAITS * detection_ms).div_ceil(1000)
         )

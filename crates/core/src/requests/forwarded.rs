@@ -2,13 +2,14 @@
 //!
 //! They are not asked for again by themselves: a second fencing would hit a node that has just come back from the first.
 
-use super::{Requests, refusal, refused};
+use super::Requests;
 use crate::admin::{Request, Response};
 use crate::devices;
 use crate::facts;
 use crate::ids::{Boot, LogIndex, Millis, NodeName};
 use crate::message::Message;
 use crate::outbox::{Outbox, To};
+use crate::reason::Refusal;
 use crate::world::World;
 
 /// Detection times in which a leader answers: a change of the members waits for two entries, each for ten at most.
@@ -57,7 +58,7 @@ impl Requests {
         let is_over = |id: &u64| has_leader || !waits_for_one(id);
         let over: Vec<u64> = self.forwarded.keys().copied().filter(is_over).collect();
         let (done, lost) = over.into_iter().partition(|id| self.transfers.contains(id));
-        let mut answers = self.give_up(lost, "the leader changed before it answered");
+        let mut answers = self.give_up(lost, &Refusal::LeaderChanged);
         answers.extend(self.hand_over_ended(done));
         answers
     }
@@ -66,26 +67,24 @@ impl Requests {
     pub fn overdue(&mut self, now: Millis) -> Vec<(u64, Response)> {
         let late = self.forwarded.iter().filter(|(_, until)| **until <= now);
         let late = late.map(|(id, _)| *id).collect();
-        self.give_up(late, "the leader did not answer in time")
+        self.give_up(late, &Refusal::TimedOut)
     }
 
     /// The one that led has handed over, and was heard no more.
     fn hand_over_ended(&mut self, transfers: Vec<u64>) -> Vec<(u64, Response)> {
         let answer = |id| {
             self.forwarded.remove(&id);
-            let text = "another node leads now".to_owned();
+            let text = "leadership was transferred".to_owned();
             let index = LogIndex(0);
             (id, Response::Done { text, index })
         };
         transfers.into_iter().map(answer).collect()
     }
 
-    fn give_up(&mut self, requests: Vec<u64>, why: &str) -> Vec<(u64, Response)> {
+    fn give_up(&mut self, requests: Vec<u64>, why: &Refusal) -> Vec<(u64, Response)> {
         let answer = |id| {
             self.forwarded.remove(&id);
-            let reason = format!("{why}: it is not known whether this was carried out");
-            let help = "look first (quorate status, quorate history), then ask again";
-            (id, refused(&reason, help))
+            (id, why.clone().into())
         };
         requests.into_iter().map(answer).collect()
     }
@@ -118,10 +117,7 @@ pub(super) fn still_runs(
     if boot.is_none_or(|boot| boot == present_boot(world, node)) {
         return Ok(());
     }
-    Err(refusal(
-        format!("{node} has booted since this was asked for"),
-        "look at its present state (quorate status); if that boot is meant, too, ask again",
-    ))
+    Err(Refusal::NodeRebooted { node: node.clone() }.into())
 }
 
 /// Tells a member from another one that has its name later. Its number would not: it gets that after its admission.
@@ -140,8 +136,5 @@ pub(super) fn still_means(
     if admitted_wall_ms.is_none_or(|admitted| admitted == admission(world, node)) {
         return Ok(());
     }
-    Err(refusal(
-        format!("another machine has joined as {node} since its removal was asked for"),
-        "see the members (quorate status); if that one is to go, too, ask again",
-    ))
+    Err(Refusal::NodeReplaced { node: node.clone() }.into())
 }

@@ -1,16 +1,12 @@
 //! Who lets nodes in, and who comes with what lets one in.
 
-use super::refusal;
 use crate::admin::Response;
 use crate::apply::{is_repeated, token_problem};
 use crate::entry::Entry;
 use crate::facts;
+use crate::reason::Refusal;
 use crate::start::Founder;
 use crate::world::World;
-
-/// The way out where a token lets nobody in.
-pub(super) const NEW_TOKEN: &str =
-    "a token lets one node in; make a new one on a member: quorate token create";
 
 /// Days for which a token can be used at most: who finds an old one shall not get in.
 const TOKEN_DAYS_MAX: i64 = 7;
@@ -22,10 +18,10 @@ pub(super) fn token(
 ) -> Result<(String, Entry), Box<Response>> {
     let wall_ms = world.now.wall_ms;
     if expires_wall_ms > wall_ms + TOKEN_DAYS_MAX * 86_400_000 {
-        return Err(refusal(
-            format!("the join token would be valid for more than {TOKEN_DAYS_MAX} days"),
-            "give it an earlier end: quorate token create --expires MINUTES (or set this host's clock)",
-        ));
+        return Err(Refusal::TokenLifetime {
+            days: TOKEN_DAYS_MAX,
+        }
+        .into());
     }
     let entry = Entry::Token {
         hash,
@@ -45,15 +41,17 @@ pub(super) fn admit(
     if !is_repeated(world.state, &node)
         && let Some(why) = token_problem(world.state, &token_hash, wall_ms)
     {
-        return Err(refusal(why, NEW_TOKEN));
+        return Err(why.into());
     }
     if let Some(known) = facts::member_named(world.state, &node.name.0)
         && *known != node.name
     {
-        let why = format!("{known} is a member, and names that differ in case only are one name");
-        return Err(refusal(why, "give the new node another name"));
+        return Err(Refusal::NameDiffersInCase {
+            member: known.clone(),
+        }
+        .into());
     }
-    let text = format!("admit {}", node.name);
+    let text = format!("admitting {}", node.name);
     let entry = Entry::Admit {
         node,
         token_hash,

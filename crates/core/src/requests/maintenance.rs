@@ -4,12 +4,13 @@
 //! clone around them counts as managed all the same.
 
 use super::effects::listed;
-use super::{attribute, attributes, configured, member, refusal};
+use super::{attribute, attributes, configured, member};
 use crate::admin::{Lifetime, Response, Switch};
 use crate::document;
 use crate::entry::Entry;
 use crate::facts;
 use crate::ids::{NodeName, base};
+use crate::reason::{ChangeEvent, Refusal};
 use crate::running;
 use crate::world::World;
 
@@ -33,33 +34,32 @@ fn of_cluster(world: &World<'_>, switch: Switch, who: String) -> Proposal {
     let wanted = switch == Switch::On;
     let told = match switch {
         Switch::On => {
-            "nothing is started, stopped, recovered or fenced (end it: quorate maintenance off)"
+            "the cluster is in maintenance: nothing is started, stopped, recovered or fenced (to end it: quorate maintenance off)"
                 .to_owned()
         }
         Switch::Off => match still_resting(world).as_slice() {
-            [] => "resources are looked after again".to_owned(),
+            [] => "resources are managed again".to_owned(),
             rest => format!(
-                "resources are looked after again, except what is in maintenance by itself: {}",
+                "resources are managed again; still unmanaged: {}",
                 rest.join(", ")
             ),
         },
     };
     if facts::is_in_maintenance(state) == wanted {
         let told = match switch {
-            Switch::On => format!("it is so already: {told}"),
+            Switch::On => format!("nothing changed: {told}"),
             Switch::Off => match still_resting(world).join(", ") {
                 rest if rest.is_empty() => {
-                    "it is so already: the cluster is not in maintenance".to_owned()
+                    "nothing changed: the cluster is not in maintenance".to_owned()
                 }
                 rest => format!(
-                    "it is so already: the cluster is not in maintenance; still unmanaged: {rest}"
+                    "nothing changed: the cluster is not in maintenance; still unmanaged: {rest}"
                 ),
             },
         };
         return Ok((told, None));
     }
-    let text = running::in_maintenance(&state.document.text, switch)
-        .map_err(|(reason, help)| refusal(reason, &help))?;
+    let text = running::in_maintenance(&state.document.text, switch)?;
     let entry = Entry::Configure {
         text,
         based_on: state.document.revision,
@@ -76,10 +76,7 @@ pub(super) fn lasts(
     lifetime: Lifetime,
 ) -> Result<(), Box<Response>> {
     if attribute == "maintenance" && document::is_true(value) && lifetime == Lifetime::Reboot {
-        return Err(refusal(
-            "a maintenance lasts until it is ended, not until the next boot",
-            format!("quorate maintenance on {node}, and later: quorate maintenance off {node}"),
-        ));
+        return Err(Refusal::TransientMaintenance { node: node.clone() }.into());
     }
     Ok(())
 }
@@ -102,30 +99,32 @@ fn still_resting(world: &World<'_>) -> Vec<String> {
 
 fn of_node(world: &World<'_>, node: &NodeName, switch: Switch, who: String) -> Proposal {
     let node = member(world, node)?;
-    let word = if switch == Switch::On { "on" } else { "off" };
-    let what = format!("maintenance {word}: {node}");
+    let what = match switch {
+        Switch::On => ChangeEvent::MaintenanceOn { node: node.clone() },
+        Switch::Off => ChangeEvent::MaintenanceOff { node: node.clone() },
+    };
     let was_on = attribute(world, &node, "maintenance", Lifetime::Forever)
         .is_some_and(|value| document::is_true(&value));
     let told = match switch {
         Switch::On if was_on => format!(
-            "nothing changed: {node} is already in maintenance (end it: quorate maintenance off {node})"
+            "nothing changed: {node} is already in maintenance (to end it: quorate maintenance off {node})"
         ),
         Switch::Off if !was_on && facts::is_in_maintenance(world.state) => format!(
-            "nothing changed: {node} is in maintenance with the whole cluster (end it: quorate maintenance off)"
+            "nothing changed: {node} is in maintenance because the whole cluster is (to end it: quorate maintenance off)"
         ),
         Switch::Off if !was_on => format!("nothing changed: {node} is not in maintenance"),
         Switch::On => format!(
-            "nothing is started, stopped or recovered on {node} (end it: quorate maintenance off {node}); if it falls \
-             silent it is fenced all the same: only `quorate maintenance on`, without a node, keeps the cluster from that"
+            "{node} is in maintenance: nothing is started, stopped or recovered there (to end it: quorate maintenance off {node}). It \
+             is still fenced if it stops responding; only `quorate maintenance on`, without a node, suspends fencing"
         ),
         Switch::Off if facts::is_in_maintenance(world.state) => format!(
-            "{node} is not in maintenance by itself any more; the whole cluster still is (end it: quorate maintenance off)"
+            "ended the maintenance of {node}, but the whole cluster is still in maintenance (to end it: quorate maintenance off)"
         ),
         Switch::Off => {
             let unmanaged = facts::left_alone(&world.state.configuration);
             let held = world.state.held_by(&node);
             match listed(held.filter(|id| unmanaged.contains(base(id)))) {
-                rest if rest.is_empty() => format!("{node}: resources are looked after again"),
+                rest if rest.is_empty() => format!("resources on {node} are managed again"),
                 rest => format!("{node} is no longer in maintenance; still unmanaged: {rest}"),
             }
         }
@@ -136,6 +135,6 @@ fn of_node(world: &World<'_>, node: &NodeName, switch: Switch, who: String) -> P
         Switch::Off => configured(world, &node, "maintenance").map(|_| "false".to_owned()),
     };
     let change = (node, "maintenance".to_owned(), value, Lifetime::Forever);
-    let entry = attributes(world, vec![change], who, what);
+    let entry = attributes(world, vec![change], who, what.stored());
     Ok((told, Some(entry)))
 }

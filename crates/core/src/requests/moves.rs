@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use quorate_model::times;
 
 use super::effects::{active_on, listed, why_unmanaged};
-use super::{known_resource, member, placement, refusal};
+use super::{known_resource, member, placement};
 use crate::admin::Response;
 use crate::entry::Entry;
 use crate::facts;
 use crate::ids::{NodeName, base};
+use crate::reason::Refusal;
 use crate::state::MoveRecord;
 use crate::view;
 use crate::world::World;
@@ -63,16 +64,12 @@ pub(super) fn moves(
                 .collect();
             let all: BTreeSet<&NodeName> = held.iter().map(|(node, _)| *node).collect();
             let here = if promoted.is_empty() { all } else { promoted };
-            let why = match here.len() {
-                1 => None,
-                0 => Some(format!("{resource} runs nowhere")),
-                _ => Some(format!("{resource} runs on several nodes")),
-            };
-            if let Some(why) = why {
-                let help = format!(
-                    "name the node: quorate move {resource} NODE, or quorate ban {resource} NODE"
-                );
-                return Err(refusal(why, help));
+            if here.len() != 1 {
+                let resource = resource.to_owned();
+                return Err(match here.is_empty() {
+                    true => Refusal::NoCurrentNode { resource }.into(),
+                    false => Refusal::SeveralNodes { resource }.into(),
+                });
             }
             let here = here.into_iter().next().cloned();
             (MoveKind::Ban, here.expect("there is one"))
@@ -95,7 +92,7 @@ pub(super) fn moves(
     };
     let stays = match expires_ms {
         Some(ms) => format!("for {}", times::spell(ms)),
-        None => format!("until you take it back, after a failure too: quorate clear {resource}"),
+        None => format!("until you run `quorate clear {resource}`, even after a failure"),
     };
     let is_repeated = expires.is_none()
         && (world.state.moves.get(&id))
@@ -108,10 +105,12 @@ pub(super) fn moves(
         }
         let is_against = |other: &MoveRecord| (other.node == node) == is_ban(other);
         if let Some(other) = of_relatives(world, resource).find(|other| is_against(other)) {
-            return Err(refusal(
-                format!("{}, and {resource} goes with it", in_words(other)),
-                format!("take that back first: quorate clear {}", other.resource),
-            ));
+            return Err(Refusal::ConflictingMove {
+                resource: resource.to_owned(),
+                other: other.resource.clone(),
+                constraint: in_words(other),
+            }
+            .into());
         }
     }
     let mut text = match kind {
@@ -152,7 +151,7 @@ fn preferred(
     } else if active.is_empty() {
         "it is not running now".to_owned()
     } else {
-        return Ok(format!("{resource} is to run on {node} {stays}"));
+        return Ok(format!("{resource} will run on {node} {stays}"));
     };
     Ok(format!(
         "{resource} prefers {node}, but {obstacle}; the preference stays {stays}"
@@ -176,7 +175,7 @@ fn banned(
             .then(|| "and will stop: no other node can run it".to_owned())
     };
     match obstacle {
-        None => format!("{resource} may not run on {node} {stays}"),
+        None => format!("{resource} is banned from {node} {stays}"),
         Some(what) => format!("{resource} is banned from {node}, {what}; the ban stays {stays}"),
     }
 }
@@ -208,9 +207,6 @@ fn of_relatives<'w>(
     })
 }
 
-/// How a refusal ends where there is nothing to take back.
-pub const NOTHING_TO_CLEAR: &str = "is neither moved nor banned";
-
 pub(super) fn clear(
     world: &World<'_>,
     resource: &str,
@@ -229,18 +225,21 @@ pub(super) fn clear(
     let is_meant = |other: &&MoveRecord| node.is_none_or(|node| other.node == *node);
     let stays = of_relatives(world, resource).find(is_meant).map(|other| {
         let (what, name) = (in_words(other), &other.resource);
-        format!("{what}, and {resource} goes with it: quorate clear {name}")
+        format!(
+            "{what}, which also applies to {resource}; to remove that, run `quorate clear {name}`"
+        )
     });
     if changes.is_empty() {
-        let elsewhere = "see the active moves and bans with: quorate status";
-        return Err(refusal(
-            format!("{resource} {NOTHING_TO_CLEAR}"),
-            stays.as_deref().unwrap_or(elsewhere),
-        ));
+        let elsewhere = "`quorate status` lists the active moves and bans";
+        return Err(Refusal::NothingToClear {
+            resource: resource.to_owned(),
+            advice: stays.unwrap_or_else(|| elsewhere.to_owned()),
+        }
+        .into());
     }
     let wall_ms = world.now.wall_ms;
     let text = match stays {
-        Some(stays) => format!("that is taken back, but {stays}"),
+        Some(stays) => format!("cleared, but {stays}"),
         None => {
             let removed = changes.iter().map(|(id, _)| &world.state.moves[id]);
             let removed = removed.map(|record| match is_ban(record) {

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::refusal;
 use crate::admin::Response;
 use crate::ids::base;
+use crate::reason::Refusal;
 use crate::state::ClusterState;
 use crate::{document, orders};
 
@@ -22,12 +22,10 @@ pub(super) fn stay(state: &ClusterState, text: &str) -> Result<(), Box<Response>
     };
     let held = state.holders.keys().map(|instance| base(instance));
     match held.filter(|id| staying.contains(id)).find(is_renamed) {
-        Some(id) => Err(refusal(
-            format!(
-                "`{id}` may be running, and its instances would get other names: they have numbers in a `globally-unique` clone only"
-            ),
-            format!("stop it first (quorate stop {id}), and start it again after the change"),
-        )),
+        Some(id) => Err(Refusal::InstancesRenamed {
+            resource: id.to_owned(),
+        }
+        .into()),
         None => Ok(()),
     }
 }

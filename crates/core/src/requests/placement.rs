@@ -6,10 +6,11 @@ use quorate_policy::explain::{NodeVerdict, Standing, explain};
 use quorate_policy::plan::Plan;
 use quorate_policy::source::Source;
 
-use super::{effects, refusal};
+use super::effects;
 use crate::admin::Response;
 use crate::facts::{self, Quorum};
 use crate::ids::{NodeName, base};
+use crate::reason::Refusal;
 use crate::state::{MoveRecord, Presence};
 use crate::view;
 use crate::world::World;
@@ -27,19 +28,30 @@ pub(super) fn check_move(
     changes: &Changes,
 ) -> Result<Option<String>, Box<Response>> {
     let state = world.state;
-    let refused =
-        |why: &str, help: &str| refusal(format!("cannot move {resource} to {node}: {why}"), help);
+    let refused = |why: &str, advice: &str| {
+        Box::from(Refusal::MoveForbidden {
+            resource: resource.to_owned(),
+            node: node.clone(),
+            why: why.to_owned(),
+            advice: advice.to_owned(),
+        })
+    };
     let is_witness = state.members.get(node).is_some_and(|it| it.is_witness);
     let on_witness = || {
-        let help = "choose a server; a witness runs only what a location constraint ties to it";
-        refused(&format!("{node} is a witness"), help)
+        Box::from(Refusal::MoveToWitness {
+            resource: resource.to_owned(),
+            node: node.clone(),
+        })
     };
     if !facts::takes_part(state, node) {
         return Err(on_witness());
     }
     if state.node(node).map(|it| it.presence) != Some(Presence::Online) {
-        let help = format!("start {node}, or choose another node");
-        return Err(refused(&format!("{node} is offline"), &help));
+        return Err(Refusal::MoveToOffline {
+            resource: resource.to_owned(),
+            node: node.clone(),
+        }
+        .into());
     }
     if world.plans_are_long {
         return Ok(None);
@@ -58,7 +70,7 @@ pub(super) fn check_move(
     if missing.is_empty() {
         return Ok(None);
     }
-    let see = format!("see: quorate explain {resource}");
+    let see = format!("run `quorate explain {resource}` for details");
     if state.configuration.primitives().count() > EXPLAINED_MAX {
         return Err(refused("the scheduler would not place it there", &see));
     }

@@ -1,8 +1,8 @@
 //! Remote operators whose credentials count no more.
 
-use super::refusal;
 use crate::admin::{Response, Switch};
 use crate::entry::Entry;
+use crate::reason::Refusal;
 use crate::world::World;
 
 /// Names that are remembered at most; an authority that is replaced makes all of them needless.
@@ -17,29 +17,21 @@ pub(super) fn rights(
     let revoked = &world.state.revoked;
     let text = match switch {
         Switch::Off if revoked.len() >= REVOKED_MAX => {
-            return Err(refusal(
-                format!("{REVOKED_MAX} operators are revoked already"),
-                "replace the authority, then no old credentials count: quorate certificate rotate; then let the names go, \
-                 one by one: quorate client allow NAME",
-            ));
+            return Err(Refusal::TooManyRevoked { most: REVOKED_MAX }.into());
         }
         Switch::Off => format!(
-            "`{operator}` may ask nothing any more, whatever configuration is applied (take it back: quorate client allow \
-             {operator})"
+            "revoked all access of `{operator}`, regardless of the configuration (to undo: quorate client allow {operator})"
         ),
         Switch::On if !revoked.contains(&operator) => {
             let names: Vec<&str> = revoked.iter().map(String::as_str).collect();
-            let help = match names.as_slice() {
-                [] => "nobody's are".to_owned(),
-                names => format!("those of these are: {}", names.join(", ")),
+            let revoked = match names.as_slice() {
+                [] => "none".to_owned(),
+                names => names.join(", "),
             };
-            return Err(refusal(
-                format!("the rights of `{operator}` are not revoked"),
-                help,
-            ));
+            return Err(Refusal::NotRevoked { operator, revoked }.into());
         }
         Switch::On => {
-            format!("the credentials of `{operator}` count again, until they expire")
+            format!("the credentials of `{operator}` are valid again until they expire")
         }
     };
     let entry = Entry::Rights {

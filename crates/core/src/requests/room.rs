@@ -9,11 +9,10 @@ use crate::admin::Response;
 use crate::ids::NodeName;
 use crate::lease::{WATCHDOG_WAITS, watchdog_promise_ms};
 use crate::node::DETECTION_MS_MAX;
+use crate::reason::Refusal;
 use crate::state::{ClusterState, Member, NodeStatus, Presence};
 use crate::world::World;
 use crate::{devices, document};
-
-use super::refusal;
 
 /// An attribute or a ticket: bytes of name and value.
 const ITEM_BYTES_MAX: usize = 16 << 10;
@@ -30,14 +29,16 @@ const ATTRIBUTE_BYTES: usize = 64;
 /// Tickets.
 const TICKETS_MAX: usize = 1_000;
 
-fn item(what: &str, bytes: usize) -> Result<(), Box<Response>> {
+fn item(what: &'static str, bytes: usize) -> Result<(), Box<Response>> {
     if bytes <= ITEM_BYTES_MAX {
         return Ok(());
     }
-    Err(refusal(
-        format!("the {what} has {bytes} bytes"),
-        format!("at most {ITEM_BYTES_MAX} are taken"),
-    ))
+    Err(Refusal::TooLarge {
+        what,
+        bytes,
+        most: ITEM_BYTES_MAX,
+    }
+    .into())
 }
 
 /// Room for an attribute of a node.
@@ -61,26 +62,21 @@ pub(super) fn for_attribute(
     if others + ATTRIBUTE_BYTES + name.len() + value.len() <= most {
         return Ok(());
     }
-    Err(refusal(
-        format!(
-            "the attributes of {node} take {others} bytes already, and {most} are kept at most"
-        ),
-        format!(
-            "delete what nobody needs: quorate tool crm_attribute --node {node} --name NAME --delete"
-        ),
-    ))
+    Err(Refusal::AttributesFull {
+        node: node.clone(),
+        used: others,
+        most,
+    }
+    .into())
 }
 
 /// Room for a ticket.
 pub(super) fn for_ticket(state: &ClusterState, ticket: &str) -> Result<(), Box<Response>> {
-    item("ticket's name", ticket.len())?;
+    item("ticket name", ticket.len())?;
     if state.tickets.len() < TICKETS_MAX || state.tickets.contains_key(ticket) {
         return Ok(());
     }
-    Err(refusal(
-        format!("there are {TICKETS_MAX} tickets already"),
-        "use one of them",
-    ))
+    Err(Refusal::TooManyTickets { most: TICKETS_MAX }.into())
 }
 
 /// Room for what will be known of each resource on each node. More than a snapshot may have would keep the log from ever being
@@ -94,16 +90,12 @@ pub(super) fn for_histories(state: &ClusterState, text: &str) -> Result<(), Box<
     if wanted <= most || before.is_none_or(|before| wanted <= before) {
         return Ok(());
     }
-    Err(refusal(
-        format!(
-            "of each resource each of the {} nodes is known, which would be {wanted} histories",
-            state.members.len()
-        ),
-        format!(
-            "at most {most} are taken: use clones in place of equal resources, or a second cluster; or have a resource looked for only where \
-             it may run: `location NAME RESOURCE resource-discovery=exclusive 0: NODE`"
-        ),
-    ))
+    Err(Refusal::TooManyHistories {
+        nodes: state.members.len(),
+        wanted,
+        most,
+    }
+    .into())
 }
 
 /// On how many nodes in all something will be known of a resource, as each is looked for where it may run. `None`: a pattern, a tag or a rule says
@@ -186,16 +178,12 @@ pub(super) fn for_elections(world: &World<'_>, text: &str) -> Result<(), Box<Res
     let Some(node) = after.into_iter().find(is_news) else {
         return Ok(());
     };
-    Err(refusal(
-        format!(
-            "with a `detection-time` of {detection_ms} ms the watchdog of {node} could reset it while a leader is elected"
-        ),
-        format!(
-            "set `watchdog_s` in node.toml to {} or more on every server without a fence device, one after the other, each time \
-             followed by: systemctl restart quorate (the node is emptied first); of one that is away and off say: quorate fence confirm {node}",
-            needed_ms.div_ceil(1000)
-        ),
-    ))
+    Err(Refusal::WatchdogTooShort {
+        node: node.clone(),
+        detection_ms,
+        needed_s: needed_ms.div_ceil(1000),
+    }
+    .into())
 }
 
 #[cfg(test)]
@@ -268,7 +256,7 @@ mod tests {
         };
         let told = format!("{refused:?}");
         assert!(
-            told.contains("299001 histories") && told.contains("exclusive"),
+            told.contains("299001 operation histories") && told.contains("exclusive"),
             "{told}"
         );
         // Ten on each node, and each is at home there.

@@ -1,10 +1,11 @@
 //! Resources that an operator stops, starts or restarts.
 
 use super::effects::why_unmanaged;
-use super::{done, member, refusal, room};
+use super::{done, member, room};
 use crate::admin::{Response, Switch};
 use crate::entry::Entry;
 use crate::ids::NodeName;
+use crate::reason::Refusal;
 use crate::running::{switched, to_restart};
 use crate::world::World;
 
@@ -16,8 +17,7 @@ pub(super) fn run(
     who: String,
 ) -> Result<(String, Entry), Box<Response>> {
     let document = &world.state.document;
-    let switched = switched(&document.text, resource, switch)
-        .map_err(|(reason, help)| refusal(reason, help))?;
+    let switched = switched(&document.text, resource, switch)?;
     if let Some(text) = &switched.text {
         room::for_elections(world, text)?;
     }
@@ -32,9 +32,11 @@ pub(super) fn run(
         return Err(Box::new(done(&told)));
     };
     let told = match (switch, unmanaged) {
-        (Switch::On, None) => format!("{resource} is to run"),
+        (Switch::On, None) => format!("{resource} is set to run"),
         (Switch::Off, None) => {
-            format!("{resource} is to stop, and stays so until: quorate start {resource}")
+            format!(
+                "{resource} is set to stop, and stays stopped until you run `quorate start {resource}`"
+            )
         }
         (Switch::On, Some(why)) => {
             format!("{resource} is set to run, but the cluster does not start it while {why}")
@@ -59,13 +61,13 @@ pub(super) fn restart(
     who: String,
 ) -> Result<(String, Entry), Box<Response>> {
     let node = node.map(|node| member(world, &node)).transpose()?;
-    let what = to_restart(world.state, resource, node.as_ref())
-        .map_err(|(reason, help)| refusal(reason, help))?;
+    let what = to_restart(world.state, resource, node.as_ref())?;
     if let Some(why) = why_unmanaged(world.state, resource, node.as_ref()) {
-        return Err(refusal(
-            format!("cannot restart {resource}: {why}"),
-            "let the cluster manage it again, or restart the service by hand",
-        ));
+        return Err(Refusal::Unmanaged {
+            resource: resource.to_owned(),
+            why,
+        }
+        .into());
     }
     let wall_ms = world.now.wall_ms;
     let text = format!("the cluster will stop {resource} and start it again");

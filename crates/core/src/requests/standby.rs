@@ -6,6 +6,7 @@ use crate::admin::{Lifetime, Response, Switch};
 use crate::entry::Entry;
 use crate::facts::{self, Rules};
 use crate::ids::{NodeName, base};
+use crate::reason::ChangeEvent;
 use crate::state::{ClusterState, Presence};
 use crate::world::World;
 use crate::{devices, document};
@@ -22,7 +23,10 @@ pub(super) fn standby(
         Switch::On => ("on", entered(world.state, &node)),
         Switch::Off => ("off", left(world.state, &node)),
     };
-    let what = format!("{node} standby {word}");
+    let what = match switch {
+        Switch::On => ChangeEvent::StandbyOn { node: node.clone() },
+        Switch::Off => ChangeEvent::StandbyOff { node: node.clone() },
+    };
     let other = match lifetime {
         Lifetime::Forever => Lifetime::Reboot,
         Lifetime::Reboot | Lifetime::Private => Lifetime::Forever,
@@ -33,7 +37,7 @@ pub(super) fn standby(
     if switch == Switch::Off || lifetime == Lifetime::Forever {
         changes.push((node, "standby".to_owned(), None, other));
     }
-    Ok((told, attributes(world, changes, who, what)))
+    Ok((told, attributes(world, changes, who, what.stored())))
 }
 
 fn is_in_standby(state: &ClusterState, node: &NodeName) -> bool {
@@ -62,7 +66,7 @@ fn entered(state: &ClusterState, node: &NodeName) -> String {
     } else {
         ": its resources will stop there, and start elsewhere if they can".to_owned()
     };
-    format!("{node} {is} in standby{effect} (take it back: quorate online {node})")
+    format!("{node} {is} in standby{effect} (to undo: quorate online {node})")
 }
 
 fn left(state: &ClusterState, node: &NodeName) -> String {
@@ -78,7 +82,7 @@ fn left(state: &ClusterState, node: &NodeName) -> String {
         None
     };
     match (is_in_standby(state, node), obstacle) {
-        (true, None) => format!("{node} may run resources again"),
+        (true, None) => format!("{node} can run resources again"),
         (true, Some(why)) => format!("{node} is no longer in standby, but {why}"),
         (false, None) => format!("{node} was not put in standby: nothing changed"),
         (false, Some(why)) => format!("{node} was not put in standby: nothing changed; {why}"),

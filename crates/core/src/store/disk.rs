@@ -71,7 +71,7 @@ pub fn open(backend: impl StorageBackend) -> Result<(Store, Saved), StoreError> 
 /// # Errors
 /// As for [`open`], or a greater level wrote it.
 pub fn open_at(speaks: Level, backend: impl StorageBackend) -> Result<(Store, Saved), StoreError> {
-    const DOING: &str = "opening the replicated log's file";
+    const DOING: &str = "opening the Raft log file";
     let length = backend.len().map_err(|error| failed(DOING)(&error))?;
     if length == 0 {
         // The database would make a new one of it.
@@ -89,14 +89,14 @@ pub fn open_at(speaks: Level, backend: impl StorageBackend) -> Result<(Store, Sa
     store.form = match store.format()?.as_deref() {
         None => {
             return Err(StoreError::Damaged {
-                what: "nothing was ever written into it".to_owned(),
+                what: "it was never initialized".to_owned(),
             });
         }
         // What follows the level is for those who know it.
         Some([level, ..]) if *level > 0 => Level(u32::from(*level)),
         Some(other) => {
             return Err(StoreError::Damaged {
-                what: format!("its format is {other:?}"),
+                what: format!("unknown format {other:?}"),
             });
         }
     };
@@ -129,8 +129,8 @@ fn database(backend: impl StorageBackend) -> Result<Database, StoreError> {
             {
                 StoreError::TooNew {
                     what: format!(
-                        "the replicated log's file was written by a later version of Quorate, or is damaged ({what}): install \
-                         the version that the other nodes have, and only if that does not read it either wipe this node's state"
+                        "the Raft log file was written by a newer version of Quorate, or is damaged ({what}): install the version that \
+                         the other nodes run, and wipe this node's state only if that version cannot read it either"
                     ),
                 }
             }
@@ -146,7 +146,7 @@ fn database(backend: impl StorageBackend) -> Result<Database, StoreError> {
                 }
             }
             redb::DatabaseError::DatabaseAlreadyOpen => StoreError::InUse,
-            other => failed("opening the replicated log's file")(&other),
+            other => failed("opening the Raft log file")(&other),
         })
 }
 
@@ -171,7 +171,7 @@ impl Store {
     /// # Errors
     /// The disk failed: the daemon must stop, for it cannot know what is durable.
     pub fn commit_all(&mut self, batches: &[Batch]) -> Result<(), StoreError> {
-        const DOING: &str = "writing the replicated log";
+        const DOING: &str = "writing the Raft log";
         let mut transaction = self.database.begin_write().map_err(|e| failed(DOING)(&e))?;
         // One phase would take a damaged newest page for a commit that a crash interrupted, and silently go
         // back to the one before: an acknowledged entry or a vote would be forgotten.
@@ -225,7 +225,7 @@ impl Store {
 
     /// Its format; `None`: it was never initialised.
     fn format(&self) -> Result<Option<Vec<u8>>, StoreError> {
-        const DOING: &str = "reading the replicated log";
+        const DOING: &str = "reading the Raft log";
         let transaction = self.database.begin_read().map_err(|e| failed(DOING)(&e))?;
         let records = match transaction.open_table(RECORDS) {
             Ok(records) => records,
@@ -240,7 +240,7 @@ impl Store {
     }
 
     fn read(&self) -> Result<Saved, StoreError> {
-        const DOING: &str = "reading the replicated log";
+        const DOING: &str = "reading the Raft log";
         let transaction = self.database.begin_read().map_err(|e| failed(DOING)(&e))?;
         let mut saved = Saved::default();
         let records = transaction
@@ -284,9 +284,9 @@ fn convert(
     from: Level,
     to: Level,
 ) -> Result<(), StoreError> {
-    const DOING: &str = "writing the replicated log for another version";
+    const DOING: &str = "converting the Raft log to another protocol version";
     let again = |key: &[u8], sealed: &[u8]| {
-        let what = || "what stands in it".to_owned();
+        let what = || "a record".to_owned();
         unseal(from, key, sealed, what).map(|content| seal(to, key, &content))
     };
     let mut entries = Vec::new();

@@ -13,23 +13,35 @@ use std::collections::BTreeMap;
 
 use crate::ids::{BatchId, NodeName};
 use crate::level::Level;
+use crate::reason::Halt;
 
 pub use disk::{Store, initialise, open, open_at};
+
+impl From<StoreError> for Halt {
+    fn from(error: StoreError) -> Self {
+        match error {
+            StoreError::TooNew { what } => Self::VersionTooOld { detail: what },
+            error => Self::BadState {
+                error: error.to_string(),
+            },
+        }
+    }
+}
 
 /// Why a disk could not be opened, made or written.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// A record is damaged or contradicts another.
     #[error(
-        "the replicated log's file is damaged: {what}; wipe this node's state (`quorate leave --wipe`), `quorate remove` it on \
-         another node, and join it to the cluster again"
+        "the Raft log file is damaged: {what}; run `quorate leave --wipe` on this node, remove it with `quorate remove` on another \
+         node, and join it again"
     )]
     Damaged {
         /// Which record, and what is wrong.
         what: String,
     },
     /// Another process has it open.
-    #[error("another process has the replicated log's file open")]
+    #[error("the Raft log file is in use by another process")]
     InUse,
     /// It holds a cluster already.
     #[error(

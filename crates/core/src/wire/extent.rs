@@ -50,7 +50,9 @@ fn of(bytes: &[u8]) -> Result<usize, Error> {
             Type::String => {
                 let text = decoder.str()?;
                 if text.len() > TEXT_BYTES_MAX {
-                    return Err(Error::message("a text is longer than any configuration"));
+                    return Err(Error::message(
+                        "a string exceeds the maximum configuration size",
+                    ));
                 }
                 TEXT + text.len()
             }
@@ -59,7 +61,7 @@ fn of(bytes: &[u8]) -> Result<usize, Error> {
             | Type::BytesIndef
             | Type::StringIndef
             | Type::Break => {
-                return Err(Error::message("something does not say how long it is"));
+                return Err(Error::message("an item has no definite length"));
             }
             _ => {
                 decoder.skip()?;
@@ -77,12 +79,10 @@ pub fn refuses(most: usize, content: &[u8]) -> Option<String> {
     match of(content) {
         Ok(extent) if extent <= most => None,
         Ok(_) => Some(format!(
-            "it would take more than {} MiB of memory",
+            "decoding it would need more than {} MiB of memory",
             most >> 20
         )),
-        Err(error) => Some(format!(
-            "it is damaged, or made by nothing that is known here ({error})"
-        )),
+        Err(error) => Some(format!("it is damaged or has an unknown format ({error})")),
     }
 }
 
@@ -198,7 +198,7 @@ mod tests {
         assert!(
             refuses(DECODED_BYTES_MAX, &long)
                 .expect("refused")
-                .contains("longer than any")
+                .contains("exceeds the maximum")
         );
         for bytes in [
             &[0x78, 0x20, b'a'][..],

@@ -250,10 +250,10 @@ pub enum WireError {
         length: usize,
     },
     /// Not decodable by this version.
-    #[error("undecodable: {0}")]
+    #[error("cannot be decoded: {0}")]
     Undecodable(#[from] minicbor::decode::Error),
     /// A field exceeds its bound.
-    #[error("{field} exceeds its bound")]
+    #[error("{field} exceeds its size limit")]
     OutOfBounds {
         /// Which field.
         field: &'static str,

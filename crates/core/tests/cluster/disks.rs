@@ -30,7 +30,7 @@ fn a_hung_disk_ends_no_service_that_the_other_one_cannot_take_over() {
     cluster.ask("n1", request);
     cluster.run(200_000);
     let told = cluster.text();
-    assert!(told.contains("has been at one write"), "{told}");
+    assert!(told.contains("disk write has been pending"), "{told}");
     assert!(cluster.hosts["n1"].node.is_some(), "{told}");
     assert_eq!(cluster.count("san off"), 0, "{told}");
     assert_eq!(cluster.active_on("n1"), ["db"], "{told}");

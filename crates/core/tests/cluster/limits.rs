@@ -83,7 +83,7 @@ fn time_in_the_queue_counts_against_no_timeout() {
     assert_eq!(cluster.active_on("n1"), ["late", "slow"]);
     assert_eq!(cluster.count("late monitor"), 1, "{}", cluster.text());
     assert!(
-        !cluster.text().contains("not answered"),
+        !cluster.text().contains("no result was received"),
         "{}",
         cluster.text()
     );

@@ -340,7 +340,7 @@ fn an_equal_that_died_comes_back_when_the_others_have_missed_it() {
             "{}",
             cluster.text()
         );
-        let is_said = |line: &&String| line.contains("when its equals have missed it");
+        let is_said = |line: &&String| line.contains("after the other instances have detected");
         let said = cluster.trace.iter().filter(is_said).count();
         (at("start") - at("stop"), said)
     };

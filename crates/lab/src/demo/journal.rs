@@ -2,6 +2,7 @@
 
 use crate::demo::cluster::{Call, Quorate};
 use crate::host::Host;
+use quorate_core::reason::LogLine;
 
 impl Quorate<'_> {
     /// What each host that is up has written since then (seconds since 1970), stamped with such times.
@@ -15,22 +16,31 @@ impl Quorate<'_> {
     }
 }
 
-/// `1700000000.123456 server1 quorate[59]: stop of db is done after 84 ms.`
+/// `1700000000.123456 server1 quorate[59]: stop of db completed in 84 ms.`
 pub(super) fn logged_stop(line: &str) -> Option<Call> {
-    let (head, said) = line.split_once("]: stop of ")?;
-    let (resource, after) = said.split_once(" is done after ")?;
-    Some(Call {
-        resource: resource.to_owned(),
-        action: "stop".to_owned(),
-        took_s: after.strip_suffix(" ms.")?.parse::<f64>().ok()? / 1000.0,
+    let (head, text) = line.split_once("]: ")?;
+    let LogLine::Completed {
+        action,
+        resource,
+        took_ms,
+    } = LogLine::read(text)
+    else {
+        return None;
+    };
+    (action == "stop").then_some(Call {
+        resource,
+        action,
+        took_s: std::time::Duration::from_millis(took_ms).as_secs_f64(),
         ended_s: Some(head.split(' ').next()?.parse().ok()?),
     })
 }
 
-/// `1700000000.123456 server1 quorate[59]: This node leads in term 7.`
+/// `1700000000.123456 server1 quorate[59]: This node is the leader in term 7.`
 pub(super) fn led_term(line: &str) -> Option<u64> {
-    let (_, term) = line.split_once("]: This node leads in term ")?;
-    term.strip_suffix('.')?.parse().ok()
+    match LogLine::read(line.split_once("]: ")?.1) {
+        LogLine::Leading { term } => Some(term),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
@@ -39,7 +49,7 @@ mod tests {
 
     #[test]
     fn a_stop_is_read_from_the_journal() {
-        let line = "1700000000.500000 server1 quorate[59]: stop of db is done after 84 ms.";
+        let line = "1700000000.500000 server1 quorate[59]: stop of db completed in 84 ms.";
         let stop = Call {
             resource: "db".to_owned(),
             action: "stop".to_owned(),
@@ -48,14 +58,14 @@ mod tests {
         };
         assert_eq!(logged_stop(line), Some(stop));
         assert_eq!(
-            logged_stop("1700000000.5 server1 quorate[59]: start of db is done after 84 ms."),
+            logged_stop("1700000000.5 server1 quorate[59]: start of db completed in 84 ms."),
             None
         );
     }
 
     #[test]
     fn a_term_is_read_from_the_journal() {
-        let line = "1700000000.500000 server1 quorate[59]: This node leads in term 7.";
+        let line = "1700000000.500000 server1 quorate[59]: This node is the leader in term 7.";
         assert_eq!(led_term(line), Some(7));
     }
 }

@@ -141,7 +141,7 @@ const KEEP_DISK: &str = "\
 const EARLIER_DISK: &str = "\
     systemctl stop quorate && rm -rf /var/lib/quorate && mv /root/earlier /var/lib/quorate || exit
     systemctl start quorate
-    until quorate --json status | grep -q 'was restored'; do sleep 0.1; done";
+    until quorate --json status | grep -q rejected-stale-disk; do sleep 0.1; done";
 /// Seconds for that.
 const REFUSAL_MAX_S: &str = "30";
 

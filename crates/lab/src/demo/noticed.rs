@@ -3,6 +3,7 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use quorate_core::reason::{NodeEvent, WaitCode};
 use serde_json::Value;
 
 use crate::bmc::BmcMode;
@@ -35,7 +36,11 @@ pub(super) fn hang_disk(
         // Of a pair the change is taken only when this is over. A command that waits for the disk itself could not be ended.
         let change = scope.spawn(|| cluster.reconfigure(passive));
         let named = await_status(passive, &format!("that {disk} hangs"), |status| {
-            status["blocked"].to_string().contains(&disk)
+            let mut blocked = status["blocked"].as_array().into_iter().flatten();
+            blocked.any(|it| {
+                it["code"] == WaitCode::DiskHung.as_str()
+                    && it["why"].to_string().contains(active.name())
+            })
         });
         let changed = change.join();
         named.and(changed.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
@@ -75,7 +80,7 @@ pub(super) fn outlive_fencing(active: &Host, passive: &Host) -> Result<(), LabEr
     passive.thaw()?;
     for server in [active, passive] {
         await_status(server, &format!("that {name} lives on"), |status| {
-            let has_spoken = |node: Value| node["reason"].to_string().contains("spoke after");
+            let has_spoken = |node: Value| node["code"] == NodeEvent::Refuted.code();
             node(status).is_some_and(has_spoken) && status["blocked"].to_string().contains(name)
         })?;
     }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use quorate_core::admin::{Request, Response};
 use quorate_core::document::milliseconds;
 use quorate_core::ids::{NodeName, RaftId};
-use quorate_core::requests::is_passing;
+use quorate_core::reason::RefusalCode;
 use quorate_core::start::Founder;
 use quorate_core::state::ClusterState;
 use tokio::io::AsyncReadExt;
@@ -218,7 +218,7 @@ impl JoinDesk {
         let admission = Request::Admit { node, token_hash };
         let identity = match self.ask(stream, admission).await? {
             Response::Admitted(identity) => identity,
-            Response::Refused { reason, help } => return Err(Refusal { reason, help }),
+            Response::Refused { reason, help, .. } => return Err(Refusal { reason, help }),
             other => return Err(Refusal::new(format!("the cluster answered {other:?}"), "")),
         };
         // What the cluster is configured for counts more than what this node was made with.
@@ -284,8 +284,9 @@ impl JoinDesk {
             let answer = tokio::time::timeout(left, responses.recv()).await;
             self.clients.gone(id);
             match answer.map(|answer| answer.map(Arc::unwrap_or_clone)) {
-                Ok(Some(Response::Refused { reason, .. }))
-                    if is_passing(&reason) && begun.elapsed() < QUORUM_LIMIT =>
+                Ok(Some(response))
+                    if response.refusal().is_some_and(RefusalCode::is_transient)
+                        && begun.elapsed() < QUORUM_LIMIT =>
                 {
                     let gave_up = tokio::time::timeout(AGAIN, stream.read_u8()).await;
                     if gave_up.is_ok() {

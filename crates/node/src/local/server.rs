@@ -160,7 +160,15 @@ async fn connection(stream: UnixStream, clients: &Clients) -> std::io::Result<()
     let (mut reader, mut writer) = stream.into_split();
     if let Err(reason) = permission {
         let help = "run it as root, or let root add the user to the group".to_owned();
-        return respond(&mut writer, &Response::Refused { reason, help }).await;
+        return respond(
+            &mut writer,
+            &Response::Refused {
+                reason,
+                help,
+                code: None,
+            },
+        )
+        .await;
     }
     loop {
         let bytes = match frame::read(&mut reader, frame::REQUEST_BYTES_MAX).await {
@@ -173,6 +181,7 @@ async fn connection(stream: UnixStream, clients: &Clients) -> std::io::Result<()
                     &Response::Refused {
                         reason: e.to_string(),
                         help,
+                        code: None,
                     },
                 )
                 .await?;
@@ -184,7 +193,15 @@ async fn connection(stream: UnixStream, clients: &Clients) -> std::io::Result<()
             let help = "client and daemon have different versions: restart the daemon with `systemctl reload quorate` \
                         (nothing moves)"
                 .to_owned();
-            respond(&mut writer, &Response::Refused { reason, help }).await?;
+            respond(
+                &mut writer,
+                &Response::Refused {
+                    reason,
+                    help,
+                    code: None,
+                },
+            )
+            .await?;
             continue;
         };
         converse(&mut reader, &mut writer, clients, request).await?;

@@ -194,6 +194,7 @@ impl Operator {
                     }
                 }
                 Err(_) => Response::Refused {
+                    code: None,
                     reason: "the state cannot be shown without its secrets".to_owned(),
                     help: "look at it on a server".to_owned(),
                 },

@@ -127,6 +127,7 @@ fn refused(reason: &str, help: &str) -> Response {
     Response::Refused {
         reason: reason.to_owned(),
         help: help.to_owned(),
+        code: None,
     }
 }
 

@@ -38,8 +38,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     // Before anybody powers a server off for it.
     let own = state.members.get(&NodeName::from(local.name.as_str()));
     if own.is_some_and(|own| own.is_witness) {
-        let (reason, help) = quorate_core::requests::NOT_ON_A_WITNESS;
-        return Err(Error::new(reason, help));
+        return Err(quorate_core::reason::Refusal::RecoverOnWitness.into());
     }
     let named = |name: &String| {
         let member = member_named(&state, name).cloned();

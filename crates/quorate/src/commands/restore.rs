@@ -59,7 +59,7 @@ fn with_present_maintenance(text: String, current: &Current, context: &Context) 
             "restoring this backup would turn maintenance mode on",
         ),
     };
-    let text = in_maintenance(&text, switch).map_err(|(why, _)| {
+    let text = in_maintenance(&text, switch).map_err(|why| {
         Error::new(
             format!("{otherwise}: {why}"),
             "copy the file, set maintenance-mode in the copy, and load it with `quorate apply FILE`",

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quorate_core::admin::{Request, Response, Switch};
 use quorate_core::facts::{left_running, member_named};
 use quorate_core::ids::{NodeName, base};
-use quorate_core::running::{Refusal, ask_for_restart, switched, to_restart};
+use quorate_core::running::{ask_for_restart, switched, to_restart};
 use quorate_core::state::ClusterState;
 use quorate_policy::plan::Plan;
 
@@ -35,7 +35,7 @@ impl Wait {
 /// Lets a resource run, or stops it until it is let run again.
 pub fn switch(context: &Context, resource: &str, switch: Switch, wait: Wait) -> Result {
     let current = Current::fetch(context)?;
-    let told = switched(&current.text, resource, switch).map_err(refused)?;
+    let told = switched(&current.text, resource, switch)?;
     told.notes.iter().for_each(|note| context.note(note));
     let goal = match switch {
         Switch::On => Goal::Runs,
@@ -70,7 +70,7 @@ pub fn restart(context: &Context, resource: &str, node: Option<&str>, wait: Wait
         let member = member_named(&current.state, node);
         member.cloned().unwrap_or_else(|| NodeName::from(node))
     });
-    let what = to_restart(&current.state, resource, node.as_ref()).map_err(refused)?;
+    let what = to_restart(&current.state, resource, node.as_ref())?;
     let mut state = current.state.clone();
     ask_for_restart(&mut state, &what, &who());
     let impact = Impact::after(&current, state);
@@ -93,10 +93,6 @@ pub fn restart(context: &Context, resource: &str, node: Option<&str>, wait: Wait
     };
     let (said, index) = send(context, &request)?;
     end(context, resource, &goal, index, &said, wait)
-}
-
-fn refused((reason, help): Refusal) -> Error {
-    Error::new(reason, help)
 }
 
 /// Says what happens to the services; where one that runs is interrupted, the operator has to agree.

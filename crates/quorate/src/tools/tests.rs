@@ -67,8 +67,10 @@ impl Cluster for Played {
                     && node.as_ref().is_none_or(|node| record.node == *node)
             };
             if !self.state.moves.values().any(is_meant) {
-                let reason = format!("{resource} {}", quorate_core::requests::NOTHING_TO_CLEAR);
-                return Err(Error::new(reason, "see: quorate status"));
+                let (resource, advice) = (resource.clone(), String::new());
+                return Err(
+                    quorate_core::reason::Refusal::NothingToClear { resource, advice }.into(),
+                );
             }
         }
         if let Request::Apply { text, based_on, .. } = request {

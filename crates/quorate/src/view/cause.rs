@@ -1,5 +1,7 @@
 //! Why `status` lists something as blocked: each cause with its stable code, its message and the next step.
 
+use quorate_core::reason::WaitCode;
+
 use super::picture::Blocked;
 
 /// Why something needs an operator.
@@ -15,13 +17,21 @@ pub enum Cause<'a> {
         lost: Option<Vec<&'a str>>,
     },
     /// The local daemon reports that it is waiting.
-    NodeWaiting { why: &'a str, next_step: &'a str },
+    NodeWaiting {
+        code: Option<WaitCode>,
+        why: &'a str,
+        next_step: &'a str,
+    },
     /// The latest plan could not place or recover something.
     PlanBlocked { why: &'a str, next_step: &'a str },
     /// No node may run a service.
     NoEligibleNode { why: &'a str, next_step: &'a str },
     /// No device can fence a node.
-    NoFenceDevice { why: &'a str, next_step: &'a str },
+    NoFenceDevice {
+        code: &'static str,
+        why: &'a str,
+        next_step: &'a str,
+    },
     /// A fence device has failed and runs nowhere.
     FenceDeviceFailed {
         device: &'a str,
@@ -89,10 +99,10 @@ impl Cause<'_> {
         match self {
             Self::LogNotApplied { .. } => "log-not-applied",
             Self::NoQuorum { .. } => "no-quorum",
-            Self::NodeWaiting { .. } => "node-waiting",
+            Self::NodeWaiting { code, .. } => code.map_or("node-waiting", WaitCode::as_str),
             Self::PlanBlocked { .. } => Self::PLAN_BLOCKED,
             Self::NoEligibleNode { .. } => "no-eligible-node",
-            Self::NoFenceDevice { .. } => "no-fence-device",
+            Self::NoFenceDevice { code, .. } => code,
             Self::FenceDeviceFailed { .. } => "fence-device-failed",
             Self::FencingSlow { .. } => "fencing-slow",
             Self::FencingFailed { .. } => "fencing-failed",

@@ -1,5 +1,6 @@
 //! What happened, newest last: incidents with their timelines, transitions with reasons, fencing, operators' changes.
 
+use quorate_core::reason::{ChangeEvent, FenceCause, IncidentEvent, TransitionEnd, Trigger};
 use quorate_core::state::{
     ClusterState, Evidence, FenceOutcome, FenceRecord, Incident, OpRecord, TransitionRecord,
 };
@@ -17,6 +18,11 @@ pub struct Happening {
     pub at_ms: i64,
     /// `change`, `incident`, `fencing`, `transition`, `operation`.
     pub kind: &'static str,
+    /// The stable code of what happened.
+    pub code: &'static str,
+    /// The stable code of what caused a fencing or a transition.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<&'static str>,
     /// One sentence.
     pub text: String,
     /// More about it, one line each.
@@ -51,7 +57,8 @@ pub fn all(state: &ClusterState) -> Vec<Happening> {
     list.extend(changes.map(|c| Happening {
         at_ms: c.wall_ms,
         kind: "change",
-        text: format!("{} ({})", c.what, c.who),
+        code: ChangeEvent::read(&c.what).code(),
+        text: format!("{} ({})", ChangeEvent::read(&c.what), c.who),
         ..Happening::default()
     }));
     list.extend(state.incidents.iter().map(incident));
@@ -71,7 +78,9 @@ fn incident(incident: &Incident) -> Happening {
     Happening {
         at_ms: incident.began_wall_ms,
         kind: "incident",
-        text: incident.what.clone(),
+        code: IncidentEvent::read(&incident.what).code(),
+
+        text: IncidentEvent::read(&incident.what).to_string(),
         details: incident
             .milestones
             .iter()
@@ -112,10 +121,13 @@ fn fencing(record: &FenceRecord) -> Happening {
     Happening {
         at_ms: record.wall_ms,
         kind: "fencing",
+        code: record.outcome.code(),
+        cause: Some(FenceCause::read(&record.reason).code()),
         text: fenced(record),
         details: vec![format!(
             "reason: {}; took {} ms",
-            record.reason, record.took_ms
+            FenceCause::read(&record.reason),
+            record.took_ms
         )],
         about: vec![record.target.0.clone()],
         took_ms: Some(record.took_ms),
@@ -124,16 +136,16 @@ fn fencing(record: &FenceRecord) -> Happening {
 }
 
 fn transition(record: &TransitionRecord, is_last: bool) -> Happening {
-    let end = match record.end.as_str() {
-        "" if is_last => "in progress".to_owned(),
+    let ending = TransitionEnd::read(&record.end);
+    let end = match &ending {
+        TransitionEnd::Open if is_last => "in progress".to_owned(),
         // Who ends one, or replaces it, writes that down.
-        "" => "interrupted by a change of leader".to_owned(),
+        TransitionEnd::Open => "interrupted by a change of leader".to_owned(),
         // By what it was replaced is told by the next one.
         end => {
-            let end = if end.starts_with("replaced") {
-                "replaced"
-            } else {
-                end
+            let end = match end {
+                TransitionEnd::Replaced { .. } => "replaced".to_owned(),
+                end => end.to_string(),
             };
             format!("{end} after {} ms", record.end_wall_ms - record.wall_ms)
         }
@@ -161,9 +173,13 @@ fn transition(record: &TransitionRecord, is_last: bool) -> Happening {
     Happening {
         at_ms: record.wall_ms,
         kind: "transition",
+        code: ending.code(),
+        cause: Some(Trigger::read(&record.trigger).code()),
         text: format!(
             "transition {} by {} ({}): {end}",
-            record.number, record.leader, record.trigger
+            record.number,
+            record.leader,
+            Trigger::read(&record.trigger)
         ),
         details: actions.chain(blocked).collect(),
         about: record
@@ -212,6 +228,12 @@ pub fn operations(state: &ClusterState) -> Vec<Happening> {
             list.extend(record.operations.values().map(|one| Happening {
                 at_ms: one.changed_wall_ms,
                 kind: "operation",
+                code: if one.operation == "monitor" && one.interval_ms == 0 {
+                    "probe"
+                } else {
+                    "operation"
+                },
+
                 text: format!(
                     "{} of {resource} on {node} returned {} after {} ms",
                     one.key, one.rc, one.took_ms

@@ -3,6 +3,7 @@
 use quorate_core::admin::LocalView;
 use quorate_core::facts::{self, Quorum};
 use quorate_core::ids::NodeName;
+use quorate_core::reason::{FenceCause, NodeEvent, WaitCode};
 use quorate_core::state::{ClusterState, FenceOutcome, MemberRole, NodeStatus, Presence};
 use quorate_policy::standing::{self, Standing};
 use serde::Serialize;
@@ -102,6 +103,8 @@ pub struct NodeLine {
     pub is_learner: bool,
     /// Why it stands there.
     pub reason: String,
+    /// The stable code of `reason`.
+    pub code: &'static str,
     /// Since when, Unix milliseconds; 0 if unknown.
     pub since_ms: i64,
     /// Links over which it does not answer, of all.
@@ -298,7 +301,14 @@ fn node_line(state: &ClusterState, local: &LocalView, name: &NodeName, modes: Mo
     let reason = match node.presence {
         Presence::Online if is_silent => "not responding on any link".to_owned(),
         Presence::Unseen => "never seen by this cluster".to_owned(),
-        _ => node.reason.clone(),
+        Presence::Fenced => FenceCause::read(&node.reason).to_string(),
+        _ => NodeEvent::read(&node.reason).to_string(),
+    };
+    let code = match node.presence {
+        Presence::Online if is_silent => "node-not-responding",
+        Presence::Unseen => "node-never-seen",
+        Presence::Fenced => FenceCause::read(&node.reason).code(),
+        _ => NodeEvent::read(&node.reason).code(),
     };
     let links_down = view
         .filter(|p| p.has_contact)
@@ -319,6 +329,7 @@ fn node_line(state: &ClusterState, local: &LocalView, name: &NodeName, modes: Mo
         is_remote: member.is_some_and(|m| m.is_remote),
         is_learner: member.is_some_and(|m| m.role != MemberRole::Voter && !m.is_remote),
         reason,
+        code,
         // Since when it is silent is known when the cluster has recorded it.
         since_ms: if is_silent && node.presence == Presence::Online {
             0
@@ -452,8 +463,19 @@ fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
         all.push(Cause::LogNotApplied { error }.blocks(CLUSTER));
     }
     all.extend(without_majority(state, local));
-    for (why, next_step) in &local.waits {
-        all.push(Cause::NodeWaiting { why, next_step }.blocks(format!("node {}", local.name)));
+    for (place, (why, next_step)) in local.waits.iter().enumerate() {
+        let code = local
+            .wait_codes
+            .get(place)
+            .and_then(|code| WaitCode::named(code));
+        all.push(
+            Cause::NodeWaiting {
+                code,
+                why,
+                next_step,
+            }
+            .blocks(format!("node {}", local.name)),
+        );
     }
     for (name, node) in &state.nodes {
         if node.presence == Presence::Online && node.unfence_failures > 0 {
@@ -483,7 +505,14 @@ fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
     }
     for (name, gap) in quorate_core::devices::gaps(state) {
         let (why, next_step) = (&gap.why, &gap.help);
-        all.push(Cause::NoFenceDevice { why, next_step }.blocks(format!("node {name}")));
+        all.push(
+            Cause::NoFenceDevice {
+                code: gap.code,
+                why,
+                next_step,
+            }
+            .blocks(format!("node {name}")),
+        );
     }
     all
 }

@@ -54,7 +54,7 @@ fn tokens_names_and_verbs_without_a_daemon_are_refused_in_words() {
     let error = first.bad(&["run"]);
     assert!(error.contains("a daemon runs already"), "{error}");
     let error = first.bad(&["version", "--hold", "0"]);
-    assert!(error.contains("no level below 1"), "{error}");
+    assert!(error.contains("lowest protocol version is 1"), "{error}");
 
     let token = first.good(&["token", "create"]);
     let mut twin = Node::new(root.path(), "twin");
@@ -62,7 +62,7 @@ fn tokens_names_and_verbs_without_a_daemon_are_refused_in_words() {
     let refused = twin.join(token.trim());
     assert!(!refused.status.success());
     let error = String::from_utf8_lossy(&refused.stderr).into_owned();
-    assert!(error.contains("a member already"), "{error}");
+    assert!(error.contains("already a member"), "{error}");
 
     let token = first.good(&["token", "create"]);
     let second = Node::new(root.path(), "n2");

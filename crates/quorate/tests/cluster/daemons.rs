@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::time::{Duration, Instant};
 
+use quorate_core::reason::RefusalCode;
 use serde_json::Value;
 
 /// Wide: what is awaited is awaited by its event, and machines that test are busy.
@@ -243,16 +244,30 @@ impl Node {
 
 /// A refusal that says to try again.
 pub fn is_passing(error: &str) -> bool {
-    [
-        "try again",
-        "ask again",
-        "no leader",
-        "quorum",
-        "in time",
-        "before you retry",
-    ]
-    .iter()
-    .any(|words| error.contains(words))
+    use RefusalCode::*;
+    let codes = [
+        NoLeader,
+        QuorumSilent,
+        LeaderChanged,
+        TimedOut,
+        NotForwarded,
+        NotLeader,
+        HandedOver,
+        Busy,
+        LogUnavailable,
+        Stale,
+        NameTaken,
+    ];
+    // Errors that arise outside the core have no code.
+    let uncoded = ["try again", "before you retry", "quorum", "in time"];
+    codes.iter().any(|code| is_refusal(error, *code))
+        || uncoded.iter().any(|words| error.contains(words))
+}
+
+/// Whether a command's error output shows the refusal with this code.
+fn is_refusal(error: &str, code: RefusalCode) -> bool {
+    let mut literals = code.template().split(['{', '}']).step_by(2);
+    literals.all(|literal| error.contains(literal))
 }
 
 /// Joins with a new token each time until the cluster lets it in.
@@ -271,7 +286,7 @@ pub fn join_by(member: &Node, newcomer: &Node) {
             newcomer.name,
             member.log()
         );
-        if error.contains("a member already") {
+        if is_refusal(&error, RefusalCode::NameTaken) {
             // It was let in after all, too late for its answer; or its removal is not over yet.
             member.quorate(&["remove", &newcomer.name, "--yes"]);
             member.until("the name free again", |s| {

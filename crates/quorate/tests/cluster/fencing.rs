@@ -164,7 +164,7 @@ fn a_fabric_device_cuts_a_node_off_until_its_next_boot() {
     start(&mut site.nodes[2]);
     site.nodes[2].until("a leader or its own fencing", |_| true);
     let refused = site.nodes[0].bad(&["fence", "n3", "--on"]);
-    assert!(refused.contains("do not switch power"), "{refused}");
+    assert!(refused.contains("do not control power"), "{refused}");
     let status = site.nodes[0].sees_online(2);
     assert_ne!(state_of(&status, "n3"), "online");
     let mut calls = without_starts(site.take_calls());

@@ -243,10 +243,10 @@ fn events_reach_the_log_and_the_alert_program() {
     });
     let log = node.log();
     for sentence in [
-        "start of d1 is done after",
+        "start of d1 completed in",
         "monitor of d1 FAILED after",
         "Decided (the configuration changed): start d1 on n1.",
-        "configuration, revision",
+        "changed the configuration to revision",
     ] {
         assert!(log.contains(sentence), "{sentence}: {log}");
     }

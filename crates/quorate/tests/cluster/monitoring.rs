@@ -205,7 +205,7 @@ fn stonith_admin_fences_and_reports_it() {
     assert_eq!(
         tool(n1, "stonith_admin --confirm n3").1,
         0,
-        "it is so already"
+        "nothing changed"
     );
 
     for (command, power, event) in [

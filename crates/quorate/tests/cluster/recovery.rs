@@ -13,6 +13,9 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
     };
     let refused = nodes[0].bad(&["recover", "--lost", "n2", "--yes-they-are-off-for-good"]);
     assert!(refused.contains("recovery is not needed"), "{refused}");
+    let refused = nodes[0].quorate(&["--json", "standby", "n9"]);
+    let refused: Value = serde_json::from_slice(&refused.stdout).unwrap();
+    assert_eq!(refused["error"]["code"], "unknown-node", "{refused}");
 
     // The service's node is among the lost.
     let kept = nodes.iter().position(|n| n.name != home).unwrap();
@@ -28,7 +31,7 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
     let vouch = "--yes-they-are-off-for-good";
     let refused = survivor.bad(&["recover", "--lost", &first, vouch]);
     assert!(
-        refused.contains(&format!("{second} may be alive"))
+        refused.contains(&format!("{second} may still be running"))
             && refused.contains("quorate recover --lost"),
         "{refused}"
     );
@@ -46,10 +49,10 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
     assert!(
         survivor
             .bad(&["recover", "--lost", "n9", vouch])
-            .contains("no member")
+            .contains("unknown node")
     );
     let said = survivor.good(&[&both[..], &[vouch]].concat());
-    assert!(said.contains("count as off"), "{said}");
+    assert!(said.contains("are recorded as powered off"), "{said}");
     let alone_now = survivor.until("the service here, alone", |s| {
         s["has_quorum"] == true && where_is(s, "d1").as_deref() == Some(&survivor.name)
     });
@@ -59,7 +62,12 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
         "{alone_now}"
     );
     let history = survivor.good(&["history"]);
-    assert!(history.contains("the word of"), "{history}");
+    assert!(history.contains("confirmation by"), "{history}");
+    let history = survivor.good(&["history", "--json"]);
+    assert!(
+        history.contains("\"fencing-confirmed-operator\""),
+        "{history}"
+    );
 
     // One machine is replaced; the other comes back with its old disk and is refused.
     let (mut replaced, mut returned) = (nodes.remove(0), nodes.remove(0));
@@ -69,7 +77,12 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
     survivor.sees_online(2);
     returned.start();
     let refused = returned.until("its refusal", |s| {
-        s["blocked"].to_string().contains("refuse") || s["blocked"].to_string().contains("lineage")
+        let mut blocked = s["blocked"].as_array().unwrap().iter();
+        blocked.any(|it| {
+            it["code"]
+                .as_str()
+                .is_some_and(|code| code.starts_with("rejected-") || code == "other-lineage")
+        })
     });
     assert_eq!(refused["has_quorum"], false, "{refused}");
     assert_eq!(

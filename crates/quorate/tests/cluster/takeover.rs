@@ -39,7 +39,7 @@ fn what_runs_already_is_found_in_maintenance_and_goes_on_after_it() {
     assert_eq!(status["is_maintenance"], true, "{status}");
 
     let said = node.good(&["maintenance", "off"]);
-    assert!(said.contains("looked after again"), "{said}");
+    assert!(said.contains("managed again"), "{said}");
     node.until("d3 started", |s| where_is(s, "d3").is_some());
     assert!(where_is(&node.status().unwrap(), "d2").is_some());
     assert_eq!(

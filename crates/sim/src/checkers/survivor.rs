@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_core::orders::is_local;
+use quorate_core::reason::HaltCode;
 
 use super::Checker;
 use crate::time::{SECOND, Time};
@@ -24,7 +25,10 @@ impl Checker for Survivor {
 
     fn observe(&mut self, truth: &Truth, fact: &Fact) -> Result<(), String> {
         match fact {
-            Fact::DaemonDown { host, why } if why.ends_with("drained") => {
+            Fact::DaemonDown {
+                host,
+                halt: Some(HaltCode::Drained),
+            } => {
                 self.left.insert(*host);
             }
             Fact::DaemonUp { host, .. } => {
@@ -61,7 +65,7 @@ mod tests {
     fn leaves(host: usize) -> Fact {
         Fact::DaemonDown {
             host: Host(host),
-            why: "it halts: drained".into(),
+            halt: Some(HaltCode::Drained),
         }
     }
 

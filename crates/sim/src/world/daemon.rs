@@ -9,6 +9,7 @@ use quorate_core::engine::LOG_ENTRIES_MAX;
 use quorate_core::event::{Effect, Event, LogLevel};
 use quorate_core::ids::{BatchId, Incarnation, NodeName, RaftId, Session};
 use quorate_core::planner::ASIDE_FROM;
+use quorate_core::reason::{Halt, HaltCode};
 use quorate_core::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
 use quorate_core::store::{Saved, StoreOp};
 use quorate_core::wire::raft_message::Kind;
@@ -130,7 +131,7 @@ impl World<'_> {
             Ok(saved) => saved,
             Err(error) => {
                 self.say(host, || format!("the daemon does not start: {error}"));
-                self.reads_why_it_halted(host, &error.to_string());
+                self.reads_why_it_halted(host, &error.into());
                 self.queue.push(
                     self.truth.now + 2_000 * MS,
                     Happening::DaemonStarts { host, powers },
@@ -236,6 +237,10 @@ impl World<'_> {
 
     /// The daemon dies; what it had started goes on.
     pub(crate) fn daemon_dies(&mut self, host: Host, why: &str) {
+        self.daemon_ends(host, why, None);
+    }
+
+    fn daemon_ends(&mut self, host: Host, why: &str, halt: Option<HaltCode>) {
         let rack = &mut self.racks[host.0];
         if rack.daemon.is_none() {
             return;
@@ -253,8 +258,7 @@ impl World<'_> {
         self.keeps_evidence();
         self.starves_watchdog(host);
         self.say(host, || format!("DAEMON DOWN: {why}"));
-        let why = why.to_owned();
-        self.fact(&Fact::DaemonDown { host, why });
+        self.fact(&Fact::DaemonDown { host, halt });
         let powers = self.racks[host.0].powers;
         let left = LOOKS;
         let next = Happening::Dialled { host, powers, left };
@@ -402,12 +406,12 @@ impl World<'_> {
         }
     }
 
-    fn halted(&mut self, host: Host, reason: &str, clean: bool) {
+    fn halted(&mut self, host: Host, reason: &Halt, clean: bool) {
         if clean {
             // In good order it is disarmed.
             self.racks[host.0].watchdog = None;
         }
-        self.daemon_dies(host, &format!("it halts: {reason}"));
+        self.daemon_ends(host, &format!("it halts: {reason}"), Some(reason.code()));
         self.reads_why_it_halted(host, reason);
         let powers = self.racks[host.0].powers;
         if clean && !self.truth.quiet {

@@ -2,6 +2,7 @@
 
 use quorate_core::event::{AgentCall, Outcome};
 use quorate_core::ids::NodeName;
+use quorate_core::reason::ALERT_FENCING_REFUTED;
 
 use super::agents::Course;
 use super::quiet::REACTION;
@@ -165,7 +166,7 @@ impl World<'_> {
             found.map_or("", |(_, value)| value.as_str())
         };
         let node = NodeName(value("CRM_alert_node").to_owned());
-        let is_undead = value("CRM_alert_desc").contains("its fence device cannot be trusted");
+        let is_undead = value("CRM_alert_code") == ALERT_FENCING_REFUTED;
         let Some(host) = self.names.get(&node).copied().filter(|_| is_undead) else {
             return;
         };

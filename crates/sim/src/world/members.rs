@@ -2,9 +2,11 @@
 
 use std::panic::catch_unwind;
 
+use quorate_core::admin::LocalView;
 use quorate_core::admin::{Lifetime, Request, Switch};
 use quorate_core::ids::NodeName;
 use quorate_core::level::Level;
+use quorate_core::reason::WaitCode;
 use quorate_core::state::ClusterState;
 use quorate_core::store::{self, StoreError};
 
@@ -258,17 +260,20 @@ impl World<'_> {
 
     /// One of a pair was back with a wrong disk for a moment, and was wiped before the two had agreed on each other again. The other one may
     /// not go on by itself then (R2), and says so: the operator does as he is told.
-    pub(super) fn reads_what_a_survivor_waits_for(&mut self, waits: &[(String, String)]) {
+    pub(super) fn reads_what_a_survivor_waits_for(&mut self, local: &LocalView) {
         let is_wiped = |host: &Host| self.racks[host.0].joins && self.racks[host.0].had_wrong_disk;
         let wiped = self.truth.hosts().find(is_wiped);
         let Some(wiped) = wiped.filter(|_| self.truth.machines.len() == 2) else {
             return;
         };
         let way_out = format!("quorate recover --lost {wiped}");
-        let is_told = |(what, help): &(String, String)| {
-            !what.contains("fencing it failed") && help.ends_with(&way_out)
+        let is_told = |((_, help), code): (&(String, String), &String)| {
+            let code = WaitCode::named(code);
+            matches!(code, Some(WaitCode::PeerNotSeen | WaitCode::PeerLost))
+                && help.contains(&way_out)
         };
-        if self.truth.quiet && !self.clients.recovers && waits.iter().any(is_told) {
+        let mut waits = local.waits.iter().zip(&local.wait_codes);
+        if self.truth.quiet && !self.clients.recovers && waits.any(is_told) {
             let (lost, who) = (vec![NodeName(wiped.to_string())], "operator".to_owned());
             self.request(Request::Recover { lost, who }, true);
         }

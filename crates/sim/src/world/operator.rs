@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use quorate_core::admin::{Access, Lifetime, Request, Response, Switch};
 use quorate_core::event::Event;
 use quorate_core::ids::{ClientId, NodeName};
+use quorate_core::reason::{Refusal, RefusalCode};
 use quorate_core::start::Identity;
 use quorate_core::store::StoreError;
 
@@ -135,7 +136,7 @@ impl World<'_> {
             let leads = local.leader.as_ref() == Some(&name(host));
             if !self.racks[host.0].is_disk_foreign {
                 self.state_shown(host, state, digest, leads);
-                self.reads_what_a_survivor_waits_for(&local.waits);
+                self.reads_what_a_survivor_waits_for(local);
             }
         }
         let Some((_, waits)) = self.clients.waiting.remove(&client.0) else {
@@ -157,13 +158,12 @@ impl World<'_> {
                     format!("operator's removal of {joining}: {}", short(&response))
                 });
                 // It may be on its way still, and would hit the new member: he looks first, as he is told.
-                if matches!(&response, Response::Refused { help, .. } if help.contains("look first"))
-                {
+                if may_be_applied(&response) {
                     let at = self.now() + LAG_MAX;
                     return self.queue.push(at, Happening::AsksToJoin { host: joining });
                 }
                 // Nothing else can tell the cluster that it runs nothing any more: an operator does, who has its machine before him.
-                let is_asked = matches!(&response, Response::Refused { help, .. } if help.contains("fence confirm"));
+                let is_asked = response.refusal() == Some(RefusalCode::OfflineWithResources);
                 if is_asked && !self.truth.machines[joining.0].powered {
                     let (node, who) = (name(joining), WHO.to_owned());
                     let request = Request::confirm_fenced(node, who);
@@ -202,7 +202,7 @@ impl World<'_> {
             }
             (Waits::Operator { request, insists }, response) => {
                 let nothing_to_clear = matches!(request, Request::Clear { .. })
-                    && matches!(&response, Response::Refused { reason, .. } if reason.contains("neither moved"));
+                    && response.refusal() == Some(RefusalCode::NothingToClear);
                 let done = matches!(response, Response::Done { .. }) || nothing_to_clear;
                 self.say(host, || {
                     format!("operator's {}: {}", short(&request), short(&response))
@@ -514,21 +514,30 @@ fn as_he_was_told(mut request: Request, response: &Response) -> Request {
     if let (Request::Recover { lost, .. }, Response::Refused { reason, .. }) =
         (&mut request, response)
     {
-        lost.retain(|name| *reason != format!("{name} is no member"));
+        let unknown = |node: &NodeName| Refusal::UnknownNode {
+            node: node.clone(),
+            members: String::new(),
+        };
+        lost.retain(|name| *reason != unknown(name).to_string());
     }
     request
 }
 
 /// What was asked for is refused since it is so already, or came about by itself.
 fn is_needless(request: &Request, response: &Response) -> bool {
-    let Response::Refused { reason, .. } = response else {
-        return false;
-    };
-    match request {
-        Request::Remove { .. } => reason.contains("no member"),
-        Request::Recover { .. } => reason.contains("has a leader"),
-        _ => false,
-    }
+    matches!(
+        (request, response.refusal()),
+        (
+            Request::Remove { .. },
+            Some(RefusalCode::UnknownNode | RefusalCode::NotMember)
+        ) | (Request::Recover { .. }, Some(RefusalCode::HasQuorum))
+    )
+}
+
+/// The refusal leaves the outcome open. One without a code, from a leader at protocol version 1, may be of that kind.
+fn may_be_applied(response: &Response) -> bool {
+    matches!(response, Response::Refused { .. })
+        && response.refusal().is_none_or(RefusalCode::is_uncertain)
 }
 
 /// The first words of what was asked or answered.

@@ -1,6 +1,7 @@
 //! Versions of the product side by side: which machine has which, and who changes that.
 
 use quorate_core::level::Level;
+use quorate_core::reason::Halt;
 
 use super::{Happening, World};
 use crate::time::MS;
@@ -29,8 +30,8 @@ impl World<'_> {
     }
 
     /// After the last fault an operator does what a daemon asks for that is too old.
-    pub(crate) fn reads_why_it_halted(&mut self, host: Host, reason: &str) {
-        if !reason.contains("install the version") {
+    pub(crate) fn reads_why_it_halted(&mut self, host: Host, reason: &Halt) {
+        if !matches!(reason, Halt::VersionTooOld { .. }) {
             return;
         }
         self.situation("a daemon too old for its cluster refused to go on");

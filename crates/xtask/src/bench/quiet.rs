@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use quorate_core::reason::LogLine;
 use quorate_lab::demo::{self, Cluster, Fencing, Quorate, SERVERS, Scenario, WITNESS};
 use quorate_lab::{Host, Lab, LabError, LabOptions, database};
 use serde_json::{Value, json};
@@ -126,15 +127,11 @@ pub(super) fn measure(name: &str, program: &Path, minutes: f64) -> Result<Quiet,
             if time.parse::<f64>().is_ok_and(|at| at < since_s) {
                 continue;
             }
-            if said.contains("is lost: no answer") || said.contains("was lost: no answer") {
-                quiet.losses.push(said.to_owned());
+            match LogLine::read(said.split_once("]: ").map_or(said, |(_, text)| text)) {
+                LogLine::PeerLost { .. } => quiet.losses.push(said.to_owned()),
+                LogLine::Stalled { late_ms } => quiet.stalls_ms.push(late_ms),
+                _ => {}
             }
-            let stall = said
-                .split_once("This daemon did not run for ")
-                .and_then(|(_, rest)| rest.split(' ').next());
-            quiet
-                .stalls_ms
-                .extend(stall.and_then(|ms| ms.parse::<u64>().ok()));
         }
         let bmc = host
             .power_log()

@@ -550,7 +550,7 @@ impl Cluster {
                 node.peers = peers.into_iter().map(|peer| peer.name).collect();
             }
             Effect::Halt { reason, .. } => {
-                self.nodes.get_mut(name).expect("known node").halted = Some(reason);
+                self.nodes.get_mut(name).expect("known node").halted = Some(reason.to_string());
             }
             Effect::Log {
                 level: LogLevel::Error,

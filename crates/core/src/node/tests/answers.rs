@@ -134,7 +134,7 @@ fn a_request_that_changes_nothing_says_so() {
             ("clear db", "db: removed the move to n1"),
             ("standby n2", "no service runs there"),
             ("standby n2", "n2 is already in standby"),
-            ("ban db n3", "db may not run on n3"),
+            ("ban db n3", "db is banned from n3"),
             ("move db", "will stop: no other node can run it"),
         ],
     );
@@ -202,7 +202,7 @@ fn a_stopped_resource_can_be_moved_before_it_starts() {
         &mut cluster,
         &[
             ("move db n3", "not running now"),
-            ("start db", "db is to run"),
+            ("start db", "db is set to run"),
         ],
     );
     assert_eq!(cluster.active_on("n3"), ["db"]);
@@ -213,7 +213,7 @@ fn a_probe_that_finds_a_healthy_service_is_no_failure() {
     let mut cluster = cluster_with("");
     for command in ["reprobe", "cleanup db"] {
         answer(&mut cluster, command);
-        check(&mut cluster, &[("cleanup", "nothing has failed")]);
+        check(&mut cluster, &[("cleanup", "no failures to clean up")]);
     }
 }
 

@@ -54,7 +54,7 @@ fn failures(cluster: &Cluster) -> u32 {
 fn after_its_attempts_a_dead_device_is_hardly_asked_any_more() {
     let mut cluster = given_up();
     let told = cluster.trace.join("\n");
-    let said = "Fencing n1 has failed 3 times: it is tried only every 10 min now. At once: quorate fence n1";
+    let said = "Fencing n1 has failed 3 times; it is now retried only every 10 min. To retry now, run `quorate fence n1`.";
     assert!(told.contains(said), "{told}");
     cluster.run(500_000);
     assert_eq!(failures(&cluster), 3);
@@ -518,7 +518,7 @@ fn a_slow_fence_device_holds_up_nobody() {
     cluster.run(3_000);
     assert!(cluster.active_on("n1").contains(&"db"));
     let is_there = |device: &&str| {
-        let started = format!("[n2] start of {device} is done");
+        let started = format!("[n2] start of {device} completed");
         cluster.trace.iter().any(|line| line.contains(&started))
     };
     let device = ["st1", "st2", "stw"].into_iter().find(is_there);

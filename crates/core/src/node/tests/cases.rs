@@ -102,7 +102,7 @@ fn the_last_quorum_is_not_removed() {
         .find(|name| !["n1", "n2"].contains(&name.0.as_str()));
     let reply = cluster.ask("n2", remove(&other.expect("a third").0));
     assert!(
-        matches!(&reply, Some(Response::Refused { reason, .. }) if reason.contains("n1 does not answer")),
+        matches!(&reply, Some(Response::Refused { reason, .. }) if reason.contains("n1 is not responding")),
         "{reply:?}"
     );
     let reply = cluster.ask("n2", remove("n1"));
@@ -415,7 +415,7 @@ fn an_empty_cluster_is_left_at_once() {
     cluster.run(500);
     let told = cluster.trace.join("\n");
     assert!(cluster.hosts["n1"].node.is_none(), "{told}");
-    assert!(!told.contains("led nowhere new"), "{told}");
+    assert!(!told.contains("made no progress"), "{told}");
 }
 
 #[test]

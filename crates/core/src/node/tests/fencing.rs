@@ -306,8 +306,8 @@ fn who_answers_the_leader_is_not_off() {
     cluster.inject("n1", contact("r1", ContactState::Back { incarnation }));
     let request = Request::confirm_fenced("r1".into(), "root".to_owned());
     let reply = cluster.ask("n2", request);
-    let is_refused =
-        matches!(&reply, Some(Response::Refused { reason, .. }) if reason.contains("answers"));
+    let is_refused = reply.as_ref().and_then(Response::refusal)
+        == Some(crate::reason::RefusalCode::NodeResponds);
     assert!(is_refused, "{reply:?}");
 }
 
@@ -546,10 +546,7 @@ fn who_makes_sure_that_a_machine_is_off_leaves_it_as_an_operator_wants_it() {
 #[test]
 fn a_survivor_does_not_fence_who_goes_on_in_another_lineage() {
     let mut cluster = alone_after_a_restart();
-    let blocked = Blocked::OtherLineage {
-        peer: "r1".into(),
-        help: String::new(),
-    };
+    let blocked = Blocked::OtherLineage { peer: "r1".into() };
     cluster.inject("n1", EngineOutput::Blocked(vec![blocked]));
     cluster.run(120_000);
     let trace = cluster.trace.join("\n");

@@ -126,17 +126,17 @@ fn it_stands_in_the_configuration_and_its_end_says_what_still_rests() {
         document.text
     );
     let told = maintenance(&mut cluster, Switch::On, None);
-    assert!(told.starts_with("it is so already"), "{told}");
+    assert!(told.starts_with("nothing changed"), "{told}");
 
     maintenance(&mut cluster, Switch::On, Some("n1"));
     let told = maintenance(&mut cluster, Switch::Off, Some("n1"));
-    assert!(told.contains("the whole cluster still is"), "{told}");
+    assert!(told.contains("the whole cluster is still"), "{told}");
     maintenance(&mut cluster, Switch::On, Some("n1"));
     let told = maintenance(&mut cluster, Switch::Off, None);
     assert!(told.contains("quorate maintenance off n1"), "{told}");
     assert_eq!(cluster.state().option("maintenance-mode"), Some("false"));
     let told = maintenance(&mut cluster, Switch::Off, Some("n1"));
-    assert!(told.ends_with("looked after again"), "{told}");
+    assert!(told.ends_with("managed again"), "{told}");
 }
 
 /// A server that had just been started took its old state for the present one, and confirmed a maintenance that was over.
@@ -155,7 +155,7 @@ fn who_is_behind_does_not_say_that_it_is_so_already() {
     assert_eq!(cluster.state().option("maintenance-mode"), Some("false"));
     cluster.cut_off.clear();
     let told = maintenance(&mut cluster, Switch::On, None);
-    assert!(told.starts_with("nothing is started"), "{told}");
+    assert!(told.starts_with("the cluster is in maintenance"), "{told}");
     assert_eq!(cluster.state().option("maintenance-mode"), Some("true"));
 }
 
@@ -261,7 +261,7 @@ fn powers_off_in_maintenance(action: FenceAction) {
     cluster.run(5_000);
     let told = cluster.trace.join("\n");
     assert_eq!(cluster.count("verdict true"), 1, "{told}");
-    assert!(told.contains("Fencing n2: ann asked for it"), "{told}");
+    assert!(told.contains("Fencing n2: ann requested it"), "{told}");
     let reply = cluster.replies.pop_back();
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     assert_eq!(pair_fencing(&cluster, "n1"), PairFencing::Maintenance);

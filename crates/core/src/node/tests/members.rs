@@ -5,6 +5,7 @@ use super::*;
 use crate::admin::{Access, FenceAction, Lifetime, OnErrors};
 use crate::engine::Blocked;
 use crate::outbox::Outbox;
+use crate::reason::{Refusal, RefusalCode};
 use crate::requests::{Origin, Requests};
 
 const DATABASE: &str = "\
@@ -163,7 +164,7 @@ fn whose_vote_is_taken_back_has_ended_its_session_or_its_boot() {
         // Nobody has asked for it who would be told.
         let node = cluster.hosts["n1"].node.as_ref().expect("it runs");
         let tag = *node.member_tags.keys().next().expect("it is under way");
-        let reason = "n3 keeps its vote".to_owned();
+        let reason = Refusal::VoterRestarted { node: "n3".into() };
         let maybe_committed = false;
         let dropped = EngineOutput::ProposalDropped {
             tag,
@@ -171,7 +172,9 @@ fn whose_vote_is_taken_back_has_ended_its_session_or_its_boot() {
             maybe_committed,
         };
         cluster.inject("n1", dropped);
-        cluster.position("[n1] The members stay as they are: n3 keeps its vote.");
+        cluster.position(
+            "[n1] The membership was not changed: n3 keeps its vote because it has restarted.",
+        );
     }
 }
 
@@ -183,7 +186,7 @@ fn a_removed_voter_that_says_nothing_can_be_vouched_for() {
     let confirm = || Request::confirm_fenced("w".into(), "root".to_owned());
     let reply = cluster.ask("n2", confirm());
     assert!(
-        matches!(&reply, Some(Response::Refused { reason, .. }) if reason.contains("no member")),
+        reply.as_ref().and_then(Response::refusal) == Some(RefusalCode::UnknownNode),
         "{reply:?}"
     );
     let awaited = Blocked::Departing { peer: "w".into() };
@@ -192,7 +195,8 @@ fn a_removed_voter_that_says_nothing_can_be_vouched_for() {
     assert_eq!(view.removed, [NodeName::from("w")]);
     let (why, way_out) = &view.waits[0];
     assert!(why.starts_with("w was removed"), "{why}");
-    assert!(way_out.ends_with("quorate fence confirm w"), "{way_out}");
+    assert!(way_out.contains("`quorate fence confirm w`"), "{way_out}");
+    assert_eq!(view.wait_codes[0], "removal-unconfirmed");
     let reply = cluster.ask("n2", confirm());
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     // The leader's engine is the one that writes it down.
@@ -201,8 +205,9 @@ fn a_removed_voter_that_says_nothing_can_be_vouched_for() {
 }
 
 fn is_unknown(reply: Option<&Response>) -> bool {
-    let unknown = "it is not known whether this was carried out";
-    matches!(reply, Some(Response::Refused { reason, .. }) if reason.ends_with(unknown))
+    reply
+        .and_then(Response::refusal)
+        .is_some_and(RefusalCode::is_uncertain)
 }
 
 /// The answer died with the leader, and the client waited for it for ever.
@@ -398,8 +403,8 @@ fn who_shows_no_join_token_writes_nothing_into_the_log() {
     for member in ["n1", "n2"] {
         let reply = cluster.ask(member, admit("n4", "guessed"));
         assert!(
-            matches!(&reply, Some(Response::Refused { reason, help })
-                if reason.contains("not known") && reason.contains("another version") && help.contains("token create")),
+            matches!(&reply, Some(Response::Refused { reason, help, .. })
+                if reason.contains("unknown") && reason.contains("another version") && help.contains("token create")),
             "{reply:?}"
         );
     }

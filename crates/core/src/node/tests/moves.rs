@@ -39,9 +39,10 @@ fn a_ban_under_another_name_is_named() {
     told(&mut cluster, moves("fs", None));
     assert_eq!(
         told(&mut cluster, moves("db", Some("n1"))),
-        "refused: fs is banned from n1, and db goes with it; take that back first: quorate clear fs"
+        "refused: fs is banned from n1, which also applies to db; run `quorate clear fs` first"
     );
-    let stays = "fs is banned from n1, and db goes with it: quorate clear fs";
+    let stays =
+        "fs is banned from n1, which also applies to db; to remove that, run `quorate clear fs`";
     assert!(told(&mut cluster, clear("db")).ends_with(stays));
     told(&mut cluster, moves("db", Some("n3")));
     assert_eq!(cluster.active_on("n3"), ["address", "db", "fs"]);
@@ -49,7 +50,7 @@ fn a_ban_under_another_name_is_named() {
     assert!(other.starts_with("refused: db is moved to n3"), "{other}");
     assert_eq!(
         told(&mut cluster, clear("db")),
-        format!("that is taken back, but {stays}")
+        format!("cleared, but {stays}")
     );
 }
 

@@ -60,7 +60,7 @@ fn letting_in_and_powering_on_do_not_stand_in_for_each_other() {
     cluster.slow.insert("san on".to_owned(), 4_000);
     cluster.run(1_000);
     let reply = cluster.ask("n1", fence("n1", FenceAction::On));
-    let is_on = |text: &str| text == "n1 is on, and is being let in by its devices";
+    let is_on = |text: &str| text == "n1 is powered on and is being unfenced";
     assert!(
         matches!(&reply, Some(Response::Done { text, .. }) if is_on(text)),
         "{reply:?}"
@@ -89,7 +89,7 @@ fn who_wants_a_machine_on_gets_that_though_it_is_being_powered_off() {
         assert_eq!(cluster.ask("n1", fence("n2", FenceAction::Off)), None);
         cluster.run(1_000);
         let reply = cluster.ask("n1", fence("n2", action));
-        let text = "n2 is being powered off, and is powered on after that";
+        let text = "n2 is being powered off, and will be powered on afterwards";
         let is_told = matches!(reply, Some(Response::Done { text: told, .. }) if told == text);
         assert_eq!(is_told, action == FenceAction::On);
         cluster.run(10_000);

@@ -41,7 +41,7 @@ fn a_device_that_nobody_there_may_run_is_named() {
     let Some(Response::Power(said, by)) = read(&mut cluster, "n1", "n1") else {
         panic!("no answer");
     };
-    assert_eq!(said[0].1, "no node that may run it is there");
+    assert_eq!(said[0].1, "no online node is allowed to run it");
     assert_eq!(by, [Reader::default()]);
 }
 

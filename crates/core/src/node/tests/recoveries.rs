@@ -5,8 +5,7 @@ use super::*;
 use crate::engine::Blocked;
 
 fn hears_another_lineage(cluster: &mut Cluster, node: &str, peer: &str) {
-    let (peer, help) = (peer.into(), String::new());
-    let blocked = vec![Blocked::OtherLineage { peer, help }];
+    let blocked = vec![Blocked::OtherLineage { peer: peer.into() }];
     cluster.inject(node, EngineOutput::Blocked(blocked));
 }
 

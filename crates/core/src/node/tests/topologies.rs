@@ -212,7 +212,7 @@ fn two_devices_that_lie_are_not_asked_in_turns_for_ever() {
         }
     }
     let told = cluster.trace.join("\n");
-    assert_eq!(told.matches("n1 is fenced").count(), 2, "{told}");
+    assert_eq!(told.matches("n1 was fenced (").count(), 2, "{told}");
 }
 
 /// It had a lease all the time, and kept its address beside the one that the others had started.

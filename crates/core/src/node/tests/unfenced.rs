@@ -546,7 +546,8 @@ fn an_operator_vouches_for_the_boot_that_he_was_shown() {
     for asked in ["n2", "n3"] {
         let reply = cluster.ask(asked, confirm(1));
         assert!(
-            matches!(&reply, Some(Response::Refused { reason, .. }) if reason.contains("has booted")),
+            reply.as_ref().and_then(Response::refusal)
+                == Some(crate::reason::RefusalCode::NodeRebooted),
             "{reply:?}"
         );
     }

@@ -146,8 +146,8 @@ pub fn lineage<'c>(configuration: &'c Configuration, id: &str) -> Result<Lineage
     Lineage::of(configuration, id).ok_or_else(|| {
         let help = quorate_core::running::known(configuration, id)
             .err()
-            .unwrap_or_default()
-            .1;
+            .map(|refusal| refusal.help())
+            .unwrap_or_default();
         Error::new(format!("unknown resource `{id}`"), help)
     })
 }

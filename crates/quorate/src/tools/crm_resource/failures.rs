@@ -211,7 +211,7 @@ fn attribute(node: &NodeName, name: String, access: Access) -> Request {
 /// The running instances of the resource, provided that the cluster would restart all of them.
 fn restartable(scene: &Scene, id: &str) -> Result<Vec<(NodeName, String)>, Said> {
     let instances = to_restart(&scene.state, id, scene.node.as_ref())
-        .map_err(|(reason, help)| Said::failed(NOT_RUNNING, format!("{reason}\n{help}")))?;
+        .map_err(|why| Said::failed(NOT_RUNNING, format!("{why}\n{}", why.help())))?;
     let current = Current {
         state: scene.state.clone(),
         local: scene.local.clone(),

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use quorate_core::admin::Request;
 use quorate_core::ids::NodeName;
-use quorate_core::requests::NOTHING_TO_CLEAR;
+use quorate_core::reason::RefusalCode;
 use quorate_model::cib::{Constraint, Location, RulePart};
 use quorate_model::crm::OnExisting;
 use quorate_model::times;
@@ -302,7 +302,9 @@ fn clear_records(
         node,
         who: who(),
     }) {
-        Err(error) if !error.reason.ends_with(NOTHING_TO_CLEAR) => Err(error.into()),
+        Err(error) if error.code.as_deref() != Some(RefusalCode::NothingToClear.as_str()) => {
+            Err(error.into())
+        }
         _ => Ok(()),
     }
 }

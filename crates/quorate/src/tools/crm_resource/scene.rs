@@ -45,7 +45,10 @@ impl Scene {
         let id = without_instance(resource.ok_or_else(|| usage("-r RESOURCE is required"))?);
         let configuration = &self.state.configuration;
         Lineage::of(configuration, id).ok_or_else(|| {
-            let help = known(configuration, id).err().unwrap_or_default().1;
+            let help = known(configuration, id)
+                .err()
+                .map(|refusal| refusal.help())
+                .unwrap_or_default();
             Said::failed(NO_SUCH, format!("unknown resource `{id}`; {help}"))
         })
     }
