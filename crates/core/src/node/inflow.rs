@@ -555,13 +555,11 @@ impl Node {
     }
 
     fn disproved(&mut self, target: &NodeName, boot: Boot, out: &mut Outbox) {
-        self.alarm(ALERT_FENCING_REFUTED, format!(
-                "{target} is responding although its power-off was confirmed: its fence device cannot be trusted. Its resources stay \
-                 blocked until another device fences it, or you power it off and run `quorate fence confirm {target}`."
-            ),
-            target,
-            out,
+        let text = format!(
+            "{target} is responding although its power-off was confirmed: its fence device cannot be trusted. Its resources stay \
+             blocked until another device fences it, or you power it off and run `quorate fence confirm {target}`."
         );
+        self.alarm(ALERT_FENCING_REFUTED, text, target, out);
         if self.controller.is_none() {
             return;
         }

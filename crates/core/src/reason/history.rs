@@ -47,7 +47,9 @@ stored_reasons! {
 stored_reasons! {
     /// Why a node did not run a fence device for another node (`AgentResult::exit_reason`).
     DeviceRefusal;
+    // The request may have been delayed until the target was back, or only the requesting node has lost the target.
     TargetResponds = "target-responds", "it answers this node", "the target still responds to the node that was to run the device";
+    // The answer to a query about a run that this node has not started, and never will.
     NotStarted = "not-started", "it was not begun here", "the fence agent was not started";
     NewerLeader = "newer-leader", "a newer leader is known here", "the request came from a former leader";
 }
