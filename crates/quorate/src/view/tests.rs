@@ -391,7 +391,7 @@ fn who_is_hardly_fenced_any_more_is_no_riddle() {
     let n1 = state.nodes.get_mut(&NodeName::from("n1")).unwrap();
     n1.fence_failures = 10;
     let said = text::status(&picture((state, local)));
-    let why = "fencing failed 10 times (last error: Connection timed out); it is now retried only every 15 min now";
+    let why = "fencing failed 10 times (last error: Connection timed out); it is now retried only every 15 min";
     assert!(said.contains(why), "{said}");
 }
 

@@ -245,7 +245,7 @@ fn events_reach_the_log_and_the_alert_program() {
     for sentence in [
         "start of d1 completed in",
         "monitor of d1 FAILED after",
-        "Decided (the configuration changed): start d1 on n1.",
+        "Planned (the configuration changed): start d1 on n1.",
         "changed the configuration to revision",
     ] {
         assert!(log.contains(sentence), "{sentence}: {log}");

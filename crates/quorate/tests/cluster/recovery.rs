@@ -77,7 +77,7 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
     survivor.sees_online(2);
     returned.start();
     let refused = returned.until("its refusal", |s| {
-        let mut blocked = s["blocked"].as_array().unwrap().iter();
+        let mut blocked = s["blocked"].as_array().into_iter().flatten();
         blocked.any(|it| {
             it["code"]
                 .as_str()

@@ -62,7 +62,7 @@ fn a_resource_is_stopped_started_and_restarted_with_what_depends_on_it() {
     );
     let after = begun();
     assert!(after[0] > before[0] && after[1] > before[1], "{said}");
-    assert!(node.good(&["history"]).contains("restart d1 on n1"));
+    assert!(node.good(&["history"]).contains("restart of d1 on n1"));
 
     // What runbooks say.
     let crm = |words: &[&str]| node.good(&[&["tool", "crm", "resource"], words].concat());
