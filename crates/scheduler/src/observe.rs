@@ -69,7 +69,7 @@ pub fn observe<'c>(
     }
     totals::allow_fencing(&catalog, &mut observed);
     totals::block_unstoppable(&catalog, &mut observed);
-    if catalog.cluster.fencing && !catalog.cluster.has_fence_device {
+    if catalog.cluster.lacks_fence_device() {
         // Nothing could be recovered safely, so nothing is started or stopped.
         observed.units.iter_mut().for_each(|it| it.managed = false);
     }
@@ -117,7 +117,7 @@ fn read_nodes(catalog: &Catalog, cib: &Cib, entries: &[Entry<'_>], now: i64) -> 
     observed
 }
 
-/// Reads and applies the histories of cluster nodes, then of remote nodes, then of guests: each kind can host the next.
+/// Reads and applies the histories of cluster nodes, then of remote nodes, of guests and of bundles: each kind can host the next.
 fn read_histories<'c>(
     catalog: &mut Cow<'_, Catalog>,
     observed: &mut Observed,
@@ -127,11 +127,12 @@ fn read_histories<'c>(
     let tier = |catalog: &Catalog, node: NodeId| match catalog.node(node).kind {
         NodeKind::Member | NodeKind::Ping => 0,
         NodeKind::Remote => 1,
-        NodeKind::Guest | NodeKind::Bundle => 2,
+        NodeKind::Guest => 2,
+        NodeKind::Bundle => 3,
     };
     let (mut all, mut binder) = (Vec::new(), Binder::default());
     observed.cover(catalog);
-    for current in 0..3 {
+    for current in 0..=3 {
         for node in catalog
             .node_ids()
             .filter(|it| tier(catalog, *it) == current)

@@ -19,6 +19,8 @@ pub enum Fate {
     Succeeds,
     /// The agent returns this exit code. Whatever waits for it is left out.
     Fails(i32),
+    /// It succeeds, and leaves no record.
+    Passes,
     /// It never ends. Whatever waits for it is left out.
     Hangs,
 }
@@ -40,6 +42,7 @@ pub fn play(
         }
         is_done[id.0 as usize] = match fate(action) {
             Fate::Hangs => continue,
+            Fate::Passes => true,
             Fate::Succeeds => {
                 recorder.succeed(action);
                 true
@@ -66,7 +69,8 @@ pub fn operation_of(action: &Action) -> &str {
     }
 }
 
-fn variable<'a>(action: &'a Action, name: &str) -> Option<&'a str> {
+/// A `CRM_meta_` variable of an action.
+pub(crate) fn variable<'a>(action: &'a Action, name: &str) -> Option<&'a str> {
     let found = action.meta.iter().find(|it| it.0 == name);
     found.map(|it| it.1.as_str())
 }

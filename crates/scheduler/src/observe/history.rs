@@ -183,8 +183,8 @@ impl Reader<'_> {
     ) {
         match Call::of(result) {
             Call::Recurring => {}
-            // The node ended the recurring operations before it tried.
-            Call::Stop => return reading.recurring.clear(),
+            // Where it has replaced the start in the history, the recurring operations before it have ended.
+            Call::Stop if reading.activations.is_empty() => return reading.recurring.clear(),
             _ => return,
         }
         let is_answer = |it: &&OperationHistory| {
@@ -262,9 +262,7 @@ impl<'c> Reading<'c> {
             }
             Call::Start | Call::MigrateFrom => {
                 self.recurring.clear();
-                self.activations
-                    .retain(|it| Call::of(it) == Call::Start && call == Call::Start);
-                self.activations.push(result);
+                self.activations = vec![result];
                 self.departure = None;
             }
             Call::Probe => {

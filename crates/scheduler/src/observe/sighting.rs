@@ -114,15 +114,24 @@ fn sight<'c>(
     let reading = history.map(|it| reader.read(it, count)).unwrap_or_default();
     // The new parameters may be the fix, even if only a password has changed.
     let is_outdated = |result: &OperationHistory| {
-        matches!(
+        let is_comparable = matches!(
             Call::of(result),
             Call::Start | Call::Probe | Call::Recurring
         ) && is_last_failure(result)
-            && definition::compare(catalog, unit, &state.attributes, result) != Drift::Same
+            && result.digest.is_some();
+        is_comparable && {
+            let exact = OperationHistory {
+                secure_digest: None,
+                ..result.clone()
+            };
+            definition::compare(catalog, unit, &state.attributes, &exact) != Drift::Same
+        }
     };
-    if spec.managed && !state.maintenance && results().any(is_outdated) {
+    let is_managed = spec.managed && !state.maintenance && !catalog.cluster.lacks_fence_device();
+    if is_managed && results().any(is_outdated) {
         (count.sum, lapse) = (0, Some(Lapse::ParametersChanged));
     }
+    let lapse = lapse.filter(|_| is_managed);
     let recorded = reading
         .failures
         .iter()

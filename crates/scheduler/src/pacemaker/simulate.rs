@@ -9,9 +9,9 @@ use super::outline::{Item, indented};
 use super::view::View;
 use super::{graph, numbers, status, status_xml, summary};
 use crate::decision::{Decision, Situation};
-use crate::plan::{Action, Plan};
-use crate::play::{Fate, play};
-use crate::resolve::resolve;
+use crate::plan::{Action, ActionKind, Plan};
+use crate::play::{Fate, play, variable};
+use crate::resolve::{NodeKind, resolve};
 use crate::{Options, time};
 
 /// The form of the answer.
@@ -255,6 +255,13 @@ impl Page<'_> {
                 .map(|it| it.rc)
         };
         let mut after = decision.situation.cib.clone();
+        // The revised status shows a replica that was lost as failed, until it has been started again.
+        let catalog = &decision.situation.catalog;
+        let ends_replica = |action: &Action| {
+            let node = variable(action, "on_node").and_then(|it| catalog.node_named(it));
+            action.kind == ActionKind::Pseudo
+                && node.is_some_and(|it| catalog.node(it).kind == NodeKind::Bundle)
+        };
         let mut has_failed = false;
         let executed = play(plan, &mut after, now, &mut |action| match failing(action) {
             _ if has_failed => Fate::Hangs,
@@ -262,6 +269,7 @@ impl Page<'_> {
                 has_failed = true;
                 Fate::Fails(rc)
             }
+            None if ends_replica(action) => Fate::Passes,
             None => Fate::Succeeds,
         });
         let (mut lines, mut elements) = (Vec::new(), Vec::new());

@@ -121,6 +121,12 @@ impl Health {
 }
 
 impl Cluster {
+    /// Whether fencing is enabled although nothing can fence.
+    #[must_use]
+    pub fn lacks_fence_device(&self) -> bool {
+        self.fencing && !self.has_fence_device
+    }
+
     /// An option under any of its names.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&str> {
