@@ -54,6 +54,7 @@ fn run(catalog: &Catalog, observed: &Observed, options: &Options, explains: bool
             links: &links,
             own_rules: options.own_rules,
             explains,
+            turn: 0,
             promoted_locations: own.promoted_locations,
             room: Room::new(catalog, observed),
             tallies: own.tallies,
@@ -86,6 +87,8 @@ struct Choice {
     role: Role,
     /// Its score on that node.
     score: Score,
+    /// How many units chose before it.
+    turn: usize,
     cause: Option<Cause>,
 }
 
@@ -96,6 +99,8 @@ struct Placer<'a> {
     links: &'a Links,
     own_rules: bool,
     explains: bool,
+    /// How many units have chosen.
+    turn: usize,
     /// The entries of `Catalog::locations` for the promoted role, by clone.
     promoted_locations: BTreeMap<ScopeId, Vec<usize>>,
     room: Room,
@@ -238,8 +243,10 @@ impl Placer<'_> {
             node,
             role,
             score,
+            turn: self.turn,
             cause: None,
         };
+        self.turn += 1;
         self.is_decided[unit.scope.index()] = true;
         if let Some(node) = node {
             self.room.take(node, &unit.spec.utilization);

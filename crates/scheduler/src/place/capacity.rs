@@ -56,19 +56,25 @@ impl Placer<'_> {
             .collect();
         while let Some((link, weight)) = open.pop() {
             let weight = weight * f64::from(link.score) / f64::from(INF);
-            let theirs = &self.tallies[link.primary.index()].total;
+            let written = link.origin.map(|it| self.catalog.colocations[it].primary);
+            let group = written
+                .map(|it| self.catalog.scope(it))
+                .filter(|it| matches!(it.kind, ScopeKind::Group { .. }));
+            // A group has only its locations, which its first member holds.
+            let primary = group
+                .and_then(|it| it.children.first())
+                .unwrap_or(&link.primary);
+            let terms = self.tallies[primary.index()].terms.iter();
+            let terms =
+                terms.filter(|it| group.is_none() || matches!(it.cause, Cause::Location(_)));
+            let theirs = &terms.fold(Scores::default(), |sum, it| sum.zip(&it.scores, score::add));
             let sum = scores.zip(theirs, |own, theirs| {
                 let theirs = if weight < 0.0 { theirs.max(0) } else { theirs };
                 score::add(own, share(own, theirs, weight))
             });
-            if seen.insert(link.primary) && self.room.is_open(&sum) {
+            if seen.insert(*primary) && self.room.is_open(&sum) {
                 scores = sum;
-                open.extend(
-                    self.links
-                        .primaries(link.primary)
-                        .rev()
-                        .map(|it| (it, weight)),
-                );
+                open.extend(self.links.primaries(*primary).rev().map(|it| (it, weight)));
             }
         }
         let current = (scope.units.iter()).find_map(|unit| self.observed.unit(*unit).node());

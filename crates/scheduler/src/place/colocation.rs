@@ -33,7 +33,7 @@ impl Placer<'_> {
         }
     }
 
-    /// Where an item will be active in a role, with the score that it has there.
+    /// Where an item will be active in a role, with the score that it has there, in the order of choosing.
     pub(super) fn sites(&self, item: ScopeId, role: Option<Role>) -> Vec<(NodeId, Score)> {
         let scope = self.catalog.scope(item);
         let role = role.filter(|_| scope.copies().is_some_and(|it| it.promotable));
@@ -41,19 +41,20 @@ impl Placer<'_> {
             let units = &self.catalog.scope(*instance).units;
             let lead = self.lead(*instance)?;
             let is_blocked = |it: &UnitId| self.observed.unit(*it).blocked;
-            let is_placed = |it: &UnitId| self.chosen[it.index()].node.is_some();
-            let is_bundled = self.catalog.unit(lead).part.is_some();
+
             let has_role = self.chosen[units.last()?.index()].role;
             let counts = role.is_none_or(|role| role == has_role)
-                && (is_bundled || units.iter().all(is_placed))
                 && (*instance == item || !units.iter().any(is_blocked));
             let site = self.site(lead).filter(|_| counts)?;
-            Some((site, self.chosen[lead.index()].score))
+            let chosen = self.chosen[lead.index()];
+            Some((chosen.turn, site, chosen.score))
         };
-        match scope.unit() {
+        let mut sites: Vec<_> = match scope.unit() {
             Some(_) => site(&item).into_iter().collect(),
             None => scope.children.iter().filter_map(site).collect(),
-        }
+        };
+        sites.sort_unstable();
+        sites.into_iter().map(|it| (it.1, it.2)).collect()
     }
 
     /// Gives each node the best score among the usable nodes that a link regards as the same place.
@@ -97,7 +98,12 @@ impl Placer<'_> {
     /// Adds the term for a primary that has been placed.
     pub(super) fn follow(&self, tally: &mut Tally, link: &Link) {
         let primary = self.catalog.scope(link.primary);
-        let lacks_roles = link.dependent_role.is_some()
+        // A role that requires an instance of a clone keeps all instances beside that clone.
+        let confines = self.is_about_role(link)
+            && link.score >= INF
+            && link.primary_role.is_none()
+            && primary.copies().is_some();
+        let lacks_roles = link.dependent_role.is_some() && !confines
             || link.primary_role.is_some() && primary.unit().is_some();
         if !self.is_decided[link.primary.index()] || lacks_roles {
             return;

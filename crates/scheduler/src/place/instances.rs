@@ -54,6 +54,11 @@ impl Placer<'_> {
         start.add(Cause::PromotionScore, vacant.clone());
         let gate = self.gate(root, of_clone);
         let shared = self.with_colocations(root, start.clone(), &gate);
+        let mut firm = start.clone();
+        for link in self.links.primaries(root).filter(|it| it.is_mandatory()) {
+            self.follow(&mut firm, link);
+        }
+        firm.extend(&gate);
         let mut candidates = self.candidates(root);
         let is_welcome = |node| self.room.is_usable(node) && start.total.on(node) > -INF;
         candidates.sort_by_cached_key(|it| {
@@ -77,7 +82,8 @@ impl Placer<'_> {
             by_node: vec![0; self.catalog.nodes.len()],
             total: 0,
         };
-        let nodes = u32::try_from(self.room.open(&shared.total).count()).unwrap_or(u32::MAX);
+        let possible = shared.total.zip(&firm.total, Ord::max);
+        let nodes = u32::try_from(self.room.open(&possible).count()).unwrap_or(u32::MAX);
         let ranked = candidates.iter().map(|it| it.scope).collect();
         // The instance with the highest promotion score in reach has the first choice.
         let reachable = self.room.open(&vacant).map(|it| it.1).max().unwrap_or(0);
@@ -92,6 +98,7 @@ impl Placer<'_> {
             (
                 state.managed,
                 is_banned,
+                state.active.is_empty(),
                 !is_settled,
                 Reverse(score.filter(|_| is_settled)),
             )
@@ -108,9 +115,19 @@ impl Placer<'_> {
             candidate.promotion = promotion;
             if !self.observed.unit(candidate.lead).managed {
                 census.count(self.decide(candidate.lead, Tally::default()));
-            } else if let Some(node) = self.staying(&candidate, &shared, copies, &census, nodes) {
-                let score = score::add(shared.total.on(node), candidate.own.total.on(node));
-                let terms = shared.terms.iter().filter(|_| self.explains).cloned();
+            } else if let Some(node) =
+                self.staying(&candidate, [&shared, &firm], copies, &census, nodes)
+            {
+                let sum = |common: &Tally, own: &Tally| {
+                    score::add(common.total.on(node), own.total.on(node))
+                };
+                let mut common = &shared;
+                if sum(common, &candidate.own) < 0 {
+                    common = &firm;
+                    candidate.own = self.firm_terms(&candidate);
+                }
+                let score = sum(common, &candidate.own);
+                let terms = common.terms.iter().filter(|_| self.explains).cloned();
                 candidate.own.terms.splice(..0, terms);
                 self.keep(candidate.lead, node, score, candidate.own);
                 census.count(Some(node));
@@ -135,8 +152,7 @@ impl Placer<'_> {
             if !self.room.is_open(&tally.total) && self.room.is_open(&limits.total) {
                 let item = self.catalog.unit(candidate.lead).scope;
                 tally = start.clone();
-                tally.extend(&self.tallies[item.index()]);
-                tally.add(Cause::PromotionScore, candidate.promotion);
+                tally.extend(&self.firm_terms(&candidate));
                 tally.extend(&limits);
                 tally = self.with_colocations(root, tally, &gate);
                 self.consider(
@@ -223,11 +239,18 @@ impl Placer<'_> {
         candidates.collect()
     }
 
+    /// The terms of an instance without the preferences of what follows it.
+    fn firm_terms(&self, candidate: &Candidate) -> Tally {
+        let mut own = self.tallies[self.catalog.unit(candidate.lead).scope.index()].clone();
+        own.add(Cause::PromotionScore, candidate.promotion.clone());
+        own
+    }
+
     /// The node of an active instance, if it stays there. `nodes` is the number of nodes that are open to the clone.
     fn staying(
         &self,
         candidate: &Candidate,
-        shared: &Tally,
+        [shared, firm]: [&Tally; 2],
         copies: &Copies,
         census: &Census,
         nodes: u32,
@@ -239,11 +262,14 @@ impl Placer<'_> {
         // Instances beyond a node's even share compete with the inactive ones, with only their stickiness as an advantage.
         let share = (copies.max / nodes.max(1)).max(1).min(copies.node_max);
         let mut fitted = Tally::default();
-        fitted.total.clone_from(&shared.total);
         self.fit(&mut fitted, candidate.lead);
-        let is_full = fitted.total.on(node) <= -INF;
-        if score_on(node) < 0
-            || is_full
+        let is_allowed = score_on(node) >= 0
+            || score::add(
+                firm.total.on(node),
+                self.firm_terms(candidate).total.on(node),
+            ) >= 0;
+        if !is_allowed
+            || fitted.total.on(node) <= -INF
             || state.failed
             || self.veto(candidate.lead).is_some()
             || unit.is_orphan
@@ -255,6 +281,7 @@ impl Placer<'_> {
         if copies.max >= nodes.saturating_mul(copies.node_max) {
             return Some(node);
         }
+        fitted.total.add(&shared.total);
         let better = self.room.open(&fitted.total).map(|it| it.0);
         let better = better.filter(|other| score_on(*other) > score_on(node));
         let places = better.map(|it| copies.node_max.saturating_sub(census.by_node[it.index()]));

@@ -236,7 +236,7 @@ impl<'a> Own<'a> {
                 None if unit.spec.agent.is_fence_device() || unit.spec.agent.is_connection() => {
                     on_members.clone()
                 }
-                None if unit.hosts.is_some() => outside_guests.clone(),
+                None if unit.hosts.is_some() && unit.part.is_none() => outside_guests.clone(),
                 None => anywhere.clone(),
             };
             if root

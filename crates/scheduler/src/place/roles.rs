@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::colocation::Reach;
 use super::own::{attribute, score_at};
 use super::tally::Tally;
-use super::{Cause, Placer, Scores};
+use super::{Cause, Placer, Scores, Term};
 use crate::resolve::{Copies, NoQuorum, NodeId, Role, ScopeId, ScopeKind, UnitId};
 use crate::score::{self, INF, Score};
 
@@ -193,7 +193,7 @@ impl Placer<'_> {
             let absent = units
                 .iter()
                 .find(|it| self.chosen[it.index()].node.is_none());
-            let absent = absent.and_then(|it| self.chosen[it.index()].cause);
+            let absent = absent.map(|it| self.chosen[it.index()].cause.unwrap_or(Cause::Unmanaged));
             let obstacle = missing.map(|it| Cause::Ticket(it.0)).or(absent);
             if let Some(cause) = obstacle.or_else(|| units.iter().find_map(|it| self.obstacle(*it)))
             {
@@ -244,8 +244,15 @@ impl Placer<'_> {
         let merits = contenders
             .iter()
             .map(|it| (it.site, it.merit.total.on(it.node)));
+        let merits = Scores::of(merits, -INF);
+        let others = &self.tallies[root.index()].total;
         let mut ranking = Tally::default();
-        ranking.add(Cause::PromotionScore, Scores::of(merits, -INF));
+        let start = merits.zip(others, |merit, other| if merit < 0 { other } else { merit });
+        ranking.total.clone_from(&start);
+        ranking.terms.push(Term {
+            cause: Cause::PromotionScore,
+            scores: start,
+        });
         let links = self.links.dependents(root);
         let links = links.filter(|link| link.primary_role == Some(Role::Promoted));
 
