@@ -79,7 +79,10 @@ pub(super) fn add(
             }
         }
         if is_removed && !course.failed {
-            for node in catalog.node_ids().filter(|it| stays(*it)) {
+            for node in catalog
+                .node_ids()
+                .filter(|it| stays(*it) && !observed.node(*it).standby)
+            {
                 if observed.has_history(unit, node) {
                     add(unit, node, Task::Forget, Cause::Removed);
                 }

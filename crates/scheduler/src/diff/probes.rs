@@ -24,13 +24,17 @@ pub(super) fn needed(
             continue;
         };
         let is_enabled = catalog.cluster.startup_probes;
+        // The connection into a container may be held by any member, wherever the bundle is allowed.
+        let is_relayed = catalog.unit(unit).part == Some(Part::Connection);
         let unknown = inputs.observed.unknown_on(unit);
         let unknown = unknown.filter(|it| access[it.index()] != Access::None);
         let mut wanted: Vec<_> = unknown
             .filter(|node| match access[node.index()] {
                 Access::Fenced => true,
                 _ => {
-                    is_enabled && fits(inputs, unit, *node) && inputs.desired.may_probe(unit, *node)
+                    is_enabled
+                        && fits(inputs, unit, *node)
+                        && (is_relayed || inputs.desired.may_probe(unit, *node))
                 }
             })
             .collect();
@@ -75,7 +79,11 @@ pub(super) fn needed(
             }
         }
         if let Some(node) = silent {
-            for peer in peers {
+            // What is active already may be moved and recovered: that adds no instance.
+            for peer in peers
+                .iter()
+                .filter(|it| inputs.observed.unit(**it).active.is_empty())
+            {
                 courses[peer.index()].block(Phase::Start, Cause::Unreachable(node));
             }
         }
@@ -150,11 +158,9 @@ fn fits(inputs: Inputs<'_>, unit: UnitId, node: NodeId) -> bool {
                 .is_some_and(|it| replica(it) == replica(unit));
     }
     let agent = &entry.spec.agent;
-    // Guests do not nest, but a remote node can run a bundle's container.
-    let is_guest = match entry.part {
-        Some(Part::Container) => there.kind == NodeKind::Guest,
-        _ => entry.hosts.is_some(),
-    };
+    // Guests do not nest.
+    let is_guest = there.kind == NodeKind::Guest
+        && (entry.hosts.is_some() || entry.part == Some(Part::Container));
     !there.kind.is_remote() || !(agent.is_fence_device() || agent.is_connection() || is_guest)
 }
 

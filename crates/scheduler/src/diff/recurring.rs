@@ -3,7 +3,7 @@
 use super::{Cause, Chore, Course, Inputs, NodeCourse, Phase, Recurring, Task};
 use crate::definition::Drift;
 use crate::observe;
-use crate::resolve::{NodeId, Operation, Role, Spec, UnitId};
+use crate::resolve::{NoQuorum, NodeId, Operation, Requires, Role, Spec, UnitId};
 
 /// Adds the monitors that a unit needs in its next state, and cancels those that do not fit it.
 pub(super) fn adjust(
@@ -47,7 +47,14 @@ pub(super) fn adjust(
             }));
         }
     }
-    if state.maintenance || state.blocked {
+    // Without quorum, nothing is begun for an unmanaged unit that would otherwise have to stop.
+    let is_tolerated = observed.has_quorum
+        || entry.spec.requires < Requires::Quorum
+        || matches!(
+            catalog.cluster.no_quorum,
+            NoQuorum::Ignore | NoQuorum::Freeze
+        );
+    if state.maintenance || state.blocked || !course.managed && !is_tolerated {
         return;
     }
     let mut begin = |operation: &Operation, node, role| {

@@ -211,9 +211,8 @@ impl<'c> Lowering<'c> {
 
     fn group(&mut self, group: &Group, outer: &Heritage) -> Pattern {
         let heritage = self.inherit(&group.sets, outer);
-        // On a clone, `ordered` concerns the instances, not the members.
-        let own = self.inherit(&group.sets, &Heritage::default()).meta;
-        let own = self.context.defaults.complete(own, None);
+        // A clone passes `ordered` on to its group like any other meta attribute.
+        let own = self.context.defaults.complete(heritage.meta.clone(), None);
         let kind = ScopeKind::Group {
             ordered: flag(&own, "ordered") != Some(false),
             colocated: flag(&own, "collocated") != Some(false),

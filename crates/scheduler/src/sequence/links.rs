@@ -23,6 +23,8 @@ pub(super) struct Link {
 /// Everything that relates one scope to another.
 pub(super) struct Links<'a> {
     inputs: Inputs<'a>,
+    /// For the clones that were asked for: their instances by node.
+    residents: BTreeMap<Event, BTreeMap<NodeId, ScopeId>>,
     pub links: Vec<Link>,
     pub rules: Rules,
 }
@@ -40,6 +42,7 @@ impl<'a> Links<'a> {
         let catalog = inputs.catalog;
         let mut links = Links {
             inputs,
+            residents: BTreeMap::new(),
             links: Vec::new(),
             rules: Rules::default(),
         };
@@ -180,12 +183,20 @@ impl<'a> Links<'a> {
             let instances: Vec<_> = instances.map(|it| (*it, first.1)).collect();
             self.quota(&instances, minimum, then, order.symmetrical, relation);
         } else if order.symmetrical && !first.1.rises() && !then.1.rises() {
-            // "Stop A, then stop B" is "start B, then start A" written the other way round.
+            // "Stop A, then stop B": B does not outlast A, but neither needs the other to start.
             self.require(first, then, relation);
-            self.mandatory(index, inverse(then), inverse(first), true);
+            (self.rules).add(atom(first, Claim::Passes), atom(then, Claim::Due), relation);
+        } else if copies.is_some() && !first.1.rises() && then.1.rises() && !self.can_pass(first) {
+            // A clone without an instance in that role has no such action that could complete.
+            (self.rules.axioms).push((atom(then, Claim::Blocked), Cause::NoInstance(index)));
         } else {
             self.mandatory(index, first, then, order.symmetrical);
         }
+    }
+
+    fn can_pass(&self, (scope, phase): Event) -> bool {
+        let mut units = self.inputs.catalog.scope(scope).units.iter();
+        units.any(|it| self.inputs.steps.course(*it).has(phase))
     }
 
     /// `then` needs at least `minimum` of `firsts`. It is not restarted with any of them.
@@ -208,7 +219,10 @@ impl<'a> Links<'a> {
 
     fn mandatory(&mut self, index: usize, first: Event, then: Event, is_symmetrical: bool) {
         let relation = Relation::Order(index);
-        let copies = |event: Event| self.inputs.catalog.scope(event.0).copies();
+        let Inputs {
+            catalog, options, ..
+        } = self.inputs;
+        let copies = |event: Event| catalog.scope(event.0).copies();
         let dependent = copies(then).filter(|_| copies(first).is_some());
         if dependent.is_some_and(|it| it.interleave) {
             return self.interleave(index, first, then, is_symmetrical);
@@ -216,31 +230,52 @@ impl<'a> Links<'a> {
         if !is_symmetrical {
             return self.require(first, then, relation);
         }
-        self.sustain(first, then, relation);
         self.pin(first, then, relation);
         self.limit_migration(first, then.0, relation);
-        // Without interleaving, a clone depends on every instance of the other.
-        if dependent.is_some() && then.1.rises() {
-            (self.rules).add(atom(first, Claim::Passes), atom(then, Claim::Due), relation);
+        if copies(first).is_none() || !then.1.rises() || !first.1.rises() {
+            return self.sustain(first, then, relation);
         }
+        self.require(first, then, relation);
+        // Pacemaker lets a resource run on while all instances on other nodes restart.
+        let gone = if options.own_rules {
+            Claim::Interrupted
+        } else {
+            Claim::Unmet
+        };
+        let due = atom(then, Claim::Due);
+        self.rules.add(atom(first, gone), due, relation);
+        // A clone that is not interleaved depends on every instance, and anything else on the instance beside it.
+        if dependent.is_some() {
+            return self.rules.add(atom(first, Claim::Passes), due, relation);
+        }
+        let node = self.location(then.0, Phase::Stop);
+        if let Some(beside) = node.and_then(|it| self.resident(first, it)) {
+            self.rules
+                .add(atom((beside, first.1), Claim::Passes), due, relation);
+        }
+    }
+
+    /// The instance of a clone that would pass a phase on a node.
+    fn resident(&mut self, event: Event, node: NodeId) -> Option<ScopeId> {
+        if !self.residents.contains_key(&event) {
+            let instances = self.inputs.catalog.scope(event.0).children.iter().rev();
+            let by_node = instances
+                .filter_map(|it| Some((self.location(*it, event.1)?, *it)))
+                .collect();
+            self.residents.insert(event, by_node);
+        }
+        self.residents[&event].get(&node).copied()
     }
 
     /// Each instance depends only on the instance of the other clone that is on its node.
     fn interleave(&mut self, index: usize, first: Event, then: Event, is_symmetrical: bool) {
         let (catalog, relation) = (self.inputs.catalog, Relation::Order(index));
-        let residents = |links: &Self, phase| -> BTreeMap<NodeId, ScopeId> {
-            let instances = catalog.scope(first.0).children.iter().rev();
-            instances
-                .filter_map(|it| Some((links.location(*it, phase)?, *it)))
-                .collect()
-        };
-        let (ahead, behind) = (residents(self, first.1), residents(self, first.1.inverse()));
         for instance in catalog.scope(then.0).children.iter().copied() {
             let own = (instance, then.1);
             if let Some(node) = self.location(instance, then.1) {
-                match ahead.get(&node) {
-                    Some(it) if is_symmetrical => self.sustain((*it, first.1), own, relation),
-                    Some(it) => self.require((*it, first.1), own, relation),
+                match self.resident(first, node) {
+                    Some(it) if is_symmetrical => self.sustain((it, first.1), own, relation),
+                    Some(it) => self.require((it, first.1), own, relation),
                     None if first.1.rises() && then.1.rises() => {
                         let claims = [Claim::Blocked]
                             .into_iter()
@@ -253,9 +288,9 @@ impl<'a> Links<'a> {
             }
             let partner = self
                 .location(instance, then.1.inverse())
-                .and_then(|it| behind.get(&it));
+                .and_then(|it| self.resident(inverse(first), it));
             if let Some(partner) = partner.filter(|_| is_symmetrical) {
-                self.pin((*partner, first.1), own, relation);
+                self.pin((partner, first.1), own, relation);
             }
         }
     }
@@ -370,6 +405,12 @@ impl<'a> Links<'a> {
         let start = |unit| (catalog.unit(unit).scope, Phase::Start);
         if let Some(container) = entry.container {
             self.depend(start(container), start(unit), Relation::Host);
+            let cold = atom(start(unit), Claim::Cold);
+            (self.rules).add(
+                atom(start(container), Claim::Interrupted),
+                cold,
+                Relation::Host,
+            );
         }
         if let Some(node) = course.target().map(|it| catalog.node(it)) {
             if let Some(container) = node.container {

@@ -165,10 +165,9 @@ fn after_fencing(
     if waits {
         layout.graph.edge(fence, vertex, Relation::Fencing);
     }
-    // The other members or instances stop only when it is certain that this one has.
+    // Its other copies, and the other members or instances, stop only when it is certain that this one has.
     let around = catalog
         .lineage(entry.scope)
-        .skip(1)
         .filter(|_| entry.part.is_none() && phase == Phase::Stop);
     let around = around.filter(|it| waits || catalog.scope(*it).copies().is_some());
     let later: Vec<_> = around.filter_map(|it| layout.span((it, phase))).collect();
@@ -250,10 +249,7 @@ fn around_connection(
 ) {
     let Inputs { catalog, steps, .. } = layout.inputs;
     // A unit does not leave its node before the way to the next one is open.
-    let next = steps
-        .course(unit)
-        .target()
-        .filter(|it| *it != node && !steps.node(*it).reachable);
+    let next = steps.course(unit).target().filter(|it| *it != node);
     let next = next.and_then(|it| layout.span_of(catalog.node(it).connection?, Phase::Start));
     if let (Some(start), Task::Change(Phase::Stop) | Task::MigrateTo(_)) = (next, task) {
         (layout.graph).edge_as(Firmness::Precaution, start.end, vertex, Relation::Host);

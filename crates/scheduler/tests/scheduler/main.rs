@@ -21,5 +21,6 @@ mod played;
 mod reasons;
 mod remote;
 mod rules;
+mod sequence;
 mod settling;
 mod times;
