@@ -1,4 +1,4 @@
-//! `simulate --cib FILE [-t TIME] [--graph FILE] [-s] [--own-rules]`: the decision for a CIB, as `crm_simulate` prints it.
+//! `simulate --cib FILE [-t TIME] [--graph FILE] [OPTION]...`: the decision for a CIB, as `crm_simulate` prints it.
 //!
 //! It builds much faster than the whole program, which helps when recorded decisions are compared.
 #![allow(
@@ -9,7 +9,7 @@
 use std::error::Error;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use quorate_scheduler::pacemaker::{Request, decision_time, simulate};
+use quorate_scheduler::pacemaker::{Format, Request, decision_time, simulate};
 
 fn main() -> Result<(), Box<dyn Error>> {
     let (mut request, mut input, mut graph) = (Request::default(), None, None);
@@ -21,6 +21,10 @@ fn main() -> Result<(), Box<dyn Error>> {
             "--time" | "-t" => request.time_text = arguments.next(),
             "--scores" | "-s" => request.scores = true,
             "--plan-only" | "-R" => request.plan_only = true,
+            "--show-utilization" | "-U" => request.utilization = true,
+            "--show-attrs" | "-A" => request.attributes = true,
+            "--show-failcounts" | "-c" => request.failures = true,
+            "--output-as=xml" => request.format = Format::Xml,
             "--own-rules" => request.options.own_rules = true,
             other => return Err(format!("unknown option `{other}`").into()),
         }
