@@ -44,7 +44,7 @@ pub(super) struct Reader<'a> {
 /// its transition places it. A recurring operation keeps its number, so its time tells whether the failure or the success came
 /// last.
 pub(super) fn in_order(history: &ResourceHistory) -> Vec<&OperationHistory> {
-    let has_number = |it: &&OperationHistory| it.call_id >= 0 && it.status != status::PENDING;
+    let has_number = |it: &&OperationHistory| it.call_id >= 0;
     let (mut results, unnumbered): (Vec<_>, Vec<_>) =
         history.operations.iter().partition(has_number);
     results.sort_by_key(|it| (it.call_id, it.last_rc_change, is_last_failure(it)));
@@ -102,7 +102,13 @@ impl Reader<'_> {
             match verdict::verdict(result, self.is_managed) {
                 Verdict::Void => {}
                 Verdict::Pending => reading.begin(result),
-                Verdict::Good(rc) => self.succeed(&mut reading, result, rc),
+                Verdict::Good(rc) => {
+                    let is_degraded = matches!(result.rc, exit::DEGRADED | exit::DEGRADED_PROMOTED);
+                    reading
+                        .failures
+                        .extend((is_degraded && !has_expired).then_some(*result));
+                    self.succeed(&mut reading, result, rc);
+                }
                 Verdict::Unusable(_) | Verdict::Failed(_) if has_expired => {
                     self.expire(&mut reading, result, &results[at + 1..]);
                 }

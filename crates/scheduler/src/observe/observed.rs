@@ -318,7 +318,7 @@ pub struct Record {
     pub activations: Vec<OperationHistory>,
     /// The recurring operations that have been started since its last start or stop, and not cancelled.
     pub recurring: Vec<Recurring>,
-    /// The failures that have not expired, oldest first.
+    /// The failures and degraded results that have not expired, oldest first.
     pub failures: Vec<OperationHistory>,
     /// The sum of its fail counts there; 0 if they have expired.
     pub fail_count: Score,

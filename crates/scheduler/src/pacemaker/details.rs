@@ -8,7 +8,8 @@ use super::outline::Item;
 use super::view::View;
 use crate::decision::Situation;
 use crate::observe::Record;
-use crate::resolve::{NodeId, resolve};
+use crate::resolve::{NodeId, UnitId, resolve};
+use crate::score::Score;
 use crate::{Options, score, time};
 
 /// An optional part of a status.
@@ -96,26 +97,74 @@ pub fn status_word(status: i32) -> &'static str {
     }
 }
 
-/// The attributes of a node that operators and agents have set, without the cluster's own.
-fn attributes(view: View<'_>, node: NodeId) -> Vec<(&str, &str)> {
-    const HIDDEN: [&str; 7] = [
-        "#",
-        "fail-count-",
-        "last-failure-",
-        "shutdown",
-        "terminate",
-        "standby",
-        "probe_complete",
-    ];
-    let state = view.observed.node(node);
-    let pairs = state
-        .attributes
-        .iter()
-        .map(|it| (it.0.as_str(), it.1.as_str()));
-    let is_shown = |name: &str| !HIDDEN.iter().any(|it| name.starts_with(it));
-    pairs
-        .filter(|it| View::is_online(state) && is_shown(it.0))
-        .collect()
+/// A node attribute, with the value that it has while the node reaches all hosts if a ping resource sets it.
+type Attribute<'a> = (&'a str, &'a str, Option<Score>);
+
+/// By node, the attributes that operators and agents have set. Those of the cluster itself are left out.
+fn attributes(view: View<'_>) -> Vec<Vec<Attribute<'_>>> {
+    let is_own = |name: &str| {
+        ["#", "fail-count-", "last-failure-"]
+            .iter()
+            .any(|it| name.starts_with(it))
+            || ["shutdown", "terminate", "standby"].contains(&name)
+    };
+    let by_node = view.observed.nodes.iter().map(|state| {
+        let pairs = state
+            .attributes
+            .iter()
+            .filter(|it| View::is_online(state) && !is_own(it.0));
+        pairs
+            .map(|it| (it.0.as_str(), it.1.as_str(), None))
+            .collect()
+    });
+    let mut by_node: Vec<Vec<Attribute<'_>>> = by_node.collect();
+    let is_ping = |it: &UnitId| {
+        matches!(
+            view.catalog.unit(*it).spec.agent.name.as_str(),
+            "ping" | "pingd"
+        )
+    };
+    for unit in view.catalog.unit_ids().filter(is_ping) {
+        for (node, _) in &view.observed.unit(unit).active {
+            let parameters = view
+                .catalog
+                .parameters(unit, &view.observed.node(*node).attributes);
+            let get = |name: &str| parameters.get(name).map(|it| it.as_str());
+            let hosts = get("host_list").map_or(0, |it| it.split_whitespace().count());
+            let expected = Score::try_from(hosts)
+                .unwrap_or(0)
+                .saturating_mul(get("multiplier").map_or(1, score::parse));
+            let name = get("name").unwrap_or("pingd");
+            for attribute in by_node[node.index()]
+                .iter_mut()
+                .filter(|it| it.0 == name && expected > 0)
+            {
+                attribute.2 = Some(expected);
+            }
+        }
+    }
+    by_node
+}
+
+fn attribute_line(&(name, value, expected): &Attribute<'_>) -> Item {
+    let remark = match (score::parse(value), expected) {
+        (..=0, Some(_)) => "\t: Connectivity is lost".to_owned(),
+        (value, Some(all)) if value < all => {
+            format!("\t: Connectivity is degraded (Expected={all})")
+        }
+        _ => String::new(),
+    };
+    Item::line(format!("{name:<32}\t: {value:<10}{remark}"))
+}
+
+fn attribute_element(&(name, value, expected): &Attribute<'_>) -> Element {
+    let mut element = Element::new("attribute")
+        .with("name", name)
+        .with("value", value);
+    if let Some(expected) = expected {
+        element.set("expected", expected.to_string());
+    }
+    element
 }
 
 /// The records of all nodes, by node.
@@ -143,7 +192,7 @@ fn count(view: View<'_>, record: &Record) -> Option<Vec<(&'static str, String)>>
             .last_failure
             .map(|it| ("last-failure", time::long_text(it))),
     );
-    (record.fail_count > 0).then_some(values)
+    (values.len() > 1).then_some(values)
 }
 
 fn failures(view: View<'_>) -> Vec<(&str, &OperationHistory)> {
@@ -178,10 +227,15 @@ pub(super) fn text(view: View<'_>, section: Section) -> Item {
     };
     match section {
         Section::Attributes => {
-            let line = |(name, value)| Item::line(format!("{name:<32}\t: {value:<10}"));
+            let attributes = attributes(view);
             Item::list(
                 "Node Attributes",
-                by_node(&|node| attributes(view, node).into_iter().map(line).collect()),
+                by_node(&|node| {
+                    attributes[node.index()]
+                        .iter()
+                        .map(attribute_line)
+                        .collect()
+                }),
             )
         }
         Section::FailCounts => {
@@ -195,7 +249,7 @@ pub(super) fn text(view: View<'_>, section: Section) -> Item {
                     });
                 Some(Item::line(format!(
                     "{}:{}",
-                    record.name,
+                    view.unit_name(record.unit),
                     values.collect::<String>()
                 )))
             };
@@ -248,20 +302,19 @@ pub(super) fn xml(view: View<'_>, section: Section) -> Element {
     };
     match section {
         Section::Attributes => {
-            let element = |(name, value)| {
-                Element::new("attribute")
-                    .with("name", name)
-                    .with("value", value)
-            };
+            let attributes = attributes(view);
             by_node("node_attributes", &|node| {
-                attributes(view, node).into_iter().map(element).collect()
+                attributes[node.index()]
+                    .iter()
+                    .map(attribute_element)
+                    .collect()
             })
         }
         Section::FailCounts => {
             let records = records(view);
             let element = |record: &&Record| {
                 let head = Element::new("resource_history")
-                    .with("id", record.name.as_str())
+                    .with("id", view.unit_name(record.unit))
                     .with(
                         "orphan",
                         view.catalog.unit(record.unit).is_orphan.to_string(),
@@ -287,7 +340,10 @@ pub(super) fn xml(view: View<'_>, section: Section) -> Element {
 
 fn failure_element(node: &str, result: &OperationHistory) -> Element {
     let element = Element::new("failure")
-        .with("op_key", key(result))
+        .with(
+            if result.key.is_some() { "op_key" } else { "id" },
+            key(result),
+        )
         .with("node", node)
         .with("exitstatus", exit_word(result.rc))
         .with(

@@ -9,12 +9,19 @@ use super::view::View;
 use crate::decision::Decision;
 use crate::plan::{Action, ActionKind, Plan};
 use crate::play::operation_of;
+use crate::resolve::NodeId;
 use crate::sequence::Verb;
 
 /// The name of an action's element, and its `operation`.
 fn kind(action: &Action) -> (&'static str, &str) {
     match action.kind {
-        ActionKind::Pseudo => ("pseudo_event", operation_of(action)),
+        ActionKind::Pseudo if action.key.starts_with("stonith-") && !action.key.ends_with("_0") => {
+            ("pseudo_event", "stonith")
+        }
+        ActionKind::Pseudo => (
+            "pseudo_event",
+            action.key.rsplit('_').nth(1).unwrap_or(&action.key),
+        ),
         ActionKind::Fence | ActionKind::Unfence => ("crm_event", "stonith"),
         ActionKind::Shutdown => ("crm_event", "do_shutdown"),
         ActionKind::ClearFailcount | ActionKind::DropLock => ("crm_event", operation_of(action)),
@@ -57,6 +64,32 @@ fn reference(view: View<'_>, action: &Action, at: usize) -> Element {
     element
 }
 
+/// The nodes that an action is expected to take down. Fencing takes the guests of a node with it.
+fn downed(view: View<'_>, action: &Action) -> Vec<NodeId> {
+    let node = action
+        .node
+        .as_deref()
+        .and_then(|it| view.catalog.node_named(it));
+    match action.kind {
+        ActionKind::Fence => {
+            let guests = view
+                .catalog
+                .node_ids()
+                .filter(|it| node.is_some() && view.observed.node(*it).host == node);
+            node.into_iter().chain(guests).collect()
+        }
+        ActionKind::Shutdown => Vec::from_iter(node),
+        ActionKind::Stop => {
+            let unit = action
+                .resource
+                .as_ref()
+                .and_then(|it| view.catalog.unit_named(&it.id));
+            Vec::from_iter(unit.and_then(|it| view.catalog.unit(it).connects))
+        }
+        _ => Vec::new(),
+    }
+}
+
 fn full(view: View<'_>, action: &Action, at: usize) -> Element {
     let mut element = reference(view, action, at);
     if let Some(resource) = &action.resource {
@@ -92,13 +125,13 @@ fn full(view: View<'_>, action: &Action, at: usize) -> Element {
         }
     }
     element.children.push(attributes);
-    if matches!(action.kind, ActionKind::Fence | ActionKind::Shutdown) {
-        let node =
-            Element::new("node").with("id", element.attribute("on_node_uuid").unwrap_or_default());
-        element
-            .children
-            .push(Element::new("downed").containing([node]));
-    }
+    let downed = downed(view, action).into_iter();
+    let downed = Element::new("downed").containing(
+        downed.map(|it| Element::new("node").with("id", view.catalog.node(it).id.as_str())),
+    );
+    element
+        .children
+        .extend(Some(downed).filter(|it| !it.children.is_empty()));
     element
 }
 

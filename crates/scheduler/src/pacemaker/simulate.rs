@@ -179,17 +179,22 @@ impl Page<'_> {
         ];
         let sections = sections.into_iter().filter(|it| it.0).map(|it| it.1);
         if self.is_xml() {
+            let sections = sections.map(|it| (it, details::xml(view, it)));
             let sections = sections
-                .map(|it| details::xml(view, it))
-                .filter(|it| !it.children.is_empty());
+                .filter(|it| it.0 == Section::FailCounts || !it.1.children.is_empty())
+                .map(|it| it.1);
             let parts = [status_xml::nodes(view), status_xml::resources(view)];
             self.text += &indented(&Element::new(name).containing(parts).containing(sections));
             return;
         }
         self.add(&Item::list(title, Vec::new()), 0);
         let parts = [status::nodes(view), status::resources(view)].into_iter();
-        let parts = parts.chain(sections.map(|it| details::text(view, it)));
-        for (at, part) in parts.filter(|it| !it.children.is_empty()).enumerate() {
+        let sections = sections.map(|it| (it, details::text(view, it)));
+        let sections = sections.filter(|it| it.0 != Section::Failures || !it.1.children.is_empty());
+        let parts = parts
+            .filter(|it| !it.children.is_empty())
+            .chain(sections.map(|it| it.1));
+        for (at, part) in parts.enumerate() {
             self.text += if at > 0 { "\n" } else { "" };
             self.add(&part, 1);
         }

@@ -29,7 +29,10 @@ pub(super) fn nodes(view: View<'_>) -> Element {
                 ("online", View::is_online(state)),
                 ("standby", state.standby || is_pending),
                 ("standby_onfail", state.standby_on_fail.is_some()),
-                ("maintenance", state.maintenance),
+                (
+                    "maintenance",
+                    state.maintenance && (!view.is_guest(id) || state.host.is_some()),
+                ),
                 ("pending", is_pending),
                 ("unclean", view.is_unclean(id)),
             ],
@@ -75,7 +78,11 @@ fn resource(view: View<'_>, scope: &Scope) -> Element {
     let states = || scope.units.iter().map(|it| view.observed.unit(*it));
     let managed = ("managed", view.is_managed(scope));
     let disabled = ("disabled", View::is_disabled(scope));
-    let failed = ("failed", states().any(|it| it.failed));
+    // Only the failure of all instances is one of the whole.
+    let failed = (
+        "failed",
+        !scope.units.is_empty() && states().all(|it| it.failed),
+    );
     let element = match &scope.kind {
         ScopeKind::Unit(unit) => return primitive(view, *unit),
         ScopeKind::Replica => return replica(view, scope),

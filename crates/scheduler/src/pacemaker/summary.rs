@@ -6,12 +6,13 @@ use super::outline::Item;
 use super::view::View;
 use crate::decision::Decision;
 use crate::observe::Unclean;
-use crate::resolve::{NodeId, Role};
+use crate::resolve::{NoQuorum, NodeId, Role};
 use crate::sequence::{Cause, Change, Claim, Phase, Relation, Verb, Work};
 
 /// A fencing or unfencing.
 struct Fencing<'a> {
-    node: NodeId,
+    /// The node, and its container if it is a guest.
+    target: String,
     action: &'a str,
     reason: String,
 }
@@ -38,8 +39,14 @@ fn fencings<'a>(decision: &'a Decision<'_>) -> Vec<Fencing<'a>> {
             Work::Unfence(node) => (node, "on", why_unfenced(step.cause).to_owned()),
             _ => return None,
         };
+        let container = view
+            .catalog
+            .node(node)
+            .container
+            .map(|it| format!(" (resource: {})", view.catalog.unit(it).name));
+        let target = format!("{}{}", view.node_name(node), container.unwrap_or_default());
         Some(Fencing {
-            node,
+            target,
             action,
             reason,
         })
@@ -149,6 +156,15 @@ fn reason(decision: &Decision<'_>, change: &Change) -> Option<String> {
                 _ => format!("required {} {task}", scope.name),
             });
         }
+        Cause::Unreachable(_) if change.verb == Verb::Start => {
+            let probed = decision.situation.observed.owner(change.unit);
+            return Some(format!("unrunnable {} monitor", catalog.unit(probed).name));
+        }
+        Cause::NoQuorum
+            if catalog.cluster.no_quorum == NoQuorum::Freeze && change.verb != Verb::Stop =>
+        {
+            "quorum freeze"
+        }
         Cause::NoQuorum => "no quorum",
         Cause::ParametersChanged | Cause::AgentChanged if change.verb != Verb::Reload => {
             "resource definition change"
@@ -164,12 +180,9 @@ fn reason(decision: &Decision<'_>, change: &Change) -> Option<String> {
 pub(super) fn text(decision: &Decision<'_>) -> Item {
     let view = View::of(&decision.situation);
     let fencings = fencings(decision).into_iter().map(|it| {
-        let container = view.catalog.node(it.node).container;
-        let container = container.map(|it| format!(" (resource: {})", view.catalog.unit(it).name));
-        let (name, container) = (view.node_name(it.node), container.unwrap_or_default());
         Item::line(format!(
-            "Fence ({}) {name}{container} '{}'",
-            it.action, it.reason
+            "Fence ({}) {} '{}'",
+            it.action, it.target, it.reason
         ))
     });
     let changes = &decision.schedule.changes;
@@ -201,9 +214,7 @@ pub(super) fn xml(decision: &Decision<'_>) -> Element {
     let fencings = fencings(decision).into_iter().map(|it| {
         let task = format!("Fence ({})", it.action);
         let element = Element::new("node_action").with("task", task);
-        element
-            .with("node", view.node_name(it.node))
-            .with("reason", it.reason)
+        element.with("node", it.target).with("reason", it.reason)
     });
     let changes = decision.schedule.changes.iter().map(|change| {
         let mut element = Element::new("rsc_action")
@@ -222,16 +233,11 @@ pub(super) fn xml(decision: &Decision<'_>) -> Element {
             [Some(from), Some(to)] if from != to => {
                 element = element.with("source", from).with("dest", to)
             }
-            [Some(node), _] | [_, Some(node)] => {
-                element.set(
-                    if names_roles && change.to.is_some() {
-                        "source"
-                    } else {
-                        "node"
-                    },
-                    node,
-                );
+            [None, Some(node)] if names_roles => element.set("dest", node),
+            [Some(node), Some(_)] if names_roles || change.verb == Verb::Reload => {
+                element.set("source", node)
             }
+            [Some(node), _] | [_, Some(node)] => element.set("node", node),
             [None, None] => {}
         }
         if let Some(reason) = reason(decision, change) {
