@@ -5,11 +5,12 @@ use std::borrow::Cow;
 use quorate_model::cib::Cib;
 
 use crate::Options;
-use crate::diff::diff;
+
 use crate::observe::{Observed, observe};
 use crate::place::{Desired, place, place_with_sheets};
 use crate::resolve::Catalog;
-use crate::sequence::{Schedule, sequence};
+use crate::sequence::Schedule;
+use crate::settle::{Place, settle};
 
 /// A cluster as it is: the result of the first two stages.
 pub struct Situation<'a> {
@@ -49,21 +50,17 @@ impl<'a> Situation<'a> {
     /// Decides.
     #[must_use]
     pub fn decide(self) -> Decision<'a> {
-        let desired = place(&self.catalog, &self.observed, self.options);
-        self.reach(desired)
+        self.reach(place)
     }
 
     /// Makes the same decision, and keeps the score sheets.
     #[must_use]
     pub fn decide_with_sheets(self) -> Decision<'a> {
-        let desired = place_with_sheets(&self.catalog, &self.observed, self.options);
-        self.reach(desired)
+        self.reach(place_with_sheets)
     }
 
-    fn reach(self, desired: Desired) -> Decision<'a> {
-        let (catalog, observed) = (&self.catalog, &self.observed);
-        let steps = diff(catalog, observed, &desired, self.options);
-        let schedule = sequence(catalog, &steps, self.options);
+    fn reach(mut self, place: Place) -> Decision<'a> {
+        let (desired, schedule) = settle(&self.catalog, &mut self.observed, self.options, place);
         Decision {
             situation: self,
             desired,

@@ -33,6 +33,7 @@ mod reasons;
 pub mod resolve;
 pub mod score;
 pub mod sequence;
+mod settle;
 pub mod source;
 pub mod standing;
 pub mod time;

@@ -253,7 +253,7 @@ impl Placer<'_> {
         }
         if self.explains {
             if self.observed.unit(id).managed {
-                tally.add(Cause::Unavailable, self.room.unusable());
+                tally.add(Cause::Unavailable, self.room.unusable.clone());
             }
             self.sheets[id.index()].node = Sheet {
                 tie,

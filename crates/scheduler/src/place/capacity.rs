@@ -43,7 +43,7 @@ impl Placer<'_> {
         if item != root {
             let members = self.links.dependents(item).filter(|it| it.origin.is_none());
             self.consider(&mut tally, item, members, Reach::Exclude);
-            tally.total.add(&self.room.unusable());
+            tally.total.add(&self.room.unusable);
         }
         // It will go where its primaries go, so their scores count as its own.
         let mut scores = tally.total;

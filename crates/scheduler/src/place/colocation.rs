@@ -98,7 +98,7 @@ impl Placer<'_> {
     /// Adds the term for a primary that has been placed.
     pub(super) fn follow(&self, tally: &mut Tally, link: &Link) {
         let primary = self.catalog.scope(link.primary);
-        // A role that requires an instance of a clone keeps all instances beside that clone.
+        // A role that requires an instance of a clone draws all instances to that clone.
         let confines = self.is_about_role(link)
             && link.score >= INF
             && link.primary_role.is_none()
@@ -115,14 +115,18 @@ impl Placer<'_> {
         if let Some(relay) = self.relay(link) {
             return tally.add(cause, Scores::only(self.site(relay)));
         }
-        let beside = self.beside(link);
-        if link.score >= INF {
-            return tally.add(cause, beside);
-        }
-        let whole = beside.map(|it| if it >= 0 { link.score } else { 0 });
         // A preference is dropped if it would keep the dependent from running.
         let allows =
             |tally: &Tally, term: &Scores| self.room.is_open(&tally.total.zip(term, score::add));
+        let beside = self.beside(link);
+        if link.score >= INF {
+            if !confines || allows(tally, &beside) {
+                tally.add(cause, beside);
+            }
+            return;
+        }
+        let whole = beside.map(|it| if it >= 0 { link.score } else { 0 });
+
         let mut sites = self.sites(link.primary, link.primary_role);
         if link.is_mandatory() || allows(tally, &whole) {
             tally.add(cause, whole);

@@ -12,6 +12,8 @@ use crate::score::{INF, Score};
 pub(super) struct Room {
     strategy: Strategy,
     usable: Vec<bool>,
+/// `-INFINITY` for the nodes that are not usable.
+pub unusable: Scores,
     load: Vec<u32>,
     free: Vec<Vec<i64>>,
     /// The position of each node when they are sorted by name.
@@ -36,18 +38,20 @@ impl Room {
         let mut room = Room {
             strategy: catalog.cluster.strategy,
             usable: vec![false; by_name.len()],
-            load: vec![0; by_name.len()],
+            unusable: Scores::default(), load: vec![0; by_name.len()],
             free: observed.nodes.iter().map(capacity).collect(),
             rank,
             queue: BTreeSet::new(),
         };
         for node in by_name {
             let runs_resources = catalog.node(node).kind != NodeKind::Ping;
-            room.set_usable(
-                node,
-                runs_resources && observed.node(node).accepts_resources(),
-            );
+            if runs_resources && observed.node(node).accepts_resources() {
+                room.usable[node.index()] = true;
+                room.queue.insert(room.key(node));
+            }
         }
+        let unusable = catalog.node_ids().filter(|it| !room.is_usable(*it));
+ room.unusable = Scores::of(unusable.map(|it| (it, -INF)), 0);
         room
     }
 
@@ -68,7 +72,9 @@ impl Room {
     }
 
     pub fn set_usable(&mut self, node: NodeId, usable: bool) {
-        self.usable[node.index()] = usable;
+        if std::mem::replace(&mut self.usable[node.index()], usable) == usable { return; }
+ // The node is the only one whose score changes, from 0 to `-INFINITY` or back.
+ self.unusable = self.unusable.zip(&Scores::one(node, -INF), |all, it| if it == 0 { all } else { it - all });
         if usable {
             self.queue.insert(self.key(node));
         } else {
@@ -90,13 +96,6 @@ impl Room {
         };
         nodes.sort_by_cached_key(|node| (!self.is_usable(*node), larger(*node), self.rank(*node)));
         nodes
-    }
-
-    /// `-INFINITY` for the nodes that are not usable.
-    pub fn unusable(&self) -> Scores {
-        let nodes = (0..self.usable.len()).map(NodeId::at);
-        let nodes = nodes.filter(|node| !self.is_usable(*node));
-        Scores::of(nodes.map(|node| (node, -INF)), 0)
     }
 
     /// Puts a unit on a node.

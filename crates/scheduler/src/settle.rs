@@ -1,0 +1,134 @@
+//! Looks ahead, so that the plan after this one is empty.
+//!
+//! Placement depends on where things run: stickiness, the order of choosing and ties all do. Carrying out a plan can therefore change
+//! the best placement. A running cluster goes straight to the placement at which that ends. If the placements form a circle, it goes
+//! to the first one in the circle and stays there.
+
+use crate::Options;
+use crate::diff::{Phase, Task, diff};
+use crate::observe::{Observed, Recovery, UnitState};
+use crate::place::{Cause, Desired};
+use crate::resolve::{Catalog, NodeId, Role};
+use crate::sequence::{Schedule, Work, sequence};
+
+/// Placements that are tried before the first one is taken after all.
+const ROUNDS_MAX: usize = 24;
+
+/// [`crate::place::place`], with or without sheets.
+pub(crate) type Place = fn(&Catalog, &Observed, &Options) -> Desired;
+
+/// Where each unit is active, and in which role.
+type Layout = Vec<Option<(NodeId, Role)>>;
+
+/// A placement, the steps towards it, and what they achieve.
+struct Round {
+    desired: Desired,
+    schedule: Schedule,
+    outcome: Layout,
+}
+
+/// Places all units and schedules the steps. `observed` is borrowed to try out states, and is the same afterwards.
+pub(crate) fn settle(
+    catalog: &Catalog,
+    observed: &mut Observed,
+    options: &Options,
+    place: Place,
+) -> (Desired, Schedule) {
+    let now: Layout = (observed.units.iter().map(|it| it.active.first().copied())).collect();
+    let reach = |observed: &Observed, desired: Desired| {
+        let schedule = sequence(
+            catalog,
+            &diff(catalog, observed, &desired, options),
+            options,
+        );
+        Round {
+            outcome: outcome(catalog, now.clone(), &schedule),
+            desired,
+            schedule,
+        }
+    };
+    let mut rounds = vec![reach(observed, place(catalog, observed, options))];
+    let mut chosen = 0;
+    while options.own_rules && rounds.len() < ROUNDS_MAX {
+        let last = &rounds[rounds.len() - 1];
+        if last.outcome == now {
+            chosen = rounds.len() - 1;
+            break;
+        }
+        let imagined = observed.units.iter().zip(&last.outcome);
+        let imagined = imagined
+            .map(|(state, place)| after(state, *place))
+            .collect();
+        let real = std::mem::replace(&mut observed.units, imagined);
+        let desired = place(catalog, observed, options);
+        observed.units = real;
+        if is_same(&desired, &last.desired) {
+            chosen = rounds.len() - 1;
+            break;
+        }
+        let next = reach(observed, keep_reasons(desired, &rounds[0].desired));
+        if let Some(earlier) = rounds.iter().position(|it| it.outcome == next.outcome) {
+            chosen = earlier;
+            break;
+        }
+        rounds.push(next);
+    }
+    let round = rounds.swap_remove(chosen);
+    (round.desired, round.schedule)
+}
+
+fn is_same(a: &Desired, b: &Desired) -> bool {
+    let mut both = a.units.iter().zip(&b.units);
+    both.all(|(a, b)| (a.node, a.role) == (b.node, b.role))
+}
+
+/// Gives the units that end up where the first placement had them its reasons, which refer to the present state.
+fn keep_reasons(mut later: Desired, first: &Desired) -> Desired {
+    for (index, (target, original)) in later.units.iter_mut().zip(&first.units).enumerate() {
+        if (target.node, target.role) != (original.node, original.role) {
+            target.cause = target.cause.or(original.cause).or(Some(Cause::Balance));
+            continue;
+        }
+        *target = *original;
+        if let Some(sheets) = first.sheets.get(index) {
+            later.sheets[index].clone_from(sheets);
+        }
+    }
+    later
+}
+
+/// A layout after all steps have succeeded.
+fn outcome(catalog: &Catalog, mut layout: Layout, schedule: &Schedule) -> Layout {
+    for step in &schedule.steps {
+        let (Work::Task(unit, node, Task::Change(phase)) | Work::Implied(unit, node, phase)) =
+            step.work
+        else {
+            continue;
+        };
+        let place = &mut layout[unit.index()];
+        let is_there = place.is_some_and(|it| it.0 == node);
+        *place = match phase {
+            Phase::Stop | Phase::Demote if !is_there => continue,
+            Phase::Stop => None,
+            Phase::Promote => Some((node, Role::Promoted)),
+            _ if catalog.is_promotable(unit) => Some((node, Role::Unpromoted)),
+            _ => Some((node, Role::Started)),
+        };
+    }
+    layout
+}
+
+/// The state of a unit once it has been brought to a place. Its bans remain.
+fn after(state: &UnitState, place: Option<(NodeId, Role)>) -> UnitState {
+    if !state.managed {
+        return state.clone();
+    }
+    UnitState {
+        role: place.map_or(Role::Stopped, |it| it.1),
+        active: place.into_iter().collect(),
+        failed: false,
+        recovery: Recovery::None,
+        migration: None,
+        ..state.clone()
+    }
+}
