@@ -169,20 +169,35 @@ impl Placer<'_> {
             census.count(self.decide(candidate.lead, tally));
             self.complete(candidate.scope, candidate.lead);
         }
-        if self.explains { self.show_siblings(root, copies, &census); }
- ranked }
+        if self.explains {
+            self.show_siblings(root, copies, &census);
+        }
+        ranked
+    }
 
- /// Adds to the sheet of each placed instance the nodes that the others have filled, also those that they chose later.
- fn show_siblings(&mut self, root: ScopeId, copies: &Copies, census: &Census) {
- let full = self.catalog.node_ids().filter(|node| census.by_node[node.index()] >= copies.node_max);
- let full = Scores::of(full.map(|node| (node, -INF)), 0);
- for instance in &self.catalog.scope(root).children {
- let Some((lead, node)) = self.lead(*instance).and_then(|it| Some((it, self.chosen[it.index()].node?))) else { continue; };
- let scores = full.zip(&Scores::only([node]), Ord::max);
- let terms = &mut self.sheets[lead.index()].node.terms;
- terms.retain(|term| term.cause != Cause::NodeLimit);
- terms.extend((!scores.is_zero()).then_some(Term { cause: Cause::NodeLimit, scores }));
- } }
+    /// Adds to the sheet of each placed instance the nodes that the others have filled, also those that they chose later.
+    fn show_siblings(&mut self, root: ScopeId, copies: &Copies, census: &Census) {
+        let full = self
+            .catalog
+            .node_ids()
+            .filter(|node| census.by_node[node.index()] >= copies.node_max);
+        let full = Scores::of(full.map(|node| (node, -INF)), 0);
+        for instance in &self.catalog.scope(root).children {
+            let Some((lead, node)) = self
+                .lead(*instance)
+                .and_then(|it| Some((it, self.chosen[it.index()].node?)))
+            else {
+                continue;
+            };
+            let scores = full.zip(&Scores::only([node]), Ord::max);
+            let terms = &mut self.sheets[lead.index()].node.terms;
+            terms.retain(|term| term.cause != Cause::NodeLimit);
+            terms.extend((!scores.is_zero()).then_some(Term {
+                cause: Cause::NodeLimit,
+                scores,
+            }));
+        }
+    }
 
     fn follow_all(&self, tally: &mut Tally, root: ScopeId) {
         let links = self.links.primaries(root);

@@ -12,8 +12,8 @@ use crate::score::{INF, Score};
 pub(super) struct Room {
     strategy: Strategy,
     usable: Vec<bool>,
-/// `-INFINITY` for the nodes that are not usable.
-pub unusable: Scores,
+    /// `-INFINITY` for the nodes that are not usable.
+    pub unusable: Scores,
     load: Vec<u32>,
     free: Vec<Vec<i64>>,
     /// The position of each node when they are sorted by name.
@@ -38,7 +38,8 @@ impl Room {
         let mut room = Room {
             strategy: catalog.cluster.strategy,
             usable: vec![false; by_name.len()],
-            unusable: Scores::default(), load: vec![0; by_name.len()],
+            unusable: Scores::default(),
+            load: vec![0; by_name.len()],
             free: observed.nodes.iter().map(capacity).collect(),
             rank,
             queue: BTreeSet::new(),
@@ -51,7 +52,7 @@ impl Room {
             }
         }
         let unusable = catalog.node_ids().filter(|it| !room.is_usable(*it));
- room.unusable = Scores::of(unusable.map(|it| (it, -INF)), 0);
+        room.unusable = Scores::of(unusable.map(|it| (it, -INF)), 0);
         room
     }
 
@@ -72,9 +73,13 @@ impl Room {
     }
 
     pub fn set_usable(&mut self, node: NodeId, usable: bool) {
-        if std::mem::replace(&mut self.usable[node.index()], usable) == usable { return; }
- // The node is the only one whose score changes, from 0 to `-INFINITY` or back.
- self.unusable = self.unusable.zip(&Scores::one(node, -INF), |all, it| if it == 0 { all } else { it - all });
+        if std::mem::replace(&mut self.usable[node.index()], usable) == usable {
+            return;
+        }
+        // The node is the only one whose score changes, from 0 to `-INFINITY` or back.
+        self.unusable = self.unusable.zip(&Scores::one(node, -INF), |all, it| {
+            if it == 0 { all } else { it - all }
+        });
         if usable {
             self.queue.insert(self.key(node));
         } else {
