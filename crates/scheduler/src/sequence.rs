@@ -42,7 +42,7 @@ pub fn sequence(catalog: &Catalog, steps: &Steps, options: &Options) -> Schedule
         let mut layout = Layout::new(inputs, &facts, &links.links);
         let fences = nodes::fence(&mut layout);
         let chores = chores::add(&mut layout, &links.links);
-        let notices = notify::add(&mut layout);
+        let notices = notify::add(&mut layout, &fences);
         nodes::order(&mut layout, &fences);
         chores::order_monitors(&mut layout, &chores);
         let cycles = layout.graph.break_cycles();

@@ -13,6 +13,7 @@ pub(super) fn of(inputs: Inputs<'_>, unit: UnitId) -> Course {
         to: target.node.map(|node| (node, target.role)),
         managed: state.managed,
         failed: state.failed,
+        doubtful: state.failed || state.active.len() > 1,
         stuck: state.blocked,
         start_pending: matches!(state.pending, Some((_, Pending::Start))),
         ..Course::default()

@@ -114,7 +114,11 @@ pub(super) fn renames(inputs: Inputs<'_>, courses: &[Course]) -> Vec<Rename> {
             .filter(|it| catalog.unit(*it).spec.agent == *agent)
         {
             let is_identical = observed.records(old).iter().any(|record| {
-                let mut results = record.activations.iter().filter(|it| it.digest.is_some());
+                let mut results = record
+                    .activations
+                    .iter()
+                    .chain(&record.failures)
+                    .filter(|it| it.digest.is_some());
                 results.any(|it| inputs.drift(new, record.node, it) == Drift::Same)
             });
             if is_identical || inputs.options.own_rules {

@@ -17,27 +17,35 @@ pub(super) fn needed(
     let access: Vec<_> = access
         .map(|it| Access::of(inputs, it, nodes, courses))
         .collect();
+    let fenced: Vec<_> = catalog
+        .node_ids()
+        .filter(|it| access[it.index()] == Access::Fenced)
+        .collect();
     let requests = requests(inputs);
     let mut probes = Vec::new();
     for unit in catalog.unit_ids() {
         let Some(peers) = sharing_history(inputs, &unit) else {
             continue;
         };
-        let is_enabled = catalog.cluster.startup_probes;
-        // The connection into a container may be held by any member, wherever the bundle is allowed.
-        let is_relayed = catalog.unit(unit).part == Some(Part::Connection);
-        let unknown = inputs.observed.unknown_on(unit);
-        let unknown = unknown.filter(|it| access[it.index()] != Access::None);
-        let mut wanted: Vec<_> = unknown
-            .filter(|node| match access[node.index()] {
+        let mut wanted: Vec<_> = if catalog.cluster.startup_probes {
+            // The connection into a container may be held by any member, wherever the bundle is allowed.
+            let is_relayed = catalog.unit(unit).part == Some(Part::Connection);
+            let is_wanted = |node: &NodeId| match access[node.index()] {
+                Access::None => false,
                 Access::Fenced => true,
                 _ => {
-                    is_enabled
-                        && fits(inputs, unit, *node)
+                    fits(inputs, unit, *node)
                         && (is_relayed || inputs.desired.may_probe(unit, *node))
                 }
-            })
-            .collect();
+            };
+            inputs.observed.unknown_on(unit).filter(is_wanted).collect()
+        } else {
+            fenced
+                .iter()
+                .copied()
+                .filter(|it| !inputs.observed.is_known(unit, *it))
+                .collect()
+        };
         if let Some(requested) = requests.get(&unit) {
             wanted.extend(
                 requested
@@ -63,6 +71,7 @@ pub(super) fn needed(
             match access[node.index()] {
                 Access::Open => {
                     let unit = resident.get(&node).copied().unwrap_or(unit);
+                    courses[unit.index()].doubtful |= nodes[node.index()].reachable;
                     probes.push(Chore {
                         unit,
                         node,

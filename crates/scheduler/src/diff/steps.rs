@@ -51,6 +51,8 @@ pub struct Course {
     pub managed: bool,
     /// It has failed.
     pub failed: bool,
+    /// It may not be running properly: it has failed, is active on several nodes, or has yet to be probed.
+    pub doubtful: bool,
     /// A failure has made it unmanaged.
     pub stuck: bool,
     /// Its start has begun and has no result yet.

@@ -277,9 +277,17 @@ impl<'a> Facts<'a> {
         let course = self.inputs.steps.course(unit);
         let own_rules = self.inputs.options.own_rules;
         let is_stopping = self.holds(unit, Stop, Due);
+        // A demand keeps its cause as it spreads over the phases of one unit.
+        let cause = self.list[id.0 as usize].cause;
+        let is_ordered = matches!(
+            cause,
+            Cause::Follows(_, Relation::Order(_) | Relation::Within(_))
+        );
         let consequences: &[(Phase, Claim)] = match (phase, claim) {
             (Start, Due) if course.start_pending && course.due[Start as usize].is_some() => &[],
             (Start, Due) => &[(Stop, Due)],
+            // If an order restarts a promoted instance, Pacemaker promotes it again only in the next transition.
+            (Stop, Due) if is_ordered && !own_rules => &[(Demote, Due), (Start, Due)],
             (Stop, Due) => &[(Demote, Due), (Start, Due), (Promote, Due)],
             (Promote, Due) if own_rules => &[(Demote, Due)],
             (Demote, Blocked) if course.managed => &[(Demote, Unmet), (Stop, Blocked)],
@@ -295,8 +303,6 @@ impl<'a> Facts<'a> {
             (_, Passes) => &[(phase, Interrupted)],
             _ => &[],
         };
-        // A demand keeps its cause as it spreads over the phases of one unit.
-        let cause = self.list[id.0 as usize].cause;
         for (phase, claim) in consequences.iter().copied() {
             self.add(self.atom(unit, phase, claim), cause);
         }
@@ -343,12 +349,8 @@ fn outlook(inputs: Inputs<'_>, course: &Course, phase: Phase) -> Option<(Claim, 
         (_, true) if course.stuck && course.failed => Some((Claim::Unmet, Cause::Unmanaged)),
         (false, true) if course.stuck => Some((Claim::Unmet, Cause::Unmanaged)),
         (false, true) if !course.managed => Some((Claim::Unconfirmed, Cause::Unmanaged)),
-        (true, true)
-            if !course.managed
-                && (course.failed || course.from.len() > 1)
-                && inputs.options.own_rules =>
-        {
-            Some((Claim::Unconfirmed, Cause::Failure))
+        (true, true) if !course.managed && course.doubtful && inputs.options.own_rules => {
+            Some((Claim::Unconfirmed, Cause::Unmanaged))
         }
         _ => None,
     }

@@ -102,6 +102,17 @@ impl<'a> Links<'a> {
 
     /// What `first` leads to cannot be undone while `then` is stuck on top of it.
     fn pin(&mut self, first: Event, then: Event, relation: Relation) {
+        let Inputs {
+            catalog, options, ..
+        } = self.inputs;
+        // Pacemaker applies this only between primitives.
+        if !options.own_rules
+            && [first, then]
+                .iter()
+                .any(|it| catalog.scope(it.0).unit().is_none())
+        {
+            return;
+        }
         let stuck = atom(inverse(then), Claim::Unmet);
         (self.rules).add(stuck, atom(inverse(first), Claim::Blocked), relation);
     }

@@ -18,6 +18,13 @@ pub(super) struct Fences {
     of_guests: Vertex,
 }
 
+impl Fences {
+    /// The step that fences a node.
+    pub fn of(&self, node: NodeId) -> Option<Vertex> {
+        self.fence[node.index()]
+    }
+}
+
 /// Adds the fencing and unfencing of nodes.
 pub(super) fn fence(layout: &mut Layout<'_>) -> Fences {
     let Inputs { catalog, steps, .. } = layout.inputs;
@@ -264,6 +271,7 @@ fn around_connection(
     let winds_down = match task {
         Task::ClearFailures | Task::DropLock => return,
         Task::Change(phase) | Task::Notify(Moment::Pre, phase) => !phase.rises(),
+        Task::Notify(Moment::Post, Phase::Stop) => layout.facts.runs(unit, Phase::Stop),
         Task::Notify(Moment::Post, phase) => *phase == Phase::Demote,
         Task::Cancel(_) | Task::MigrateTo(_) => true,
         _ => false,

@@ -2,6 +2,7 @@
 
 use super::graph::{Firmness, Vertex};
 use super::layout::Layout;
+use super::nodes::Fences;
 use super::{Cause, Inputs, Moment, Notice, Phase, Relation, Task, Work};
 use crate::Owed;
 use crate::resolve::{Catalog, NodeId, NodeKind, Role, ScopeId, UnitId};
@@ -10,7 +11,7 @@ use crate::resolve::{Catalog, NodeId, NodeKind, Role, ScopeId, UnitId};
 type Site = (UnitId, NodeId);
 
 /// Adds the notifications of all clones, and returns their variables.
-pub(super) fn add(layout: &mut Layout<'_>) -> Vec<Notice> {
+pub(super) fn add(layout: &mut Layout<'_>, fences: &Fences) -> Vec<Notice> {
     let Inputs {
         catalog, options, ..
     } = layout.inputs;
@@ -23,6 +24,7 @@ pub(super) fn add(layout: &mut Layout<'_>) -> Vec<Notice> {
         let roster = Roster::new(layout, root);
         if roster.passing.iter().any(|it| !it.is_empty()) {
             announce(layout, &roster, notices.len());
+            report_fencing(layout, fences, &roster, notices.len());
             announced[root.index()] = Some(notices.len());
             notices.push(roster.notice(layout.inputs));
         }
@@ -250,6 +252,38 @@ fn announce(layout: &mut Layout<'_>, roster: &Roster, notice: usize) {
         previous = Some(confirmed);
     }
     layout.notified[roster.root.index()] = previous;
+}
+
+/// Instances that stop themselves miss the notification after the stops. If fencing has stopped another, they are told of that
+/// beforehand, because their own stop may wait for the lost peer.
+fn report_fencing(layout: &mut Layout<'_>, fences: &Fences, roster: &Roster, notice: usize) {
+    let lost = roster.passing[Phase::Stop as usize].iter();
+    let lost: Vec<_> = lost.filter_map(|it| fences.of(it.1)).collect();
+    if lost.is_empty() {
+        return;
+    }
+    let fenced = layout.graph.barrier();
+    for fence in lost {
+        layout.graph.edge(fence, fenced, Relation::Fencing);
+    }
+    for (unit, node) in roster.present.iter().copied() {
+        let Some(stop) = layout.span_of(unit, Phase::Stop) else {
+            continue;
+        };
+        let work = Work::Task(unit, node, Task::Notify(Moment::Post, Phase::Stop));
+        let vertex = layout.graph.add(work, Cause::Configured);
+        layout.graph.steps[vertex].notice = Some(notice);
+        layout.graph.edge(fenced, vertex, Relation::Fencing);
+        // Pacemaker lets the two race.
+        if layout.inputs.options.own_rules {
+            (layout.graph).edge_as(
+                Firmness::Advisory,
+                vertex,
+                stop.begin,
+                Relation::Notification,
+            );
+        }
+    }
 }
 
 /// Adds a notification that an earlier transition did not deliver, if it concerns this clone.

@@ -125,13 +125,11 @@ pub(super) fn precede_stops(layout: &mut Layout<'_>, links: &[Link]) {
         let Some(stop) = layout.span((unit.scope, Phase::Stop)) else {
             continue;
         };
-        if course.has(Phase::Start) {
-            for from in catalog
-                .lineage(unit.scope)
-                .filter_map(|it| needs.0[it.index()])
-            {
-                wait(layout, from, stop.begin);
-            }
+        for from in catalog
+            .lineage(unit.scope)
+            .filter_map(|it| needs.0[it.index()])
+        {
+            wait(layout, from, stop.begin);
         }
         // A connection stops after everything behind it, wherever else that may be found.
         for (node, _) in course

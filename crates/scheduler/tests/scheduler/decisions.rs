@@ -194,7 +194,7 @@ fn a_start_waits_until_a_guest_is_known_to_be_down() {
 }
 
 #[test]
-fn what_runs_in_a_bundle_does_not_wait_for_a_container_without_a_place() {
+fn what_runs_in_a_bundle_starts_although_another_replica_has_no_place() {
     let configuration = format!(
         r#"{WITHOUT_FENCING}<resources><bundle id="w"><docker image="x" replicas="2"/><network control-port="9999"/>
         <primitive id="p" class="ocf" provider="x" type="D"/></bundle></resources><constraints>
@@ -207,7 +207,8 @@ fn what_runs_in_a_bundle_does_not_wait_for_a_container_without_a_place() {
         position(&plan, "w-docker-0_monitor_0"),
         start
     ));
-    assert!(!before(
+    // The other replica may still be active, with the same ports.
+    assert!(before(
         &plan,
         position(&plan, "w-docker-1_monitor_0"),
         start
