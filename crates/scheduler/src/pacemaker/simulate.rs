@@ -9,9 +9,9 @@ use super::outline::{Item, indented};
 use super::view::View;
 use super::{graph, numbers, status, status_xml, summary};
 use crate::decision::{Decision, Situation};
-use crate::plan::{Action, Plan};
-use crate::play::{Fate, play};
-use crate::resolve::resolve;
+use crate::plan::{Action, ActionKind, Plan};
+use crate::play::{Fate, play, variable};
+use crate::resolve::{NodeKind, resolve};
 use crate::{Options, time};
 
 /// The form of the answer.
@@ -179,17 +179,22 @@ impl Page<'_> {
         ];
         let sections = sections.into_iter().filter(|it| it.0).map(|it| it.1);
         if self.is_xml() {
+            let sections = sections.map(|it| (it, details::xml(view, it)));
             let sections = sections
-                .map(|it| details::xml(view, it))
-                .filter(|it| !it.children.is_empty());
+                .filter(|it| it.0 == Section::FailCounts || !it.1.children.is_empty())
+                .map(|it| it.1);
             let parts = [status_xml::nodes(view), status_xml::resources(view)];
             self.text += &indented(&Element::new(name).containing(parts).containing(sections));
             return;
         }
         self.add(&Item::list(title, Vec::new()), 0);
         let parts = [status::nodes(view), status::resources(view)].into_iter();
-        let parts = parts.chain(sections.map(|it| details::text(view, it)));
-        for (at, part) in parts.filter(|it| !it.children.is_empty()).enumerate() {
+        let sections = sections.map(|it| (it, details::text(view, it)));
+        let sections = sections.filter(|it| it.0 != Section::Failures || !it.1.children.is_empty());
+        let parts = parts
+            .filter(|it| !it.children.is_empty())
+            .chain(sections.map(|it| it.1));
+        for (at, part) in parts.enumerate() {
             self.text += if at > 0 { "\n" } else { "" };
             self.add(&part, 1);
         }
@@ -255,6 +260,13 @@ impl Page<'_> {
                 .map(|it| it.rc)
         };
         let mut after = decision.situation.cib.clone();
+        // The revised status shows a replica that was lost as failed, until it has been started again.
+        let catalog = &decision.situation.catalog;
+        let ends_replica = |action: &Action| {
+            let node = variable(action, "on_node").and_then(|it| catalog.node_named(it));
+            action.kind == ActionKind::Pseudo
+                && node.is_some_and(|it| catalog.node(it).kind == NodeKind::Bundle)
+        };
         let mut has_failed = false;
         let executed = play(plan, &mut after, now, &mut |action| match failing(action) {
             _ if has_failed => Fate::Hangs,
@@ -262,6 +274,7 @@ impl Page<'_> {
                 has_failed = true;
                 Fate::Fails(rc)
             }
+            None if ends_replica(action) => Fate::Passes,
             None => Fate::Succeeds,
         });
         let (mut lines, mut elements) = (Vec::new(), Vec::new());
