@@ -162,6 +162,9 @@ impl<'a> Reader<'a> {
         let own = format!("its promotion score is {}", score::text(total));
         let reason = match worst_term(sheet, node).filter(|_| total <= -INF) {
             _ if is_promoted => plain(own),
+            Some(term) if term.cause == Cause::Limit => {
+                plain("other instances are preferred, and promoted-max is reached")
+            }
             Some(term) => self.reasons.term(self.unit, Some(node), term.cause).reason,
             None if total < 0 => plain(format!("{own}, and a negative score forbids promotion")),
             None => plain(format!("{own}, and another instance is preferred")),
