@@ -105,7 +105,7 @@ fn transitions_have_numbers_of_their_own_before_the_log_knows_them() {
 /// The daemon woke for such an action without end while the fencing before it ran.
 #[test]
 fn an_action_whose_time_has_come_is_no_reason_to_wake() {
-    let mut plan = one_monitor(&Cib::default(), &Options::default());
+    let mut plan = one_monitor(&Memory::default(), &Cib::default(), &Options::default());
     plan.actions.push(plan.actions[0].clone());
     plan.actions[1].inputs = vec![ActionId(0)];
     let mut runner = Runner::new(1, Term(1), plan, String::new());
@@ -325,7 +325,7 @@ fn a_stop_is_not_given_up_while_its_node_kills_it() {
     let mut state = ClusterState::default();
     state.members.insert(name.clone(), Member::default());
     let world = world(&name, &state, &contacts);
-    let mut plan = one_monitor(&Cib::default(), &Options::default());
+    let mut plan = one_monitor(&Memory::default(), &Cib::default(), &Options::default());
     plan.actions[0].kind = ActionKind::Stop;
     plan.actions[0].resource = Some(ResourceRef {
         id: "db".to_owned(),
