@@ -8,13 +8,7 @@ use std::process::{Command, ExitCode, Stdio};
 
 const STAGE: &str = "target/package";
 /// The beginning of the package's copyright file.
-const LICENCE_NOTICE: &str = "\
-The quorate program contains a scheduler (crates/policy in the source) that is to be
-treated as derived from Pacemaker, copyright the Pacemaker project contributors, under
-GPL-2.0-or-later and LGPL-2.1-or-later. See /usr/share/common-licenses/GPL-2 and LGPL-2.1.
-
-The rest of the source is offered under MIT or Apache-2.0, whose texts follow. That offer
-does not cover the scheduler or any binary that contains it.";
+const LICENCE_NOTICE: &str = "Quorate is offered under MIT or Apache-2.0, whose texts follow.";
 
 /// The program that is packaged unless another one is named.
 const BUILT: &str = "target/release/quorate";

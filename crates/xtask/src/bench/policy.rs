@@ -157,7 +157,7 @@ impl Policy {
             rows.push(ours(program, &size.name(), &[text(&file)], &[], theirs)?);
             let _ = std::fs::remove_file(&file);
         }
-        rows.push(replanning(data, program, scratch)?);
+        rows.extend(running(data, program, scratch)?);
         Ok(rows)
     }
 }
@@ -371,12 +371,33 @@ fn generate(data: &Path, size: &Size, scratch: &Path) -> Result<PathBuf, String>
     }
 }
 
-/// A running cluster, of which one monitor fails: only the decision counts, since a leader has the state at hand.
-fn replanning(data: &Path, program: &Path, scratch: &Path) -> Result<Row, String> {
-    let file = generate(data, &size(32, 1_000, "fail"), scratch)?;
-    let text_of = std::fs::read_to_string(&file).map_err(|e| format!("{}: {e}", file.display()))?;
-    // Nobody is lost in it, and monitors ran with the parameters that are configured: nothing else is to be done.
-    let running = text_of
+/// What is asked of running clusters. Only the decision counts, because a leader already has the state in memory.
+fn running(data: &Path, program: &Path, scratch: &Path) -> Result<Vec<Row>, String> {
+    let large = Size {
+        bare: true,
+        ..size(1_000, 10_000, "fail")
+    };
+    let event = [
+        ("one event, from scratch", "--full"),
+        ("one event, as a leader", "--replan"),
+        ("explain", "--explain"),
+    ];
+    let faults = [("check --faults", "--faults")];
+    let mut rows = Vec::new();
+    for (size, modes) in [(large, &event[..]), (size(16, 1_000, "fail"), &faults[..])] {
+        let file = generate(data, &size, scratch)?;
+        make_healthy(&file).map_err(|e| format!("{}: {e}", file.display()))?;
+        for (what, mode) in modes {
+            let name = format!("{} x {} {what}", size.nodes, size.primitives);
+            rows.push(ours(program, &name, &[text(&file)], &[mode], Err("not comparable"))?);
+        }
+    }
+    Ok(rows)
+}
+
+/// Brings the lost node back and gives the monitors the digest of their configuration, so that nothing is left to do.
+fn make_healthy(file: &Path) -> std::io::Result<()> {
+    let healthy = std::fs::read_to_string(file)?
         .replace(
             "in_ccm=\"false\" crmd=\"offline\" join=\"down\"",
             "in_ccm=\"true\" crmd=\"online\" join=\"member\"",
@@ -388,12 +409,5 @@ fn replanning(data: &Path, program: &Path, scratch: &Path) -> Result<Row, String
         })
         .collect::<Vec<_>>()
         .join(RESULT);
-    std::fs::write(&file, running).map_err(|e| format!("{}: {e}", file.display()))?;
-    ours(
-        program,
-        "32 x 1000 running, one event",
-        &[text(&file)],
-        &["--replan", "--repeat", "10"],
-        Err("decides anew"),
-    )
+    std::fs::write(file, healthy)
 }
