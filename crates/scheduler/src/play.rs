@@ -10,6 +10,7 @@ use crate::observe::{exit, status};
 use crate::plan::{Action, ActionId, ActionKind, Plan, ResourceRef};
 use crate::{definition, score};
 
+const FENCED: &str = "node_fenced";
 const LOCK: &str = "shutdown-lock";
 
 /// What becomes of an action.
@@ -180,9 +181,7 @@ impl<'c> Recorder<'c> {
             (ActionKind::DropLock, Some(resource)) => {
                 self.history(node, resource).extra.retain(|it| it.0 != LOCK);
             }
-            (ActionKind::ClearFailcount, Some(resource)) => {
-                self.clear_failures(node, action, resource)
-            }
+            (ActionKind::ClearFailcount, Some(resource)) => self.clear_failures(node, resource),
             (ActionKind::Cancel, Some(resource)) => cancel(self.history(node, resource), action),
             _ => self.report(action, action.expected_rc, None),
         }
@@ -193,17 +192,17 @@ impl<'c> Recorder<'c> {
         let state = &mut self.cib.status.nodes[node];
         let is_member = (self.cib.configuration.nodes.iter())
             .any(|it| it.id == state.id && it.kind.as_deref() != Some("remote"));
-        state.extra.retain(|it| it.0 != "node_fenced");
+        state.extra.retain(|it| it.0 != FENCED);
         if is_member {
             set_down(state);
         } else {
-            (state.extra).push(("node_fenced".to_owned(), self.now.to_string()));
+            (state.extra).push((FENCED.to_owned(), self.now.to_string()));
             erase(state);
         }
         self.histories.remove(&node);
     }
 
-    fn clear_failures(&mut self, node: usize, action: &Action, resource: &ResourceRef) {
+    fn clear_failures(&mut self, node: usize, resource: &ResourceRef) {
         let is_its = |name: &str| {
             let rest = name
                 .strip_prefix("fail-count-")
@@ -215,12 +214,15 @@ impl<'c> Recorder<'c> {
                     .is_some_and(|it| it.0 == resource.instance)
         };
         self.unset(node, is_its);
-        // The failure of such a connection stands for its wait, and expires by itself.
-        if action
-            .parameters
-            .iter()
-            .any(|it| it.0 == "reconnect_interval")
-        {
+        // The failure of a connection stands for its wait, which begins when its node is fenced.
+        let remote = self
+            .nodes
+            .get(&resource.id)
+            .map(|at| &self.cib.status.nodes[*at]);
+        if remote.is_some_and(|it| {
+            it.extra
+                .contains(&(FENCED.to_owned(), self.now.to_string()))
+        }) {
             return;
         }
         let histories = self.cib.status.nodes[node].resources.iter_mut();

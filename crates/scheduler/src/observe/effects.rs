@@ -134,7 +134,9 @@ fn respond(
         }
         (Response::Reconnect, ..) => {
             let remote = unit.connects.map(|it| &mut observed.nodes[it.index()]);
-            if let Some(remote) = remote.filter(|it| it.fenced_at.is_none()) {
+            if let Some(remote) =
+                remote.filter(|it| catalog.cluster.fencing && it.fenced_at.is_none())
+            {
                 remote.unclean.get_or_insert(Unclean::ConnectionFailed);
             }
         }

@@ -90,6 +90,7 @@ fn sight<'c>(
         .filter(|it| *it > 0 && !history.is_some_and(|it| reader.is_held(it)));
     // A remote node is not reconnected before it has been fenced.
     let awaits_fencing = spec.reconnect_interval_ms > 0
+        && catalog.cluster.fencing
         && (catalog.unit(unit).connects).is_some_and(|it| {
             context.states[it.index()]
                 .fenced_at
@@ -110,6 +111,12 @@ fn sight<'c>(
         // A history without times cannot be told from one that was written after the failure.
         let is_dated = history.is_none() || results().any(|it| has_expired(it.last_rc_change));
         lapse = is_dated.then_some(Lapse::Expired);
+    }
+    // The failure of a connection stands for its wait, and is cleared even if it has no count.
+    let is_over = |it: &OperationHistory| is_last_failure(it) && has_expired(it.last_rc_change);
+    if spec.reconnect_interval_ms > 0 && count.sum == 0 && !awaits_fencing && results().any(is_over)
+    {
+        lapse = Some(Lapse::Expired);
     }
     let reading = history.map(|it| reader.read(it, count)).unwrap_or_default();
     // The new parameters may be the fix, even if only a password has changed.

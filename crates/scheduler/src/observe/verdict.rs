@@ -239,7 +239,12 @@ pub(super) fn response(catalog: &Catalog, id: UnitId, result: &OperationHistory)
         Some(OnFail::RestartContainer) | None if unit.container.is_some() => {
             Response::RestartContainer
         }
-        _ if was_connected && fencing && unit.spec.managed => Response::Reconnect,
+        _ if was_connected
+            && (fencing || unit.spec.reconnect_interval_ms > 0)
+            && unit.spec.managed =>
+        {
+            Response::Reconnect
+        }
         _ if call == Call::Stop && fencing => Response::Fence,
         _ if call == Call::Stop => Response::Block,
         _ => Response::Restart,

@@ -185,11 +185,7 @@ impl<'c> Lowering<'c> {
         spec.operations = inherited.chain(spec.operations.iter().cloned()).collect();
         let reconnect = spec.parameters.get("reconnect_interval").and_then(ms);
         if let Some(interval_ms) = reconnect.filter(|it| *it > 0 && spec.agent.is_connection()) {
-            spec.reconnect_interval_ms = if self.catalog.cluster.fencing {
-                interval_ms
-            } else {
-                0
-            };
+            spec.reconnect_interval_ms = interval_ms;
             spec.failure_timeout_ms = interval_ms;
         }
         Some(spec)

@@ -119,7 +119,7 @@ pub struct Spec {
     pub migration_threshold: Score,
     /// `failure-timeout`; 0 if failures do not expire. For a connection, `reconnect_interval` takes its place.
     pub failure_timeout_ms: u64,
-    /// `reconnect_interval` of a connection; 0 if not set, or if fencing is disabled.
+    /// `reconnect_interval` of a connection; 0 if not set.
     pub reconnect_interval_ms: u64,
     /// `multiple-active`.
     pub multiple_active: MultipleActive,
