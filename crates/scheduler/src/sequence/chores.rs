@@ -114,6 +114,13 @@ fn cause(layout: &Layout<'_>, chore: &Chore) -> Option<Cause> {
 fn order(layout: &mut Layout<'_>, chore: &Chore, vertex: Vertex) {
     use Phase::{Demote, Promote, Start, Stop};
     let course = layout.inputs.steps.course(chore.unit);
+    let reconnects = layout
+        .inputs
+        .catalog
+        .unit(chore.unit)
+        .spec
+        .reconnect_interval_ms
+        > 0;
     let (earlier, later): (&[Phase], &[Phase]) = match chore.task {
         Task::Monitor(_, Role::Stopped) if course.is_on(chore.node) => (&[Stop], &[]),
         Task::Monitor(_, Role::Stopped) => (&[], &[]),
@@ -123,6 +130,8 @@ fn order(layout: &mut Layout<'_>, chore: &Chore, vertex: Vertex) {
         Task::Cancel(_) | Task::Change(_) => (&[], &[Start]),
         Task::Forget => (&[Stop], &[Start]),
         Task::ClearFailures if chore.cause == Some(Cause::Removed) => (&[], &[Stop]),
+        // A connection is tried again only once the failure that made it wait is gone.
+        Task::ClearFailures if reconnects && chore.cause == Some(Cause::Expired) => (&[], &[Start]),
         _ => (&[], &[]),
     };
     for phase in earlier.iter().copied() {
