@@ -67,7 +67,9 @@ impl Placer<'_> {
             let terms = self.tallies[primary.index()].terms.iter();
             let terms =
                 terms.filter(|it| group.is_none() || matches!(it.cause, Cause::Location(_)));
-            let theirs = &terms.fold(Scores::default(), |sum, it| sum.zip(&it.scores, score::add));
+            let theirs = &terms.fold(self.room.unusable.clone(), |sum, it| {
+                sum.zip(&it.scores, score::add)
+            });
             let sum = scores.zip(theirs, |own, theirs| {
                 let theirs = if weight < 0.0 { theirs.max(0) } else { theirs };
                 score::add(own, share(own, theirs, weight))

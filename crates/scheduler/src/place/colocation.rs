@@ -173,10 +173,12 @@ impl Placer<'_> {
         // Reconnecting interrupts everything in a replica, so a healthy connection asks for no move.
         let dependent = self.catalog.scope(link.dependent).unit();
         let is_settled_connection = dependent.is_some_and(|it| {
-            let state = self.observed.unit(it);
-            self.catalog.unit(it).part == Some(Part::Connection)
-                && !state.failed
+            let (unit, state) = (self.catalog.unit(it), self.observed.unit(it));
+            let has_failed = |unit: UnitId| self.observed.unit(unit).failed;
+            unit.part == Some(Part::Connection)
                 && state.active.len() == 1
+                && !has_failed(it)
+                && !unit.container.is_some_and(has_failed)
         });
         !is_settled_connection && !link.is_inherited && (link.influence || !is_active(link.primary))
     }

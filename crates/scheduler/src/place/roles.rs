@@ -1,6 +1,7 @@
 //! Chooses the instances to promote.
 
 use std::cmp::Reverse;
+use std::ops::Bound;
 
 use super::colocation::Reach;
 use super::own::{attribute, score_at};
@@ -18,6 +19,8 @@ struct Contender {
     site: NodeId,
     /// The terms on `node`. It can be promoted only if they add up to 0 or more.
     merit: Tally,
+    /// Their sum before preferences were added, which decides between two that are both preferred infinitely.
+    own: Score,
 }
 
 impl Placer<'_> {
@@ -46,6 +49,16 @@ impl Placer<'_> {
                 &format!("master-{name}"),
                 false,
             )
+        });
+        // Older agents add the number of the instance, which an anonymous instance gets only when it starts.
+        let is_unnumbered = !is_unique && self.observed.unit(id).role_on(node) == Role::Stopped;
+        let value = value.or_else(|| {
+            let prefix = format!("master-{}:", unit.spec.id);
+            let attributes = &self.observed.node(host.unwrap_or(node)).attributes;
+            let (name, value) = attributes
+                .range::<str, _>((Bound::Included(&*prefix), Bound::Unbounded))
+                .next()?;
+            (is_unnumbered && name.starts_with(&prefix)).then_some(value.as_str())
         });
         value.map(|it| catalog.cluster.colors.score(it))
     }
@@ -106,10 +119,11 @@ impl Placer<'_> {
                 rank = score::add(rank, stickiness.max(0));
             }
             let keeps_role = is_promoted && !state.managed;
-            Reverse((keeps_role, rank, state.role))
+            Reverse((keeps_role, rank, state.role, it.own))
         });
         let mut by_node = vec![0; self.catalog.nodes.len()];
-        // A promoted instance that has failed and is left alone still has the role.
+        // A promoted instance that has failed and is left alone still has the role. No other is promoted in its place, but
+        // none is demoted for it.
         let stranded = instances
             .iter()
             .filter_map(|it| self.promotable_units(*it).next());
@@ -117,13 +131,19 @@ impl Placer<'_> {
             let state = self.observed.unit(*it);
             !state.managed && state.role == Role::Promoted && self.site(*it).is_none()
         });
-        let mut total = u32::try_from(stranded.count()).unwrap_or(u32::MAX);
+        let stranded = u32::try_from(stranded.count()).unwrap_or(u32::MAX);
+        let mut total = 0_u32;
         for mut it in contenders {
             let state = self.observed.unit(it.units[0]);
             let on_node = &mut by_node[it.node.index()];
+            let reserved = if state.role == Role::Promoted {
+                0
+            } else {
+                stranded
+            };
             if *on_node >= copies.promoted_node_max {
                 it.merit.forbid(Cause::NodeLimit);
-            } else if total >= copies.promoted_max {
+            } else if total.saturating_add(reserved) >= copies.promoted_max {
                 it.merit.forbid(Cause::Limit);
             }
             let is_promoted = match state.managed {
@@ -203,6 +223,7 @@ impl Placer<'_> {
                 units,
                 node,
                 site,
+                own: merit.total.on(node),
                 merit,
             })
         };

@@ -3,6 +3,7 @@
 mod agents;
 mod bundles;
 mod capacity;
+mod choices;
 mod cluster;
 mod common;
 mod decisions;

@@ -1,0 +1,195 @@
+//! Where resources go when several constraints meet, and the score sheets that say why.
+
+use quorate_model::cib::Cib;
+use quorate_scheduler::Options;
+use quorate_scheduler::converge::{advance, all_up, is_empty};
+use quorate_scheduler::decision::Situation;
+use quorate_scheduler::event::{Event, apply};
+use quorate_scheduler::place::{Cause, place, place_with_sheets};
+use quorate_scheduler::resolve::{Role, resolve};
+
+use crate::cluster::NOW;
+
+fn options() -> Options {
+    Options {
+        now: NOW,
+        own_rules: true,
+        ..Options::default()
+    }
+}
+
+/// Replaces the configuration. Each word of `primitives` is a primitive without settings.
+fn configure(cib: Cib, primitives: &str, text: &str) -> Cib {
+    let primitives = primitives.split_whitespace();
+    let primitives: String = primitives
+        .map(|id| format!("primitive {id} ocf:x:D\n"))
+        .collect();
+    let text = format!("property stonith-enabled=false\n{primitives}{text}");
+    let (document, problems) = quorate_model::crm::parse(&text);
+    assert!(problems.is_empty(), "{problems:?}");
+    Cib {
+        configuration: document.into_configuration(),
+        ..cib
+    }
+}
+
+fn fresh(primitives: &str, text: &str) -> Cib {
+    all_up(configure(Cib::default(), primitives, text))
+}
+
+/// Carries out one plan, and checks that the next is empty.
+fn carried_out(cib: &Cib) -> Cib {
+    let after = advance(cib, &options()).1;
+    let next = advance(&after, &options()).0;
+    assert!(is_empty(&next), "{:#?}", next.actions);
+    after
+}
+
+/// What runs where, as `db@a`; a promoted instance is `db@a!`.
+fn running(cib: &Cib) -> String {
+    let (catalog, options) = (resolve(&cib.configuration, NOW), options());
+    let Situation {
+        catalog, observed, ..
+    } = Situation::new(&catalog, cib, &options);
+    let mut words = Vec::new();
+    for (unit, state) in catalog.units.iter().zip(&observed.units) {
+        for (node, role) in &state.active {
+            let mark = if *role == Role::Promoted { "!" } else { "" };
+            words.push(format!(
+                "{}@{}{mark}",
+                unit.spec.id,
+                catalog.node(*node).name
+            ));
+        }
+    }
+    words.sort();
+    words.join(" ")
+}
+
+fn result(primitives: &str, text: &str) -> String {
+    running(&carried_out(&fresh(primitives, text)))
+}
+
+#[test]
+fn a_ban_on_a_group_holds_for_what_a_member_is_colocated_with() {
+    let text = "node a\nnode b\ngroup g first second\ncolocation c inf: second base\n\
+                location near base 50: a\nlocation ban g -inf: a\n";
+    assert_eq!(result("base first second", text), "base@b first@b second@b");
+}
+
+#[test]
+fn a_primary_goes_where_its_dependents_fit_too() {
+    let text = |capacity: u32| {
+        format!(
+            "property placement-strategy=utilization\nnode a utilization cpu=3\nnode b utilization cpu={capacity}\n\
+             primitive base ocf:x:D utilization cpu=2\nprimitive top ocf:x:D utilization cpu=3\ncolocation c inf: top base\n"
+        )
+    };
+    assert_eq!(result("", &text(5)), "base@b top@b");
+    // Where both fit nowhere, the primary takes the largest node.
+    assert_eq!(result("", &text(4)), "base@b");
+    assert_eq!(result("", &text(2)), "base@a");
+}
+
+#[test]
+fn a_dependent_moves_its_primary_only_if_it_has_influence() {
+    let text = |critical: bool, ban: &str| {
+        format!(
+            "node a\nnode b\nprimitive top ocf:x:D meta critical={critical}\ncolocation c inf: top base\n{ban}"
+        )
+    };
+    for (critical, expected) in [(true, "base@b top@b"), (false, "base@a")] {
+        let before = carried_out(&fresh("base", &text(critical, "")));
+        assert_eq!(running(&before), "base@a top@a");
+        let banned = configure(
+            before,
+            "base",
+            &text(critical, "location ban top -inf: a\n"),
+        );
+        assert_eq!(running(&carried_out(&banned)), expected);
+    }
+}
+
+const PROMOTABLE: &str = "node a\nnode b\nclone dbs db meta promotable=true\ncolocation c inf: app dbs:Promoted\n\
+                          location pa dbs role=Promoted inf: a\nlocation pb dbs role=Promoted 10: b\n";
+
+#[test]
+fn the_promoted_role_leaves_a_node_that_its_dependent_cannot_use() {
+    assert_eq!(result("db app", PROMOTABLE), "app@a db@a! db@b");
+    let banned = format!("{PROMOTABLE}location ban app -inf: a\n");
+    assert_eq!(result("db app", &banned), "app@b db@a db@b!");
+    let nowhere = format!("{banned}location too app -inf: b\n");
+    assert_eq!(result("db app", &nowhere), "db@a! db@b");
+}
+
+/// Once `member` runs, its group chooses before `single` and needs the whole node.
+#[test]
+fn a_plan_goes_straight_to_the_placement_that_lasts() {
+    let text = |group: &str| {
+        format!(
+            "property placement-strategy=utilization\nnode a utilization cpu=2\n{group}\
+             primitive single ocf:x:D utilization cpu=1\n"
+        )
+    };
+    let group = "primitive member ocf:x:D utilization cpu=1\nprimitive other ocf:x:D utilization cpu=1\ngroup g member other\n";
+    let before = carried_out(&fresh("", &text("")));
+    let after = carried_out(&configure(before, "", &text(group)));
+    assert_eq!(running(&after), "member@a other@a");
+}
+
+#[test]
+fn a_long_chain_of_colocations_needs_no_deep_stack() {
+    let ids: Vec<_> = (0..5_000).map(|it| format!("p{it}")).collect();
+    let links = ids
+        .windows(2)
+        .map(|it| format!("colocation c{0} inf: {0} {1}\n", it[0], it[1]));
+    let text = format!(
+        "node a\nnode b\nlocation l p0 1: b\n{}",
+        links.collect::<String>()
+    );
+    let (cib, options) = (fresh(&ids.join(" "), &text), options());
+    let catalog = resolve(&cib.configuration, NOW);
+    let desired = place(
+        &catalog,
+        &Situation::new(&catalog, &cib, &options).observed,
+        &options,
+    );
+    assert!(
+        desired
+            .units
+            .iter()
+            .all(|it| it.node == catalog.node_named("b"))
+    );
+}
+
+#[test]
+fn the_chosen_node_has_the_highest_total_of_its_sheet() {
+    let text = format!(
+        "{PROMOTABLE}node c\nlocation ban app -inf: a\ngroup g first second\ncolocation apart -20: g app\n\
+         location l g 7: c\nrsc_defaults resource-stickiness=5\n"
+    );
+    let mut cib = carried_out(&fresh("db app first second", &text));
+    apply(
+        &mut cib,
+        &Event::parse("node c standby").expect("an event"),
+        NOW,
+    )
+    .expect("a node");
+    let (catalog, options) = (resolve(&cib.configuration, NOW), options());
+    let observed = Situation::new(&catalog, &cib, &options).observed;
+    let desired = place_with_sheets(&catalog, &observed, &options);
+    assert_eq!(desired.units, place(&catalog, &observed, &options).units);
+    for (target, sheets) in desired.units.iter().zip(&desired.sheets) {
+        let best = catalog.node_ids().map(|node| sheets.node.total(node)).max();
+        assert_eq!(
+            target.node.map(|it| sheets.node.total(it)),
+            best.filter(|it| *it >= 0)
+        );
+        if let (Some(node), Some(promotion)) = (target.node, &sheets.promotion) {
+            assert_eq!(promotion.total(node) >= 0, target.role == Role::Promoted);
+        }
+    }
+    let first = catalog.unit_named("first").expect("a unit");
+    assert_eq!(desired.unit(first).node, catalog.node_named("a"));
+    assert_eq!(desired.unit(first).cause, Some(Cause::Unavailable));
+}
