@@ -1,6 +1,6 @@
 //! The path of a unit through stopped, started and promoted.
 
-use super::{Cause, Course, Inputs, Migration, NodeCourse, Phase};
+use super::{Cause, Course, Fencing, Inputs, Migration, NodeCourse, Phase};
 use crate::definition::Drift;
 use crate::observe::{Pending, Recovery, UnitState};
 use crate::resolve::{MultipleActive, NoQuorum, NodeId, Requires, Role, UnitId};
@@ -44,9 +44,7 @@ pub(super) fn of(inputs: Inputs<'_>, unit: UnitId) -> Course {
             && record.is_some_and(|it| it.failures.iter().all(|it| it.rc == 0));
         course.restart(Cause::MultiplyActive);
     }
-    if course.start_pending {
-        course.require(Phase::Start, Cause::Unfinished);
-    }
+
     apply_definition(inputs, unit, &mut course);
     apply_placement(inputs, unit, state, &mut course);
     course
@@ -103,8 +101,11 @@ fn apply_definition(inputs: Inputs<'_>, unit: UnitId, course: &mut Course) {
 
 fn apply_placement(inputs: Inputs<'_>, unit: UnitId, state: &UnitState, course: &mut Course) {
     let entry = inputs.catalog.unit(unit);
-    let is_sound =
-        !state.failed && state.left_behind.is_empty() && !course.reload && course.due == [None; 4];
+    let is_sound = !course.start_pending
+        && !state.failed
+        && state.left_behind.is_empty()
+        && !course.reload
+        && course.due == [None; 4];
     let may_migrate = entry.spec.allow_migrate && is_sound && state.role == Role::Started;
     let is_reachable = |node| inputs.observed.node(node).is_reachable();
     match (state.active.as_slice(), course.target()) {
@@ -147,6 +148,12 @@ pub(super) fn restrict(inputs: Inputs<'_>, nodes: &[NodeCourse], courses: &mut [
     let mut members = catalog.node_ids();
     let unresolved = members.find(|it| is_unresolved(it) && !catalog.node(*it).kind.is_remote());
     let unresolved = unresolved.filter(|_| catalog.cluster.fencing);
+    for node in nodes {
+        if let Some((Fencing::Container(container), cause)) = node.fence {
+            courses[container.index()].migration = None;
+            courses[container.index()].restart(cause);
+        }
+    }
     for (unit, course) in catalog.unit_ids().zip(courses) {
         for (node, _) in observed.unit(unit).active.iter().copied() {
             if nodes[node.index()].fence.is_some() {

@@ -2,7 +2,7 @@
 
 use super::{Cause, Chore, Course, Fencing, Inputs, NodeCourse, Phase};
 use crate::definition;
-use crate::resolve::{NodeId, NodeKind, Requires, UnitId};
+use crate::resolve::{NoQuorum, NodeId, NodeKind, Requires, UnitId};
 
 pub(super) fn courses(inputs: Inputs<'_>, units: &[Course]) -> Vec<NodeCourse> {
     let Inputs {
@@ -25,6 +25,9 @@ pub(super) fn courses(inputs: Inputs<'_>, units: &[Course]) -> Vec<NodeCourse> {
     for (node, _) in units.iter().filter(|it| it.managed).flat_map(|it| &it.from) {
         is_used[node.index()] = true;
     }
+    let cluster = &catalog.cluster;
+    let has_authority = observed.has_quorum || cluster.no_quorum == NoQuorum::Ignore;
+    let can_fence = cluster.fencing && cluster.has_fence_device && has_authority;
     // Guests come last: their containers may run on remote nodes.
     for node in catalog.node_ids() {
         let entry = catalog.node(node);
@@ -37,8 +40,7 @@ pub(super) fn courses(inputs: Inputs<'_>, units: &[Course]) -> Vec<NodeCourse> {
         own.reachable &= !is_cut;
         // Without a connection, only fencing can stop what is active there.
         let is_closed = is_cut || observed.node(node).is_unconfirmed;
-        if is_closed && connection.to.is_none() && is_used[node.index()] && catalog.cluster.fencing
-        {
+        if is_closed && connection.to.is_none() && is_used[node.index()] && can_fence {
             (own.fence).get_or_insert((Fencing::Device, Cause::Unreachable(node)));
         }
     }

@@ -107,6 +107,8 @@ impl<'a> Facts<'a> {
             facts.add(atom, cause);
         }
         let mut missing = rules.thresholds.clone();
+        let units = inputs.catalog.unit_ids();
+        let mut starting = units.filter(|it| inputs.steps.course(*it).start_pending);
         // The list is its own worklist.
         let mut next = 0;
         loop {
@@ -124,7 +126,15 @@ impl<'a> Facts<'a> {
                 }
             }
             if facts.undecided.is_empty() {
-                return facts;
+                // A start in progress is issued again without a stop, unless something else has called for a restart by now.
+                let Some(unit) = starting.find(|it| !facts.holds(*it, Phase::Start, Claim::Due))
+                else {
+                    return facts;
+                };
+                facts.add(
+                    facts.atom(unit, Phase::Start, Claim::Due),
+                    Cause::Unfinished,
+                );
             }
             while let Some((unit, phase, premise)) = facts.undecided.pop_front() {
                 if facts.runs(unit, phase) && facts.migration(unit).is_none() {
@@ -284,7 +294,7 @@ impl<'a> Facts<'a> {
             Cause::Follows(_, Relation::Order(_) | Relation::Within(_))
         );
         let consequences: &[(Phase, Claim)] = match (phase, claim) {
-            (Start, Due) if course.start_pending && course.due[Start as usize].is_some() => &[],
+            (Start, Due) if cause == Cause::Unfinished => &[],
             (Start, Due) => &[(Stop, Due)],
             // If an order restarts a promoted instance, Pacemaker promotes it again only in the next transition.
             (Stop, Due) if is_ordered && !own_rules => &[(Demote, Due), (Start, Due)],

@@ -43,6 +43,13 @@ pub(super) fn fence(layout: &mut Layout<'_>) -> Fences {
         let Some((method, cause)) = course.fence else {
             continue;
         };
+        // A guest whose container cannot stop is not fenced.
+        if let Fencing::Container(container) = method
+            && steps.course(container).has(Phase::Stop)
+            && !layout.facts.runs(container, Phase::Stop)
+        {
+            continue;
+        }
         let (work, all) = match method {
             Fencing::Device => (Work::Fence(node), fences.by_devices),
             Fencing::Container(_) => (Work::GuestFenced(node), fences.of_guests),

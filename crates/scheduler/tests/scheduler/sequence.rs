@@ -152,3 +152,39 @@ fn an_order_between_two_clones_takes_edges_in_proportion_to_their_instances() {
     let edges: usize = plan.actions.iter().map(|it| it.inputs.len()).sum();
     assert_eq!(edges, 2 * NODES);
 }
+
+#[test]
+fn a_start_in_progress_is_stopped_before_what_it_needs() {
+    let starting = history("q", &op("q", "start", 0, 2, 193));
+    let cluster = |role: &str| {
+        Cluster::new()
+            .node("a", "", "", &[runs("p"), starting.clone()])
+            .resources(&(dummy("p", &meta("p", &pair("target-role", role))) + &dummy("q", "")))
+            .constraints(&order("p", "q", ""))
+    };
+    assert!(waits(
+        &plan(&cluster("Stopped")),
+        "p_stop_0@a",
+        "q_stop_0@a"
+    ));
+    assert_eq!(find(&plan(&cluster("Started")), "q_stop_0@a"), None);
+}
+
+#[test]
+fn a_resource_restarts_with_the_instance_beside_it_and_with_no_other() {
+    let changed = runs("p").replace(r#"op-digest="""#, r#"op-digest="other""#);
+    let restarts = |here: &str, there: &str| {
+        let cluster = Cluster::new()
+            .node("a", "", "", &[here.to_owned(), runs("q")])
+            .node("b", "", "", &[there.to_owned(), absent("q")])
+            .resources(&format!(
+                r#"<clone id="ps">{}</clone>{}"#,
+                dummy("p", ""),
+                dummy("q", "")
+            ))
+            .constraints(&(order("ps", "q", "") + &pin("q", "a")));
+        find(&plan(&cluster), "q_stop_0@a").is_some()
+    };
+    assert!(restarts(&changed, &runs("p")));
+    assert!(!restarts(&runs("p"), &changed));
+}
