@@ -55,6 +55,7 @@ pub fn play(
         };
         executed.push(id);
     }
+    recorder.drop_deleted();
     executed
 }
 
@@ -172,11 +173,9 @@ impl<'c> Recorder<'c> {
                 self.set(node, "#node-unfenced", &self.now.to_string());
             }
             (ActionKind::Delete, Some(resource)) => {
-                let id = self.history(node, resource).id.clone();
-                self.cib.status.nodes[node]
-                    .resources
-                    .retain(|it| it.id != id);
-                self.histories.remove(&node);
+                // It keeps its place until the end, so that the positions of the others stay valid.
+                let id = std::mem::take(self.history(node, resource)).id;
+                self.histories.entry(node).or_default().remove(id.as_str());
             }
             (ActionKind::DropLock, Some(resource)) => {
                 self.history(node, resource).extra.retain(|it| it.0 != LOCK);
@@ -184,6 +183,14 @@ impl<'c> Recorder<'c> {
             (ActionKind::ClearFailcount, Some(resource)) => self.clear_failures(node, resource),
             (ActionKind::Cancel, Some(resource)) => cancel(self.history(node, resource), action),
             _ => self.report(action, action.expected_rc, None),
+        }
+    }
+
+    fn drop_deleted(self) {
+        for node in self.histories.into_keys() {
+            self.cib.status.nodes[node]
+                .resources
+                .retain(|it| !it.id.is_empty());
         }
     }
 

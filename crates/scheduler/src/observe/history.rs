@@ -40,8 +40,8 @@ pub(super) struct Reader<'a> {
     pub recovers_expired: bool,
 }
 
-/// The results in the order in which they happened. One that is pending has no call number yet, so its time or the number of
-/// its transition places it. A recurring operation keeps its number, so its time tells whether the failure or the success came
+/// The results in the order in which they happened. One that has no call number yet is placed by its time, or by the number of
+/// its transition. A recurring operation keeps its number, so its time tells whether the failure or the success came
 /// last.
 pub(super) fn in_order(history: &ResourceHistory) -> Vec<&OperationHistory> {
     let has_number = |it: &&OperationHistory| it.call_id >= 0;

@@ -203,7 +203,10 @@ pub(super) fn block_unstoppable(catalog: &Catalog, observed: &mut Observed) {
 /// Decides which unclean nodes can be fenced. A partition without quorum may fence only its own members.
 pub(super) fn allow_fencing(catalog: &Catalog, observed: &mut Observed) {
     let cluster = &catalog.cluster;
-    let is_able = cluster.fencing && cluster.has_fence_device && !cluster.maintenance;
+    // Fencing serves recovery, and a cluster that manages nothing recovers nothing.
+    let manages_any = catalog.units.iter().any(|it| it.spec.managed)
+        || catalog.units.is_empty() && !cluster.maintenance;
+    let is_able = cluster.fencing && cluster.has_fence_device && manages_any;
     let may_fence_any = observed.has_quorum || cluster.no_quorum == NoQuorum::Ignore;
     for id in catalog
         .node_ids()

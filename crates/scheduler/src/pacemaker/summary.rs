@@ -152,6 +152,7 @@ fn reason(decision: &Decision<'_>, change: &Change) -> Option<String> {
             return Some(match (relation, fact.claim) {
                 (Relation::Colocation(_), _) => format!("colocation with {}", scope.name),
                 (_, Claim::Blocked | Claim::Unmet) => format!("unrunnable {} {task}", scope.name),
+                (_, _) if change.blocked.is_some() => format!("unrunnable {} {task}", scope.name),
                 (_, Claim::Cold) => format!("unmigrateable {} {task}", scope.name),
                 _ => format!("required {} {task}", scope.name),
             });

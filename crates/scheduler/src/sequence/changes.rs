@@ -18,9 +18,7 @@ fn describe(inputs: Inputs<'_>, facts: &Facts<'_>, unit: UnitId, changes: &mut V
     let [demote, stop, start, promote] = due;
     let obstacle = |phase: Phase| due[phase as usize].and(facts.cause(unit, phase, Claim::Blocked));
     let migration = facts.migration(unit);
-    let origin = migration
-        .map(|it| it.source)
-        .or(course.target().filter(|_| course.failed));
+    let origin = migration.map(|it| it.source);
     let from = course
         .from
         .iter()

@@ -15,6 +15,7 @@ mod injections;
 mod interrupted;
 mod locks;
 mod needs;
+mod observing;
 mod own_rules;
 mod placement;
 mod plans;

@@ -113,7 +113,7 @@ fn no_further_instance_starts_while_a_node_cannot_be_probed() {
         "<resources>",
         r#"<resources><primitive id="f" class="stonith" type="external/x"/>"#,
     );
-    cluster.says("* Start p:1 ( b ) blocked");
+    cluster.says("* Start p:1 ( b ) due to unrunnable p:0 monitor (blocked)");
     cluster.never_says("Stop p");
 }
 
