@@ -175,7 +175,12 @@ impl Placer<'_> {
             let mut tally = Tally::default();
             tally.add(Cause::Unmanaged, Scores::only(current));
             self.record(unit, node, 0, tally, None);
-            return node;
+            // It still occupies its node.
+            if let Some(current) = current.filter(|_| state.failed) {
+                self.room
+                    .take(current, &self.catalog.unit(unit).spec.utilization);
+            }
+            return current;
         }
         if let Some(cause) = self.veto(unit) {
             tally.forbid(cause);

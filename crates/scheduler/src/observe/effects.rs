@@ -63,7 +63,7 @@ pub(super) fn apply(
         }));
         match reading.response() {
             Some(response @ (Response::Reconnect | Response::RestartContainer)) => {
-                respond(catalog, observed, sighting, response)
+                respond(catalog, observed, sighting, response);
             }
             Some(response) if !is_doomed => respond(catalog, observed, sighting, response),
             _ => {}

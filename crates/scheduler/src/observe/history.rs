@@ -20,7 +20,7 @@ pub(super) struct Reading<'c> {
     /// Each with whether it holds on all nodes.
     pub bans: Vec<(BanCause, bool)>,
     pub pending: Option<Pending>,
-    pub probe_pending: bool,
+
     pub unusable: Option<i32>,
     pub activations: Vec<&'c OperationHistory>,
     pub recurring: Vec<Recurring>,
@@ -243,11 +243,7 @@ impl<'c> Reading<'c> {
                 self.recur(result, true);
                 (Pending::Monitor, self.role)
             }
-            Call::Probe => {
-                self.probe_pending = true;
-                return;
-            }
-            Call::Notify | Call::Other => return,
+            Call::Probe | Call::Notify | Call::Other => return,
         };
         self.role = self.role.max(role);
         self.is_known |= pending == Pending::Start;

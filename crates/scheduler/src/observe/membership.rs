@@ -2,6 +2,7 @@
 
 use quorate_model::cib::{Configuration, SetKind};
 use quorate_model::status;
+use quorate_model::text::Text;
 
 use super::{NodeState, Presence, Unclean};
 use crate::resolve::{
@@ -25,7 +26,7 @@ pub(super) fn read(
     is_leader: bool,
 ) -> (NodeState, Option<i64>) {
     let attributes = attributes(context, node, entry, is_leader);
-    let get = |name: &str| attributes.get(name).map(|it| it.as_str());
+    let get = |name: &str| attributes.get(name).map(Text::as_str);
     let extra = |name: &str| {
         let found = entry?.extra.iter().find(|it| it.0 == name);
         found.map(|it| it.1.as_str())
@@ -46,7 +47,7 @@ pub(super) fn read(
     match entry {
         _ if node.kind.is_remote() => {}
         None if cluster.fencing && cluster.startup_fencing => {
-            state.unclean = Some(Unclean::NoState)
+            state.unclean = Some(Unclean::NoState);
         }
         None => {}
         Some(entry) => {

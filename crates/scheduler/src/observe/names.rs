@@ -226,21 +226,13 @@ impl Binder {
             let mut units = catalog.scope(instance).units.iter().copied();
             units.find(|it| catalog.unit(*it).spec.id == spec.id)
         };
-        let instance = match self.bound.get(&(clone, node)) {
-            Some(instance) => {
-                let is_taken = |unit: UnitId| self.is_active.get(unit.index()) == Some(&true);
-                Some(*instance).filter(|it| !member(catalog, *it).is_some_and(is_taken))
-            }
-            None => {
-                let taken = self.taken.entry(clone).or_default();
-                let free = catalog.scope(clone).children.get(*taken).copied();
-                *taken += 1;
-                free.filter(|it| {
-                    !member(catalog, *it)
-                        .is_some_and(|it| self.is_active.get(it.index()) == Some(&true))
-                })
-            }
-        };
+        let candidate = self.bound.get(&(clone, node)).copied().or_else(|| {
+            let taken = self.taken.entry(clone).or_default();
+            *taken += 1;
+            catalog.scope(clone).children.get(*taken - 1).copied()
+        });
+        let is_taken = |unit: UnitId| self.is_active.get(unit.index()) == Some(&true);
+        let instance = candidate.filter(|it| !member(catalog, *it).is_some_and(is_taken));
         let instance = instance.or_else(|| catalog.to_mut().add_orphan_instance(clone, None));
         let unit = instance.and_then(|it| member(catalog, it)).unwrap_or(owner);
         if let Some(instance) = instance {

@@ -324,8 +324,7 @@ pub struct Record {
     pub fail_count: Score,
     /// When it last failed there, in Unix seconds.
     pub last_failure: Option<i64>,
-    /// A probe has begun and has no result yet.
-    pub probe_pending: bool,
+
     /// A probe showed that it cannot run there, with this exit code. That does not count as a failure.
     pub unusable: Option<i32>,
     /// Who requested a restart (`restart-for`).
@@ -357,8 +356,6 @@ pub struct Ticket {
     pub granted: bool,
     /// It is in standby.
     pub standby: bool,
-    /// When it was last granted, in Unix seconds.
-    pub last_granted: Option<i64>,
 }
 
 impl Ticket {

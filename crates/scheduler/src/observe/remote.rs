@@ -33,7 +33,7 @@ pub(super) fn derive(catalog: &Catalog, observed: &mut Observed, id: NodeId) {
     }
     match node.container {
         Some(container) if observed.unit(container).failed => {
-            effects::fail_guest(observed, id, container)
+            effects::fail_guest(observed, id, container);
         }
         Some(_) if is_host_lost => observed.nodes[id.index()].unclean = Some(Unclean::GuestFailed),
         _ => {}

@@ -185,7 +185,7 @@ impl Sighting<'_> {
             failures: self.reading.failures.into_iter().cloned().collect(),
             fail_count: self.count.sum,
             last_failure: self.count.last,
-            probe_pending: self.reading.probe_pending,
+
             unusable: self.reading.unusable,
             restart_for,
         }

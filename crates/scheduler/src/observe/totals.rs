@@ -146,10 +146,6 @@ pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets:
         let state = Ticket {
             granted: is_true(ticket.granted.as_deref()),
             standby: is_true(ticket.standby.as_deref()),
-            last_granted: ticket
-                .last_granted
-                .as_deref()
-                .and_then(|it| it.parse().ok()),
         };
         observed.tickets.insert((&ticket.id).into(), state);
     }

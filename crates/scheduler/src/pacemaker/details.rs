@@ -2,6 +2,7 @@
 
 use quorate_model::cib::Cib;
 use quorate_model::status::OperationHistory;
+use quorate_model::text::Text;
 use quorate_model::xml::Element;
 
 use super::outline::Item;
@@ -129,7 +130,7 @@ fn attributes(view: View<'_>) -> Vec<Vec<Attribute<'_>>> {
             let parameters = view
                 .catalog
                 .parameters(unit, &view.observed.node(*node).attributes);
-            let get = |name: &str| parameters.get(name).map(|it| it.as_str());
+            let get = |name: &str| parameters.get(name).map(Text::as_str);
             let hosts = get("host_list").map_or(0, |it| it.split_whitespace().count());
             let expected = Score::try_from(hosts)
                 .unwrap_or(0)

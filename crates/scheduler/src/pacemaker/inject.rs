@@ -150,7 +150,7 @@ impl Changed {
                 (state.join, state.expected) = (owned("member"), owned("member"));
             }
             Injection::NodeDown(name) => {
-                set_down(self.node(name, "Offline", format!("Taking node {name} offline"))?)
+                set_down(self.node(name, "Offline", format!("Taking node {name} offline"))?);
             }
             Injection::NodeFail(name) => {
                 let state = self.node(name, "Failing", format!("Failing node {name}"))?;

@@ -120,7 +120,11 @@ pub fn simulate(cib: &Cib, request: &Request) -> Simulation {
         };
         simulation.numbers = page.decision(&decision);
         let needs_plan = request.graph || request.dot.is_some() || !request.plan_only;
-        let plan = needs_plan.then(|| decision.plan()).unwrap_or_default();
+        let plan = if needs_plan {
+            decision.plan()
+        } else {
+            Plan::default()
+        };
         if request.graph {
             simulation.graph = graph::xml(View::of(&decision.situation), &plan);
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::outline::{Item, remarks};
 use super::view::View;
-use crate::observe::{Pending, Presence, exit};
+use crate::observe::{Pending, Presence, UnitState, exit};
 use crate::resolve::{Copies, NodeId, NodeKind, Part, Role, Scope, ScopeId, ScopeKind, UnitId};
 use crate::standing::bad_health;
 
@@ -134,7 +134,7 @@ fn instances(view: View<'_>, clone: &Scope, copies: &Copies) -> Vec<Item> {
         let states = || units.iter().map(|it| view.observed.unit(*it));
         let is_special = copies.unique || states().any(|it| it.failed || it.pending.is_some());
         let is_managed = units.iter().all(|it| view.is_unit_managed(*it));
-        let first = states().next().and_then(|it| it.node());
+        let first = states().next().and_then(UnitState::node);
         let is_plain = first.is_some_and(|node| {
             View::is_online(view.observed.node(node))
                 && !view.is_orphan(id)

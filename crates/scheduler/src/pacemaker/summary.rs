@@ -232,11 +232,11 @@ pub(super) fn xml(decision: &Decision<'_>) -> Element {
         }
         match ends.map(|it| it.map(|it| view.node_name(it.0))) {
             [Some(from), Some(to)] if from != to => {
-                element = element.with("source", from).with("dest", to)
+                element = element.with("source", from).with("dest", to);
             }
             [None, Some(node)] if names_roles => element.set("dest", node),
             [Some(node), Some(_)] if names_roles || change.verb == Verb::Reload => {
-                element.set("source", node)
+                element.set("source", node);
             }
             [Some(node), _] | [_, Some(node)] => element.set("node", node),
             [None, None] => {}
