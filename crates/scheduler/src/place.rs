@@ -274,6 +274,8 @@ impl Placer<'_> {
     fn connect(&mut self, node: NodeId, is_connected: bool) {
         let state = self.observed.node(node);
         let is_sound = state.unclean.is_none() || self.catalog.node(node).kind != NodeKind::Remote;
+        // The primitive of a replica has no other node, so it keeps this one and waits for the connection.
+        let is_connected = is_connected || self.catalog.node(node).kind == NodeKind::Bundle;
         let is_willing = !state.standby && !state.maintenance && state.shutdown.is_none();
         (self.room).set_usable(node, is_connected && is_sound && is_willing);
     }

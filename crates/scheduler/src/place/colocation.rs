@@ -95,7 +95,14 @@ impl Placer<'_> {
         link.dependent_role.is_some() && copies.is_some_and(|it| it.promotable)
     }
 
-    /// Adds the term for a primary that has been placed.
+    /// Whether a link decides the nodes of its dependent even if that leaves none. One for a role does so only if the instances
+ /// are paired with those of the primary.
+ pub(super) fn is_strict(&self, link: &Link) -> bool {
+ let copies = self.catalog.scope(link.dependent).copies();
+ link.is_mandatory() && (link.dependent_role.is_none() || copies.is_some_and(|it| it.interleave))
+ }
+
+ /// Adds the term for a primary that has been placed.
     pub(super) fn follow(&self, tally: &mut Tally, link: &Link) {
         let primary = self.catalog.scope(link.primary);
         // A role that requires an instance of a clone draws all instances to that clone.
@@ -120,7 +127,7 @@ impl Placer<'_> {
             |tally: &Tally, term: &Scores| self.room.is_open(&tally.total.zip(term, score::add));
         let beside = self.beside(link);
         if link.score >= INF {
-            if !confines || allows(tally, &beside) {
+            if self.is_strict(link) || allows(tally, &beside) {
                 tally.add(cause, beside);
             }
             return;

@@ -58,7 +58,7 @@ impl Placer<'_> {
         for link in self
             .links
             .primaries(root)
-            .filter(|it| it.is_mandatory() && it.dependent_role.is_none())
+            .filter(|it| self.is_strict(it))
         {
             self.follow(&mut firm, link);
         }
