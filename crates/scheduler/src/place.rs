@@ -225,11 +225,6 @@ impl Placer<'_> {
         self.links.is_needed(self.catalog.unit(unit).scope)
     }
 
-    /// Leaves an instance on its node.
-    fn keep(&mut self, unit: UnitId, node: NodeId, score: Score, tally: Tally) {
-        self.record(unit, Some(node), score, tally, Some(Tie::Current));
-    }
-
     fn record(
         &mut self,
         id: UnitId,

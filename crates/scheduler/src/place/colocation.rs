@@ -96,13 +96,14 @@ impl Placer<'_> {
     }
 
     /// Whether a link decides the nodes of its dependent even if that leaves none. One for a role does so only if the instances
- /// are paired with those of the primary.
- pub(super) fn is_strict(&self, link: &Link) -> bool {
- let copies = self.catalog.scope(link.dependent).copies();
- link.is_mandatory() && (link.dependent_role.is_none() || copies.is_some_and(|it| it.interleave))
- }
+    /// are paired with those of the primary.
+    pub(super) fn is_strict(&self, link: &Link) -> bool {
+        let copies = self.catalog.scope(link.dependent).copies();
+        link.is_mandatory()
+            && (link.dependent_role.is_none() || copies.is_some_and(|it| it.interleave))
+    }
 
- /// Adds the term for a primary that has been placed.
+    /// Adds the term for a primary that has been placed.
     pub(super) fn follow(&self, tally: &mut Tally, link: &Link) {
         let primary = self.catalog.scope(link.primary);
         // A role that requires an instance of a clone draws all instances to that clone.

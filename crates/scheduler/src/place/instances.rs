@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use super::colocation::Reach;
 use super::links::Link;
 use super::tally::Tally;
-use super::{Cause, Placer, Scores, Term};
+use super::{Cause, Placer, Scores, Term, Tie};
 use crate::resolve::{Copies, NodeId, Part, ScopeId, UnitId};
 use crate::score::{self, INF};
 
@@ -22,6 +22,26 @@ struct Candidate {
     promotion: Scores,
 }
 
+/// What all instances of a clone have in common.
+struct Common {
+    /// The clone's own terms, and the promotion scores in `vacant`.
+    start: Tally,
+    /// The terms that close the nodes on which the clone's own sheet is negative.
+    gate: Tally,
+    /// Both, with all colocations.
+    all: Tally,
+    /// Both, with the colocations that cannot be dropped.
+    firm: Tally,
+    /// The clone's own terms and those for its primaries.
+    followed: Scores,
+    /// The promotion scores of the nodes without an active instance.
+    vacant: Scores,
+    /// The promotion scores of the other nodes.
+    taken: Scores,
+    /// How many nodes are open to the clone.
+    nodes: u32,
+}
+
 /// The instances that have a node.
 struct Census {
     by_node: Vec<u32>,
@@ -29,6 +49,16 @@ struct Census {
 }
 
 impl Census {
+    /// `-INFINITY` for the nodes that have all the instances that they may.
+    fn full(&self, copies: &Copies) -> Scores {
+        let full = self
+            .by_node
+            .iter()
+            .enumerate()
+            .filter(|it| *it.1 >= copies.node_max);
+        Scores::of(full.map(|it| (NodeId::at(it.0), -INF)), 0)
+    }
+
     fn count(&mut self, node: Option<NodeId>) {
         if let Some(node) = node {
             self.by_node[node.index()] += 1;
@@ -46,95 +76,32 @@ impl Placer<'_> {
 
     /// Returns the instances, the one with the best claim to its node first.
     pub(super) fn place_instances(&mut self, root: ScopeId, copies: &Copies) -> Vec<ScopeId> {
-        let of_clone = self.tallies[root.index()].clone();
-        let mut followed = of_clone.clone();
-        self.follow_all(&mut followed, root);
-        let (vacant, taken) = self.promotion_terms(root, copies);
-        let mut start = of_clone.clone();
-        start.add(Cause::PromotionScore, vacant.clone());
-        let gate = self.gate(root, of_clone);
-        let shared = self.with_colocations(root, start.clone(), &gate);
-        let mut firm = start.clone();
-        for link in self
-            .links
-            .primaries(root)
-            .filter(|it| self.is_strict(it))
-        {
-            self.follow(&mut firm, link);
-        }
-        firm.extend(&gate);
+        let common = self.common(root, copies);
         let mut candidates = self.candidates(root);
-        let is_welcome = |node| self.room.is_usable(node) && start.total.on(node) > -INF;
-        candidates.sort_by_cached_key(|it| {
-            let state = self.observed.unit(it.lead);
-            let node = state.node().filter(|node| is_welcome(*node));
-            let on = |scores: &Scores| node.map(|node| scores.on(node));
-            let units = &self.catalog.scope(it.scope).units;
-            let has_failed =
-                node.is_some() && units.iter().any(|unit| self.observed.unit(*unit).failed);
-            let sum = on(&followed.total).zip(on(&it.own.total));
-            (
-                state.managed,
-                node.is_none(),
-                state.active.len() > 1,
-                Reverse(on(&self.tallies[root.index()].total)),
-                has_failed,
-                Reverse(sum.map(|(shared, own)| score::add(shared, own))),
-            )
-        });
+        self.sort_by_claim(root, &common, &mut candidates);
+        let ranked = candidates.iter().map(|it| it.scope).collect();
+        self.sort_by_turn(&common, &mut candidates);
         let mut census = Census {
             by_node: vec![0; self.catalog.nodes.len()],
             total: 0,
         };
-        let possible = shared.total.zip(&firm.total, Ord::max);
-        let nodes = u32::try_from(self.room.open(&possible).count()).unwrap_or(u32::MAX);
-        let ranked = candidates.iter().map(|it| it.scope).collect();
-        // The instance with the highest promotion score in reach has the first choice.
-        let reachable = self.room.open(&vacant).map(|it| it.1).max().unwrap_or(0);
-        candidates.sort_by_key(|it| {
-            let state = self.observed.unit(it.lead);
-            let score = state.node().map(|node| taken.on(node).max(reachable));
-            // One that is banned from its node is the last, so that it is stopped if there are not places for all.
-            let is_banned = state
-                .node()
-                .is_some_and(|node| start.total.on(node) <= -INF);
-            let is_settled = matches!(state.active[..], [(node, _)] if is_welcome(node));
-            (
-                state.managed,
-                is_banned,
-                state.active.is_empty(),
-                !is_settled,
-                Reverse(score.filter(|_| is_settled)),
-            )
-        });
         let mut waiting = Vec::new();
         for mut candidate in candidates {
+            let state = self.observed.unit(candidate.lead);
             // An active instance is not drawn to the promotion score of a node that has an instance already.
-            let promotion = match self.observed.unit(candidate.lead).node() {
+            candidate.promotion = match state.node() {
                 _ if copies.unique => self.promotion_scores(root, Some(candidate.scope)),
-                Some(node) => Scores::one(node, taken.on(node)),
-                None => taken.clone(),
+                Some(node) => Scores::one(node, common.taken.on(node)),
+                None => common.taken.clone(),
             };
-            candidate.own.add(Cause::PromotionScore, promotion.clone());
-            candidate.promotion = promotion;
-            if !self.observed.unit(candidate.lead).managed {
-                census.count(self.decide(candidate.lead, Tally::default()));
-            } else if let Some(node) =
-                self.staying(&candidate, [&shared, &firm], copies, &census, nodes)
-            {
-                let sum = |common: &Tally, own: &Tally| {
-                    score::add(common.total.on(node), own.total.on(node))
-                };
-                let mut common = &shared;
-                if sum(common, &candidate.own) < 0 {
-                    common = &firm;
-                    candidate.own = self.firm_terms(&candidate);
-                }
-                let score = sum(common, &candidate.own);
-                let terms = common.terms.iter().filter(|_| self.explains).cloned();
-                candidate.own.terms.splice(..0, terms);
-                self.keep(candidate.lead, node, score, candidate.own);
+            (candidate.own).add(Cause::PromotionScore, candidate.promotion.clone());
+            if !state.managed {
+                // It occupies its node even if it has failed.
+                census.count(state.node());
+                self.decide(candidate.lead, Tally::default());
+            } else if let Some(node) = self.staying(&candidate, &common, copies, &census) {
                 census.count(Some(node));
+                self.keep(&candidate, node, &common);
             } else {
                 waiting.push(candidate);
                 continue;
@@ -142,46 +109,135 @@ impl Placer<'_> {
             self.complete(candidate.scope, candidate.lead);
         }
         for candidate in waiting {
-            let nodes = self.catalog.node_ids();
-            let full = nodes.filter(|node| census.by_node[node.index()] >= copies.node_max);
             let mut limits = Tally::default();
-            limits.add(Cause::NodeLimit, Scores::of(full.map(|it| (it, -INF)), 0));
+            limits.add(Cause::NodeLimit, census.full(copies));
             if census.total >= copies.max {
                 limits.forbid(Cause::Limit);
             }
-            let mut tally = shared.clone();
-            tally.extend(&candidate.own);
-            tally.extend(&limits);
-            // A preference that the other instances could afford must not keep this one from the nodes that are left.
-            if !self.room.is_open(&tally.total) && self.room.is_open(&limits.total) {
-                let item = self.catalog.unit(candidate.lead).scope;
-                tally = start.clone();
-                tally.extend(&self.firm_terms(&candidate));
-                tally.extend(&limits);
-                tally = self.with_colocations(root, tally, &gate);
-                self.consider(
-                    &mut tally,
-                    item,
-                    self.links.dependents(item),
-                    Reach::Exclude,
-                );
-            }
+            let tally = self.sheet_of(root, &candidate, &common, &limits);
             census.count(self.decide(candidate.lead, tally));
             self.complete(candidate.scope, candidate.lead);
         }
         if self.explains {
-            self.show_siblings(root, copies, &census);
+            self.show_siblings(root, &census.full(copies));
         }
         ranked
     }
 
+    fn common(&mut self, root: ScopeId, copies: &Copies) -> Common {
+        let of_clone = self.tallies[root.index()].clone();
+        let mut followed = of_clone.clone();
+        self.follow_all(&mut followed, root);
+        let (vacant, taken) = self.promotion_terms(root, copies);
+        let mut start = of_clone.clone();
+        start.add(Cause::PromotionScore, vacant.clone());
+        let gate = self.gate(root, of_clone);
+        let all = self.with_colocations(root, start.clone(), &gate);
+        let mut firm = start.clone();
+        for link in self.links.primaries(root).filter(|it| self.is_strict(it)) {
+            self.follow(&mut firm, link);
+        }
+        firm.extend(&gate);
+        let possible = all.total.zip(&firm.total, Ord::max);
+        let nodes = u32::try_from(self.room.open(&possible).count()).unwrap_or(u32::MAX);
+        Common {
+            start,
+            gate,
+            all,
+            firm,
+            followed: followed.total,
+            vacant,
+            taken,
+            nodes,
+        }
+    }
+
+    /// The node of an instance, if that is usable and the clone is not banned from it.
+    fn tenable(&self, candidate: &Candidate, common: &Common) -> Option<NodeId> {
+        let node = self.observed.unit(candidate.lead).node();
+        node.filter(|node| self.room.is_usable(*node) && common.start.total.on(*node) > -INF)
+    }
+
+    /// Healthy instances on well-liked nodes come first.
+    fn sort_by_claim(&self, root: ScopeId, common: &Common, candidates: &mut [Candidate]) {
+        candidates.sort_by_cached_key(|it| {
+            let state = self.observed.unit(it.lead);
+            let claim = self.tenable(it, common).map(|node| {
+                let units = &self.catalog.scope(it.scope).units;
+                (
+                    state.active.len() == 1,
+                    self.tallies[root.index()].total.on(node),
+                    units.iter().all(|unit| !self.observed.unit(*unit).failed),
+                    score::add(common.followed.on(node), it.own.total.on(node)),
+                )
+            });
+            (state.managed, Reverse(claim))
+        });
+    }
+
+    /// The instance with the highest promotion score in reach has the first choice. One that is banned from its node has the
+    /// last, so that it is stopped if there are not places for all.
+    fn sort_by_turn(&self, common: &Common, candidates: &mut [Candidate]) {
+        let reachable = self
+            .room
+            .open(&common.vacant)
+            .map(|it| it.1)
+            .max()
+            .unwrap_or(0);
+        candidates.sort_by_cached_key(|it| {
+            let state = self.observed.unit(it.lead);
+            let is_banned = (state.node()).is_some_and(|node| common.start.total.on(node) <= -INF);
+            let node = self.tenable(it, common).filter(|_| state.active.len() == 1);
+            let score = node.map(|node| common.taken.on(node).max(reachable));
+            (
+                state.managed,
+                is_banned,
+                state.active.is_empty(),
+                Reverse(score),
+            )
+        });
+    }
+
+    /// Leaves an instance on its node, without the preferences that would have closed it.
+    fn keep(&mut self, candidate: &Candidate, node: NodeId, common: &Common) {
+        let sum = |a: &Tally, b: &Tally| score::add(a.total.on(node), b.total.on(node));
+        let (shared, mut own) = match sum(&common.all, &candidate.own) >= 0 {
+            true => (&common.all, candidate.own.clone()),
+            false => (&common.firm, self.firm_terms(candidate)),
+        };
+        let score = sum(shared, &own);
+        let terms = shared.terms.iter().filter(|_| self.explains).cloned();
+        own.terms.splice(..0, terms);
+        self.record(candidate.lead, Some(node), score, own, Some(Tie::Current));
+    }
+
+    /// All terms of an instance that looks for a node.
+    fn sheet_of(
+        &self,
+        root: ScopeId,
+        candidate: &Candidate,
+        common: &Common,
+        limits: &Tally,
+    ) -> Tally {
+        let mut tally = common.all.clone();
+        tally.extend(&candidate.own);
+        tally.extend(limits);
+        if self.room.is_open(&tally.total) || !self.room.is_open(&limits.total) {
+            return tally;
+        }
+        // A preference that the other instances could afford must not keep this one from the nodes that are left.
+        let mut tally = common.start.clone();
+        tally.extend(&self.firm_terms(candidate));
+        tally.extend(limits);
+        let mut tally = self.with_colocations(root, tally, &common.gate);
+        let item = self.catalog.unit(candidate.lead).scope;
+        let members = self.links.dependents(item);
+        self.consider(&mut tally, item, members, Reach::Exclude);
+        tally
+    }
+
     /// Adds to the sheet of each placed instance the nodes that the others have filled, also those that they chose later.
-    fn show_siblings(&mut self, root: ScopeId, copies: &Copies, census: &Census) {
-        let full = self
-            .catalog
-            .node_ids()
-            .filter(|node| census.by_node[node.index()] >= copies.node_max);
-        let full = Scores::of(full.map(|node| (node, -INF)), 0);
+    fn show_siblings(&mut self, root: ScopeId, full: &Scores) {
         for instance in &self.catalog.scope(root).children {
             let Some((lead, node)) = self
                 .lead(*instance)
@@ -277,15 +333,15 @@ impl Placer<'_> {
         own
     }
 
-    /// The node of an active instance, if it stays there. `nodes` is the number of nodes that are open to the clone.
+    /// The node of an active instance, if it stays there.
     fn staying(
         &self,
         candidate: &Candidate,
-        [shared, firm]: [&Tally; 2],
+        common: &Common,
         copies: &Copies,
         census: &Census,
-        nodes: u32,
     ) -> Option<NodeId> {
+        let (shared, firm, nodes) = (&common.all, &common.firm, common.nodes);
         let unit = self.catalog.unit(candidate.lead);
         let state = self.observed.unit(candidate.lead);
         let node = state.node().filter(|node| self.room.is_usable(*node))?;

@@ -144,12 +144,14 @@ impl<'c> Lowering<'c> {
     /// What sets say, and what the resource around them says for the names that they lack.
     pub fn inherit<'s>(
         &self,
-        sets: impl IntoIterator<Item = &'s AttributeSet> + Clone,
+        sets: impl IntoIterator<Item = &'s AttributeSet>,
         outer: &Heritage,
     ) -> Heritage {
+        let sets: Vec<_> = sets.into_iter().collect();
         let read = |kind| {
-            let sets: Vec<_> = sets.clone().into_iter().collect();
-            self.context.reader.read(sets, kind, &Subject::default())
+            self.context
+                .reader
+                .read(sets.iter().copied(), kind, &Subject::default())
         };
         let mut meta = read(SetKind::Meta).into_fixed();
         fill(&mut meta, &outer.meta);

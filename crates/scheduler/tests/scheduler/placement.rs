@@ -90,3 +90,21 @@ fn instances_that_keep_away_from_a_clone_keep_away_from_all_of_it() {
     let after = "* Clone Set: qs [q]:\n* Started: [ a ]\n* Stopped: [ b c ]";
     assert!(text.contains(after), "{text}");
 }
+
+#[test]
+fn no_instance_starts_beside_one_that_has_failed_and_is_left_alone() {
+    let monitor =
+        r#"<operations><op id="m" name="monitor" interval="10s" on-fail="block"/></operations>"#;
+    let failed = op("p", "start", 0, 2, 0) + &op("p", "monitor", 10_000, 3, 1);
+    let cluster = Cluster::new()
+        .node("a", "", "", &[history("p", &failed)])
+        .node("b", "", "", &[absent("p")])
+        .node("c", "", "", &[absent("p")])
+        .down()
+        .resources(&format!(
+            r#"<clone id="all">{}</clone>"#,
+            dummy("p", monitor)
+        ));
+    assert_eq!(cluster.text().matches("* Start p").count(), 1);
+    cluster.never_says("p start on a");
+}
