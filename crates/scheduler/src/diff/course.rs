@@ -42,7 +42,9 @@ pub(super) fn of(inputs: Inputs<'_>, unit: UnitId) -> Course {
         let record = expected.and_then(|node| inputs.observed.record(unit, node));
         course.keeps_running = policy == MultipleActive::StopUnexpected
             && record.is_some_and(|it| it.failures.iter().all(|it| it.rc == 0));
-        course.restart(Cause::MultiplyActive);
+        if !course.keeps_running {
+            course.restart(Cause::MultiplyActive);
+        }
     }
 
     apply_definition(inputs, unit, &mut course);
@@ -109,6 +111,7 @@ fn apply_placement(inputs: Inputs<'_>, unit: UnitId, state: &UnitState, course: 
     let may_migrate = entry.spec.allow_migrate && is_sound && state.role == Role::Started;
     let is_reachable = |node| inputs.observed.node(node).is_reachable();
     match (state.active.as_slice(), course.target()) {
+        _ if course.keeps_running => return,
         (&[(source, _)], Some(target)) if source == target => {
             if !course.has(Phase::Promote) {
                 course.require(Phase::Demote, Cause::Placement);

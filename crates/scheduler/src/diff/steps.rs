@@ -45,7 +45,8 @@ pub struct Course {
     pub migration: Option<Migration>,
     /// It must reload its parameters, unless it is restarted.
     pub reload: bool,
-    /// It is active on several nodes, and keeps running on the one in `to` (`multiple-active=stop_unexpected`).
+    /// It is active on several nodes, and keeps running on the one in `to` unless something else restarts it
+    /// (`multiple-active=stop_unexpected`).
     pub keeps_running: bool,
     /// The cluster may change its state.
     pub managed: bool,
@@ -55,7 +56,7 @@ pub struct Course {
     pub doubtful: bool,
     /// A failure has made it unmanaged.
     pub stuck: bool,
-    /// Its start has begun and has no result yet.
+    /// Its start has begun and has no result yet. It is issued again without a stop, unless something else restarts it.
     pub start_pending: bool,
     /// The nodes on which it cannot be probed, because they are about to be fenced or are guests that are not running.
     pub unknown_on: Vec<NodeId>,

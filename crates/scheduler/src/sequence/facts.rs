@@ -108,7 +108,11 @@ impl<'a> Facts<'a> {
         }
         let mut missing = rules.thresholds.clone();
         let units = inputs.catalog.unit_ids();
-        let mut starting = units.filter(|it| inputs.steps.course(*it).start_pending);
+        let mut sparing = units.filter_map(|unit| match inputs.steps.course(unit) {
+            course if course.keeps_running => Some((unit, Phase::Stop, Cause::MultiplyActive)),
+            course if course.start_pending => Some((unit, Phase::Start, Cause::Unfinished)),
+            _ => None,
+        });
         // The list is its own worklist.
         let mut next = 0;
         loop {
@@ -126,15 +130,13 @@ impl<'a> Facts<'a> {
                 }
             }
             if facts.undecided.is_empty() {
-                // A start in progress is issued again without a stop, unless something else has called for a restart by now.
-                let Some(unit) = starting.find(|it| !facts.holds(*it, Phase::Start, Claim::Due))
+                // These spare the running resource, so they apply only if nothing else has called for a restart by now.
+                let Some((unit, phase, cause)) =
+                    sparing.find(|it| !facts.holds(it.0, it.1, Claim::Due))
                 else {
                     return facts;
                 };
-                facts.add(
-                    facts.atom(unit, Phase::Start, Claim::Due),
-                    Cause::Unfinished,
-                );
+                facts.add(facts.atom(unit, phase, Claim::Due), cause);
             }
             while let Some((unit, phase, premise)) = facts.undecided.pop_front() {
                 if facts.runs(unit, phase) && facts.migration(unit).is_none() {

@@ -144,8 +144,10 @@ impl<'a> Layout<'a> {
                 false => nodes.map(|it| it.0).collect(),
             };
             let vertices = nodes.into_iter().map(|node| {
-                let is_kept =
-                    course.keeps_running && course.target() == Some(node) && course.is_on(node);
+                let is_kept = course.keeps_running
+                    && cause == Cause::MultiplyActive
+                    && course.target() == Some(node)
+                    && course.is_on(node);
                 let is_implied = match phase {
                     Phase::Demote | Phase::Stop => steps.node(node).fence.is_some(),
                     Phase::Start => migration.is_some(),

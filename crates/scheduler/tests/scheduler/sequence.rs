@@ -188,3 +188,18 @@ fn a_resource_restarts_with_the_instance_beside_it_and_with_no_other() {
     assert!(restarts(&changed, &runs("p")));
     assert!(!restarts(&runs("p"), &changed));
 }
+
+#[test]
+fn the_expected_copy_of_a_multiply_active_resource_restarts_only_with_what_it_needs() {
+    let stops = |base: String| {
+        let policy = meta("q", &pair("multiple-active", "stop_unexpected"));
+        let cluster = Cluster::new()
+            .node("a", "", "", &[base, runs("q")])
+            .node("b", "", "", &[absent("p"), runs("q")])
+            .resources(&(dummy("p", "") + &dummy("q", &policy)))
+            .constraints(&(order("p", "q", "") + &pin("p", "a") + &pin("q", "a")));
+        ["q_stop_0@a", "q_stop_0@b"].map(|it| find(&plan(&cluster), it).is_some())
+    };
+    assert_eq!(stops(runs("p")), [false, true]);
+    assert_eq!(stops(absent("p")), [true, true]);
+}
