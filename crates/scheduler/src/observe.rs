@@ -197,8 +197,10 @@ fn file(catalog: &Catalog, observed: &mut Observed, sightings: Vec<Sighting<'_>>
                 false => {}
             }
         }
-        let can_clear =
-            is_first && observed.node(node).is_reachable() && observed.has_history(owner, node);
+        let can_clear = is_first
+            && observed.unit(sighting.unit).managed
+            && observed.node(node).is_reachable()
+            && observed.has_history(owner, node);
         if let Some(lapse) = sighting.lapse.filter(|_| can_clear) {
             observed.to_clear.push((sighting.unit, node, lapse));
         }

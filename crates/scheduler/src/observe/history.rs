@@ -190,7 +190,7 @@ impl Reader<'_> {
         match Call::of(result) {
             Call::Recurring => {}
             // Where it has replaced the start in the history, the recurring operations before it have ended.
-            Call::Stop if reading.activations.is_empty() => return reading.recurring.clear(),
+            Call::Stop if !reading.has_start() => return reading.recurring.clear(),
             _ => return,
         }
         let is_answer = |it: &&OperationHistory| {
@@ -227,6 +227,12 @@ impl<'c> Reading<'c> {
             .any(|it| it.0.status == status::NOT_CONNECTED)
     }
 
+    /// Whether the history still has the start that made the resource active.
+    fn has_start(&self) -> bool {
+        let mut activations = self.activations.iter();
+        activations.any(|it| matches!(Call::of(it), Call::Start | Call::MigrateFrom))
+    }
+
     /// An operation in progress counts as the higher of the roles that it lies between.
     fn begin(&mut self, result: &'c OperationHistory) {
         let (pending, role) = match Call::of(result) {
@@ -255,6 +261,7 @@ impl<'c> Reading<'c> {
     /// Files a completed operation.
     fn note(&mut self, result: &'c OperationHistory, is_good: bool) {
         self.is_known = true;
+        self.pending = None;
         let call = Call::of(result);
         match call {
             Call::Recurring => return self.recur(result, false),
@@ -273,7 +280,7 @@ impl<'c> Reading<'c> {
             }
             // Where it has replaced the start in the history, the recurring operations before it may predate that start.
             Call::Promote | Call::Demote => {
-                if self.activations.is_empty() {
+                if !self.has_start() {
                     self.recurring.clear();
                 }
                 self.activations
@@ -282,7 +289,6 @@ impl<'c> Reading<'c> {
             Call::MigrateTo => self.departure = Some((result, is_good)),
             Call::Notify | Call::Other => {}
         }
-        self.pending = None;
     }
 
     fn recur(&mut self, result: &OperationHistory, must_renew: bool) {

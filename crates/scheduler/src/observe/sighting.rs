@@ -138,7 +138,7 @@ fn sight<'c>(
     if is_managed && results().any(is_outdated) {
         (count.sum, lapse) = (0, Some(Lapse::ParametersChanged));
     }
-    let lapse = lapse.filter(|_| is_managed);
+
     let recorded = reading
         .failures
         .iter()
