@@ -175,7 +175,12 @@ impl Placer<'_> {
             let mut tally = Tally::default();
             tally.add(Cause::Unmanaged, Scores::only(current));
             self.record(unit, node, 0, tally, None);
-            return node;
+            // It still occupies its node.
+            if let Some(current) = current.filter(|_| state.failed) {
+                self.room
+                    .take(current, &self.catalog.unit(unit).spec.utilization);
+            }
+            return current;
         }
         if let Some(cause) = self.veto(unit) {
             tally.forbid(cause);
@@ -218,11 +223,6 @@ impl Placer<'_> {
     /// Whether moving a unit would disturb others.
     fn is_needed(&self, unit: UnitId) -> bool {
         self.links.is_needed(self.catalog.unit(unit).scope)
-    }
-
-    /// Leaves an instance on its node.
-    fn keep(&mut self, unit: UnitId, node: NodeId, score: Score, tally: Tally) {
-        self.record(unit, Some(node), score, tally, Some(Tie::Current));
     }
 
     fn record(
@@ -269,6 +269,8 @@ impl Placer<'_> {
     fn connect(&mut self, node: NodeId, is_connected: bool) {
         let state = self.observed.node(node);
         let is_sound = state.unclean.is_none() || self.catalog.node(node).kind != NodeKind::Remote;
+        // The primitive of a replica has no other node, so it keeps this one and waits for the connection.
+        let is_connected = is_connected || self.catalog.node(node).kind == NodeKind::Bundle;
         let is_willing = !state.standby && !state.maintenance && state.shutdown.is_none();
         (self.room).set_usable(node, is_connected && is_sound && is_willing);
     }

@@ -20,7 +20,7 @@ pub(super) struct Reading<'c> {
     /// Each with whether it holds on all nodes.
     pub bans: Vec<(BanCause, bool)>,
     pub pending: Option<Pending>,
-    pub probe_pending: bool,
+
     pub unusable: Option<i32>,
     pub activations: Vec<&'c OperationHistory>,
     pub recurring: Vec<Recurring>,
@@ -40,8 +40,8 @@ pub(super) struct Reader<'a> {
     pub recovers_expired: bool,
 }
 
-/// The results in the order in which they happened. One that is pending has no call number yet, so its time or the number of
-/// its transition places it. A recurring operation keeps its number, so its time tells whether the failure or the success came
+/// The results in the order in which they happened. One that has no call number yet is placed by its time, or by the number of
+/// its transition. A recurring operation keeps its number, so its time tells whether the failure or the success came
 /// last.
 pub(super) fn in_order(history: &ResourceHistory) -> Vec<&OperationHistory> {
     let has_number = |it: &&OperationHistory| it.call_id >= 0;
@@ -190,7 +190,7 @@ impl Reader<'_> {
         match Call::of(result) {
             Call::Recurring => {}
             // Where it has replaced the start in the history, the recurring operations before it have ended.
-            Call::Stop if reading.activations.is_empty() => return reading.recurring.clear(),
+            Call::Stop if !reading.has_start() => return reading.recurring.clear(),
             _ => return,
         }
         let is_answer = |it: &&OperationHistory| {
@@ -227,6 +227,12 @@ impl<'c> Reading<'c> {
             .any(|it| it.0.status == status::NOT_CONNECTED)
     }
 
+    /// Whether the history still has the start that made the resource active.
+    fn has_start(&self) -> bool {
+        let mut activations = self.activations.iter();
+        activations.any(|it| matches!(Call::of(it), Call::Start | Call::MigrateFrom))
+    }
+
     /// An operation in progress counts as the higher of the roles that it lies between.
     fn begin(&mut self, result: &'c OperationHistory) {
         let (pending, role) = match Call::of(result) {
@@ -243,11 +249,7 @@ impl<'c> Reading<'c> {
                 self.recur(result, true);
                 (Pending::Monitor, self.role)
             }
-            Call::Probe => {
-                self.probe_pending = true;
-                return;
-            }
-            Call::Notify | Call::Other => return,
+            Call::Probe | Call::Notify | Call::Other => return,
         };
         self.role = self.role.max(role);
         self.is_known |= pending == Pending::Start;
@@ -259,6 +261,7 @@ impl<'c> Reading<'c> {
     /// Files a completed operation.
     fn note(&mut self, result: &'c OperationHistory, is_good: bool) {
         self.is_known = true;
+        self.pending = None;
         let call = Call::of(result);
         match call {
             Call::Recurring => return self.recur(result, false),
@@ -277,7 +280,7 @@ impl<'c> Reading<'c> {
             }
             // Where it has replaced the start in the history, the recurring operations before it may predate that start.
             Call::Promote | Call::Demote => {
-                if self.activations.is_empty() {
+                if !self.has_start() {
                     self.recurring.clear();
                 }
                 self.activations
@@ -286,7 +289,6 @@ impl<'c> Reading<'c> {
             Call::MigrateTo => self.departure = Some((result, is_good)),
             Call::Notify | Call::Other => {}
         }
-        self.pending = None;
     }
 
     fn recur(&mut self, result: &OperationHistory, must_renew: bool) {

@@ -90,6 +90,7 @@ fn sight<'c>(
         .filter(|it| *it > 0 && !history.is_some_and(|it| reader.is_held(it)));
     // A remote node is not reconnected before it has been fenced.
     let awaits_fencing = spec.reconnect_interval_ms > 0
+        && catalog.cluster.fencing
         && (catalog.unit(unit).connects).is_some_and(|it| {
             context.states[it.index()]
                 .fenced_at
@@ -111,6 +112,12 @@ fn sight<'c>(
         let is_dated = history.is_none() || results().any(|it| has_expired(it.last_rc_change));
         lapse = is_dated.then_some(Lapse::Expired);
     }
+    // The failure of a connection stands for its wait, and is cleared even if it has no count.
+    let is_over = |it: &OperationHistory| is_last_failure(it) && has_expired(it.last_rc_change);
+    if spec.reconnect_interval_ms > 0 && count.sum == 0 && !awaits_fencing && results().any(is_over)
+    {
+        lapse = Some(Lapse::Expired);
+    }
     let reading = history.map(|it| reader.read(it, count)).unwrap_or_default();
     // The new parameters may be the fix, even if only a password has changed.
     let is_outdated = |result: &OperationHistory| {
@@ -131,7 +138,7 @@ fn sight<'c>(
     if is_managed && results().any(is_outdated) {
         (count.sum, lapse) = (0, Some(Lapse::ParametersChanged));
     }
-    let lapse = lapse.filter(|_| is_managed);
+
     let recorded = reading
         .failures
         .iter()
@@ -178,7 +185,7 @@ impl Sighting<'_> {
             failures: self.reading.failures.into_iter().cloned().collect(),
             fail_count: self.count.sum,
             last_failure: self.count.last,
-            probe_pending: self.reading.probe_pending,
+
             unusable: self.reading.unusable,
             restart_for,
         }

@@ -146,10 +146,6 @@ pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets:
         let state = Ticket {
             granted: is_true(ticket.granted.as_deref()),
             standby: is_true(ticket.standby.as_deref()),
-            last_granted: ticket
-                .last_granted
-                .as_deref()
-                .and_then(|it| it.parse().ok()),
         };
         observed.tickets.insert((&ticket.id).into(), state);
     }
@@ -203,7 +199,10 @@ pub(super) fn block_unstoppable(catalog: &Catalog, observed: &mut Observed) {
 /// Decides which unclean nodes can be fenced. A partition without quorum may fence only its own members.
 pub(super) fn allow_fencing(catalog: &Catalog, observed: &mut Observed) {
     let cluster = &catalog.cluster;
-    let is_able = cluster.fencing && cluster.has_fence_device && !cluster.maintenance;
+    // Fencing serves recovery, and a cluster that manages nothing recovers nothing.
+    let manages_any = catalog.units.iter().any(|it| it.spec.managed)
+        || catalog.units.is_empty() && !cluster.maintenance;
+    let is_able = cluster.fencing && cluster.has_fence_device && manages_any;
     let may_fence_any = observed.has_quorum || cluster.no_quorum == NoQuorum::Ignore;
     for id in catalog
         .node_ids()

@@ -152,6 +152,7 @@ fn reason(decision: &Decision<'_>, change: &Change) -> Option<String> {
             return Some(match (relation, fact.claim) {
                 (Relation::Colocation(_), _) => format!("colocation with {}", scope.name),
                 (_, Claim::Blocked | Claim::Unmet) => format!("unrunnable {} {task}", scope.name),
+                (_, _) if change.blocked.is_some() => format!("unrunnable {} {task}", scope.name),
                 (_, Claim::Cold) => format!("unmigrateable {} {task}", scope.name),
                 _ => format!("required {} {task}", scope.name),
             });
@@ -231,11 +232,11 @@ pub(super) fn xml(decision: &Decision<'_>) -> Element {
         }
         match ends.map(|it| it.map(|it| view.node_name(it.0))) {
             [Some(from), Some(to)] if from != to => {
-                element = element.with("source", from).with("dest", to)
+                element = element.with("source", from).with("dest", to);
             }
             [None, Some(node)] if names_roles => element.set("dest", node),
             [Some(node), Some(_)] if names_roles || change.verb == Verb::Reload => {
-                element.set("source", node)
+                element.set("source", node);
             }
             [Some(node), _] | [_, Some(node)] => element.set("node", node),
             [None, None] => {}

@@ -95,6 +95,14 @@ impl Placer<'_> {
         link.dependent_role.is_some() && copies.is_some_and(|it| it.promotable)
     }
 
+    /// Whether a link decides the nodes of its dependent even if that leaves none. One for a role does so only if the instances
+    /// are paired with those of the primary.
+    pub(super) fn is_strict(&self, link: &Link) -> bool {
+        let copies = self.catalog.scope(link.dependent).copies();
+        link.is_mandatory()
+            && (link.dependent_role.is_none() || copies.is_some_and(|it| it.interleave))
+    }
+
     /// Adds the term for a primary that has been placed.
     pub(super) fn follow(&self, tally: &mut Tally, link: &Link) {
         let primary = self.catalog.scope(link.primary);
@@ -120,7 +128,7 @@ impl Placer<'_> {
             |tally: &Tally, term: &Scores| self.room.is_open(&tally.total.zip(term, score::add));
         let beside = self.beside(link);
         if link.score >= INF {
-            if !confines || allows(tally, &beside) {
+            if self.is_strict(link) || allows(tally, &beside) {
                 tally.add(cause, beside);
             }
             return;
@@ -173,10 +181,12 @@ impl Placer<'_> {
         // Reconnecting interrupts everything in a replica, so a healthy connection asks for no move.
         let dependent = self.catalog.scope(link.dependent).unit();
         let is_settled_connection = dependent.is_some_and(|it| {
-            let state = self.observed.unit(it);
-            self.catalog.unit(it).part == Some(Part::Connection)
-                && !state.failed
+            let (unit, state) = (self.catalog.unit(it), self.observed.unit(it));
+            let has_failed = |unit: UnitId| self.observed.unit(unit).failed;
+            unit.part == Some(Part::Connection)
                 && state.active.len() == 1
+                && !has_failed(it)
+                && !unit.container.is_some_and(has_failed)
         });
         !is_settled_connection && !link.is_inherited && (link.influence || !is_active(link.primary))
     }

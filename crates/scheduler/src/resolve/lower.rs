@@ -144,12 +144,14 @@ impl<'c> Lowering<'c> {
     /// What sets say, and what the resource around them says for the names that they lack.
     pub fn inherit<'s>(
         &self,
-        sets: impl IntoIterator<Item = &'s AttributeSet> + Clone,
+        sets: impl IntoIterator<Item = &'s AttributeSet>,
         outer: &Heritage,
     ) -> Heritage {
+        let sets: Vec<_> = sets.into_iter().collect();
         let read = |kind| {
-            let sets: Vec<_> = sets.clone().into_iter().collect();
-            self.context.reader.read(sets, kind, &Subject::default())
+            self.context
+                .reader
+                .read(sets.iter().copied(), kind, &Subject::default())
         };
         let mut meta = read(SetKind::Meta).into_fixed();
         fill(&mut meta, &outer.meta);
@@ -185,11 +187,7 @@ impl<'c> Lowering<'c> {
         spec.operations = inherited.chain(spec.operations.iter().cloned()).collect();
         let reconnect = spec.parameters.get("reconnect_interval").and_then(ms);
         if let Some(interval_ms) = reconnect.filter(|it| *it > 0 && spec.agent.is_connection()) {
-            spec.reconnect_interval_ms = if self.catalog.cluster.fencing {
-                interval_ms
-            } else {
-                0
-            };
+            spec.reconnect_interval_ms = interval_ms;
             spec.failure_timeout_ms = interval_ms;
         }
         Some(spec)

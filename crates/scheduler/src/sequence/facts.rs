@@ -107,6 +107,12 @@ impl<'a> Facts<'a> {
             facts.add(atom, cause);
         }
         let mut missing = rules.thresholds.clone();
+        let units = inputs.catalog.unit_ids();
+        let mut sparing = units.filter_map(|unit| match inputs.steps.course(unit) {
+            course if course.keeps_running => Some((unit, Phase::Stop, Cause::MultiplyActive)),
+            course if course.start_pending => Some((unit, Phase::Start, Cause::Unfinished)),
+            _ => None,
+        });
         // The list is its own worklist.
         let mut next = 0;
         loop {
@@ -124,7 +130,13 @@ impl<'a> Facts<'a> {
                 }
             }
             if facts.undecided.is_empty() {
-                return facts;
+                // These spare the running resource, so they apply only if nothing else has called for a restart by now.
+                let Some((unit, phase, cause)) =
+                    sparing.find(|it| !facts.holds(it.0, it.1, Claim::Due))
+                else {
+                    return facts;
+                };
+                facts.add(facts.atom(unit, phase, Claim::Due), cause);
             }
             while let Some((unit, phase, premise)) = facts.undecided.pop_front() {
                 if facts.runs(unit, phase) && facts.migration(unit).is_none() {
@@ -284,7 +296,7 @@ impl<'a> Facts<'a> {
             Cause::Follows(_, Relation::Order(_) | Relation::Within(_))
         );
         let consequences: &[(Phase, Claim)] = match (phase, claim) {
-            (Start, Due) if course.start_pending && course.due[Start as usize].is_some() => &[],
+            (Start, Due) if cause == Cause::Unfinished => &[],
             (Start, Due) => &[(Stop, Due)],
             // If an order restarts a promoted instance, Pacemaker promotes it again only in the next transition.
             (Stop, Due) if is_ordered && !own_rules => &[(Demote, Due), (Start, Due)],

@@ -3,6 +3,7 @@
 mod agents;
 mod bundles;
 mod capacity;
+mod choices;
 mod cluster;
 mod common;
 mod decisions;
@@ -14,6 +15,7 @@ mod injections;
 mod interrupted;
 mod locks;
 mod needs;
+mod observing;
 mod own_rules;
 mod placement;
 mod plans;
