@@ -239,7 +239,7 @@ fn check_reads_the_hosts_files(host: &Host, text: &str) {
         let output = host.output([&["quorate", "check", "/root/galera.crm"], option].concat());
         String::from_utf8_lossy(&output.unwrap().stdout).into_owned()
     };
-    let found = "gcs.fc_limit = 5 is below Galera's own 16\n  --> /etc/mysql/mariadb.conf.d/75-galera-custom.cnf:";
+    let found = "gcs.fc_limit = 5 is below the default of 16\n  --> /etc/mysql/mariadb.conf.d/75-galera-custom.cnf:";
     let with_host = said(&[]);
     assert!(with_host.contains(found), "{with_host}");
     assert!(!said(&["--no-host"]).contains("75-galera-custom.cnf"));

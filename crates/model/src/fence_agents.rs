@@ -29,7 +29,7 @@ pub const TARGETS: [&str; 6] = [
 ];
 
 /// What to use instead of SBD.
-pub const SBD_HELP: &str = "use a device that switches power; with three or more voters, a hardware watchdog on every server also works (`watchdog` in node.toml) and needs no shared disk";
+pub const SBD_HELP: &str = "use a power fence device; with three or more voters, a hardware watchdog on every server also works (`watchdog` in node.toml) and needs no shared disk";
 
 /// Why a device cannot do its work as it is configured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,28 +50,28 @@ pub fn unfit<'p>(agent: &str, value: impl Fn(&str) -> Option<&'p str>) -> Option
         .unwrap_or(agent == "fence_zvmip");
     let (why, help, would_lie) = match agent {
         "fence_sbd" => (
-            "it reads \"off\" as soon as the message is on the disk, while the machine may run until its watchdog ends it",
+            "it reports \"off\" as soon as the message is on the disk, but the node may run until its watchdog expires",
             SBD_HELP,
             true,
         ),
         _ if missing_is_off && !has_any(&TARGETS) => (
-            "with `missing_as_off` it calls every machine off that it does not know, and it is not asked for its list first",
-            "name its nodes: pcmk_host_list, or pcmk_host_map",
+            "with `missing_as_off` it reports any unknown machine as off, and Quorate does not query its host list first",
+            "list its nodes in `pcmk_host_list` or `pcmk_host_map`",
             true,
         ),
         "fence_scsi" if !has_any(&["key", "corosync_cmap_path"]) => (
-            "without `key` it asks Corosync for one, and there is none: no node would be let in, or shut out",
-            "define one device for each node, with that node's own `key` and pcmk_host_list",
+            "without `key` it requests a key from Corosync, which is not running, so it cannot fence or unfence any node",
+            "define one device per node, each with its own `key` and `pcmk_host_list`",
             false,
         ),
         "external/ssh" | "external/hetzner" if !has_any(&["pcmk_off_action"]) => (
-            "it can only reset a machine, and a fencing begins with `off`: each one would fail",
-            "use a device that switches power; or take a reset for it: pcmk_off_action=reboot pcmk_reboot_action=off",
+            "it can only reset a machine, but fencing starts with `off`, so every attempt would fail",
+            "use a power fence device, or accept a reset instead: pcmk_off_action=reboot pcmk_reboot_action=off",
             false,
         ),
         "fence_kdump" => (
-            "it has no `status`, so its word cannot be read back: its level fails, and the next one switches the machine off during its dump",
-            "leave it out; `pcmk_delay_base` of the next device gives a dump time, and puts off every recovery by as much",
+            "it has no `status` action, so its result cannot be verified; its level fails, and the next level powers the node off during the dump",
+            "remove it; `pcmk_delay_base` on the next device allows time for a dump, but delays every recovery by the same amount",
             false,
         ),
         _ => return None,

@@ -86,13 +86,13 @@ pub struct Action {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MetadataError {
     /// Too long.
-    #[error("the agent's metadata has {0} bytes, more than {METADATA_BYTES_MAX}")]
+    #[error("the agent's metadata is too large: {0} bytes, the limit is {METADATA_BYTES_MAX}")]
     TooLarge(usize),
     /// No XML.
     #[error("the agent's metadata is not well-formed XML: {0}")]
     Xml(String),
     /// Other XML.
-    #[error("the agent's metadata begins with <{0}>, not with <resource-agent>")]
+    #[error("the agent's metadata has the root element <{0}>, expected <resource-agent>")]
     Root(String),
 }
 
@@ -103,7 +103,9 @@ pub fn document(text: &str) -> Result<roxmltree::Document<'_>, MetadataError> {
     }
     // Agents name a document type. One that defines abbreviations could make a short text as long as it likes.
     if text.contains("<!ENTITY") {
-        return Err(MetadataError::Xml("it defines entities".to_owned()));
+        return Err(MetadataError::Xml(
+            "entity declarations are not allowed".to_owned(),
+        ));
     }
     let options = roxmltree::ParsingOptions {
         allow_dtd: true,

@@ -195,13 +195,13 @@ impl OptionKind {
     pub fn describe(self) -> String {
         match self {
             Boolean => "true or false".to_owned(),
-            Integer => "a whole number".to_owned(),
-            Score => "a whole number, INFINITY or -INFINITY".to_owned(),
-            Time => "a time such as 30s or 2min".to_owned(),
-            TimeOrMinusOne => "a time such as 10s, or -1".to_owned(),
+            Integer => "an integer".to_owned(),
+            Score => "an integer, INFINITY or -INFINITY".to_owned(),
+            Time => "a duration such as 30s or 2min".to_owned(),
+            TimeOrMinusOne => "a duration such as 10s, or -1".to_owned(),
             Percent => "a percentage".to_owned(),
             Choice(choices) => format!("one of {}", choices.join(", ")),
-            Text => "a text".to_owned(),
+            Text => "a string".to_owned(),
         }
     }
 }

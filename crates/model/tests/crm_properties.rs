@@ -249,7 +249,7 @@ proptest! {
     fn crm_to_xml_to_crm_is_a_fixed_point(text in text()) {
         let (document, diagnostics) = parse(&text);
         let errors: Vec<_> = diagnostics.iter().filter(|d| d.severity == Severity::Error).map(|d| &d.message).collect();
-        prop_assume!(!errors.iter().any(|message| message.contains("would be a parameter") || message.contains("twice")));
+        prop_assume!(!errors.iter().any(|message| message.contains("would be read as a parameter") || message.contains("twice")));
         prop_assert!(errors.is_empty(), "{errors:?}\n{text}");
         let first = document.configuration();
         let xml = write::configuration(first);

@@ -394,27 +394,27 @@ fn a_stopped_fence_device_protects_nobody() {
     assert!(found(text("", "")).contains(" 0 warnings"));
     let stopped = " meta target-role=Stopped";
     insta::assert_snapshot!(found(text(stopped, "")), @r"
-    warning[node-without-fencing]: no fence device covers the node `n1`
+    warning[node-without-fencing]: node `n1` has no fence device
      --> test.crm:1:6
       |
     1 | node n1
-      |      ^^ when it fails its resources stay blocked
+      |      ^^ its resources stay blocked if it fails
       |
-      = note: `st-n1`, which covers it, is stopped, and a stopped device is not asked
-      = help: let it work again: `quorate start st-n1`, or without `target-role=Stopped` in the text
+      = note: its device `st-n1` is stopped, and stopped devices are not used for fencing
+      = help: run `quorate start st-n1`, or remove `target-role=Stopped` from the configuration
 
     test.crm: 0 errors, 1 warning, 0 notes
     ");
     insta::assert_snapshot!(found(text("", "rsc_defaults target-role=Stopped\n")), @r"
-    warning[no-fence-device]: every fence device is stopped: st-n1, st-n2
+    warning[no-fence-device]: all fence devices are stopped: st-n1, st-n2
      --> test.crm:4:11
       |
     4 | primitive st-n1 stonith:external/ipmi params hostname=n1
-      |           ^^^^^ a stopped device is not asked, and so fences nobody
+      |           ^^^^^ stopped devices are not used for fencing
       |
-      = note: fencing is required (the default), so after a failure the resources of a lost node stay blocked
-      = help: let it work again: `quorate start st-n1`, or without `target-role=Stopped` in the text
-      = help: or accept the risk in writing: `property stonith-enabled=false`
+      = note: fencing is enabled (the default), so the resources of a failed node stay blocked
+      = help: run `quorate start st-n1`, or remove `target-role=Stopped` from the configuration
+      = help: or accept the risk of split brain: `property stonith-enabled=false`
 
     test.crm: 0 errors, 1 warning, 0 notes
     ");
@@ -481,18 +481,18 @@ fn databases_that_no_node_stands_for() {
     let addresses = format!("{list}10.0.0.1,10.0.0.2");
     assert_eq!(
         found(&addresses),
-        ["`db` has servers that no node stands for: 10.0.0.1, 10.0.0.2"]
+        ["`db` lists servers that match no node: 10.0.0.1, 10.0.0.2"]
     );
     let map = "cluster_host_map=n1:10.0.0.1;";
     assert_eq!(found(&format!("{addresses} {map}n2:10.0.0.2")), [""; 0]);
     assert_eq!(
         found(&format!("{list}n1,n2 cluster_host_map=n1:n1")),
-        ["`db` has servers that no node stands for: n2"],
+        ["`db` lists servers that match no node: n2"],
         "the agent asks the map alone"
     );
     assert_eq!(
         found(&format!("{addresses} {map}m2:10.0.0.2")),
-        ["`cluster_host_map` of `db` maps nodes that the cluster does not have: m2"]
+        ["`cluster_host_map` of `db` contains unknown nodes: m2"]
     );
 }
 
@@ -657,11 +657,11 @@ fn without_fencing_neither_of_two_servers_goes_on_alone() {
     let codes = [Code::FencingOff];
     assert_eq!(
         findings(two, &codes),
-        ["Warning: fencing is switched off, and of two servers neither goes on without the other"]
+        ["Warning: fencing is disabled, so this two-node cluster cannot survive a node failure"]
     );
     assert_eq!(
         findings(&format!("{two}node n3\n"), &codes),
-        ["Warning: fencing is switched off"]
+        ["Warning: fencing is disabled"]
     );
     let facts = Facts {
         members: ["n1", "n2", "w"]
@@ -674,5 +674,5 @@ fn without_fencing_neither_of_two_servers_goes_on_alone() {
     };
     let (_, found) = check(two, &facts);
     let own = found.iter().find(|d| d.code == Code::FencingOff);
-    assert_eq!(own.expect("found").message, "fencing is switched off");
+    assert_eq!(own.expect("found").message, "fencing is disabled");
 }

@@ -561,7 +561,7 @@ rsc_defaults resource-stickiness=100
             ..Facts::default()
         });
         assert!(
-            said.contains("the account `mysql` does not exist on beta\n"),
+            said.contains("user `mysql` does not exist on beta\n"),
             "{said}"
         );
     }

@@ -146,17 +146,17 @@ fn every_defect_of_the_appendix_has_its_line_caret_reason_and_help() {
     // Severity, message, place in the file and what the carets mark.
     for (message, place, marked) in [
         (
-            "error[undefined-member]: `glance-ip-p` is not defined anywhere",
+            "error[undefined-member]: `glance-ip-p` is not defined",
             "30:42",
             11,
         ),
         (
-            "warning[node-case]: the node `server1` is written `SERVER1` elsewhere",
+            "warning[node-case]: node `server1` is spelled `SERVER1` elsewhere",
             "32:54",
             7,
         ),
         (
-            "warning[node-case]: the node `server2` is written `SERVER2` elsewhere",
+            "warning[node-case]: node `server2` is spelled `SERVER2` elsewhere",
             "33:54",
             7,
         ),
@@ -181,12 +181,12 @@ fn every_defect_of_the_appendix_has_its_line_caret_reason_and_help() {
             17,
         ),
         (
-            "warning[placeholder]: the node's name `SERVER1` looks like a placeholder",
+            "warning[placeholder]: node name `SERVER1` looks like a placeholder",
             "1:6",
             7,
         ),
         (
-            "warning[password-in-clear]: `passwd` of `ipmilan-server1-p` is a password in clear text",
+            "warning[password-in-clear]: `passwd` of `ipmilan-server1-p` is a cleartext password",
             "18:74",
             26,
         ),
@@ -207,8 +207,8 @@ fn every_defect_of_the_appendix_has_its_line_caret_reason_and_help() {
         assert!(is_explained && finding.contains("= help: "), "{finding}");
     }
     for message in [
-        "warning[fencing-undecided]: nothing says whether failed nodes are fenced (stonith-enabled)",
-        "warning[quorum-undecided]: two nodes, and nothing decides what the survivor of a lost contact may do",
+        "warning[fencing-undecided]: `stonith-enabled` is not set",
+        "warning[quorum-undecided]: this two-node cluster does not specify how a surviving node gains quorum",
     ] {
         assert!(said.contains(message), "{said}");
     }
@@ -225,7 +225,7 @@ fn force_says_what_it_leaves_out_and_lets_it_pass() {
     let said = text(&output);
     let start = said.find("--force would load the configuration").unwrap();
     assert!(
-        said[start..].contains("`glance-ip-p` is not defined anywhere"),
+        said[start..].contains("`glance-ip-p` is not defined"),
         "{said}"
     );
 }
@@ -310,7 +310,7 @@ fn the_numbers_of_accounts_are_compared_between_hosts() {
         &beta,
     ]));
     assert!(
-        said.contains("error[uid-differs]: the account `mysql` has different numbers: alpha 107:112, beta 110:112"),
+        said.contains("error[uid-differs]: user `mysql` has different UIDs or GIDs: alpha 107:112, beta 110:112"),
         "{said}"
     );
     // What this host would tell can be read back by the same option.

@@ -112,13 +112,13 @@ fn every_defect_of_the_2021_document_has_its_line_reason_and_help() {
         (
             "train.crm",
             "clone-beyond-nodes",
-            "`ms-galera` asks for 3",
+            "`ms-galera` requests 3",
             16,
         ),
         (
             "train.crm",
             "clone-beyond-nodes",
-            "`ms-rabbitmq` asks for 3",
+            "`ms-rabbitmq` requests 3",
             39,
         ),
         (
@@ -145,14 +145,24 @@ fn every_defect_of_the_2021_document_has_its_line_reason_and_help() {
             "ocf:heartbeat:rabbitmq-server-ha",
             21,
         ),
-        ("74-galera-tuning.cnf", "option-file", "before any group", 1),
+        (
+            "74-galera-tuning.cnf",
+            "option-file",
+            "before the first group header",
+            1,
+        ),
         (
             "74-galera-tuning.cnf",
             "setting-twice",
             "innodb_log_file_size",
             4,
         ),
-        ("75-galera-custom.cnf", "option-file", "in the next line", 5),
+        (
+            "75-galera-custom.cnf",
+            "option-file",
+            "do not support line continuation",
+            5,
+        ),
         (
             "75-galera-custom.cnf",
             "flow-control",
@@ -181,9 +191,9 @@ fn every_defect_of_the_2021_document_has_its_line_reason_and_help() {
         ),
         ("haproxy.cfg", "all-servers-backup", "all 2 servers", 13),
         ("haproxy.cfg", "haproxy-address", "'controller01'", 13),
-        ("haproxy.cfg", "haproxy-address", "'galera' binds", 3),
+        ("haproxy.cfg", "haproxy-address", "'galera' has no bind", 3),
         ("setup", "mirrored-queues", "ha-mode", 3),
-        ("setup", "password-in-clear", "a password", 4),
+        ("setup", "password-in-clear", "cleartext password", 4),
         ("nova.conf", "memcached-list", "2 caches", 2),
     ];
     let mut missing = Vec::new();

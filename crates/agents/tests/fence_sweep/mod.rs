@@ -62,7 +62,7 @@ fn required_parameters_pass_under_each_name(agent: &str, metadata: &AgentMetadat
         let (missing, rest): (Vec<_>, Vec<_>) =
             current.iter().copied().partition(|it| it.name == name);
         if missing.iter().any(|it| it.default.is_none()) {
-            let expected = format!("`f` lacks the parameter `{name}`");
+            let expected = format!("`f` is missing the required parameter `{name}`");
             assert_eq!(findings(agent, metadata, &rest), [expected], "{agent}");
         }
     }

@@ -168,18 +168,18 @@ impl<'a, 'c> Builder<'a, 'c> {
                 .at(member.span, rule)
                 .also(defined, "defined here")
                 .about(statement.id.clone())
-                .help(format!("name another resource in `{}`", statement.id)),
+                .help(format!("use a different resource in `{}`", statement.id)),
             );
             return;
         }
         if let Some((other, span)) = self.owners.get(member.name.as_str()) {
             let other = &self.statements[*other].id;
             self.context.diagnostics.push(
-                Diagnostic::new(Code::MemberTwice, format!("`{}` is already inside `{other}`", member.name))
-                    .at(member.span, "claimed again here")
-                    .also(*span, "first claimed here")
+                Diagnostic::new(Code::MemberTwice, format!("`{}` is already a member of `{other}`", member.name))
+                    .at(member.span, "listed again here")
+                    .also(*span, "first listed here")
                     .about(statement.id.clone())
-                    .help("a resource can be in one group or clone only; use constraints to tie it to others"),
+                    .help("a resource can belong to only one group or clone; use constraints to relate it to other resources"),
             );
             return;
         }
@@ -198,12 +198,10 @@ impl<'a, 'c> Builder<'a, 'c> {
             .map_or("group", |s| s.verb.word());
         let mut diagnostic = Diagnostic::new(
             Code::UndefinedMember,
-            format!("`{}` is not defined anywhere", reference.name),
+            format!("`{}` is not defined", reference.name),
         )
-        .at(reference.span, format!("the {verb} `{owner}` names it"))
-        .because(
-            "a member that does not exist would be dropped silently, and the rest run without it",
-        )
+        .at(reference.span, format!("listed in {verb} `{owner}`"))
+        .because("an undefined member would be dropped, and the other members would run without it")
         .about(owner);
         let candidates = self
             .resources
@@ -421,11 +419,11 @@ fn merge(sets: &mut Vec<AttributeSet>, set: &AttributeSet, context: &mut Context
                         context.diagnostics.push(
                             Diagnostic::new(
                                 Code::DuplicateId,
-                                format!("`{}` is set twice, to different values", pair.name),
+                                format!("`{}` is set twice with different values", pair.name),
                             )
                             .weighing(Severity::Warning)
-                            .at(span(&pair.id), "this one counts")
-                            .also(span(&other.id), "set here before")
+                            .at(span(&pair.id), "this value is used")
+                            .also(span(&other.id), "first set here")
                             .help("remove one of them"),
                         );
                         other.value.clone_from(&pair.value);

@@ -46,7 +46,7 @@ pub enum EditError {
     #[error("{0}")]
     Statement(String),
     /// Nothing has that name.
-    #[error("nothing is called `{name}`{}", .near.as_ref().map(|near| format!("; did you mean `{near}`?")).unwrap_or_default())]
+    #[error("unknown object `{name}`{}", .near.as_ref().map(|near| format!("; did you mean `{near}`?")).unwrap_or_default())]
     Unknown {
         /// What was asked for.
         name: String,
@@ -54,10 +54,10 @@ pub enum EditError {
         near: Option<String>,
     },
     /// The name is taken.
-    #[error("`{0}` is defined already; delete it first, or use `edit`")]
+    #[error("`{0}` already exists; delete it first, or use `edit`")]
     Exists(String),
     /// Something else depends on it.
-    #[error("`{name}` cannot be removed: {why}")]
+    #[error("cannot remove `{name}`: {why}")]
     Needed {
         /// What was asked for.
         name: String,
@@ -155,7 +155,7 @@ impl Document {
             let counts = configuration.option(said.name)?;
             let (name, other) = (said.name, counts.name);
             said.differs_from(counts).then(|| {
-                format!("{name} has no effect: {other} has another value elsewhere, which counts")
+                format!("{name} has no effect: it is overridden by a different value of {other} elsewhere")
             })
         });
         hidden.collect()
@@ -222,7 +222,7 @@ impl Document {
                 && let Some(span) = self.spans().get(&statement.id, &format!("ref:{name}"))
             {
                 notes.push(format!(
-                    "{} {} names {} instead of {name}",
+                    "{} {} now refers to {} instead of {name}",
                     statement.verb.word(),
                     statement.id,
                     new.id
@@ -263,11 +263,11 @@ impl Document {
         if statement.verb == Verb::Xml {
             return Err(EditError::Needed {
                 name: old.to_owned(),
-                why: "it is written as XML; rename it with `edit`".to_owned(),
+                why: "it is defined in XML; use `edit` to rename it".to_owned(),
             });
         }
         if !super::parser::is_id(new) && statement.verb != Verb::Node {
-            return Err(EditError::Statement(format!("`{new}` cannot be a name")));
+            return Err(EditError::Statement(format!("`{new}` is not a valid name")));
         }
         let mut fixes = vec![Fix {
             span: statement.id_span,
@@ -294,7 +294,7 @@ impl Document {
             if !source.contains(old) || (statement.verb == Verb::Node && source != old) {
                 continue;
             }
-            notes.push(format!("{name} names {new} instead of {old}"));
+            notes.push(format!("{name} now refers to {new} instead of {old}"));
             fixes.push(Fix {
                 span,
                 replacement: source.replacen(old, new, 1),
@@ -314,7 +314,7 @@ impl Document {
         };
         let statement = self.find(group).ok_or_else(|| unknown(group))?;
         let Body::Group(_, members) = &statement.body else {
-            return Err(EditError::Statement(format!("`{group}` is no group")));
+            return Err(EditError::Statement(format!("`{group}` is not a group")));
         };
         let place = |name: &str| {
             members
@@ -324,13 +324,13 @@ impl Document {
         };
         let member = |name: &str| {
             place(name)
-                .ok_or_else(|| EditError::Statement(format!("{name} is not member of {group}")))
+                .ok_or_else(|| EditError::Statement(format!("{name} is not a member of {group}")))
         };
         let fix = match change {
             GroupChange::Remove(name) if members.len() == 1 => {
                 return Err(EditError::Needed {
                     name: name.to_owned(),
-                    why: format!("`{group}` would be empty; delete the group"),
+                    why: format!("group `{group}` would be empty; delete the group instead"),
                 });
             }
             GroupChange::Remove(name) => self.word_removal(member(name)?),
@@ -339,14 +339,14 @@ impl Document {
             | GroupChange::Before(name, _) => {
                 if place(name).is_some() {
                     return Err(EditError::Statement(format!(
-                        "{name} is member of {group} already"
+                        "{name} is already a member of {group}"
                     )));
                 }
                 match self.find(name).map(|statement| &statement.body) {
                     Some(Body::Primitive(_)) => {}
                     Some(_) => {
                         return Err(EditError::Statement(format!(
-                            "a group may contain only primitives; {name} is none"
+                            "a group may contain only primitives, and {name} is not a primitive"
                         )));
                     }
                     None => return Err(unknown(name)),

@@ -44,7 +44,7 @@ fn removal_takes_members_and_constraints_along() {
     );
     let edited = document(&edited.text).remove(&["d1"]).expect("it is there");
     assert!(!edited.text.contains("location"), "{}", edited.text);
-    assert_eq!(edited.notes, ["location l is removed too"]);
+    assert_eq!(edited.notes, ["also removed location l"]);
 }
 
 #[test]
@@ -225,8 +225,8 @@ fn an_option_that_another_set_decides_is_told() {
     assert_eq!(
         edited.notes,
         [
-            "a has no effect: a has another value elsewhere, which counts",
-            "stonith-action has no effect: fencing-action has another value elsewhere, which counts"
+            "a has no effect: it is overridden by a different value of a elsewhere",
+            "stonith-action has no effect: it is overridden by a different value of fencing-action elsewhere"
         ]
     );
     let edited = document(text).define("property a=2", OnExisting::Refuse);

@@ -53,7 +53,7 @@ pub fn lex(text: &str, diagnostics: &mut Vec<Diagnostic>) -> Vec<Line> {
         diagnostics.push(Diagnostic::new(
             Code::TooLarge,
             format!(
-                "the text has {} bytes, more than {TEXT_BYTES_MAX}",
+                "the configuration is too large: {} bytes, the limit is {TEXT_BYTES_MAX}",
                 text.len()
             ),
         ));
@@ -76,7 +76,8 @@ pub fn lex(text: &str, diagnostics: &mut Vec<Diagnostic>) -> Vec<Line> {
                     lines.push(line);
                 }
                 if lines.len() > STATEMENTS_MAX {
-                    let message = format!("the text has more than {STATEMENTS_MAX} statements");
+                    let message =
+                        format!("the configuration has more than {STATEMENTS_MAX} statements");
                     let end = Span::new(lexer.at, lexer.at);
                     lexer
                         .diagnostics
@@ -188,9 +189,12 @@ impl Lexer<'_, '_> {
         if !rest.trim_end_matches('\r').is_empty() {
             let span = Span::new(self.at, end);
             self.diagnostics.push(
-                Diagnostic::new(Code::Continuation, "white space after the backslash")
-                    .at(span, "the statement was continued all the same")
-                    .fix(span, "\\"),
+                Diagnostic::new(
+                    Code::Continuation,
+                    "whitespace after a line-continuation backslash",
+                )
+                .at(span, "still treated as a continuation")
+                .fix(span, "\\"),
             );
         }
         self.at = (end + 1).min(self.text.len());
@@ -315,10 +319,10 @@ impl Lexer<'_, '_> {
             self.at -= 1;
         }
         self.diagnostics.push(
-            Diagnostic::new(Code::UnclosedQuote, format!("this {quote} is never closed"))
+            Diagnostic::new(Code::UnclosedQuote, format!("missing closing {quote}"))
                 .at(Span::new(open, open + 1), "opened here")
                 .because("the rest of the line became part of the value")
-                .help(format!("close it with {quote} on the same line")),
+                .help(format!("add the closing {quote} on the same line")),
         );
     }
 }

@@ -75,10 +75,10 @@ impl Document {
     ) -> Result<String, EditError> {
         let bad = |why: &str| EditError::Statement(format!("`{}` {why}", statement.id));
         if statement.verb == Verb::Xml {
-            return Err(bad("is written as XML: use `edit`"));
+            return Err(bad("is defined in XML; use `edit` to change it"));
         }
         let sets = statement.body.sets();
-        let sets = sets.ok_or_else(|| bad("has no attributes"))?;
+        let sets = sets.ok_or_else(|| bad("cannot have attributes"))?;
         let of_kind = || {
             sets.iter()
                 .filter(|set| set.kind == kind && set.rule.is_none())

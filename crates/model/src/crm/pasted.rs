@@ -202,10 +202,10 @@ fn prefix(text: &str, statements: &[Line]) -> Option<Diagnostic> {
     statements.iter().find(|statement| has_prefix(statement))?;
     let mut diagnostic = Diagnostic::new(
         Code::PastedPrefix,
-        "lines start with a prompt, a line number or mail quoting",
+        "lines start with a prompt, a line number or email quoting",
     )
-    .because("the text was probably copied from a terminal, a mail or a web page")
-    .help("remove the prefix from each line; `quorate check FILE --fix` does it");
+    .because("the text was probably copied from a terminal, an email or a web page")
+    .help("remove the prefix from each line, or run `quorate check FILE --fix`");
     let mut start = 0;
     for whole in text.split_inclusive('\n') {
         let line = whole.trim_end_matches(['\r', '\n']);
@@ -217,7 +217,7 @@ fn prefix(text: &str, statements: &[Line]) -> Option<Diagnostic> {
         start += whole.len();
     }
     let first = diagnostic.fixes.first()?.span;
-    Some(diagnostic.at(first, "not a part of the configuration"))
+    Some(diagnostic.at(first, "not part of the configuration"))
 }
 
 /// A line that is the rest of the statement above it.
@@ -240,7 +240,7 @@ fn lost_backslash(text: &str, previous: &Line, statement: &Line) -> Option<Diagn
     let gap = Span::new(previous.span.end, start);
     let diagnostic = Diagnostic::new(
         Code::LostContinuation,
-        "a line is cut off from its statement: a backslash is missing",
+        "missing backslash before a continuation line",
     )
     .at(first.span, "this does not start a statement")
     .help("end the previous line of the statement with ` \\`");
@@ -262,9 +262,9 @@ fn lost_line_break(text: &str, statement: &Line) -> Option<Diagnostic> {
     });
     let diagnostic = Diagnostic::new(
         Code::LostContinuation,
-        "a backslash is in the middle of a line: a line break is missing",
+        "missing line break after a backslash",
     )
-    .at(backslashes.clone().next()?, "not at the end of its line")
+    .at(backslashes.clone().next()?, "not at the end of the line")
     .help("start a new line after the backslash, or remove it");
     Some(backslashes.fold(diagnostic, |diagnostic, span| diagnostic.fix(span, "\\\n")))
 }
@@ -311,9 +311,9 @@ fn typographic_quotes(text: &str, statement: &Line) -> Option<Diagnostic> {
         Code::TypographicQuote,
         format!("`{}` has typographic quotation marks", name.join(" ")),
     )
-    .because("they would become a part of the value; web pages and word processors insert them")
-    .help("replace them with \" or '; `quorate check FILE --fix` does it")
-    .help("if the value really contains them, put it between ASCII quotes");
+    .because("they would become part of the value; web pages and word processors insert them")
+    .help("replace them with \" or ', or run `quorate check FILE --fix`")
+    .help("if they are part of the value, enclose the value in ASCII quotes");
     for (offset, c) in marks.into_iter().filter(|(_, c)| !c.is_ascii()) {
         let start = statement.span.start + offset;
         diagnostic = diagnostic.fix(Span::new(start, start + c.len_utf8()), straight(c)?);

@@ -108,14 +108,14 @@ pub(super) fn resolve(configuration: &mut Configuration, context: &mut Context) 
         }
         let span = context.spans.get(&format!("idref:{name}"), "");
         let mut diagnostic =
-            Diagnostic::new(Code::UndefinedIdRef, format!("nothing has the id `{name}`"))
-                .at(span, "referred to here");
+            Diagnostic::new(Code::UndefinedIdRef, format!("undefined ID `{name}`"))
+                .at(span, "referenced here");
         diagnostic = match context
             .guesses
             .nearest(name, targets.ids.iter().map(String::as_str))
         {
             Some(near) => diagnostic.help(format!("did you mean `{near}`?")),
-            None => diagnostic.help("give the part an id with $id=, and refer to that"),
+            None => diagnostic.help("set an ID on the target with $id=, and reference that ID"),
         };
         context.diagnostics.push(diagnostic);
     };
@@ -327,13 +327,11 @@ fn constraint_holds(
 
 fn report(owner: &str, name: &str, known: &BTreeSet<String>, context: &mut Context) {
     let span: Option<Span> = context.spans.near(owner, &format!("ref:{name}"));
-    let mut diagnostic = Diagnostic::new(
-        Code::UndefinedReference,
-        format!("`{name}` is not defined anywhere"),
-    )
-    .at(span, format!("`{owner}` names it"))
-    .because("what names a resource that does not exist has no effect")
-    .about(owner);
+    let mut diagnostic =
+        Diagnostic::new(Code::UndefinedReference, format!("`{name}` is not defined"))
+            .at(span, format!("referenced by `{owner}`"))
+            .because("a reference to an undefined resource has no effect")
+            .about(owner);
     diagnostic = match context
         .guesses
         .nearest(name, known.iter().map(String::as_str))
@@ -371,16 +369,16 @@ fn check_templates(
         }
         let mut diagnostic = Diagnostic::new(
             Code::UndefinedTemplate,
-            format!("the template `{name}` is not defined"),
+            format!("template `{name}` is not defined"),
         )
         .at(
             context.spans.near(&primitive.id, &format!("ref:{name}")),
-            "inherited from here",
+            "referenced here",
         )
         .about(primitive.id.clone());
         if known.contains(&name) {
             diagnostic = diagnostic.help(format!(
-                "`{name}` is a resource; define templates with `rsc_template`"
+                "`{name}` is a resource, not a template; define templates with `rsc_template`"
             ));
         } else if let Some(near) = context
             .guesses

@@ -14,16 +14,11 @@ impl Document {
             text: self.print().to_owned(),
             notes: Vec::new(),
         };
-        for name in names {
+        for (index, name) in names.iter().enumerate() {
             let (document, _) = super::parse(&edited.text);
-            if document.find(name).is_none()
-                && edited.notes.iter().any(|note| {
-                    note.trim_end_matches(" is removed too")
-                        .split_whitespace()
-                        .next_back()
-                        == Some(name)
-                })
-            {
+            // It may have been removed together with an earlier name.
+            let existed = self.find(name).is_some() && !names[..index].contains(name);
+            if existed && document.find(name).is_none() {
                 continue;
             }
             edited.text = document.remove_one(name, &mut edited.notes)?;
@@ -79,7 +74,7 @@ impl Document {
                 }
                 Body::Tag(tag) if tag.references.iter().any(|reference| reference == name) => {
                     if tag.references.len() == 1 {
-                        notes.push(format!("tag {} is removed too", other.id));
+                        notes.push(format!("also removed tag {}", other.id));
                         fixes.push(self.removal(other));
                     } else if let Some(span) = self.spans().get(&other.id, &format!("ref:{name}")) {
                         fixes.push(self.word_removal(span));
@@ -96,7 +91,7 @@ impl Document {
                     if users.len() == levels.len()
                         && levels.iter().all(|spec| spec.level.devices.len() == 1)
                     {
-                        notes.push("fencing_topology is removed too".to_owned());
+                        notes.push("also removed fencing_topology".to_owned());
                         fixes.push(self.removal(other));
                     } else {
                         for spec in users {
@@ -120,7 +115,7 @@ impl Document {
         if let Some(owner) = again {
             // The owner goes first: its constraints move to what is left, and are judged then.
             let text = self.remove_one(&owner, notes)?;
-            notes.push(format!("{owner} is removed too"));
+            notes.push(format!("also removed {owner}"));
             return super::parse(&text).0.remove_one(name, notes);
         }
         Ok(self.with_fixes(fixes))
@@ -143,7 +138,7 @@ impl Document {
         if let (Some(heir), Some(span)) =
             (heir, self.spans().get(&owner.id, &format!("ref:{name}")))
         {
-            notes.push(format!("{title} names {heir} instead of {name}"));
+            notes.push(format!("{title} now refers to {heir} instead of {name}"));
             fixes.push(Fix {
                 span,
                 replacement: heir.to_owned(),
@@ -152,14 +147,14 @@ impl Document {
         }
         match without_member(constraint, name) {
             Some(smaller) => {
-                notes.push(format!("{title} no longer names {name}"));
+                notes.push(format!("{title} no longer refers to {name}"));
                 fixes.push(Fix {
                     span: owner.span,
                     replacement: constraint_statement(&smaller),
                 });
             }
             None => {
-                notes.push(format!("{title} is removed too"));
+                notes.push(format!("also removed {title}"));
                 fixes.push(self.removal(owner));
             }
         }

@@ -39,7 +39,7 @@ impl Document {
                 self.set_operation(&id, operation, Some(interval), name, value)
             }
             _ => Err(bad(format!(
-                "`{path}` is no path: RESOURCE.NAME, RESOURCE.OPERATION.NAME or RESOURCE.OPERATION.INTERVAL.NAME"
+                "invalid path `{path}`: expected RESOURCE.NAME, RESOURCE.OPERATION.NAME or RESOURCE.OPERATION.INTERVAL.NAME"
             ))),
         }
     }
@@ -95,7 +95,7 @@ impl Document {
                 let intervals: Vec<&str> =
                     many.iter().filter_map(|o| o.interval.as_deref()).collect();
                 return bad(format!(
-                    "`{id}` has several operations `{name}`: say which, {id}.{name}.INTERVAL.{attribute} with one of {}",
+                    "`{id}` has several `{name}` operations; use {id}.{name}.INTERVAL.{attribute} with one of these intervals: {}",
                     intervals.join(", ")
                 ));
             }
@@ -133,7 +133,7 @@ impl Document {
                 replacement: format!(" {pair}"),
             }
         } else {
-            return bad(format!("`{id}` is written as XML: use `edit`"));
+            return bad(format!("`{id}` is defined in XML; use `edit` to change it"));
         };
         let finding = crate::diag::Diagnostic::new(crate::diag::Code::Syntax, "")
             .fix(fix.span, fix.replacement);

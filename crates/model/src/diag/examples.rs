@@ -134,7 +134,7 @@ impl Code {
             Code::HeuristicAlone => Statements("primitive h stonith:fence_heuristics_ping\n"),
             Code::NeedsCorosync => Statements("primitive dlm ocf:pacemaker:controld\n"),
             Code::MissingSecret => OnHost(
-                "there is no /var/lib/pacemaker/lrm/secrets/f/password",
+                "/var/lib/pacemaker/lrm/secrets/f/password does not exist",
                 "node n1\nprimitive f stonith:fence_apc params password=\"lrm://\"\n",
             ),
             Code::NodeWithoutFencing => Statements(two!(
@@ -163,7 +163,7 @@ impl Code {
                 "primitive a ocf:pacemaker:Stateful op monitor interval=10s op monitor interval=10s role=Promoted\n",
             ),
             Code::ShortTimeout => OnHost(
-                "the agent advises 30s for a monitor",
+                "the agent recommends a monitor timeout of 30s",
                 "primitive db mysql params datadir=/d op monitor interval=10s timeout=5s\n",
             ),
             Code::StopFencesNode => Statements(two!(
@@ -173,19 +173,21 @@ impl Code {
                 "primitive fs Filesystem op monitor interval=20s op stop timeout=240s op start timeout=120s\n"
             )),
             Code::MissingAgent => OnHost(
-                "there is no such agent",
+                "the agent is not installed",
                 "primitive a ocf:heartbeat:Mising\n",
             ),
             Code::UnknownParameter => OnHost(
-                "the agent calls it `socket`",
+                "the agent's parameter is named `socket`",
                 "primitive db mysql params datadir=/d sokcet=/run/s\n",
             ),
-            Code::MissingParameter => OnHost("the agent needs `datadir`", "primitive db mysql\n"),
+            Code::MissingParameter => {
+                OnHost("the agent requires `datadir`", "primitive db mysql\n")
+            }
             Code::BadParameter => {
                 Statements("primitive vip IPaddr2 params ip=10.0.0.7 nic=bond1:200\n")
             }
             Code::UnsupportedOperation => OnHost(
-                "the agent has no `reload`",
+                "the agent does not support `reload`",
                 "primitive db mysql params datadir=/d op reload timeout=5s\n",
             ),
             Code::ObsoleteAgent => Statements("primitive vg LVM params volgrpname=db\n"),
@@ -285,25 +287,25 @@ impl Code {
                 "primitive mq ocf:heartbeat:rabbitmq-server-ha\nms mqs mq meta resource-stickiness=100\n",
             ),
             Code::AgentElsewhere => Statements("primitive mq ocf:rabbitmq:rabbitmq-server-ha\n"),
-            Code::OtherManager => OnHost("Pacemaker runs there", "node n1\nprimitive a Dummy\n"),
+            Code::OtherManager => OnHost("Pacemaker is running", "node n1\nprimitive a Dummy\n"),
             Code::StartedByInit => OnHost(
-                "init starts mariadb.service",
+                "mariadb.service is enabled",
                 "node n1\nprimitive db mysql params datadir=/d\n",
             ),
             Code::UidDiffers => OnHost(
-                "mysql is 107 on n1 and 112 on n2",
+                "the UID of mysql is 107 on n1 and 112 on n2",
                 "node n1\nnode n2\nprimitive db mysql params datadir=/d\n",
             ),
             Code::AppArmor => OnHost(
-                "the profile of mysqld names /var/lib/mysql only",
+                "the AppArmor profile of mysqld allows only /var/lib/mysql",
                 "node n1\nprimitive db mysql params binary=/usr/sbin/mysqld datadir=/data/mysql\n",
             ),
             Code::MissingProgram => OnHost(
-                "there is no modprobe",
+                "modprobe is not installed",
                 "node n1\nprimitive fs Filesystem params device=/dev/sdb1 directory=/d fstype=ext4\n",
             ),
             Code::MissingFile => OnHost(
-                "there is no /usr/sbin/mysqld",
+                "/usr/sbin/mysqld does not exist",
                 "node n1\nprimitive db mysql params binary=/usr/sbin/mysqld datadir=/d\n",
             ),
             _ => return None,

@@ -42,7 +42,7 @@ pub struct Decoded {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BinaryFile {
     /// UTF-16 that is cut off or has an unpaired surrogate.
-    #[error("is damaged UTF-16")]
+    #[error("is not valid UTF-16")]
     DamagedUtf16,
     /// A NUL character.
     #[error("is not UTF-8 or UTF-16 text: line {0} contains a NUL byte")]

@@ -17,47 +17,47 @@ const OBSOLETE: &[(&str, &str, &str)] = &[
     (
         "ocf:heartbeat:LVM",
         "ocf:heartbeat:LVM-activate",
-        "it does not protect a volume group from being active on two hosts",
+        "does not prevent a volume group from being active on two nodes",
     ),
     (
         "ocf:heartbeat:clvm",
         "ocf:heartbeat:lvmlockd",
-        "clvmd is gone",
+        "clvmd was removed from LVM",
     ),
     (
         "ocf:heartbeat:IPaddr",
         "ocf:heartbeat:IPaddr2",
-        "it uses ifconfig",
+        "uses ifconfig",
     ),
     (
         "ocf:heartbeat:pingd",
         "ocf:pacemaker:ping",
-        "it is no longer maintained",
+        "no longer maintained",
     ),
     (
         "ocf:pacemaker:pingd",
         "ocf:pacemaker:ping",
-        "it is no longer maintained",
+        "no longer maintained",
     ),
     (
         "stonith:external/ssh",
         "stonith:fence_ipmilan",
-        "it cannot power off a host that does not answer: for tests only",
+        "for testing only: cannot power off an unresponsive host",
     ),
     (
         "stonith:ssh",
         "stonith:fence_ipmilan",
-        "it cannot power off a host that does not answer: for tests only",
+        "for testing only: cannot power off an unresponsive host",
     ),
     (
         "stonith:null",
         "stonith:fence_ipmilan",
-        "it always says that it succeeded: for tests only",
+        "for testing only: always reports success",
     ),
     (
         "stonith:external/null",
         "stonith:fence_ipmilan",
-        "it always says that it succeeded: for tests only",
+        "for testing only: always reports success",
     ),
 ];
 
@@ -70,7 +70,7 @@ impl Linter<'_> {
             let class_span = self.spans.near(id, "class");
             if let Some((_, successor, reason)) = OBSOLETE.iter().find(|(old, _, _)| *old == name) {
                 let diagnostic =
-                    Diagnostic::new(Code::ObsoleteAgent, format!("`{name}` is superseded"))
+                    Diagnostic::new(Code::ObsoleteAgent, format!("`{name}` is obsolete"))
                         .at(class_span, *reason)
                         .help(format!("use `{successor}`"));
                 found.push(diagnostic.about(id.clone()));
@@ -87,9 +87,9 @@ impl Linter<'_> {
                     let near = nearest(&name, installed.map(|(name, _)| name.as_str()));
                     let mut diagnostic = Diagnostic::new(
                         Code::MissingAgent,
-                        format!("the agent `{name}` is not installed here"),
+                        format!("agent `{name}` is not installed on this host"),
                     )
-                    .at(class_span, "no such agent")
+                    .at(class_span, "agent not found")
                     .because("every start on this host would fail")
                     .about(id.clone());
                     diagnostic = match near {
@@ -101,7 +101,7 @@ impl Linter<'_> {
                 Some(AgentFact::Unreadable(reason)) => {
                     let diagnostic = Diagnostic::new(
                         Code::MissingAgent,
-                        format!("`{name}` does not describe itself: {reason}"),
+                        format!("cannot read the metadata of `{name}`: {reason}"),
                     )
                     .weighing(Severity::Warning)
                     .at(class_span, "its parameters and timeouts cannot be checked");
@@ -160,7 +160,7 @@ impl Linter<'_> {
                         Code::BadParameter,
                         format!("`{}` of `{id}`: {objection}", pair.name),
                     )
-                    .at(self.spans.near(pair_id, "value"), "wrong kind of value")
+                    .at(self.spans.near(pair_id, "value"), "invalid value")
                     .help(format!("{}: {}", pair.name, parameter.short));
                     found.push(diagnostic.about(id));
                 }
@@ -176,8 +176,8 @@ impl Linter<'_> {
             }
             let span = self.spans.get(pair_id, "");
             let mut diagnostic = Diagnostic::new(Code::UnknownParameter, format!("the agent of `{id}` has no parameter `{}`", pair.name))
-                .at(span, format!("{} does not know it", metadata.name))
-                .because("the agent ignores what it does not know: a misspelt parameter silently keeps its default")
+                .at(span, format!("not a parameter of {}", metadata.name))
+                .because("agents ignore unknown parameters, so a misspelled parameter keeps its default value")
                 .about(id);
             // What is set already was not meant.
             let is_free = |name: &&str| !own.iter().any(|other| other.name == *name);
@@ -210,7 +210,7 @@ impl Linter<'_> {
                         .take(12)
                         .collect();
                     diagnostic.help(format!(
-                        "it knows {}{}",
+                        "valid parameters: {}{}",
                         names.join(", "),
                         if metadata.parameters.len() > 12 {
                             " ..."
@@ -269,11 +269,14 @@ impl Linter<'_> {
             }
             let diagnostic = Diagnostic::new(
                 Code::MissingParameter,
-                format!("`{id}` lacks the parameter `{}`", parameter.name),
+                format!(
+                    "`{id}` is missing the required parameter `{}`",
+                    parameter.name
+                ),
             )
             .at(
                 self.spans.get(id, ""),
-                format!("{} requires it", metadata.name),
+                format!("required by {}", metadata.name),
             )
             .help(format!("{}: {}", parameter.name, parameter.short));
             found.push(diagnostic.about(id));
@@ -305,11 +308,14 @@ impl Linter<'_> {
                 .collect();
             let mut diagnostic = Diagnostic::new(
                 Code::UnsupportedOperation,
-                format!("the agent of `{id}` offers no `{}`", operation.name),
+                format!(
+                    "the agent of `{id}` does not support the `{}` operation",
+                    operation.name
+                ),
             )
             .at(
                 self.spans.get(&operation.id, ""),
-                "it would fail as unimplemented",
+                "would fail as unimplemented",
             );
             if let Some(near) = nearest(&operation.name, names) {
                 diagnostic = diagnostic.help(format!("did you mean `{near}`?"));
@@ -358,17 +364,17 @@ impl Linter<'_> {
                     Some((other, other_pair)) => found.push(
                         Diagnostic::new(
                             Code::BadParameter,
-                            format!("`{id}` and `{other}` have one `{}`", parameter.name),
+                            format!("`{id}` and `{other}` have the same `{}`", parameter.name),
                         )
                         .at(
                             pair.id.as_deref().and_then(|id| self.spans.get(id, "")),
-                            "the agent says it must be unique",
+                            "the agent requires a unique value",
                         )
                         .also(
                             other_pair.as_deref().and_then(|id| self.spans.get(id, "")),
                             "also here",
                         )
-                        .because("one would stop or hide the other")
+                        .because("the two resources would interfere with each other")
                         .about(id.clone()),
                     ),
                     None => {
@@ -387,7 +393,7 @@ fn objection(parameter: &Parameter, value: &str) -> Option<String> {
         return None;
     }
     let expected = match &parameter.kind {
-        ValueKind::Integer if value.trim().parse::<i64>().is_err() => "a whole number".to_owned(),
+        ValueKind::Integer if value.trim().parse::<i64>().is_err() => "an integer".to_owned(),
         // An agent that calls its cookie a truth value has described it wrongly; nobody means that.
         ValueKind::Boolean
             if is_true(value).is_none()
@@ -396,7 +402,7 @@ fn objection(parameter: &Parameter, value: &str) -> Option<String> {
         {
             "true or false".to_owned()
         }
-        ValueKind::Time if times::milliseconds(value).is_none() => "a time".to_owned(),
+        ValueKind::Time if times::milliseconds(value).is_none() => "a duration".to_owned(),
         ValueKind::Select(options)
             if !options.is_empty() && !options.iter().any(|option| option == value) =>
         {
@@ -444,8 +450,8 @@ fn install_help(name: &str) -> String {
         name if name.starts_with("ocf:heartbeat:") => "resource-agents",
         name if name.starts_with("ocf:pacemaker:") => "pacemaker-resource-agents",
         name if name.starts_with("ocf:rabbitmq:") => "rabbitmq-server",
-        name if name.starts_with("systemd:") => "the service's own package",
-        _ => "the package that ships it",
+        name if name.starts_with("systemd:") => "the package of the service",
+        _ => "the package that provides it",
     };
     format!("install {package} on every node, or correct the name")
 }

@@ -52,10 +52,8 @@ impl Linter<'_> {
                         Code::AgentElsewhere,
                         format!("Debian installs `ocf:{own}:{name}` as `ocf:{installed}:{name}`"),
                     )
-                    .at(place, "both names are understood here")
-                    .because(
-                        "the agent is part of resource-agents since RabbitMQ no longer ships it",
-                    )
+                    .at(place, "Quorate accepts both names")
+                    .because("the agent moved from RabbitMQ to the resource-agents package")
                     .help(format!(
                         "`ocf:{installed}:{name}` also works under other cluster managers"
                     ))
@@ -68,14 +66,15 @@ impl Linter<'_> {
                 found.push(
                     Diagnostic::new(
                         Code::BrokersEmptied,
-                        format!("`{id}` loses its messages with all hosts at once"),
+                        format!("`{id}` can lose its messages if all hosts fail at once"),
                     )
-                    .at(place, "empties brokers that wait for each other")
+                    .at(place, "the agent resets brokers that wait for each other")
                     .because(
-                        "A broker waits for those that stopped after it, and the agent promotes one before it starts the \
-                         others: unless that was the last to stop, its messages and then theirs are removed.",
+                        "a broker waits for the brokers that stopped after it, but the agent \
+                         promotes one before it starts the others; unless that broker stopped \
+                         last, the messages on all brokers are deleted",
                     )
-                    .help("ctl=/usr/local/sbin/ocf-rabbitmqctl, from the examples: who is promoted alone does not wait")
+                    .help("set ctl=/usr/local/sbin/ocf-rabbitmqctl (from the examples), so that the first promoted broker does not wait")
                     .about(id.clone()),
                 );
             }
@@ -92,14 +91,18 @@ impl Linter<'_> {
                     found.push(
                         Diagnostic::new(
                             Code::PromotionWanders,
-                            format!("a healthy broker of `{id}` can lose its promotion to one that is no better"),
+                            format!("a healthy broker of `{id}` can be demoted unnecessarily"),
                         )
-                        .at(place, format!("`resource-stickiness={}` does not hold it", said.unwrap_or("0")))
+                        .at(
+                            place,
+                            format!("`resource-stickiness={}` is too low", said.unwrap_or("0")),
+                        )
                         .because(
-                            "The agent gives the broker that runs longest 1000, the others 100 or less, and counts the life of all \
-                             anew when one joins: after the loss of any broker the role may move once more.",
+                            "the agent scores the longest-running broker 1000 and the others 100 \
+                             or less, and resets all uptimes when a broker joins; after any \
+                             broker failure, the promoted role may move again",
                         )
-                        .help("meta resource-stickiness=1000")
+                        .help("add `meta resource-stickiness=1000`")
                         .about(id.clone()),
                     );
                 }
@@ -122,13 +125,14 @@ impl Linter<'_> {
                 };
                 if brokers == 2 {
                     found.push(
-                        Diagnostic::new(Code::TwoBrokers, format!("`{id}` runs two brokers"))
-                            .at(place, "two brokers cannot lose one")
+                        Diagnostic::new(Code::TwoBrokers, format!("`{id}` runs only two brokers"))
+                            .at(place, "cannot tolerate a broker failure")
                             .because(
-                                "With one of two gone no majority is left: pause_minority stops the other, and the quorum \
-                                 queues that replace mirrored ones (ha-mode left RabbitMQ with 4.0) stop as well.",
+                                "one broker of two has no majority: pause_minority stops it, and \
+                                 quorum queues (which replace mirrored queues in RabbitMQ 4.0) \
+                                 become unavailable",
                             )
-                            .help("a third broker, on the tiebreaker's host if need be, and clone-max=3")
+                            .help("add a third broker, on the witness host if necessary, and set clone-max=3")
                             .about(id.clone()),
                     );
                 }

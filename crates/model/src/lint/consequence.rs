@@ -31,13 +31,13 @@ impl Linter<'_> {
             devices.any(|view| !view.is_template && !view.is_stopped(self.configuration))
         };
         let effect = match (name, on_fail.as_deref()) {
-            _ if is_managed.and_then(is_true) == Some(false) => "counts as failed",
+            _ if is_managed.and_then(is_true) == Some(false) => "is treated as a failure",
             (_, Some("ignore")) => "is killed, and the failure is ignored",
             (_, Some("block")) => "blocks the resource until it is cleaned up",
             ("stop", None | Some("stop" | "standby" | "demote")) | (_, Some("fence"))
                 if is_enabled && has_device() =>
             {
-                "gets the whole node fenced"
+                "causes the node to be fenced"
             }
             ("stop", None | Some("stop" | "standby" | "demote")) => {
                 "blocks the resource until it is cleaned up"
@@ -46,11 +46,11 @@ impl Linter<'_> {
             (_, Some("stop")) => "stops the resource",
             ("monitor", None | Some("restart")) => "restarts a healthy service",
             ("start", None | Some("restart")) if self.start_failure_moves(view) => {
-                "counts as failed and moves the service"
+                "is treated as a failure and moves the service"
             }
-            _ => "counts as failed",
+            _ => "is treated as a failure",
         };
-        format!("a {name} that is merely slow {effect}")
+        format!("a slow {name} {effect}")
     }
 
     fn start_failure_moves(&self, view: &View<'_>) -> bool {

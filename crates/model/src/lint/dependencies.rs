@@ -65,7 +65,7 @@ impl Linter<'_> {
             let mut diagnostic = Diagnostic::new(
                 Code::OrderCircle,
                 format!(
-                    "each of these waits for the next, and the last for the first: {} ({})",
+                    "order constraints form a cycle: {} ({})",
                     resources.join(", "),
                     waits.join(", ")
                 ),
@@ -82,15 +82,17 @@ impl Linter<'_> {
             for (at, order) in named.iter().enumerate() {
                 let span = self.spans.get(&order.id, "");
                 diagnostic = if at == 0 {
-                    diagnostic.at(span, "a part of the circle")
+                    diagnostic.at(span, "part of the cycle")
                 } else {
-                    diagnostic.also(span, "another part")
+                    diagnostic.also(span, "also part of the cycle")
                 };
             }
             self.push(
                 diagnostic
-                    .because("none of them can be first: the scheduler drops one of the waits, and which one nobody has chosen")
-                    .help("remove one of the orders, or make it kind Optional")
+                    .because(
+                        "no resource can go first, so the scheduler drops an arbitrary ordering",
+                    )
+                    .help("remove one of the constraints, or set its kind to Optional")
                     .about(first),
             );
         }
@@ -120,13 +122,16 @@ impl Linter<'_> {
                 let span = self.spans.get(&colocation.id, "");
                 let diagnostic = Diagnostic::new(
                     Code::Contradiction,
-                    format!("`{}` keeps `{a}` apart from itself", colocation.id),
+                    format!("`{}` separates `{a}` from itself", colocation.id),
                 );
                 found.push(
                     diagnostic
-                        .at(span, "both are one, or inside one")
-                        .because("what is inside a group runs together")
-                        .help("remove it")
+                        .at(
+                            span,
+                            "both sides are the same resource or in the same group",
+                        )
+                        .because("the members of a group run on the same node")
+                        .help("remove the constraint")
                         .about(colocation.id.clone()),
                 );
             }
@@ -143,7 +148,7 @@ impl Linter<'_> {
             let diagnostic = Diagnostic::new(
                 Code::Contradiction,
                 format!(
-                    "`{other}` keeps `{}` and `{}` together, `{id}` keeps them apart",
+                    "`{other}` keeps `{}` and `{}` together, but `{id}` keeps them apart",
                     pair.0, pair.1
                 ),
             );
@@ -151,8 +156,8 @@ impl Linter<'_> {
                 diagnostic
                     .at(self.spans.get(id, ""), "never together")
                     .also(self.spans.get(other, ""), "always together")
-                    .because("one of them can never run")
-                    .help("remove one of the two")
+                    .because("one of the resources can never run")
+                    .help("remove one of the constraints")
                     .about(id.clone()),
             );
         }
@@ -207,15 +212,15 @@ impl Linter<'_> {
             let diagnostic = Diagnostic::new(
                 Code::OrderWithoutColocation,
                 format!(
-                    "`{}` and `{}` start in order, on any two nodes",
+                    "`{}` and `{}` are ordered but not colocated",
                     pair.0, pair.1
                 ),
             );
             found.push(
                 diagnostic
-                    .at(self.spans.get(id, ""), "says when, not where")
-                    .because("an order alone does not bring them to one node: a database may start where its file system is not")
-                    .help(format!("if they belong on one node add `colocation with-{id} inf: SECOND FIRST`, or put them into a group"))
+                    .at(self.spans.get(id, ""), "controls sequence, not placement")
+                    .because("they may run on different nodes, for example a database without its file system")
+                    .help(format!("if they must run on the same node, add `colocation with-{id} inf: SECOND FIRST` or put them in a group"))
                     .about(id.clone()),
             );
         }
@@ -229,15 +234,15 @@ impl Linter<'_> {
             let diagnostic = Diagnostic::new(
                 Code::ColocationWithoutOrder,
                 format!(
-                    "`{}` and `{}` run on one node and start in any order",
+                    "`{}` and `{}` are colocated but not ordered",
                     pair.0, pair.1
                 ),
             );
             found.push(
                 diagnostic
-                    .at(self.spans.get(id, ""), "says where, not when")
+                    .at(self.spans.get(id, ""), "controls placement, not sequence")
                     .help(format!(
-                        "if one needs the other add `order before-{id} Mandatory: FIRST SECOND`"
+                        "if one depends on the other, add `order before-{id} Mandatory: FIRST SECOND`"
                     ))
                     .about(id.clone()),
             );
@@ -282,9 +287,9 @@ impl Linter<'_> {
             );
             found.push(
                 diagnostic
-                    .at(self.spans.get(&order.id, ""), "one clone after another")
+                    .at(self.spans.get(&order.id, ""), "orders two clones that are not interleaved")
                     .because(format!("when one instance of `{first}` restarts, `{then}` restarts on all nodes"))
-                    .help(format!("meta interleave=true for `{then}`: each instance then waits for the one on its own node"))
+                    .help(format!("add `meta interleave=true` to `{then}`, so that each instance waits only for the one on its own node"))
                     .about(then),
             );
         }
@@ -335,16 +340,16 @@ impl Linter<'_> {
                 .iter()
                 .all(|node| banned.contains(&node.to_ascii_lowercase()));
             let why = if is_banned {
-                "every node is forbidden to it"
+                "it is banned from every node"
             } else if is_opt_in && !is_named && !has_patterns && !self.is_pulled(&names) {
-                "symmetric-cluster=false, and no location names it"
+                "symmetric-cluster=false, and no location constraint enables it"
             } else {
                 continue;
             };
             found.push(
                 Diagnostic::new(
                     Code::NowhereAllowed,
-                    format!("`{id}` may run nowhere: {why}"),
+                    format!("`{id}` cannot run on any node: {why}"),
                 )
                 .at(self.spans.get(id, ""), "will stay stopped")
                 .help(format!("add `location {id}-here {id} 100: {}`", members[0]))

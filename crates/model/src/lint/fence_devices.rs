@@ -152,8 +152,8 @@ impl<'a> Linter<'a> {
         }
         let Some(device) = blamed else { return };
         let label = match device.traits.role {
-            Role::Fabric => "cuts a node off, but leaves it running",
-            Role::Power | Role::Heuristic => "cannot read the power state back",
+            Role::Fabric => "isolates a node but does not power it off",
+            Role::Power | Role::Heuristic => "cannot report the power state",
         };
         let message = format!(
             "this two-node cluster cannot survive the loss of {}: no fence device can confirm a power-off",
@@ -161,7 +161,7 @@ impl<'a> Linter<'a> {
         );
         let diagnostic = Diagnostic::new(Code::PairWithoutPowerFencing, message)
             .at(self.spans.get(device.id, ""), label)
-            .because("one node of two has quorum only after its peer's power was read back as off")
+            .because("the surviving node gains quorum only after the other node is confirmed to be powered off")
             .help(
                 "add a power device that has a `status` action, such as fence_ipmilan or fence_apc",
             )
@@ -187,7 +187,7 @@ impl<'a> Linter<'a> {
         (view.agent_type() == SBD_PLUGIN).then(|| {
             Diagnostic::new(Code::SbdUnsupported, format!("`{id}` uses SBD, which Quorate does not support"))
                 .at(self.spans.near(id, "class"), "this device is never used")
-                .because("SBD needs the sbd package, a watchdog, a shared disk, and on every node the sbd daemon, which starts and stops with Corosync and Pacemaker; without that daemon a fenced node keeps running")
+                .because("SBD requires the sbd package, a watchdog, a shared disk, and the sbd daemon, which runs only with Corosync and Pacemaker; without that daemon a fenced node keeps running")
                 .help(SBD_HELP)
                 .about(id)
         })
@@ -205,8 +205,8 @@ impl<'a> Linter<'a> {
         let message = format!("the `action` parameter of `{id}` is deprecated");
         let diagnostic = Diagnostic::new(Code::DeprecatedFenceAction, message).about(id);
         if !is_off_action(action.value) || setting("pcmk_reboot_action").is_some() {
-            let diagnostic = diagnostic.at(span, "ignored: the cluster chooses the action");
-            return Some(diagnostic.help("remove it"));
+            let diagnostic = diagnostic.at(span, "ignored: the cluster selects the action");
+            return Some(diagnostic.help("remove the parameter"));
         }
         let diagnostic = diagnostic
             .at(
@@ -253,9 +253,9 @@ impl<'a> Linter<'a> {
                     "its agent has no parameter that selects the target",
                 )
                 .because(
-                    "fencing another node would power off this machine, and count as a success",
+                    "fencing another node would power off this machine and be reported as successful",
                 )
-                .help("define one device for each node, with `pcmk_host_list=NODE`")
+                .help("define one device per node, each with `pcmk_host_list=NODE`")
                 .about(id)
         })
     }
@@ -279,14 +279,15 @@ impl<'a> Linter<'a> {
             return None;
         }
         let id = device.id;
-        let message = format!("the heuristic `{id}` is not in a level with a device that fences");
+        let message =
+            format!("heuristic `{id}` is not in a fencing level with a real fence device");
         let diagnostic = Diagnostic::new(Code::HeuristicAlone, message)
             .at(
                 self.spans.get(id, ""),
-                "it only tests a condition, and is not used on its own",
+                "only tests a condition, and is never used alone",
             )
             .help(format!(
-                "join it to a power device with a comma: `fencing_topology {id},DEVICE`"
+                "put it in one level with a power device: `fencing_topology {id},DEVICE`"
             ));
         Some(diagnostic.about(id))
     }

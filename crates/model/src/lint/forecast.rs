@@ -50,15 +50,15 @@ impl Linter<'_> {
             let diagnostic = Diagnostic::new(
                 Code::LongStop,
                 format!(
-                    "an orderly move of `{id}` may take {} before anything is wrong",
+                    "a planned move of `{id}` can take up to {} without timing out",
                     times::spell(stop + start)
                 ),
             );
             found.push(
                 diagnostic
                     .at(self.spans.get(id, ""), format!("stop {}, start {}", times::spell(stop), times::spell(start)))
-                    .because("each step may use its whole timeout; nothing reacts before it has run out")
-                    .help("measure how long the steps take (`quorate drill`), and set timeouts to a few times that")
+                    .because("each operation may use its full timeout before the cluster reacts")
+                    .help("measure the real durations with `quorate drill`, and set the timeouts to a few times those values")
                     .about(id),
             );
         }
@@ -106,10 +106,10 @@ impl Linter<'_> {
         }
         let diagnostic = Diagnostic::new(
             Code::StopFencesNode,
-            format!("a stop that does not end gets its node powered off: {}", slow.join(", ")),
+            format!("a stop that times out causes the node to be fenced: {}", slow.join(", ")),
         )
-        .because("what cannot be stopped can be started nowhere else until its machine is off")
-        .help("that is right for what writes to shared data; `op stop on-fail=block` leaves the node alone and waits for you");
+        .because("a resource that failed to stop cannot start elsewhere until its node is powered off")
+        .help("this is correct for resources that write to shared data; use `op stop on-fail=block` to wait for an operator instead");
         self.push(diagnostic);
     }
 }

@@ -49,7 +49,7 @@ impl Linter<'_> {
                 let refused = refused_timers(pair.value.as_deref()?.trim_matches(['\'', '"']))?;
                 Some(refused.at(
                     self.value_span(pair),
-                    "the arbitrator does not start with these",
+                    "the arbitrator does not start with these options",
                 ))
             });
             found.extend(refused.map(|refused| refused.about(view.primitive.id.clone())));
@@ -66,12 +66,12 @@ impl Linter<'_> {
     ) -> Option<Diagnostic> {
         let (what, cause) = match servers {
             [] => (
-                "names no server",
-                "The agent looks for its own node in this list, and refuses every start where it is not there.",
+                "lists no servers",
+                "the agent refuses to start on a node that is not in this list",
             ),
             _ if !value.starts_with("gcomm://") => (
-                "does not begin with gcomm://",
-                "The server gets it as it stands, takes it for a kind of cluster that it does not know, and ends.",
+                "does not start with gcomm://",
+                "the server receives the value unchanged, does not recognize the backend, and exits",
             ),
             _ => return None,
         };
@@ -81,9 +81,9 @@ impl Linter<'_> {
                 Code::GaleraSetting,
                 format!("wsrep_cluster_address of `{id}` {what}"),
             )
-            .at(self.value_span(address), "no database starts with it")
+            .at(self.value_span(address), "no database can start with this value")
             .because(cause)
-            .help("wsrep_cluster_address=\"gcomm://HOST,HOST\": all servers; the bootstrap is the agent's")
+            .help("list all servers: wsrep_cluster_address=\"gcomm://HOST,HOST\"; the agent performs the bootstrap")
             .about(id.clone()),
         )
     }
@@ -105,7 +105,7 @@ impl Linter<'_> {
         let diagnostic = Diagnostic::new(
             Code::CloneBeyondNodes,
             format!(
-                "`{}` asks for {wanted} instances, wsrep_cluster_address names {count}",
+                "`{}` requests {wanted} instances, but wsrep_cluster_address lists {count} servers",
                 clone.id
             ),
         );
@@ -115,11 +115,11 @@ impl Linter<'_> {
                 .at(place, format!("{wanted} instances"))
                 .also(self.value_span(address), format!("{count} addresses"))
                 .because(match wanted > count {
-                    true => "an instance on a node outside the list cannot join, and blocks the promotion of the others",
-                    false => "after a loss of everything the agent waits until each server of the list has told what it has: one that \
-                              runs no instance never will",
+                    true => "an instance on an unlisted node cannot join, and blocks the promotion of the others",
+                    false => "after a full outage, the agent waits for every listed server to \
+                              report its last commit; a server without an instance never does",
                 })
-                .help(format!("clone-max={count} promoted-max={count}; a tiebreaker runs garbd, not a database"))
+                .help(format!("set clone-max={count} promoted-max={count}; a witness runs garbd, not a database"))
                 .about(clone.id.clone()),
         )
     }
@@ -130,11 +130,11 @@ impl Linter<'_> {
         (servers.len() == 2 && !has_arbitrator).then(|| {
             Diagnostic::new(
                 Code::QuorumUndecided,
-                format!("two databases in `{id}`: losing one leaves no majority"),
+                format!("`{id}` has only two databases and loses its majority if one fails"),
             )
             .weighing(Severity::Note)
             .at(self.value_span(address), "two addresses")
-            .because("Galera's own quorum makes the survivor refuse queries (error 1047)")
+            .because("without Galera quorum, the surviving server rejects queries (error 1047)")
             .help("run garbd on a third host")
             .about(id.clone())
         })
@@ -168,29 +168,31 @@ impl Linter<'_> {
                             "`cluster_host_map` of `{id}` has an entry without a colon: {broken}"
                         ),
                     )
-                    .at(place, "maps nothing")
-                    .because("the agent finds no name for that node, and its database never starts")
-                    .help("write NODE:SERVER for each node, divided by semicolons")
+                    .at(place, "invalid entry")
+                    .because(
+                        "the agent cannot map that node to a server, so its database never starts",
+                    )
+                    .help("write NODE:SERVER for each node, separated by semicolons")
                     .about(id.clone()),
                 );
             }
             let unknown = map.keys().filter(|node| !nodes.contains(node));
             if let Some(unknown) = listed(unknown).filter(|_| !nodes.is_empty()) {
                 found.push(
-                    Diagnostic::new(Code::GaleraMembers, format!("`cluster_host_map` of `{id}` maps nodes that the cluster does not have: {unknown}"))
+                    Diagnostic::new(Code::GaleraMembers, format!("`cluster_host_map` of `{id}` contains unknown nodes: {unknown}"))
                         .at(place, format!("the nodes are {}", nodes.join(", ")))
-                        .because("where there is a map the agent asks nothing else: the node that was meant has no name, and its database never starts")
-                        .help("write NODE:SERVER for each node, divided by semicolons")
+                        .because("the agent uses only the map, so the database on an unmapped node never starts")
+                        .help("write NODE:SERVER for each node, separated by semicolons")
                         .about(id.clone()),
                 );
             }
             let missing = map.values().filter(|name| !servers.contains(name));
             if let Some(missing) = listed(missing).filter(|_| !servers.is_empty()) {
                 found.push(
-                    Diagnostic::new(Code::BadParameter, format!("`cluster_host_map` of `{id}` maps to names that wsrep_cluster_address does not have: {missing}"))
+                    Diagnostic::new(Code::BadParameter, format!("`cluster_host_map` of `{id}` maps to servers that are not in wsrep_cluster_address: {missing}"))
                         .at(place, format!("the addresses are {}", servers.join(", ")))
-                        .because("the agent looks for the mapped name in the address list: no instance starts, and no node can bootstrap")
-                        .help("write the same names in both, or leave the map out where nodes and addresses have one name")
+                        .because("the agent requires the mapped name in the address list; otherwise no instance starts and no node can bootstrap")
+                        .help("use the same names in both, or remove the map if node names and addresses are identical")
                         .about(id.clone()),
                 );
             }
@@ -207,14 +209,14 @@ impl Linter<'_> {
         if let Some(strangers) = listed(strangers).filter(|_| !nodes.is_empty() && found.is_empty())
         {
             found.push(
-                Diagnostic::new(Code::GaleraMembers, format!("`{id}` has servers that no node stands for: {strangers}"))
+                Diagnostic::new(Code::GaleraMembers, format!("`{id}` lists servers that match no node: {strangers}"))
                     .at(self.value_span(address), format!("the nodes are {}", nodes.join(", ")))
                     .because(if map.is_empty() {
-                        "after a loss of everything the agent waits until each server of this list has told what it has: this one never will"
+                        "after a full outage, the agent waits for every listed server to report its last commit; these servers never will"
                     } else {
-                        "where there is a map the agent asks nothing else: for these it finds no node, and no database is ever the first"
+                        "the agent uses only the map and finds no node for these servers, so the database is never bootstrapped"
                     })
-                    .help("name the nodes, or say which is which: cluster_host_map=\"NODE:SERVER;NODE:SERVER\"")
+                    .help("use the node names, or map them: cluster_host_map=\"NODE:SERVER;NODE:SERVER\"")
                     .about(id.clone()),
             );
         }
@@ -234,8 +236,8 @@ impl Linter<'_> {
                 ),
             )
             .at(role.id.as_deref().and_then(|id| self.spans.get(id, "")), "set to a promoted role")
-            .because("crm_mon shows the word there beside each instance; the agent takes it for a database that runs, and none is ever bootstrapped (Quorate's status does not have it)")
-            .help("leave target-role out, or write Started")
+            .because("Pacemaker's crm_mon prints this role next to each instance, so the agent assumes that a database is running and never bootstraps; Quorate's output is not affected")
+            .help("remove target-role, or set it to Started")
             .about(clone.id.clone())
         })
     }
@@ -256,14 +258,14 @@ impl Linter<'_> {
         (promoted < wanted).then(|| {
             Diagnostic::new(
                 Code::TooFewPromoted,
-                format!("`{}` runs {promoted} of {wanted} databases", clone.id),
+                format!("`{}` runs only {promoted} of {wanted} databases", clone.id),
             )
             .at(
                 place.or_else(|| self.spans.get(&clone.id, "")),
-                "so many are promoted",
+                "too few instances are promoted",
             )
-            .because("the agent starts its database when it is promoted, not before")
-            .help(format!("meta promotable=true promoted-max={wanted}"))
+            .because("the agent starts the database only on promoted instances")
+            .help(format!("set `meta promotable=true promoted-max={wanted}`"))
             .about(clone.id.clone())
         })
     }
@@ -274,13 +276,13 @@ impl Linter<'_> {
         (pair.value.as_deref().and_then(is_true) == Some(true)).then(|| {
             Diagnostic::new(
                 Code::EmptyDatabase,
-                format!("`{id}` makes an empty database where it finds none"),
+                format!("`{id}` creates an empty database if it finds none"),
             )
-            .at(self.value_span(pair), "also when a disk was not mounted")
+            .at(self.value_span(pair), "also applies when the disk is not mounted")
             .because(
-                "an empty data directory then looks like a new member, or begins a new cluster",
+                "a server with an empty data directory then joins as a new member, or bootstraps a new cluster",
             )
-            .help("leave enable_creation out once the cluster has been set up")
+            .help("remove enable_creation after the initial setup")
             .about(id.clone())
         })
     }

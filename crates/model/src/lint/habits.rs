@@ -9,22 +9,25 @@ use crate::times;
 
 /// Agents whose place is every node: they measure it, or serve what is asked on each.
 const ON_EVERY_NODE: &[(&str, &str)] = &[
-    ("ping", "it measures the connection of the node it runs on"),
-    ("pingd", "it measures the connection of the node it runs on"),
-    ("ethmonitor", "it watches a link of the node it runs on"),
-    ("SysInfo", "it describes the node it runs on"),
-    ("HealthCPU", "it watches the node it runs on"),
-    ("HealthIOWait", "it watches the node it runs on"),
-    ("HealthSMART", "it watches the disks of the node it runs on"),
-    ("NodeUtilization", "it describes the node it runs on"),
-    ("controld", "the lock manager is needed on every node"),
-    ("lvmlockd", "the lock manager is needed on every node"),
-    ("clvm", "the lock manager is needed on every node"),
-    ("o2cb", "the lock manager is needed on every node"),
+    ("ping", "it tests the connectivity of the local node only"),
+    ("pingd", "it tests the connectivity of the local node only"),
+    ("ethmonitor", "it monitors a link of the local node only"),
+    ("SysInfo", "it reports on the local node only"),
+    ("HealthCPU", "it monitors the local node only"),
+    ("HealthIOWait", "it monitors the local node only"),
+    (
+        "HealthSMART",
+        "it monitors the disks of the local node only",
+    ),
+    ("NodeUtilization", "it reports on the local node only"),
+    ("controld", "the lock manager is required on every node"),
+    ("lvmlockd", "the lock manager is required on every node"),
+    ("clvm", "the lock manager is required on every node"),
+    ("o2cb", "the lock manager is required on every node"),
     (
         "memcached",
-        "each client is to use the cache of its own host: with one cache, listed or behind an address, all tokens go with \
-         its host",
+        "each client should use the cache on its own host; with a single cache, all tokens are \
+         lost when that host fails",
     ),
 ];
 
@@ -59,10 +62,10 @@ impl Linter<'_> {
         self.push(
             Diagnostic::new(
                 Code::Fragment,
-                "no node is named: fencing, quorum and placement are not judged",
+                "no nodes are defined, so fencing, quorum and placement are not checked",
             )
-            .because("a part of a configuration is judged by its statements alone")
-            .help("check it together with the rest, or add `node NAME` for each server"),
+            .because("the file is treated as a configuration fragment")
+            .help("check it together with the rest of the configuration, or add `node NAME` for each server"),
         );
     }
 
@@ -88,14 +91,15 @@ impl Linter<'_> {
             let (why, how) = if let Some(why) = place {
                 (why, format!("clone {id}-clone {id}"))
             } else if is_check {
-                let why = "a load balancer asks it on every server of the database: where it does not run the database counts as down";
+                let why = "the load balancer queries it on every database server, and marks servers without it as down";
                 (
                     why.to_owned(),
                     format!("clone {id}-clone {id} meta interleave=true"),
                 )
             } else if promotes {
                 (
-                    "the agent has instances that are promoted: a single one is never".to_owned(),
+                    "the agent requires promotion, and only clone instances can be promoted"
+                        .to_owned(),
                     format!("clone {id}-clone {id} meta promotable=true notify=true"),
                 )
             } else {
@@ -103,7 +107,7 @@ impl Linter<'_> {
             };
             found.push(
                 Diagnostic::new(Code::ShouldBeClone, format!("`{id}` runs on one node only"))
-                    .at(self.spans.get(id, ""), "a single resource")
+                    .at(self.spans.get(id, ""), "not cloned")
                     .because(why)
                     .help(format!("add `{how}`"))
                     .about(id.clone()),
@@ -149,10 +153,10 @@ impl Linter<'_> {
                 .filter(|pair| pair.value.as_deref() == Some("cycle"));
             if let Some(pair) = is_cycle {
                 found.push(
-                    Diagnostic::new(Code::FenceCycle, format!("`{id}` fences by a power cycle"))
-                        .at(self.value_span(pair), "off and on in one command")
-                        .because("the board may report success before the power was off: both nodes then write to one disk")
-                        .help("method=onoff: off, the state read back, on")
+                    Diagnostic::new(Code::FenceCycle, format!("`{id}` fences with a power cycle"))
+                        .at(self.value_span(pair), "powers off and on in one command")
+                        .because("the BMC may report success before the power is off, so two nodes may write to the same disk")
+                        .help("set method=onoff to power off, verify the state, and then power on")
                         .about(id.clone()),
                 );
             }
@@ -163,9 +167,9 @@ impl Linter<'_> {
                     .and_then(|pair| self.value_span(pair))
                     .or_else(|| self.spans.get(id, ""));
                 found.push(
-                    Diagnostic::new(Code::IpmiInClear, format!("`{id}` speaks IPMI 1.5"))
-                        .at(span, if lan.is_some() { "the old protocol" } else { "interface=lan is the default" })
-                        .because("it neither encrypts nor authenticates well, and many boards have it switched off")
+                    Diagnostic::new(Code::IpmiInClear, format!("`{id}` uses IPMI 1.5"))
+                        .at(span, if lan.is_some() { "obsolete protocol" } else { "interface=lan is the default" })
+                        .because("IPMI 1.5 has no encryption and weak authentication, and many BMCs disable it")
                         .help("interface=lanplus")
                         .about(id.clone()),
                 );
@@ -186,11 +190,14 @@ impl Linter<'_> {
         }
         let span = self.value_span(pair);
         if let Some(meant) = nodes.iter().find(|node| node.eq_ignore_ascii_case(word)) {
-            let mut diagnostic = Diagnostic::new(Code::NodeCase, format!("the node `{word}` is written `{meant}` elsewhere"))
-                .at(span, format!("`{}` of `{device}`", pair.name))
-                .because("names are compared without regard to case here, exactly by other tools and by the device's own scripts")
-                .help(format!("write `{meant}`"))
-                .about(device);
+            let mut diagnostic = Diagnostic::new(
+                Code::NodeCase,
+                format!("node `{word}` is spelled `{meant}` elsewhere"),
+            )
+            .at(span, format!("`{}` of `{device}`", pair.name))
+            .because("Quorate ignores case in node names, but other tools and fence agents do not")
+            .help(format!("write `{meant}`"))
+            .about(device);
             let whole = span.filter(|_| pair.value.as_deref() == Some(word));
             if let (Some(span), Some(text)) = (
                 whole,
@@ -205,10 +212,10 @@ impl Linter<'_> {
             |near| format!("did you mean `{near}`?"),
         );
         Some(
-            Diagnostic::new(Code::UnknownNode, format!("`{device}` powers off `{word}`, which is no node"))
+            Diagnostic::new(Code::UnknownNode, format!("`{device}` targets unknown node `{word}`"))
                 .weighing(Severity::Warning)
                 .at(span, format!("`{}`", pair.name))
-                .because("the node that is meant has no device, and its resources stay blocked when it fails")
+                .because("the intended node may have no fence device, so its resources stay blocked when it fails")
                 .help(help)
                 .about(device),
         )
@@ -244,17 +251,17 @@ impl Linter<'_> {
             let meta = pairs(&view.primitive.sets, SetKind::Meta)
                 .find(|pair| pair.name == "failure-timeout");
             found.push(
-                Diagnostic::new(Code::ThresholdOutOfReach, format!("`{id}` never reaches its {limit} failures"))
+                Diagnostic::new(Code::ThresholdOutOfReach, format!("`{id}` can never reach its migration-threshold of {limit}"))
                     .at(
                         meta.and_then(|pair| self.value_span(pair)).or_else(|| self.spans.get(id, "")),
-                        format!("each failure is forgotten after {}", times::spell(memory)),
+                        format!("failures expire after {}", times::spell(memory)),
                     )
                     .because(format!(
-                        "its monitor looks every {}: {limit} failures take at least {}, the first is forgotten by then",
+                        "the monitor runs every {}, so {limit} failures take at least {}; the first has expired by then",
                         times::spell(interval),
                         times::spell(interval * (limit - 1))
                     ))
-                    .help(format!("failure-timeout={} or more, or a smaller migration-threshold", times::spell(interval * limit * 2)))
+                    .help(format!("set failure-timeout={} or more, or lower migration-threshold", times::spell(interval * limit * 2)))
                     .about(id.clone()),
             );
         }
@@ -277,17 +284,17 @@ impl Linter<'_> {
                     Diagnostic::new(
                         Code::MoveLeftBehind,
                         format!(
-                            "`{}` is what a move of `{resource}` left behind",
+                            "`{}` is left over from a manual move of `{resource}`",
                             location.id
                         ),
                     )
                     .at(
                         self.spans.get(&location.id, ""),
-                        "binds until somebody removes it",
+                        "applies until it is removed",
                     )
-                    .because("the resource cannot come back here, or cannot leave, when it should")
+                    .because("it can prevent the resource from failing over or moving back")
                     .help(format!(
-                        "`quorate clear {resource}`, or remove the statement"
+                        "run `quorate clear {resource}`, or remove the constraint"
                     ))
                     .about(location.id.clone()),
                 );
@@ -300,13 +307,13 @@ impl Linter<'_> {
             found.push(
                 Diagnostic::new(
                     Code::LeftUnmanaged,
-                    "maintenance-mode is on: nothing is started, stopped or monitored",
+                    "maintenance-mode is enabled: resources are not started, stopped or monitored",
                 )
                 .at(
                     id.and_then(|id| self.spans.get(id, "")),
-                    "for the whole cluster",
+                    "applies to the whole cluster",
                 )
-                .help("maintenance-mode=false when the work is done"),
+                .help("set maintenance-mode=false when maintenance is complete"),
             );
         }
         for view in self.views.iter().filter(|view| !view.is_template) {
@@ -317,13 +324,13 @@ impl Linter<'_> {
                 found.push(
                     Diagnostic::new(
                         Code::LeftUnmanaged,
-                        format!("`{id}` is not managed: when it fails nothing is done"),
+                        format!("`{id}` is unmanaged and is not recovered if it fails"),
                     )
                     .at(
                         self.spans.get(id, ""),
                         "is-managed=false or maintenance=true",
                     )
-                    .help("remove it when the work is done")
+                    .help("remove the setting when maintenance is complete")
                     .about(id.clone()),
                 );
             }
@@ -344,16 +351,21 @@ impl Linter<'_> {
                         Diagnostic::new(
                             Code::FailureIgnored,
                             format!(
-                                "a failed {} of `{}` is taken for success",
+                                "a failed {} of `{}` is treated as successful",
                                 operation.name, view.primitive.id
                             ),
                         )
-                        .at(self.spans.near(&operation.id, "on-fail"), "nothing happens")
+                        .at(
+                            self.spans.near(&operation.id, "on-fail"),
+                            "no recovery is attempted",
+                        )
                         .because(match operation.name.as_str() {
-                            "stop" => "the resource may still run when it is started elsewhere",
-                            _ => "the service may be down for as long as nobody looks",
+                            "stop" => {
+                                "the resource may still be active when it starts on another node"
+                            }
+                            _ => "the service may stay down unnoticed",
                         })
-                        .help("leave on-fail out, or write on-fail=block to be asked")
+                        .help("remove on-fail, or set on-fail=block to wait for an operator")
                         .about(view.primitive.id.clone()),
                     );
                 }
@@ -384,18 +396,18 @@ impl Linter<'_> {
                 found.push(
                     Diagnostic::new(
                         Code::BadParameter,
-                        format!("`nic` of `{id}` names an alias, not an interface"),
+                        format!("`nic` of `{id}` is an alias, not an interface"),
                     )
-                    .at(self.value_span(pair), "interfaces have no colon")
-                    .help(format!("nic={nic} iflabel={label}"))
+                    .at(self.value_span(pair), "interface names contain no colon")
+                    .help(format!("write nic={nic} iflabel={label}"))
                     .about(id.clone()),
                 );
             }
             if !watches_links && view.parameter("check_link_status").is_none() {
                 found.push(
-                    Diagnostic::new(Code::AddressWithoutLink, format!("`{id}` stays where the network is down"))
-                        .at(self.spans.get(id, ""), "its monitor sees the address, not the link")
-                        .because("a pulled cable or a dead switch port moves nothing")
+                    Diagnostic::new(Code::AddressWithoutLink, format!("`{id}` does not move when the network link fails"))
+                        .at(self.spans.get(id, ""), "the monitor checks the address, not the link")
+                        .because("an unplugged cable or a failed switch port does not cause a failover")
                         .help("clone an ocf:heartbeat:ethmonitor or ocf:pacemaker:ping, and add `location NAME RESOURCE rule -inf: not_defined ATTRIBUTE or ATTRIBUTE number:lt 1`")
                         .about(id.clone()),
                 );
@@ -442,11 +454,11 @@ impl Linter<'_> {
                 found.push(
                     Diagnostic::new(
                         Code::AddressInsideService,
-                        format!("`{id}` binds to {ip} and starts before `{address}`"),
+                        format!("`{id}` binds to {ip} but starts before `{address}`"),
                     )
                     .weighing(Severity::Warning)
-                    .at(self.value_span(pair), "the address is not there yet")
-                    .because("the bind fails, and with it the start")
+                    .at(self.value_span(pair), "the address is not configured yet")
+                    .because("the bind fails, so the start fails")
                     .help(format!("put `{address}` before `{id}` in `{}`", own.id))
                     .about(id),
                 );
@@ -469,7 +481,7 @@ impl Linter<'_> {
                         )
                         .at(
                             pair.id.as_deref().and_then(|id| self.spans.get(id, "")),
-                            "present and unset",
+                            "no value",
                         )
                         .help(format!("write {}=VALUE, or remove it", pair.name))
                         .about(id.clone()),

@@ -42,14 +42,15 @@ impl Linter<'_> {
             Diagnostic::new(
                 Code::OtherManager,
                 format!(
-                    "another cluster manager runs on `{}`, or starts with it: {units}",
+                    "another cluster manager is running or enabled on `{}`: {units}",
                     hosts.join("`, `")
                 ),
             )
-            .because("two of them would start, stop and fence the same machines")
+            .because("two cluster managers would start, stop and fence the same machines")
             .help(format!(
-                "put it in maintenance first, so that it stops nothing (`crm configure property maintenance-mode=true`), then \
-                 on each host: systemctl disable --now {units}"
+                "put it in maintenance mode first, so that resources keep running (`crm configure \
+                 property maintenance-mode=true`), then run on each host: systemctl disable --now \
+                 {units}"
             )),
         );
     }
@@ -65,13 +66,13 @@ impl Linter<'_> {
                 let diagnostic = Diagnostic::new(
                     Code::StartedByInit,
                     format!(
-                        "init on `{}` starts {unit} by itself, `{id}` manages it",
+                        "{unit} is started by init on `{}`, but `{id}` manages it",
                         hosts.join("`, `")
                     ),
                 )
                 .at(self.spans.get(id, ""), "managed here")
                 .because(
-                    "after a reboot it would run on both nodes, or on data that is not mounted",
+                    "after a reboot it could be active on two nodes, or start before its data is mounted",
                 )
                 .help(format!(
                     "on {}: systemctl disable --now {unit}",
@@ -101,7 +102,7 @@ impl Linter<'_> {
                 )
                 .at(
                     self.spans.near(id, "class"),
-                    format!("the agent of `{id}` calls it"),
+                    format!("required by the agent of `{id}`"),
                 )
                 .help(format!("install it: apt-get install {}", package(program)));
                 found.push(diagnostic.about(id.clone()));
@@ -121,7 +122,7 @@ impl Linter<'_> {
                 .at(span, format!("`{}` of `{id}`", pair.name))
                 .about(id.clone());
                 if path == "/usr/sbin/mysqld" {
-                    diagnostic = diagnostic.help("MariaDB's server is /usr/sbin/mariadbd");
+                    diagnostic = diagnostic.help("the MariaDB server is /usr/sbin/mariadbd");
                 }
                 found.push(diagnostic);
             }
@@ -141,7 +142,7 @@ impl Linter<'_> {
                     .as_deref()
                     .and_then(|id| self.spans.near(id, "value"));
                 let message = format!(
-                    "the secret file `{path}` does not exist on `{}`",
+                    "secret file `{path}` does not exist on `{}`",
                     hosts.join("`, `")
                 );
                 let diagnostic = Diagnostic::new(Code::MissingSecret, message)
@@ -171,10 +172,10 @@ impl Linter<'_> {
             let id = &view.primitive.id;
             let diagnostic = Diagnostic::new(
                 Code::MissingAgent,
-                format!("the agent `{name}` is not installed on `{}`", host.node),
+                format!("agent `{name}` is not installed on `{}`", host.node),
             )
             .weighing(Severity::Warning)
-            .at(self.spans.near(id, "class"), "not there")
+            .at(self.spans.near(id, "class"), "agent not found")
             .because("every start on that host would fail")
             .help("install the same packages on every node");
             found.push(diagnostic.about(id.clone()));
@@ -198,10 +199,10 @@ impl Linter<'_> {
                     .id
                     .as_deref()
                     .and_then(|id| self.spans.near(id, "value"));
-                let diagnostic = Diagnostic::new(Code::AppArmor, format!("AppArmor on `{}` keeps {} out of `{directory}`", host.node, profile.program))
+                let diagnostic = Diagnostic::new(Code::AppArmor, format!("AppArmor on `{}` denies {} access to `{directory}`", host.node, profile.program))
                     .at(span, "the data directory")
-                    .because(format!("{} does not name it: the start fails with permission denied", profile.file))
-                    .help(format!("add `{directory}/ rw,` and `{directory}/** rwk,` to it on every node, then `apparmor_parser -r {}`", profile.file));
+                    .because(format!("{} does not allow this directory, so the start fails with \"permission denied\"", profile.file))
+                    .help(format!("add `{directory}/ rw,` and `{directory}/** rwk,` to the profile on every node, then run `apparmor_parser -r {}`", profile.file));
                 found.push(diagnostic.about(id.clone()));
             }
         }
@@ -229,10 +230,10 @@ impl Linter<'_> {
                 .collect();
             if !known.is_empty() && !lacking.is_empty() && said.insert(name) {
                 let id = &view.primitive.id;
-                let diagnostic = Diagnostic::new(Code::UidDiffers, format!("the account `{name}` does not exist on {}", lacking.join(", ")))
+                let diagnostic = Diagnostic::new(Code::UidDiffers, format!("user `{name}` does not exist on {}", lacking.join(", ")))
                     .at(self.spans.get(id, ""), "its data moves between these hosts")
-                    .because("the server runs under it, and files on the shared disk belong to its number")
-                    .help(format!("install the same packages there, then give `{name}` the same numbers everywhere"));
+                    .because("the server runs as this user, and its UID owns the files on the shared disk")
+                    .help(format!("install the same packages there, then give `{name}` the same UID and GID on every node"));
                 found.push(diagnostic.about(id.clone()));
             }
             if numbers.len() < 2 {
@@ -244,10 +245,10 @@ impl Linter<'_> {
                 .map(|(node, account)| format!("{node} {}:{}", account.uid, account.gid))
                 .collect();
             let id = &view.primitive.id;
-            let diagnostic = Diagnostic::new(Code::UidDiffers, format!("the account `{name}` has different numbers: {}", list.join(", ")))
+            let diagnostic = Diagnostic::new(Code::UidDiffers, format!("user `{name}` has different UIDs or GIDs: {}", list.join(", ")))
                 .at(self.spans.get(id, ""), "its data moves between these hosts")
-                .because("files on the shared disk belong to the number: on the other host the server cannot read them")
-                .help(format!("give it one number everywhere: usermod -u UID {name}; groupmod -g GID {name}"));
+                .because("file ownership on the shared disk is numeric, so the server cannot read its files on the other host")
+                .help(format!("use the same IDs on every node: usermod -u UID {name}; groupmod -g GID {name}"));
             found.push(diagnostic.about(id.clone()));
         }
     }

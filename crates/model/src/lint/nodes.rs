@@ -47,27 +47,27 @@ impl<'a> Linter<'a> {
 
     /// What Pacemaker reaches through another daemon.
     fn connections(&mut self) {
-        const JOIN: &str = "`quorate join --no-vote` there makes it a member that runs resources and does not vote";
+        const JOIN: &str = "run `quorate join --no-vote` on that machine to make it a non-voting member that runs resources";
         for connection in remote::connections(self.configuration) {
             let (id, what, help) = match connection {
                 Connection::Remote(id) => {
-                    let what = format!("`{id}` is the connection to a remote node");
+                    let what = format!("`{id}` defines a remote node");
                     (id, what, format!("remove it; {JOIN}"))
                 }
                 Connection::Guest(id, guest) => {
-                    let what = format!("`{id}` makes its guest `{guest}` a node");
+                    let what = format!("`{id}` defines the guest node `{guest}`");
                     (id, what, format!("remove `remote-node`; {JOIN}"))
                 }
                 Connection::Bundle(id) => {
                     let what = format!("`{id}` runs a resource inside containers");
-                    let help = "let the containers start their service themselves, without a primitive inside, or run \
-                                the resource on the nodes";
+                    let help = "remove the primitive and let the containers start the service, or \
+                                run the resource directly on the nodes";
                     (id, what, help.to_owned())
                 }
             };
             let diagnostic = Diagnostic::new(Code::NoConnection, what)
-                .at(self.spans.get(&id, ""), "it would never be reached")
-                .because("that needs Pacemaker's remote daemon at the other end, which Quorate does not speak to")
+                .at(self.spans.get(&id, ""), "not supported")
+                .because("this requires Pacemaker Remote, which Quorate does not support")
                 .help(help)
                 .about(id);
             self.push(diagnostic);
@@ -88,20 +88,20 @@ impl<'a> Linter<'a> {
             let help = match nearest(&name, joined.iter().copied()) {
                 Some(near) => format!("did you mean `{near}`?"),
                 None => format!(
-                    "the members are {}; write their names, or let `{name}` join",
+                    "the members are {}; use one of these names, or join `{name}` to the cluster",
                     joined.join(", ")
                 ),
             };
             let diagnostic = Diagnostic::new(
                 Code::NoMember,
-                format!("`{name}` is no member of this cluster"),
+                format!("`{name}` is not a member of this cluster"),
             )
             .at(
                 self.spans.get(&format!("node:{name}"), ""),
-                "no machine has joined under this name",
+                "no node has joined with this name",
             )
             .because(
-                "nothing will run there, and a fence device for it protects none of the members",
+                "no resource will run there, and its fence devices protect none of the members",
             )
             .help(help)
             .about(name);
@@ -146,22 +146,24 @@ impl<'a> Linter<'a> {
         let fixable = span.filter(|_| text == Some(node));
         if let Some(meant) = names.iter().find(|name| name.eq_ignore_ascii_case(node)) {
             let defined = self.spans.get(&format!("node:{meant}"), "");
-            let mut diagnostic = Diagnostic::new(Code::NodeCase, format!("the node `{node}` is written `{meant}` elsewhere"))
-                .at(span, format!("`{owner}` names it so"))
-                .also(defined, "the node statement")
-                .because("names are compared without regard to case here, exactly by other tools and by scripts")
-                .help(format!("write `{meant}`"))
-                .about(owner);
+            let mut diagnostic = Diagnostic::new(
+                Code::NodeCase,
+                format!("node `{node}` is spelled `{meant}` elsewhere"),
+            )
+            .at(span, format!("referenced by `{owner}`"))
+            .also(defined, "defined here")
+            .because("Quorate ignores case in node names, but other tools and scripts do not")
+            .help(format!("write `{meant}`"))
+            .about(owner);
             if let Some(span) = fixable {
                 diagnostic = diagnostic.fix(span, *meant);
             }
             return self.push(diagnostic);
         }
-        let mut diagnostic =
-            Diagnostic::new(Code::UnknownNode, format!("there is no node `{node}`"))
-                .at(span, format!("`{owner}` names it"))
-                .because(format!("`{owner}` would never apply"))
-                .about(owner);
+        let mut diagnostic = Diagnostic::new(Code::UnknownNode, format!("unknown node `{node}`"))
+            .at(span, format!("referenced by `{owner}`"))
+            .because(format!("`{owner}` would never apply"))
+            .about(owner);
         diagnostic = match nearest(node, names.iter().copied()) {
             Some(near) => diagnostic.help(format!("did you mean `{near}`?")),
             None => diagnostic.help(format!(
@@ -205,15 +207,15 @@ impl<'a> Linter<'a> {
             if is_placeholder {
                 let diagnostic = Diagnostic::new(
                     Code::Placeholder,
-                    format!("the node's name `{}` looks like a placeholder", node.uname),
+                    format!("node name `{}` looks like a placeholder", node.uname),
                 )
                 .weighing(Severity::Warning)
                 .at(
                     self.spans.get(&format!("node:{}", node.uname), ""),
-                    "is this the host's name?",
+                    "may not be a real host name",
                 )
-                .because("a node's name must be what `uname -n` prints on it")
-                .help("write the host's name; if it is the name, nothing needs to be done")
+                .because("a node name must match the output of `uname -n` on that node")
+                .help("use the real host name, or ignore this warning if the name is correct")
                 .about(node.uname.clone());
                 self.found.push(diagnostic);
             }

@@ -77,13 +77,13 @@ impl Linter<'_> {
                 found.push(Finding {
                     diagnostic: Diagnostic::new(
                         Code::MonitorInterval,
-                        format!("the monitor of `{id}` never recurs"),
+                        format!("the monitor of `{id}` is not recurring"),
                     )
                     .at(
                         self.spans.get(&operation.id, ""),
                         "interval is 0 or missing",
                     )
-                    .help("say how often: `op monitor interval=20s timeout=30s`"),
+                    .help("set an interval: `op monitor interval=20s timeout=30s`"),
                     line: None,
                 });
             }
@@ -121,8 +121,8 @@ impl Linter<'_> {
                 Code::NoMonitor,
                 format!("`{id}` has no recurring monitor"),
             )
-            .at(self.spans.get(id, ""), "nobody would notice when it fails")
-            .because("a failure shows only when something that depends on it fails too")
+            .at(self.spans.get(id, ""), "failures are not detected")
+            .because("a failure becomes visible only when a dependent resource also fails")
             .help(format!("add `{line}`")),
             line: Some(line),
         });
@@ -148,18 +148,18 @@ impl Linter<'_> {
                 diagnostic: Diagnostic::new(
                     Code::DuplicateOperation,
                     format!(
-                        "`{}` has two `{}` operations of one interval",
+                        "`{}` has two `{}` operations with the same interval",
                         view.primitive.id, operation.name
                     ),
                 )
-                .at(self.spans.get(&operation.id, ""), "second one")
-                .also(self.spans.get(&first.id, ""), "first one")
+                .at(self.spans.get(&operation.id, ""), "defined again here")
+                .also(self.spans.get(&first.id, ""), "first defined here")
                 .because(if role(operation) == role(first) {
-                    "the second replaces or hides the first"
+                    "the second operation overrides the first"
                 } else {
-                    "results are told apart by name and interval, not by role"
+                    "operations are identified by name and interval, not by role"
                 })
-                .help("give one of them another interval, 11s instead of 10s for example"),
+                .help("give one of them a different interval, for example 11s instead of 10s"),
                 line: None,
             });
         }
@@ -182,13 +182,13 @@ impl Linter<'_> {
             found.push(Finding {
                 diagnostic: Diagnostic::new(
                     Code::DelayIgnored,
-                    format!("{name} of `{id}` does not wait for its start-delay"),
+                    format!("start-delay is ignored for the {name} operation of `{id}`"),
                 )
                 .at(
                     self.spans.near(&operation.id, "start-delay"),
                     "no effect here",
                 )
-                .help("let the agent wait until its service is ready, or delay the first monitor"),
+                .help("make the agent wait until the service is ready, or delay the first monitor"),
                 line: None,
             });
         }
@@ -237,7 +237,7 @@ impl Linter<'_> {
                 )
             } else {
                 format!(
-                    "none given: {} count, less than {}",
+                    "not set: the default of {} is less than {}",
                     times::spell(timeout),
                     times::spell(advised)
                 )
@@ -245,7 +245,7 @@ impl Linter<'_> {
             let mut diagnostic = Diagnostic::new(
                 Code::ShortTimeout,
                 format!(
-                    "the timeout of {} of `{id}` is below the agent's advice of {}",
+                    "the {} timeout of `{id}` is shorter than the recommended {}",
                     operation.name,
                     times::spell(advised)
                 ),
@@ -280,7 +280,7 @@ impl Linter<'_> {
                 diagnostic: Diagnostic::new(
                     Code::ShortTimeout,
                     format!(
-                        "{name} of `{id}` has the default timeout of {}, the agent advises {}",
+                        "{name} of `{id}` uses the default timeout of {}, but the agent recommends {}",
                         times::spell(default),
                         times::spell(advised)
                     ),

@@ -26,13 +26,13 @@ impl Linter<'_> {
                     first.0,
                     first.1,
                     first.1,
-                    "only a promotable clone is promoted and demoted: what waits for that may never start",
+                    "only promotable clones are promoted and demoted, so the dependent resource may never start",
                 ),
                 (
                     then.0,
                     then.1,
                     then.1.or(first.1),
-                    "only a promotable clone is promoted and demoted: the order is dropped, and both start at once",
+                    "only promotable clones are promoted and demoted, so the constraint is ignored and both resources start at the same time",
                 ),
             ] {
                 let (Some(name), Some(action)) = (name.filter(|name| plain.contains(name)), action)
@@ -47,7 +47,7 @@ impl Linter<'_> {
                 let mut diagnostic = Diagnostic::new(
                     Code::OrderWithoutAction,
                     format!(
-                        "`{}` orders an action that `{name}` does not have: {action}",
+                        "`{}` orders an action that does not apply to `{name}`: {action}",
                         order.id
                     ),
                 )
@@ -55,9 +55,8 @@ impl Linter<'_> {
                 .help(format!("write `{name}:{meant}`"))
                 .about(order.id.clone());
                 if written.is_none() {
-                    diagnostic = diagnostic.help(
-                        "an action that is not written is the same as that of the first resource",
-                    );
+                    diagnostic = diagnostic
+                        .help("the action of the second resource defaults to that of the first");
                 }
                 let span = self.spans.get(&order.id, &format!("ref:{name}"));
                 if let Some(span) = span.filter(|_| self.document.is_some()) {
@@ -66,7 +65,8 @@ impl Linter<'_> {
                     diagnostic = diagnostic.fix(place, format!(":{meant}"));
                 }
                 let span = span.or_else(|| self.spans.get(&order.id, ""));
-                found.push(diagnostic.at(span, format!("{action} never happens to it")));
+                found
+                    .push(diagnostic.at(span, format!("{action} does not apply to this resource")));
             }
         }
         self.found.append(&mut found);
@@ -114,12 +114,22 @@ impl Linter<'_> {
             found.push(
                 Diagnostic::new(
                     Code::ColocationAgainstOrder,
-                    format!("`{name}` starts before `{with}`, and goes where `{with}` is"),
+                    format!(
+                        "`{name}` starts before `{with}`, but follows the placement of `{with}`"
+                    ),
                 )
-                .at(self.spans.get(&colocation.id, ""), format!("`{with}` chooses the node"))
+                .at(
+                    self.spans.get(&colocation.id, ""),
+                    format!("`{with}` selects the node"),
+                )
                 .also(self.spans.get(order, ""), format!("`{name}` starts first"))
-                .because(format!("`{with}` may choose a node on which `{name}` cannot run, and then neither starts"))
-                .help(format!("if `{with}` needs `{name}` write `colocation {} inf: {with} {name}`", colocation.id))
+                .because(format!(
+                    "`{with}` may select a node where `{name}` cannot run, and then neither starts"
+                ))
+                .help(format!(
+                    "if `{with}` depends on `{name}`, write `colocation {} inf: {with} {name}`",
+                    colocation.id
+                ))
                 .about(colocation.id.clone()),
             );
         }

@@ -27,11 +27,11 @@ impl Linter<'_> {
             let place = place.or_else(|| self.spans.near(&level.id, "target-pattern"));
             let diagnostic = Diagnostic::new(
                 Code::BadPattern,
-                format!("`{pattern}` is no regular expression that can be read"),
+                format!("`{pattern}` is not a valid regular expression"),
             )
-            .at(place, "which nodes it means is not known")
-            .because("a node that has levels neither under its own name nor by an earlier target is not fenced")
-            .help("write an extended regular expression, for example `pattern:node[1-3]`, or name the nodes: `node1: DEVICES`")
+            .at(place, "cannot determine the target nodes")
+            .because("a node is fenced only if it has levels under its own name or an earlier target")
+            .help("write an extended regular expression such as `pattern:node[1-3]`, or list the nodes: `node1: DEVICES`")
             .about("fencing_topology");
             self.push(diagnostic);
         }
@@ -48,13 +48,13 @@ impl Linter<'_> {
             };
             let diagnostic = Diagnostic::new(
                 Code::BadPattern,
-                format!("`{pattern}` is no regular expression that can be read"),
+                format!("`{pattern}` is not a valid regular expression"),
             )
             .at(
                 self.spans.get(&location.id, ""),
-                "which resources it means is not known",
+                "cannot determine the matching resources",
             )
-            .because("the constraint applies to none")
+            .because("the constraint applies to no resource")
             .help("write an extended regular expression, for example `/^db-[0-9]+$/`")
             .about(&location.id);
             self.push(diagnostic);

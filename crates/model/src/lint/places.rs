@@ -88,7 +88,7 @@ mod tests {
         ] {
             assert!(found("", location).contains("two brokers"), "{location}");
             let more = found("clone-max=3", location);
-            assert!(more.contains("asks for 3 instances, 2 nodes"), "{more}");
+            assert!(more.contains("requests 3 instances, but 2 nodes"), "{more}");
         }
         assert!(!found("", "location l ms-mq -100: tiebreaker").contains("two brokers"));
     }

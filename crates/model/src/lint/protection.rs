@@ -47,16 +47,16 @@ impl Linter<'_> {
             .is_some_and(|(value, _)| is_true(value) == Some(false));
         if !has_device && !is_off {
             let diagnostic = match stopped.first() {
-                Some(first) => Diagnostic::new(Code::NoFenceDevice, format!("every fence device is stopped: {}", stopped.join(", ")))
-                    .at(self.spans.get(first, ""), "a stopped device is not asked, and so fences nobody")
-                    .help(format!("let it work again: `quorate start {first}`, or without `target-role=Stopped` in the text")),
+                Some(first) => Diagnostic::new(Code::NoFenceDevice, format!("all fence devices are stopped: {}", stopped.join(", ")))
+                    .at(self.spans.get(first, ""), "stopped devices are not used for fencing")
+                    .help(format!("run `quorate start {first}`, or remove `target-role=Stopped` from the configuration")),
                 None => Diagnostic::new(Code::NoFenceDevice, "no fence device is configured")
                     .help("add one, for example `primitive fence-a stonith:fence_ipmilan params ip=... username=... pcmk_host_list=NODE op monitor interval=60s`"),
             };
             let diagnostic = diagnostic
                 .weighing(Severity::Warning)
-                .because("fencing is required (the default), so after a failure the resources of a lost node stay blocked")
-                .help("or accept the risk in writing: `property stonith-enabled=false`");
+                .because("fencing is enabled (the default), so the resources of a failed node stay blocked")
+                .help("or accept the risk of split brain: `property stonith-enabled=false`");
             self.push(diagnostic);
         }
         if members == 2 && !is_off && !has_third {
@@ -67,12 +67,12 @@ impl Linter<'_> {
             && value == "ignore"
         {
             let span = id.and_then(|id| self.spans.get(id, ""));
-            let mut diagnostic = Diagnostic::new(Code::QuorumIgnored, "no-quorum-policy=ignore: both sides of a partition go on")
+            let mut diagnostic = Diagnostic::new(Code::QuorumIgnored, "no-quorum-policy=ignore keeps resources running on both sides of a partition")
                     .at(span, "safe only while fencing works")
-                    .help("leave it out: the survivor of a pair gets its quorum from the confirmed fencing of its peer");
+                    .help("remove it: in a two-node cluster, the survivor gains quorum by fencing the other node");
             if is_off {
                 diagnostic = diagnostic.weighing(Severity::Error).because(
-                    "with fencing off both sides would start the same resources on the same data",
+                    "with fencing disabled, both sides would start the same resources on the same data (split brain)",
                 );
             }
             self.push(diagnostic);
@@ -88,25 +88,27 @@ impl Linter<'_> {
             let policy = self.cluster_option("no-quorum-policy");
             let label = match policy.as_ref().map(|(value, _)| value.as_str()) {
                 Some("freeze" | "ignore") => {
-                    "when one is lost, the other has no quorum to take over with"
+                    "if one node fails, the other has no quorum and cannot take over"
                 }
-                _ => "when one is lost, the other has no quorum and stops its own services, too",
+                _ => "if one node fails, the other has no quorum and stops its own resources",
             };
             Diagnostic::new(
                 Code::FencingOff,
-                "fencing is switched off, and of two servers neither goes on without the other",
+                "fencing is disabled, so this two-node cluster cannot survive a node failure",
             )
             .at(span, label)
-            .because("one of two is no majority, and cannot know whether the other still runs")
+            .because(
+                "one node of two has no majority, and cannot confirm that the other node is down",
+            )
             .help("configure a fence device and set stonith-enabled=true")
-            .help("or add a third voter that runs no resource: `quorate join --witness`")
+            .help("or add a third voter that runs no resources: `quorate join --witness`")
         } else {
-            Diagnostic::new(Code::FencingOff, "fencing is switched off")
+            Diagnostic::new(Code::FencingOff, "fencing is disabled")
                 .at(
                     span,
                     "a lost node is not powered off before its resources start elsewhere",
                 )
-                .because("a node that is only unreachable may go on writing to the same disk")
+                .because("an unreachable node may continue to write to the same disk (split brain)")
                 .help("configure a fence device and set stonith-enabled=true")
         };
         self.push(diagnostic);
@@ -115,22 +117,22 @@ impl Linter<'_> {
     fn fencing_undecided(&mut self, has_device: bool) {
         let mut diagnostic = Diagnostic::new(
             Code::FencingUndecided,
-            "nothing says whether failed nodes are fenced (stonith-enabled)",
+            "`stonith-enabled` is not set",
         )
         .because(
-            "the default is yes; a reader cannot tell whether that was meant, and tools differ",
+            "fencing is enabled by default, but tools differ and a reader cannot tell whether that is intended",
         );
         if has_device {
             let statement = self.addition("property stonith-enabled=true");
             let end = self.end_of_text();
-            diagnostic =
-                diagnostic.help("devices are configured: say `property stonith-enabled=true`");
+            diagnostic = diagnostic
+                .help("fence devices are configured, so add `property stonith-enabled=true`");
             if self.document.is_some() {
                 diagnostic = diagnostic.fix(end, statement);
             }
         } else {
             diagnostic =
-                diagnostic.help("configure a fence device and say `property stonith-enabled=true`");
+                diagnostic.help("configure a fence device and add `property stonith-enabled=true`");
         }
         self.push(diagnostic);
     }
@@ -141,11 +143,11 @@ impl Linter<'_> {
         }
         let diagnostic = Diagnostic::new(
             Code::QuorumUndecided,
-            "two nodes, and nothing decides what the survivor of a lost contact may do",
+            "this two-node cluster does not specify how a surviving node gains quorum",
         )
-        .because("neither of two is a majority")
-        .help("fence the peer first and go on then: `property stonith-enabled=true`")
-        .help("or add a third voter that runs no resource: `quorate join --witness`");
+        .because("one node of two has no majority")
+        .help("let the survivor fence the other node and continue: `property stonith-enabled=true`")
+        .help("or add a third voter that runs no resources: `quorate join --witness`");
         self.push(diagnostic);
     }
 
@@ -165,19 +167,19 @@ impl Linter<'_> {
             if by.is_empty() {
                 let diagnostic = Diagnostic::new(
                     Code::NodeWithoutFencing,
-                    format!("no fence device covers the node `{node}`"),
+                    format!("node `{node}` has no fence device"),
                 )
                 .at(
                     self.spans.get(&format!("node:{node}"), ""),
-                    "when it fails its resources stay blocked",
+                    "its resources stay blocked if it fails",
                 )
                 .about(node.clone());
                 let diagnostic = match stopped.iter().find(|device| self.covers(device, node)) {
                     Some(Device { id: device, .. }) => diagnostic
-                        .because(format!("`{device}`, which covers it, is stopped, and a stopped device is not asked"))
-                        .help(format!("let it work again: `quorate start {device}`, or without `target-role=Stopped` in the text")),
+                        .because(format!("its device `{device}` is stopped, and stopped devices are not used for fencing"))
+                        .help(format!("run `quorate start {device}`, or remove `target-role=Stopped` from the configuration")),
                     None => diagnostic
-                        .help(format!("add a device for it, or name it in a device's pcmk_host_list (hostname of external/ipmi): `{node}`")),
+                        .help(format!("add a device, or add `{node}` to the pcmk_host_list of an existing one (`hostname` for external/ipmi)")),
                 };
                 self.push(diagnostic);
             } else if by.len() == 1 {
@@ -189,9 +191,9 @@ impl Linter<'_> {
             }
         }
         if !single.is_empty() {
-            let diagnostic = Diagnostic::new(Code::SingleFencePath, format!("one fence device only for {}", single.join(", ")))
-                .because("a management board that loses power together with its server can confirm nothing: recovery waits for an administrator")
-                .help("add a second level, for example a switched power outlet, with fencing_topology");
+            let diagnostic = Diagnostic::new(Code::SingleFencePath, format!("only one fence device for {}", single.join(", ")))
+                .because("if a BMC loses power together with its server, fencing cannot be confirmed and recovery waits for an operator")
+                .help("add a second level with fencing_topology, for example a switched PDU");
             self.push(diagnostic);
         }
     }
@@ -219,12 +221,12 @@ impl Linter<'_> {
         }
         let diagnostic = Diagnostic::new(
             Code::FenceDeviceAtHome,
-            format!("`{device}` may run on `{node}`, the node it powers off"),
+            format!("`{device}` may run on `{node}`, the node that it fences"),
         )
         .weighing(Severity::Note)
         .at(
             self.spans.get(device, ""),
-            "its monitor then tests the way from the wrong machine",
+            "its monitor would test the connection from the wrong node",
         )
         .help(format!(
             "add `location {device}-not-home {device} -inf: {node}`"

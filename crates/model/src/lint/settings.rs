@@ -49,12 +49,12 @@ impl Linter<'_> {
         let diagnostic = Diagnostic::new(
             Code::OverriddenOption,
             format!(
-                "`{name}={value}` has no effect: `{}={}` counts",
+                "`{name}={value}` is overridden by `{}={}`",
                 counts.name, counts.value
             ),
         )
         .at(self.place_of(setting), "overridden")
-        .help("keep one of them")
+        .help("keep only one of them")
         .about(owner);
         self.push(diagnostic);
     }
@@ -67,23 +67,30 @@ impl Linter<'_> {
                 Code::RuledSetting,
                 format!("`{name}` cannot depend on a rule"),
             )
-            .because("nodes that have lost each other must agree on whether one of them is fenced")
+            .because("nodes that cannot reach each other must agree on whether fencing is enabled")
             .help("set it without a rule")
         } else if OUTSIDE_PLANS.into_iter().any(is) {
             let help = match name {
-                "maintenance-mode" => "for work on the servers themselves: quorate maintenance on",
+                "maintenance-mode" => {
+                    "for maintenance on the servers, run `quorate maintenance on`"
+                }
                 _ => "set it without a rule",
             };
-            Diagnostic::new(Code::RuledSetting, format!("only plans go by `{name}` under a rule"))
-                .weighing(Severity::Warning)
-                .because("the servers of a pair, a node that has lost the others and its watchdog do as if the rule did not hold")
-                .help(help)
+            Diagnostic::new(
+                Code::RuledSetting,
+                format!("only the scheduler applies a rule-based `{name}`"),
+            )
+            .weighing(Severity::Warning)
+            .because(
+                "two-node failover, isolated nodes and watchdogs ignore settings that have a rule",
+            )
+            .help(help)
         } else {
             return;
         };
         self.push(
             diagnostic
-                .at(self.place_of(setting), "under a rule")
+                .at(self.place_of(setting), "depends on a rule")
                 .about(owner),
         );
     }
@@ -117,22 +124,22 @@ impl Linter<'_> {
     fn ruled_device(&self, id: &str, setting: Setting<'_>) -> Diagnostic {
         Diagnostic::new(
             Code::RuledSetting,
-            format!("parameters of the fence device `{id}` cannot depend on a rule"),
+            format!("parameters of fence device `{id}` cannot depend on a rule"),
         )
-        .at(self.place_of(setting), "under a rule")
-        .because("its monitor would have them, and a fencing would not")
-        .help("define a device for each node, or name the outlets in pcmk_host_map")
+        .at(self.place_of(setting), "depends on a rule")
+        .because("they would apply to the monitor, but not to fencing")
+        .help("define one device per node, or list the outlets in pcmk_host_map")
         .about(id)
     }
 
     fn unfit_device(&self, id: &str, unfit: Unfit) -> Diagnostic {
         let (severity, label) = match unfit.would_lie {
-            true => (Severity::Error, "never asked"),
-            false => (Severity::Warning, "fences nobody"),
+            true => (Severity::Error, "this device is never used"),
+            false => (Severity::Warning, "cannot fence any node"),
         };
         Diagnostic::new(
             Code::UnfitDevice,
-            format!("the fence device `{id}` cannot do its work"),
+            format!("fence device `{id}` cannot fence reliably"),
         )
         .weighing(severity)
         .at(self.spans.get(id, ""), label)

@@ -50,18 +50,18 @@ impl Linter<'_> {
                 continue;
             }
             let cause = if joins_brokers {
-                "a broker joins the others, or forgets one, when it is told that they were started, promoted or stopped"
+                "brokers rely on start, promote and stop notifications to join the cluster and to remove members"
             } else {
-                "the agent has a `notify` action, and it is never called"
+                "the agent has a `notify` action that is never called"
             };
             found.push(
                 Diagnostic::new(
                     Code::NotNotified,
-                    format!("the instances of `{}` do not hear of each other", clone.id),
+                    format!("the instances of `{}` receive no notifications", clone.id),
                 )
                 .at(self.spans.get(&clone.id, ""), "notify=true is missing")
                 .because(cause)
-                .help("meta notify=true")
+                .help("add `meta notify=true`")
                 .about(clone.id.clone()),
             );
         }
@@ -111,13 +111,13 @@ impl Linter<'_> {
                 if let Some(owner) = inside.get(name) {
                     let diagnostic = Diagnostic::new(
                         Code::ConstraintOnMember,
-                        format!("`{id}` names `{name}`, which is inside `{owner}`"),
+                        format!("`{id}` refers to `{name}`, which is a member of `{owner}`"),
                     )
                     .at(
                         self.spans.near(id, &format!("ref:{name}")),
-                        "the whole is usually meant",
+                        "constraints usually refer to the whole group or clone",
                     )
-                    .help(format!("name `{owner}`"));
+                    .help(format!("refer to `{owner}` instead"));
                     found.push(diagnostic.about(id.clone()));
                 }
             }
@@ -156,11 +156,9 @@ impl Linter<'_> {
         let Some(first) = loose.first() else { return };
         let mut diagnostic = Diagnostic::new(
             Code::NoStickiness,
-            format!("nothing makes `{first}` stay where it is"),
+            format!("`{first}` has no resource-stickiness"),
         )
-        .because(
-            "when a repaired node returns the service may move back: a second outage for nothing",
-        )
+        .because("it may move back when a repaired node rejoins, which causes a second outage")
         .help("add `rsc_defaults resource-stickiness=100`");
         if self.document.is_some() {
             diagnostic = diagnostic.fix(
@@ -192,18 +190,18 @@ impl Linter<'_> {
             let diagnostic = Diagnostic::new(
                 Code::CloneBeyondNodes,
                 format!(
-                    "`{}` asks for {count} instances, {nodes} nodes can run {}",
+                    "`{}` requests {count} instances, but {nodes} nodes can run only {}",
                     clone.id,
                     nodes * per_node
                 ),
             )
             .at(
                 id.as_deref().and_then(|id| self.spans.get(id, "")),
-                "some never run",
+                "some instances never run",
             )
-            .because("Agents are told this number as that of their instances.")
+            .because("agents receive this value as the number of instances")
             .help(format!(
-                "clone-max={}, or leave it out: one for each node is the default",
+                "set clone-max={}, or remove it: the default is one instance per node",
                 nodes * per_node
             ));
             self.push(diagnostic.about(clone.id.clone()));
@@ -224,9 +222,9 @@ impl Linter<'_> {
             )
             .at(
                 id.as_deref().and_then(|id| self.spans.get(id, "")),
-                "more than there are",
+                "more than the number of instances",
             )
-            .because("Agents are told this number as that of their promoted instances.")
+            .because("agents receive this value as the number of promoted instances")
             .help(format!("promoted-max={most}"));
             self.push(diagnostic.about(clone.id.clone()));
         }
@@ -247,7 +245,7 @@ impl Linter<'_> {
         let diagnostic = Diagnostic::new(
             Code::CloneBeyondNodes,
             format!(
-                "`{}` asks for {wanted} instances; the database beside it names {servers} servers",
+                "`{}` requests {wanted} instances, but the database lists {servers} servers",
                 clone.id
             ),
         )
@@ -255,8 +253,8 @@ impl Linter<'_> {
             id.as_deref().and_then(|id| self.spans.get(id, "")),
             format!("{wanted} instances"),
         )
-        .because("a third instance lands on whatever node there is, the tiebreaker for example, or waits for ever")
-        .help(format!("clone-max={servers}, or leave it out; keep it off a tiebreaker with a location"));
+        .because("an extra instance runs on any available node, such as the witness, or never starts")
+        .help(format!("set clone-max={servers} or remove it, and ban the clone from the witness with a location constraint"));
         self.push(diagnostic.about(clone.id.clone()));
     }
 
@@ -284,30 +282,30 @@ impl Linter<'_> {
             if let Some(program) = program.filter(|program| program.ends_with('/')) {
                 let diagnostic = Diagnostic::new(
                     Code::MissingFile,
-                    format!("the external agent `{program}` is a folder"),
+                    format!("external agent `{program}` is a directory"),
                 )
                 .at(
                     pair.id
                         .as_deref()
                         .and_then(|id| self.spans.near(id, "value")),
-                    "a program is expected behind -E",
+                    "expected a program after -E",
                 )
-                .because("the file's name was lost; nothing would be called")
-                .help("name the program, and install it on every node");
+                .because("the file name is missing, so no program would be called")
+                .help("specify the program, and install it on every node");
                 found.push(diagnostic.about(view.primitive.id.clone()));
             }
             if program.is_some() {
                 let diagnostic = Diagnostic::new(
                     Code::ObsoleteAgent,
-                    format!("`{}` calls a program at every event", view.primitive.id),
+                    format!("`{}` calls a program for every event", view.primitive.id),
                 )
                 .weighing(Severity::Note)
                 .at(
                     self.spans.near(&view.primitive.id, "class"),
-                    "an alert does that without a resource",
+                    "an alert does this without a resource",
                 )
-                .because("a resource reports only where and while it runs; an alert is called on every node")
-                .help("alert NAME /path/to/program");
+                .because("a resource reports events only where and while it runs; an alert is called on every node")
+                .help("use `alert NAME /path/to/program`");
                 found.push(diagnostic.about(view.primitive.id.clone()));
             }
             if view.clone.is_none() {
@@ -317,7 +315,7 @@ impl Linter<'_> {
                 )
                 .weighing(Severity::Note)
                 .at(self.spans.get(&view.primitive.id, ""), "not cloned")
-                .help("clone it if its program must act on every node");
+                .help("clone it if its program must run on every node");
                 found.push(diagnostic.about(view.primitive.id.clone()));
             }
         }

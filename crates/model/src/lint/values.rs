@@ -46,13 +46,10 @@ impl Linter<'_> {
         if let Some(word) = masked(value) {
             let diagnostic = Diagnostic::new(
                 Code::MaskedValue,
-                format!(
-                    "`{}` of `{owner}` was masked when the text was published",
-                    pair.name
-                ),
+                format!("`{}` of `{owner}` is masked", pair.name),
             )
             .at(self.part_span(pair, word), "not the real value")
-            .because("the agent would take the mask for the value")
+            .because("the agent would use the mask as the value")
             .help(format!("write the real value of `{}`", pair.name))
             .about(owner);
             return self.push(diagnostic);
@@ -65,21 +62,23 @@ impl Linter<'_> {
             true => format!("the text in `{}`", pair.name),
             false => format!("`{word}`"),
         };
-        let help = format!("write the {} of this site", meaning(word));
+        let help = format!("replace it with the {} for your site", meaning(word));
         let diagnostic = match is_of_documentation(word) {
             true => Diagnostic::new(
                 Code::Placeholder,
                 format!("{subject} is a placeholder, not a value"),
             )
-            .because("the agent would take it literally and fail, on every node")
+            .because("the agent would use it literally and fail on every node")
             .help(help),
             false => Diagnostic::new(
                 Code::Placeholder,
                 format!("{subject} looks like a placeholder"),
             )
             .weighing(Severity::Warning)
-            .because("documentation writes so what is to be replaced")
-            .help(format!("{help}; if it is that, nothing needs to be done")),
+            .because("documentation uses this form for values that must be replaced")
+            .help(format!(
+                "{help}, or ignore this warning if the value is correct"
+            )),
         };
         let diagnostic = diagnostic
             .at(
@@ -108,21 +107,22 @@ impl Linter<'_> {
         }
         let alternative = match (view.agent_type(), pair.name.as_str()) {
             ("galera", "check_passwd") => Some(
-                "leave it out: the agent takes MYSQL_USERNAME and MYSQL_PASSWORD from /etc/default/clustercheck \
-                 (/etc/sysconfig/clustercheck where that exists), which only root needs to read"
+                "remove it: the agent reads MYSQL_USERNAME and MYSQL_PASSWORD from \
+                 /etc/default/clustercheck (or /etc/sysconfig/clustercheck if that exists), which \
+                 can be restricted to root"
                     .to_owned(),
             ),
             _ => self.password_alternative(view, &name),
         };
         let mut diagnostic = Diagnostic::new(
             Code::PasswordInClear,
-            format!("`{}` of `{owner}` is a password in clear text", pair.name),
+            format!("`{}` of `{owner}` is a cleartext password", pair.name),
         )
         .at(
             pair.id.as_deref().and_then(|id| self.spans.get(id, "")),
-            "readable by everyone who can read the configuration",
+            "visible to anyone who can read the configuration",
         )
-        .because("backups and support bundles carry it along")
+        .because("it is also included in backups and support bundles")
         .about(owner);
         diagnostic = match alternative {
             Some(help) => diagnostic.help(help),
@@ -136,7 +136,7 @@ impl Linter<'_> {
     /// How the agent takes a password otherwise.
     fn password_alternative(&self, view: &View<'_>, name: &str) -> Option<String> {
         if view.class() == "stonith" && view.agent_type().starts_with("external/ipmi") {
-            return Some("put it into a file that only root reads, and write passwd_method=file passwd=/path/to/file".to_owned());
+            return Some("store it in a file that only root can read, and set passwd_method=file passwd=/path/to/file".to_owned());
         }
         let super::AgentFact::Known(metadata) = self.facts.agents.get(&view.agent()?)? else {
             return view
@@ -151,7 +151,7 @@ impl Linter<'_> {
                 && (candidate.ends_with("_script") || candidate.ends_with("_file"))
         })?;
         Some(format!(
-            "the agent also has `{}`: {}",
+            "the agent also accepts `{}`: {}",
             found.name, found.short
         ))
     }
@@ -169,9 +169,12 @@ impl Linter<'_> {
             .and_then(|id| self.spans.near(id, "value"));
         let diagnostic = Diagnostic::new(
             Code::StraySpace,
-            format!("`{}` of `{owner}` begins or ends with a blank", pair.name),
+            format!(
+                "`{}` of `{owner}` starts or ends with whitespace",
+                pair.name
+            ),
         )
-        .at(span, "agents get it as it is")
+        .at(span, "passed to the agent unchanged")
         .about(owner);
         let source = span.and_then(|span| self.text.get(span.start..span.end));
         let diagnostic = match (span, source.and_then(|source| source.strip_suffix('"'))) {
@@ -215,7 +218,7 @@ impl Linter<'_> {
                 set,
                 options::OPERATION,
                 Code::UnknownOpAttribute,
-                "attribute of operations",
+                "operation attribute",
                 true,
             );
         }
@@ -297,14 +300,14 @@ impl Linter<'_> {
         let message = format!("{}: `{value}` must be in lower case", pair.name);
         self.push(
             Diagnostic::new(Code::ValueCase, message)
-                .at(span, "the default is used in its place")
+                .at(span, "the default is used instead")
                 .help(format!("write {}={choice}", pair.name)),
         );
     }
 
     fn bad_value(&mut self, name: &str, objection: &str, option: &KnownOption, span: Option<Span>) {
         let diagnostic = Diagnostic::new(Code::BadValue, format!("{name}: {objection}"))
-            .at(span, "wrong kind of value")
+            .at(span, "invalid value")
             .help(format!(
                 "{name}: {} (default: {})",
                 option.about,
@@ -326,7 +329,7 @@ impl Linter<'_> {
         span: Option<Span>,
         owner: &str,
     ) {
-        let mut diagnostic = Diagnostic::new(code, format!("`{name}` is not a known {what}"))
+        let mut diagnostic = Diagnostic::new(code, format!("unknown {what} `{name}`"))
             .at(span, "unknown")
             .about(owner);
         diagnostic = match nearest(name, names) {
@@ -372,7 +375,7 @@ impl Linter<'_> {
             if !pair.name.is_empty() && options::find(options::OPERATION, &pair.name).is_none() {
                 let span = pair.id.as_deref().and_then(|id| self.spans.get(id, ""));
                 let names = options::OPERATION.iter().map(|option| option.name);
-                let what = "attribute of operations";
+                let what = "operation attribute";
                 self.unknown_name(
                     Code::UnknownOpAttribute,
                     what,
@@ -406,7 +409,7 @@ impl Linter<'_> {
                     let span = pair.id.as_deref().and_then(|id| self.spans.get(id, ""));
                     self.unknown_name(
                         Code::UnknownOpAttribute,
-                        "attribute of operations",
+                        "operation attribute",
                         &pair.name,
                         std::iter::once(near),
                         span,
@@ -424,7 +427,9 @@ fn fence_agent_help(name: &str) -> String {
     } else {
         "password_script"
     };
-    format!("fence agents also take `{script}=/path/to/program`, a program that prints it")
+    format!(
+        "fence agents also accept `{script}=/path/to/program`, a program that prints the password"
+    )
 }
 
 /// The part of a value that was masked for publication.
@@ -493,7 +498,7 @@ impl Linter<'_> {
             let span = pair.id.as_deref().and_then(|id| self.spans.get(id, ""));
             let diagnostic = Diagnostic::new(
                 Code::RenamedOption,
-                format!("`{old}` is called `{new}` now"),
+                format!("`{old}` was renamed to `{new}`"),
             )
             .weighing(Severity::Note)
             .at(span, "old name, same meaning")

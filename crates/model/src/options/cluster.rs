@@ -8,7 +8,7 @@ const REACTIONS: OptionKind = Choice(&["stop", "panic"]);
 
 const WATCHDOG: &str =
     "set `watchdog` and `watchdog_s` in node.toml on every server; the wait is derived from them";
-const REACTION: &str = "remove it: a fenced node that still runs stops its resources and takes none until it is rebooted";
+const REACTION: &str = "remove it: a fenced node that is still running stops its resources and starts none until it is rebooted";
 const JOIN: &str =
     "remove it: Quorate has no join phase; `dc-deadtime` limits the wait for nodes at startup";
 const INPUTS: &str = "use `quorate history` for past decisions, and `cibadmin --query` to save an input for `quorate simulate`";
@@ -19,10 +19,10 @@ const ALERT: &str = "use `alert NAME /path/to/program to RECIPIENT`";
 #[rustfmt::skip]
 pub const CLUSTER: &[KnownOption] = &[
     // Membership and quorum.
-    applied("detection-time", Time, "1s", "silence after which a node counts as lost"),
+    applied("detection-time", Time, "1s", "time without contact after which a node is considered lost"),
     applied("dc-deadtime", Time, "20s", "how long to wait for other nodes at startup"),
     applied("no-quorum-policy", Choice(&["stop", "freeze", "ignore", "demote", "fence", "suicide"]), "stop", "what a partition without quorum does")
-        .only(&["stop", "freeze", "ignore", "demote"], "use `stop`, which is what happens; the partition with quorum fences the other one"),
+        .only(&["stop", "freeze", "ignore", "demote"], "use `stop`, which is the actual behavior; the partition with quorum fences the other one"),
     applied("cluster-name", Text, "", "the value of `#cluster-name` in rules"),
     ignored("node-pending-timeout", Time, "0", "use `detection-time` and `dc-deadtime`: a node is either online or lost, never pending"),
     ignored("cluster-delay", Time, "60s", "use `detection-time` for slow networks and `timeout` for slow operations"),
@@ -39,7 +39,7 @@ pub const CLUSTER: &[KnownOption] = &[
     applied("fencing-enabled", Boolean, "true", "newer name of `stonith-enabled`"),
     applied("stonith-action", FENCING_ACTIONS, "reboot", "whether a fenced node is powered on again"),
     applied("fencing-action", FENCING_ACTIONS, "reboot", "newer name of `stonith-action`"),
-    applied("stonith-timeout", Time, "60s", "how long one call of a fence device may take"),
+    applied("stonith-timeout", Time, "60s", "timeout of one call to a fence device"),
     applied("fencing-timeout", Time, "60s", "newer name of `stonith-timeout`"),
     applied("stonith-max-attempts", Score, "10", "failed attempts after which fencing is retried only every `cluster-recheck-interval`"),
     applied("fencing-max-attempts", Score, "10", "newer name of `stonith-max-attempts`"),
@@ -60,8 +60,8 @@ pub const CLUSTER: &[KnownOption] = &[
     applied("stop-all-resources", Boolean, "false", "stop every resource"),
     applied("start-failure-is-fatal", Boolean, "true", "a failed start bans the resource from the node"),
     applied("enable-startup-probes", Boolean, "true", "probe for running resources when a node joins"),
-    applied("shutdown-lock", Boolean, "false", "the resources of a cleanly shut down node stay stopped until it returns"),
-    applied("shutdown-lock-limit", Time, "0", "how long `shutdown-lock` holds; 0 is no limit"),
+    applied("shutdown-lock", Boolean, "false", "the resources of a cleanly shut down node stay stopped until it rejoins"),
+    applied("shutdown-lock-limit", Time, "0", "how long `shutdown-lock` applies; 0 is no limit"),
     applied("stop-orphan-resources", Boolean, "true", "stop resources that were removed from the configuration"),
     applied("stop-removed-resources", Boolean, "true", "newer name of `stop-orphan-resources`"),
     applied("stop-orphan-actions", Boolean, "true", "cancel recurring operations that were removed from the configuration"),
@@ -75,8 +75,8 @@ pub const CLUSTER: &[KnownOption] = &[
     ignored("default-action-timeout", Time, "20s", "use `op_defaults timeout=...`"),
 
     // Placement.
-    applied("placement-strategy", Choice(&["default", "utilization", "minimal", "balanced"]), "default", "how utilization decides placement"),
-    applied("node-health-strategy", Choice(&["none", "migrate-on-red", "only-green", "progressive", "custom"]), "none", "how `#health` attributes decide placement"),
+    applied("placement-strategy", Choice(&["default", "utilization", "minimal", "balanced"]), "default", "how utilization affects placement"),
+    applied("node-health-strategy", Choice(&["none", "migrate-on-red", "only-green", "progressive", "custom"]), "none", "how `#health` attributes affect placement"),
     applied("node-health-base", Score, "0", "initial health score of a node (`progressive`)"),
     applied("node-health-green", Score, "0", "score of a green health attribute (`progressive`)"),
     applied("node-health-yellow", Score, "0", "score of a yellow health attribute (`progressive`)"),

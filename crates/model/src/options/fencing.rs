@@ -6,7 +6,7 @@ use super::{KnownOption, STAGGER, applied, ignored};
 const TARGETS: &str = "name the device's nodes in `pcmk_host_list` or `pcmk_host_map`";
 const TIMEOUT: &str = "use `pcmk_off_timeout`, or the cluster option `stonith-timeout`";
 const STATUS: &str = "remove it: the power state is always read with the agent's `status` action";
-const OFF: &str = "use `pcmk_off_action`: a reboot is an `off`, a read-back and an `on`";
+const OFF: &str = "use `pcmk_off_action`: a reboot consists of `off`, a power state check and `on`";
 
 /// Parameters that every fence device takes beside its agent's own.
 #[rustfmt::skip]
@@ -14,7 +14,7 @@ pub const FENCING_PARAMETERS: &[KnownOption] = &[
     applied("pcmk_host_list", Text, "", "the nodes that the device can fence"),
     applied("pcmk_host_map", Text, "", "the device's name or outlet for each node (`n1:1;n2:2,3`)"),
     applied("pcmk_host_argument", Text, "port", "the agent's parameter that receives the target"),
-    applied("pcmk_delay_base", Text, "0s", "fixed delay before fencing, also by node (`n1:5s;n2:0s`)"),
+    applied("pcmk_delay_base", Text, "0s", "fixed delay before fencing, optionally per node (`n1:5s;n2:0s`)"),
     applied("pcmk_delay_max", Time, "0s", "upper limit of the fixed plus a random delay"),
     applied("pcmk_reboot_action", Text, "reboot", "`off` leaves a fenced node powered off").only(&["reboot", "off"], OFF),
     applied("pcmk_reboot_timeout", Time, "", "default of `pcmk_off_timeout`"),

@@ -94,27 +94,26 @@ fn password(line: Line<'_>, words: &[(&str, Span)]) -> Option<Diagnostic> {
         return None;
     }
     Some(
-        Diagnostic::new(Code::PasswordInClear, "a password is written in clear text")
+        Diagnostic::new(Code::PasswordInClear, "cleartext password")
             // To the line's end: between quotes it may have blanks.
-            .at(Span::new(begin, line.span.end), "readable here, and in every copy of this file")
-            .because("Whoever reads it sees the state of all servers, and with `stats admin` takes them out of service.")
-            .help("keep its hash (mkpasswd -m sha-512) in a userlist: user NAME password HASH, and ask for it: stats http-request auth unless { http_auth(LIST) }"),
+            .at(Span::new(begin, line.span.end), "visible in every copy of this file")
+            .because("it gives access to the status of all servers and, with `stats admin`, allows disabling them")
+            .help("store a hash (mkpasswd -m sha-512) in a userlist with `user NAME password HASH`, and add `stats http-request auth unless { http_auth(LIST) }`"),
     )
 }
 
 fn unreachable_proxy(proxy: &Section) -> Diagnostic {
     let diagnostic = Diagnostic::new(
         Code::HaproxyAddress,
-        format!("'{}' binds to no address", proxy.name),
+        format!("'{}' has no bind address", proxy.name),
     )
     .weighing(Severity::Warning)
-    .at(proxy.header, "no 'bind' line follows")
+    .at(proxy.header, "no 'bind' line in this section")
     .help("add: bind ADDRESS:PORT (the virtual address of the service)");
     match proxy.kind {
-        "listen" => diagnostic.because(
-            "HAProxy treats it as a back end, but no frontend in this file sends clients to it.",
-        ),
-        _ => diagnostic.because("No client can reach this frontend."),
+        "listen" => diagnostic
+            .because("HAProxy treats it as a backend, but no frontend in this file uses it"),
+        _ => diagnostic.because("no client can reach this frontend"),
     }
 }
 
@@ -133,11 +132,11 @@ fn judge(proxy: &Section, backends: &Backends<'_>, found: &mut Vec<Diagnostic>) 
     }
     if let (Some(span), true) = (proxy.stick, has_several && !proxy.has_peers) {
         found.push(
-            Diagnostic::new(Code::StickTableLost, "the choice of the server is kept in a stick table")
-                .at(span, "empty after each reload")
-                .because("A reload of HAProxy starts with an empty table: new clients may go to another server than \
-                          old ones, and two servers are written to.")
-                .help("declare 'peers' for the table, or order the servers so that an empty table chooses the same one"),
+            Diagnostic::new(Code::StickTableLost, "the stick table has no peers")
+                .at(span, "cleared by every reload")
+                .because("after a reload, new clients may use a different server than existing \
+                          ones, so two servers receive writes")
+                .help("declare 'peers' for the table, or order the servers so that an empty table selects the same one"),
         );
     }
 }
@@ -152,10 +151,10 @@ fn database_check(proxy: &Section) -> Option<Diagnostic> {
     }
     let Some((way, span)) = proxy.settings.check_protocol.clone() else {
         return Some(
-            Diagnostic::new(Code::DatabaseCheck, format!("the databases of '{name}' are not asked whether they may serve"))
-                .at(first.span, "'check' alone opens a connection, and that is all")
-                .because("A Galera server whose cluster has no majority, that is being filled or was taken out of service takes connections, too, and clients stay with it.")
-                .help("add: option httpchk, and port 8000 to each server, where a health check like clustercheck answers"),
+            Diagnostic::new(Code::DatabaseCheck, format!("the health check of '{name}' does not test whether the databases can serve queries"))
+                .at(first.span, "'check' alone only opens a connection")
+                .because("a Galera server also accepts connections without quorum, during a state transfer and when it is out of service")
+                .help("add 'option httpchk', and add 'port 8000' to each server, with a service such as clustercheck on that port"),
         );
     };
     let server = checked.find(|server| !server.options.has_check_port)?;
@@ -163,14 +162,14 @@ fn database_check(proxy: &Section) -> Option<Diagnostic> {
         Diagnostic::new(
             Code::DatabaseCheck,
             format!(
-                "server '{}' is asked over HTTP on the database's own port",
+                "server '{}' is checked over HTTP on the database port",
                 server.name
             ),
         )
-        .at(server.span, "no 'port' of the health check")
-        .also(span, "asks over HTTP")
-        .because("The database does not speak HTTP: the server counts as down.")
-        .help("add: port 8000 (or where the health check answers)")
+        .at(server.span, "no health check 'port'")
+        .also(span, "enables HTTP checks")
+        .because("the database does not accept HTTP, so the server is marked down")
+        .help("add: port 8000 (or the port of your health check)")
     })
 }
 
@@ -224,12 +223,17 @@ fn too_many(proxy: &Section, limit: Limit, database: u64) -> Option<Diagnostic> 
     Some(
         Diagnostic::new(
             Code::ConnectionLimits,
-            format!("'{name}' lets {many} connections through, the database takes {database}"),
+            format!("'{name}' allows {many} connections, but the database accepts {database}"),
         )
         .at(place, label)
-        .because("Checks, monitors and administrators need connections too; when clients take all of them the \
-                  monitor fails, and a healthy server is restarted under its heaviest load.")
-        .help(format!("set maxconn to at most {}", database.saturating_sub(10))),
+        .because(
+            "if clients use all connections, the monitor fails and a healthy server is \
+                  restarted at peak load; health checks and administrators also need connections",
+        )
+        .help(format!(
+            "set maxconn to at most {}",
+            database.saturating_sub(10)
+        )),
     )
 }
 
@@ -273,17 +277,16 @@ fn all_are_backup(proxy: &Section, name: &str) -> Diagnostic {
             proxy.servers.len()
         ),
     )
-    .at(
-        proxy.servers[0].span,
-        "a backup, with nothing that it backs up",
-    );
+    .at(proxy.servers[0].span, "a backup without a primary server");
     for server in &proxy.servers[1..] {
-        diagnostic = diagnostic.also(server.span, "a backup too");
+        diagnostic = diagnostic.also(server.span, "also a backup");
     }
     diagnostic
-        .because("It works by accident: with no server that is not a backup, HAProxy uses the first backup that is up. \
-                  When that one returns after a failure, all new clients move back to it.")
-        .help("leave 'backup' away on the server that is to be written to first")
+        .because(
+            "HAProxy uses the first backup that is up; when that server returns after a \
+                  failure, all new clients move back to it",
+        )
+        .help("remove 'backup' from the server that should receive writes first")
 }
 
 fn judge_server(proxy: &Section, server: &Server, found: &mut Vec<Diagnostic>) {
@@ -294,9 +297,9 @@ fn judge_server(proxy: &Section, server: &Server, found: &mut Vec<Diagnostic>) {
     }
     if !options.has_check && !options.has_agent_check && options.track.is_none() {
         found.push(
-            Diagnostic::new(Code::ServerUnchecked, format!("server '{name}' is not checked"))
+            Diagnostic::new(Code::ServerUnchecked, format!("server '{name}' has no health check"))
                 .at(server.span, "no 'check'")
-                .because("HAProxy would send clients to it whether it lives or not.")
+                .because("HAProxy sends clients to it even when it is down")
                 .help("add: check port 8000 inter 2s (with 'option httpchk' and a health check on that port)"),
         );
     }
@@ -304,10 +307,10 @@ fn judge_server(proxy: &Section, server: &Server, found: &mut Vec<Diagnostic>) {
         found.push(
             Diagnostic::new(
                 Code::SessionsOutliveServer,
-                format!("sessions to '{name}' outlive it"),
+                format!("sessions to '{name}' stay open when it fails"),
             )
             .at(server.span, "no 'on-marked-down shutdown-sessions'")
-            .because("A client without a read timeout waits for a dead server until its own TCP gives up, after minutes.")
+            .because("a client without a read timeout waits for minutes, until its TCP connection times out")
             .help("add: on-marked-down shutdown-sessions"),
         );
     }
@@ -318,7 +321,13 @@ fn no_address(server: &Server) -> Diagnostic {
         Code::HaproxyAddress,
         format!("server '{}' has no address", server.name),
     )
-    .at(server.span, "the address belongs between the name and the options")
-    .because("HAProxy takes the first word after the name for the address, so it looks for a host of that name.")
-    .help(format!("write: server {} ADDRESS:3306 check ...", server.name))
+    .at(
+        server.span,
+        "expected an address between the name and the options",
+    )
+    .because("HAProxy reads the first word after the name as the address, and tries to resolve it")
+    .help(format!(
+        "write: server {} ADDRESS:3306 check ...",
+        server.name
+    ))
 }

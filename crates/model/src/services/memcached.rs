@@ -35,7 +35,7 @@ pub(super) fn check_client(text: &str, readers: Readers) -> Vec<Diagnostic> {
         let is_cache =
             CLIENT_OPTIONS.contains(&name) && (name != "url" || value.contains("memcached"));
         if is_cache {
-            found.extend(servers(name, value).map(|d| d.at(line.span, "every client looks here")));
+            found.extend(servers(name, value).map(|d| d.at(line.span, "used by every client")));
         }
         if name == "transport_url"
             && readers == Readers::Everybody
@@ -47,11 +47,11 @@ pub(super) fn check_client(text: &str, readers: Readers) -> Vec<Diagnostic> {
             found.push(
                 Diagnostic::new(
                     Code::PasswordInClear,
-                    "the messaging URL has a password in clear text",
+                    "the messaging URL contains a cleartext password",
                 )
-                .at(line.span, "every account of this host reads it")
-                .because("Who has it sends orders to every service that listens to the broker.")
-                .help("the file belongs to root and the service's group: chmod 640"),
+                .at(line.span, "readable by every user on this host")
+                .because("it allows sending commands to every service that uses the broker")
+                .help("restrict the file to root and the group of the service: chmod 640"),
             );
         }
     }
@@ -73,32 +73,34 @@ fn servers(name: &str, value: &str) -> Option<Diagnostic> {
         (_, 0) => return None,
         (1, _) => Diagnostic::new(
             Code::MemcachedMoves,
-            format!("`{name}` names one cache on another address ({})", servers[0]),
+            format!(
+                "`{name}` points to a single non-local cache ({})",
+                servers[0]
+            ),
         )
         .because(
-            "A virtual address moves, the cache does not: after each move the tokens are gone, every client is \
-             unauthorized until it asks anew, and a cache on a single host takes all of them along.",
+            "when a virtual address moves or the cache host fails, all cached tokens are lost and \
+             every client must authenticate again",
         ),
         _ => Diagnostic::new(
             Code::MemcachedList,
             format!("`{name}` lists {} caches", servers.len()),
         )
         .because(
-            "Each token lies in one of them, chosen by its name. When that host is down the others do not have it: the \
-             client is unauthorized and has to ask anew, and until a client has marked the dead server each request \
-             waits for its timeout.",
+            "each token is stored in only one cache; when that host is down, clients must \
+             authenticate again, and requests time out until the server is marked dead",
         ),
     };
     Some(diagnostic.help(format!(
-        "a memcached on every controller, and every client told of its own: {name} = localhost:11211"
+        "run Memcached on every controller, and point each client at the local one: {name} = localhost:11211"
     )))
 }
 
 /// With no `-l`, too.
 fn everywhere() -> Diagnostic {
-    Diagnostic::new(Code::MemcachedOpen, "the cache listens on every address")
-        .because("Memcached asks nobody for a password.")
-        .help("-l 127.0.0.1,ADDRESS with the host's own address")
+    Diagnostic::new(Code::MemcachedOpen, "Memcached listens on all addresses")
+        .because("Memcached has no authentication")
+        .help("use `-l 127.0.0.1,ADDRESS` with the address of this host")
 }
 
 /// The daemon's own file: `memcached.conf`, or `MEMCACHED_PARAMS` of a sysconfig file.
@@ -128,26 +130,26 @@ pub(super) fn check_daemon(text: &str) -> Vec<Diagnostic> {
             };
             let addresses: Vec<&str> = listen.split(',').filter(|a| !a.is_empty()).collect();
             if addresses.iter().any(|a| *a == "0.0.0.0" || *a == "::") {
-                let label = "anybody who reaches the host reads and writes tokens";
+                let label = "anyone who can reach the host can read and write tokens";
                 found.push(everywhere().at(line.span, label));
             } else if !addresses.iter().any(|a| is_local(a)) {
                 found.push(
-                    Diagnostic::new(Code::MemcachedNotLocal, "the cache does not listen on localhost")
-                        .at(line.span, "clients that are told of localhost find nothing")
-                        .because("Every client uses its own host's cache, so that the loss of another host costs it nothing.")
-                        .help("-l 127.0.0.1,ADDRESS"),
+                    Diagnostic::new(Code::MemcachedNotLocal, "Memcached does not listen on localhost")
+                        .at(line.span, "clients that use localhost cannot connect")
+                        .because("each client should use the cache on its own host, so that it is unaffected when another host fails")
+                        .help("use `-l 127.0.0.1,ADDRESS`"),
                 );
             }
         }
     }
     if let Some(options) = options.filter(|_| !has_address) {
-        found.push(everywhere().at(options, "no `-l` among its options"));
+        found.push(everywhere().at(options, "no `-l` option"));
     }
     if let Some(udp) = udp.filter(|_| !has_udp_off) {
         found.push(
-            Diagnostic::new(Code::MemcachedOpen, "the cache answers over UDP")
-                .at(udp, "any port but 0 is one")
-                .because("Answers over UDP can be sent to a forged address, a thousand times as large as the question.")
+            Diagnostic::new(Code::MemcachedOpen, "Memcached listens on UDP")
+                .at(udp, "any port other than 0 enables UDP")
+                .because("UDP allows amplification attacks: replies to a forged address can be a thousand times larger than the request")
                 .help("-U 0"),
         );
     }

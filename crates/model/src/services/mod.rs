@@ -383,7 +383,7 @@ pub fn check(file: File<'_>, surroundings: &Surroundings) -> Vec<Diagnostic> {
         return vec![Diagnostic::new(
             crate::diag::Code::TooLarge,
             format!(
-                "{} has {} bytes; at most {FILE_BYTES_MAX} are read",
+                "{} is too large: {} bytes, the limit is {FILE_BYTES_MAX}",
                 file.name,
                 file.text.len()
             ),

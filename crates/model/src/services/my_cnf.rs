@@ -79,21 +79,31 @@ pub(super) fn check(file: File<'_>, surroundings: &Surroundings) -> Vec<Diagnost
             "wsrep_provider_options" => provider_options(text, setting, surroundings, &mut found),
             "bind_address" if setting.value.is_empty() => found.push(
                 Diagnostic::new(Code::MaskedValue, "bind-address is empty")
-                    .at(setting.span, "an address belongs here")
-                    .because("The server would listen on no address that clients use, or refuse to start.")
-                    .help("write the host's own address, or 0.0.0.0"),
+                    .at(setting.span, "expected an address")
+                    .because("the server would be unreachable for clients, or fail to start")
+                    .help("set the address of this host, or 0.0.0.0"),
             ),
             "binlog_format" | "innodb_autoinc_lock_mode" | "default_storage_engine"
                 if surroundings.is_plain => {}
             // 2 is the number of ROW.
-            "binlog_format" if !setting.value.eq_ignore_ascii_case("row") && setting.value != "2" => {
-                found.push(required(setting, "ROW", "Galera replicates rows; other formats are refused or diverge."));
+            "binlog_format"
+                if !setting.value.eq_ignore_ascii_case("row") && setting.value != "2" =>
+            {
+                found.push(required(setting, "ROW", "Galera replicates rows; other formats are rejected or cause the servers to diverge"));
             }
             "innodb_autoinc_lock_mode" if number(&setting.value) != Some(2) => {
-                found.push(required(setting, "2", "Other modes deadlock between servers that insert at once."));
+                found.push(required(
+                    setting,
+                    "2",
+                    "other modes cause deadlocks when several servers insert at the same time",
+                ));
             }
             "default_storage_engine" if !setting.value.eq_ignore_ascii_case("innodb") => {
-                found.push(required(setting, "InnoDB", "Only InnoDB tables are replicated."));
+                found.push(required(
+                    setting,
+                    "InnoDB",
+                    "only InnoDB tables are replicated",
+                ));
             }
             _ => {}
         }
@@ -119,15 +129,15 @@ pub(super) fn check(file: File<'_>, surroundings: &Surroundings) -> Vec<Diagnost
 fn address_unsaid(provider: &Setting<'_>) -> Diagnostic {
     Diagnostic::new(
         Code::GaleraSetting,
-        "no option file names the servers (wsrep_cluster_address)",
+        "wsrep_cluster_address is not set in any option file",
     )
     .weighing(Severity::Warning)
-    .at(provider.span, "a Galera server")
+    .at(provider.span, "Galera is enabled here")
     .because(
-        "After a crash the agent asks the server what it had last, without the address that it starts it with: where \
-         states are transferred by rsync that ends with an error, and nobody knows who is ahead.",
+        "after a crash, the agent recovers the last commit without passing the address; with \
+         rsync state transfers that fails, so the most advanced server cannot be determined",
     )
-    .help("wsrep_cluster_address = \"gcomm://HOST,HOST\", as in the parameters of the agent")
+    .help("set wsrep_cluster_address = \"gcomm://HOST,HOST\", with the same value as the agent parameter")
 }
 
 /// What keeps the server from reading the file at all.
@@ -135,20 +145,28 @@ fn form(text: &str, found: &mut Vec<Diagnostic>) {
     let settings = settings(text);
     if let Some(first) = settings.first().filter(|first| first.group.is_none()) {
         found.push(
-            Diagnostic::new(Code::OptionFile, "the first option stands before any group")
-                .at(first.span, "whose option is this?")
-                .because("The server ends with \"Found option without preceding group\".")
-                .help("write [mysqld] above it"),
+            Diagnostic::new(Code::OptionFile, "option before the first group header")
+                .at(first.span, "not in any group")
+                .because("the server exits with \"Found option without preceding group\"")
+                .help("add [mysqld] above it"),
         );
     }
     found.extend(entries(text).iter().filter_map(group_header));
     for line in settings.iter().filter(|setting| is_continued(setting)) {
         found.push(
-            Diagnostic::new(Code::OptionFile, "a value does not go on in the next line")
-                .at(Span::new(line.span.end - 1, line.span.end), "is a part of the value")
-                .because("Option files know no continuation: the next line is taken for an option of its own, which the \
-                          server does not know, and it refuses to start.")
-                .help("write the whole value on one line"),
+            Diagnostic::new(
+                Code::OptionFile,
+                "option files do not support line continuation",
+            )
+            .at(
+                Span::new(line.span.end - 1, line.span.end),
+                "read as part of the value",
+            )
+            .because(
+                "the next line is read as a separate, unknown option, and the server \
+                          fails to start",
+            )
+            .help("write the whole value on one line"),
         );
     }
 }
@@ -165,11 +183,11 @@ fn group_header(entry: &Entry<'_>) -> Option<Diagnostic> {
         Entry::UnclosedGroup(span) => Some(
             Diagnostic::new(Code::OptionGroup, "a group header has no closing bracket")
                 .at(span, "expected `]`")
-                .because("The server exits with \"Wrong group definition\".")
+                .because("the server exits with \"Wrong group definition\"")
                 .help("add the `]`"),
         ),
         Entry::Group(name, span) if name.starts_with([' ', '\t']) => Some(
-            Diagnostic::new(Code::OptionGroup, "a group name starts with white space")
+            Diagnostic::new(Code::OptionGroup, "a group name starts with whitespace")
                 .weighing(Severity::Warning)
                 .at(span, "MariaDB ignores the options in this group")
                 .help(format!("write [{}]", name.trim())),
@@ -182,11 +200,11 @@ fn required(setting: &Setting<'_>, value: &str, cause: &str) -> Diagnostic {
     Diagnostic::new(
         Code::GaleraSetting,
         format!(
-            "{} is '{}'; a Galera server needs {value}",
+            "{} is '{}', but Galera requires {value}",
             setting.name, setting.value
         ),
     )
-    .at(setting.span, "not for Galera")
+    .at(setting.span, "not supported by Galera")
     .because(cause)
     .help(format!("{} = {value}", setting.name))
 }
@@ -205,9 +223,9 @@ fn repeated(settings: &[Setting<'_>], found: &mut Vec<Diagnostic>) {
                     } else {
                         Severity::Warning
                     })
-                    .at(setting.span, "this one counts")
-                    .also(first.span, "this one does not")
-                    .help("remove one of the two"),
+                    .at(setting.span, "this value is used")
+                    .also(first.span, "overridden")
+                    .help("remove one of the two settings"),
             );
         }
     }
@@ -224,10 +242,15 @@ fn flush(setting: &Setting<'_>, found: &mut Vec<Diagnostic>) {
             Code::DurabilityOff,
             format!("innodb_flush_log_at_trx_commit is {}", setting.value),
         )
-        .at(setting.span, "acknowledged before it is on disk")
-        .because("When all servers lose power, or crash one soon after another, transactions that clients were told \
-                  are committed are lost (shown for Galera by Jepsen in 2026).")
-        .help("innodb_flush_log_at_trx_commit = 1"),
+        .at(
+            setting.span,
+            "commits are acknowledged before they are on disk",
+        )
+        .because(
+            "if all servers lose power or crash in quick succession, committed transactions \
+                  are lost (shown for Galera by Jepsen in 2026)",
+        )
+        .help("set innodb_flush_log_at_trx_commit = 1"),
     );
 }
 
@@ -257,20 +280,18 @@ fn password(name: &str, value: &str, span: Span, found: &mut Vec<Diagnostic>) {
         return;
     }
     let whose = if is_transfer {
-        "the password of the state transfer"
+        "the state transfer password"
     } else {
-        "a client's password"
+        "a client password"
     };
     found.push(
         Diagnostic::new(
             Code::PasswordInClear,
-            format!("{whose} is in clear text in a file that everybody may read"),
+            format!("{whose} is stored in cleartext in a world-readable file"),
         )
-        .at(span, "every account of this host reads it")
-        .because("Whoever gets into any service of the host gets into the database.")
-        .help(
-            "chmod 640 and the group of those who need it (mysql), or authenticate by unix_socket",
-        ),
+        .at(span, "readable by every user on this host")
+        .because("a compromise of any service on this host gives access to the database")
+        .help("set the mode to 640 and the group to mysql, or use unix_socket authentication"),
     );
 }
 
@@ -281,10 +302,10 @@ fn provider(setting: &Setting<'_>, found: &mut Vec<Diagnostic>) {
     found.push(
         Diagnostic::new(
             Code::GaleraSetting,
-            "wsrep_provider does not name a library",
+            "wsrep_provider is not a shared library",
         )
-        .at(setting.span, "a file that ends with .so belongs here")
-        .because("The server refuses to start with a provider that it cannot load.")
+        .at(setting.span, "expected a path that ends in .so")
+        .because("the server does not start if it cannot load the provider")
         .help("on Debian: wsrep_provider = /usr/lib/galera/libgalera_smm.so"),
     );
 }
@@ -298,7 +319,7 @@ fn cluster_address(
         found.push(required(
             setting,
             "gcomm://HOST,HOST",
-            "It names the servers to join.",
+            "it lists the servers to join",
         ));
         return;
     };
@@ -312,11 +333,11 @@ fn cluster_address(
         .collect();
     if hosts.is_empty() {
         found.push(
-            Diagnostic::new(Code::GaleraBootstrapLeft, "wsrep_cluster_address is empty: each start begins a new cluster")
+            Diagnostic::new(Code::GaleraBootstrapLeft, "wsrep_cluster_address is empty, so every start bootstraps a new cluster")
                 .weighing(Severity::Error)
-                .at(setting.span, "a bootstrap address left behind")
-                .because("Two servers that are each started so accept writes on their own; one history is lost later.")
-                .help("name all servers; leave the bootstrap to the agent"),
+                .at(setting.span, "leftover bootstrap address")
+                .because("two servers started this way accept writes independently (split brain), and the writes of one are later lost")
+                .help("list all servers, and let the agent perform the bootstrap"),
         );
     }
     for host in hosts {
@@ -331,13 +352,10 @@ fn cluster_address(
             found.push(
                 Diagnostic::new(
                     Code::GaleraMembers,
-                    format!("'{host}' is no node of the cluster"),
+                    format!("'{host}' is not a cluster node"),
                 )
-                .at(
-                    setting.span,
-                    "names a server that the cluster does not have",
-                )
-                .because("Its place among the servers is counted on and never filled.")
+                .at(setting.span, "lists an unknown server")
+                .because("this server is expected to join but never will")
                 .help(format!("the nodes are: {}", surroundings.nodes.join(", "))),
             );
         }
@@ -354,15 +372,16 @@ fn group(setting: &Setting<'_>, surroundings: &Surroundings, found: &mut Vec<Dia
         Diagnostic::new(
             Code::GaleraMembers,
             format!(
-                "the arbitrator joins the group '{}', this server is of '{}'",
+                "the arbitrator joins the group '{}', but this server uses '{}'",
                 other.group, setting.value
             ),
         )
-        .at(setting.span, "not the name that garbd is told")
-        .because(
-            "It is turned away: its vote is missing when a server dies, and the other one stops.",
+        .at(
+            setting.span,
+            "differs from the name in the garbd parameters",
         )
-        .help("wsrep_cluster_name alike on every server and in the parameters of garbd"),
+        .because("the arbitrator is rejected, so when one server fails the other loses quorum")
+        .help("use the same wsrep_cluster_name on every server and in the garbd parameters"),
     );
 }
 
@@ -381,12 +400,12 @@ pub(crate) fn refused_timers(options: &str) -> Option<Diagnostic> {
         Diagnostic::new(
             Code::GaleraSetting,
             format!(
-                "evs.keepalive_period is {keepalive_ms} ms; with an evs.suspect_timeout of {suspect_ms} ms at most {} ms is allowed",
+                "evs.keepalive_period is {keepalive_ms} ms, but with an evs.suspect_timeout of {suspect_ms} ms the maximum is {} ms",
                 suspect_ms / 3
             ),
         )
-        .because("Galera refuses to start; its log speaks of a value out of range, or of thread parameters.")
-        .help(format!("evs.keepalive_period = PT{}S", (suspect_ms / 4) as f64 / 1_000.0))
+        .because("Galera fails to start, and logs an error about a value out of range or about thread parameters")
+        .help(format!("set evs.keepalive_period = PT{}S", (suspect_ms / 4) as f64 / 1_000.0))
     })
 }
 
@@ -423,12 +442,19 @@ fn timers(own: &str, at: Span, surroundings: &Surroundings, found: &mut Vec<Diag
             continue;
         }
         found.push(
-            Diagnostic::new(Code::SuspectTimeout, format!("{name} is {here} here and {there} on the arbitrator"))
-                .weighing(Severity::Warning)
-                .at(at, "these options differ from those of garbd")
-                .because("Who is more patient than the others is left behind when one dies: the survivor may end \
-                          without a majority and refuse queries.")
-                .help(format!("in the parameters of garbd: options=\"'{name}={here}'\"")),
+            Diagnostic::new(
+                Code::SuspectTimeout,
+                format!("{name} is {here} here, but {there} on the arbitrator"),
+            )
+            .weighing(Severity::Warning)
+            .at(at, "differs from the garbd options")
+            .because(
+                "when a server fails, members with different timeouts disagree on the \
+                          membership; the survivor may lose quorum and reject queries",
+            )
+            .help(format!(
+                "set this in the garbd parameters: options=\"'{name}={here}'\""
+            )),
         );
     }
 }
@@ -440,23 +466,23 @@ fn resumption(value: &str) -> Option<Diagnostic> {
         return Some(
             Diagnostic::new(
                 Code::GaleraSetting,
-                format!("gcs.fc_factor = {value} is no part of the limit"),
+                format!("`gcs.fc_factor` must be between 0 and 1, found {value}"),
             )
-            .because("Galera refuses to start with a value below 0 or above 1.")
-            .help("leave it at the default, 1"),
+            .because("Galera does not start with a value outside this range")
+            .help("use the default, 1"),
         );
     }
     (factor < 1.0).then(|| {
         Diagnostic::new(
             Code::FlowControl,
-            format!("gcs.fc_factor = {value} is below Galera's own 1"),
+            format!("gcs.fc_factor = {value} is below the default of 1"),
         )
         .because(format!(
-            "All writers that flow control has stopped wait until the slowest server's queue is down to {:.0} % of its \
-             limit, and not only back at it: each pause is longer.",
+            "flow control pauses last longer: writers resume only when the queue of the slowest \
+             server is down to {:.0}% of its limit",
             factor * 100.0
         ))
-        .help("leave it at the default")
+        .help("use the default")
     })
 }
 
@@ -489,22 +515,33 @@ fn provider_options(
         match name {
             "gmcast.listen_addr" if matches!(value, "tcp://" | "tcp" | "") => found.push(
                 Diagnostic::new(Code::MaskedValue, "gmcast.listen_addr has no address")
-                    .at(at, "an address belongs behind tcp://")
-                    .help("gmcast.listen_addr = tcp://ADDRESS:4567"),
+                    .at(at, "expected an address after tcp://")
+                    .help("set gmcast.listen_addr = tcp://ADDRESS:4567"),
             ),
             "gcs.fc_limit" if value.parse::<u32>().is_ok_and(|limit| limit < 16) => found.push(
-                Diagnostic::new(Code::FlowControl, format!("gcs.fc_limit = {value} is below Galera's own 16"))
-                    .at(at, format!("a slave that is {value} write sets behind stops all"))
-                    .because("The slowest server halts the writers of all others as soon as it is that far behind; a \
-                              backup on one server is then felt by every client.")
-                    .help("leave it at the default unless every write goes to all servers at once"),
+                Diagnostic::new(
+                    Code::FlowControl,
+                    format!("gcs.fc_limit = {value} is below the default of 16"),
+                )
+                .at(
+                    at,
+                    format!("a server that is {value} write sets behind pauses all writes"),
+                )
+                .because(
+                    "the slowest server pauses writes on all others, so a backup on one \
+                              server affects every client",
+                )
+                .help("use the default unless clients write to all servers at the same time"),
             ),
-            "gcs.fc_factor" => found.extend(resumption(value).map(|found| found.at(at, "when writers go on"))),
+            "gcs.fc_factor" => found
+                .extend(resumption(value).map(|found| found.at(at, "controls when writes resume"))),
             _ => {}
         }
     }
     found.extend(
-        refused_timers(body).map(|refused| refused.at(setting.span, "no server starts with these")),
+        refused_timers(body).map(|refused| {
+            refused.at(setting.span, "the server does not start with these options")
+        }),
     );
     timers(body, setting.span, surroundings, found);
     if !suspect {
@@ -513,8 +550,8 @@ fn provider_options(
 }
 
 fn own_suspect_timeout(at: Span) -> Diagnostic {
-    Diagnostic::new(Code::SuspectTimeout, "evs.suspect_timeout is not set: writes stop for 5 s when a server dies")
-        .at(at, "Galera's own detection decides")
-        .because("Whatever stands before the servers, a commit waits until Galera has excluded the dead member.")
-        .help("evs.suspect_timeout = PT2S; evs.keepalive_period = PT0.5S; evs.inactive_timeout = PT4S, alike on every server and on garbd")
+    Diagnostic::new(Code::SuspectTimeout, "evs.suspect_timeout is not set, so writes stop for 5 s when a server fails")
+        .at(at, "the Galera default applies")
+        .because("commits wait until Galera has evicted the failed member, regardless of the load balancer")
+        .help("set evs.suspect_timeout = PT2S; evs.keepalive_period = PT0.5S; evs.inactive_timeout = PT4S on every server and on garbd")
 }

@@ -19,13 +19,13 @@ pub(super) fn check(text: &str) -> Vec<Diagnostic> {
             && !password.starts_with(['$', '<', '-'])
         {
             found.push(
-                Diagnostic::new(Code::PasswordInClear, "a password is written in clear text")
+                Diagnostic::new(Code::PasswordInClear, "cleartext password")
                     .at(
                         *span,
-                        "readable here, and in the process list while the command runs",
+                        "visible here, and in the process list while the command runs",
                     )
-                    .because("Who has it reads and writes the messages of every service that uses this user.")
-                    .help("feed it on standard input: rabbitmqctl add_user NAME < FILE"),
+                    .because("it gives access to the messages of every service that connects as this user")
+                    .help("pass it on standard input: rabbitmqctl add_user NAME < FILE"),
             );
         }
         found.extend(default_password(line));
@@ -37,11 +37,15 @@ pub(super) fn check(text: &str) -> Vec<Diagnostic> {
                 .contains("{cluster_partition_handling,ignore}");
         if is_ignored {
             found.push(
-                Diagnostic::new(Code::PartitionsIgnored, "partitions are ignored")
-                    .at(line.span, "each side goes on alone")
-                    .because("Queues on the two sides diverge, and one side's messages are dropped when an operator \
-                              restarts it.")
-                    .help("cluster_partition_handling = pause_minority (three brokers)"),
+                Diagnostic::new(Code::PartitionsIgnored, "network partitions are ignored")
+                    .at(line.span, "both sides keep running")
+                    .because(
+                        "the queues diverge, and the messages of one side are lost when it \
+                              is restarted",
+                    )
+                    .help(
+                        "set cluster_partition_handling = pause_minority (requires three brokers)",
+                    ),
             );
         }
     }
@@ -55,19 +59,27 @@ fn default_password(line: Line<'_>) -> Option<Diagnostic> {
     let is_clear = !value.is_empty() && !value.starts_with('$') && !value.starts_with("encrypted:");
     (name.trim() == "default_pass" && is_clear).then(|| {
         let end = line.span.end;
-        Diagnostic::new(Code::PasswordInClear, "the first user's password is written in clear text")
-            .at(Span::new(end - value.len(), end), "readable here, and in every copy of this file")
-            .because("RabbitMQ reads it once, when a broker makes its first database, and never needs it again; but the \
-                      user stays, and may do everything.")
-            .help("take it out, and change it: rabbitmqctl change_password NAME < FILE")
+        Diagnostic::new(
+            Code::PasswordInClear,
+            "the password of the default user is in cleartext",
+        )
+        .at(
+            Span::new(end - value.len(), end),
+            "visible in every copy of this file",
+        )
+        .because(
+            "RabbitMQ reads it only when it creates its database, but the user remains \
+                      and has full permissions",
+        )
+        .help("remove it and change the password: rabbitmqctl change_password NAME < FILE")
     })
 }
 
 /// A policy for mirrored queues stands there.
 pub(crate) fn mirrored(span: impl Into<Option<Span>>) -> Diagnostic {
-    Diagnostic::new(Code::MirroredQueues, "mirrored queues (ha-mode) left RabbitMQ with version 4.0")
-        .at(span, "ignored from 4.0 on")
-        .because("The policy is accepted and does nothing: after an upgrade each queue lives on one broker only. And two \
-                  brokers cannot lose one under the quorum queues that replace them.")
+    Diagnostic::new(Code::MirroredQueues, "mirrored queues (ha-mode) were removed in RabbitMQ 4.0")
+        .at(span, "ignored since 4.0")
+        .because("after an upgrade the policy has no effect, and each queue exists on only one \
+                  broker; quorum queues need three brokers to tolerate a failure")
         .help("declare quorum queues (x-queue-type = quorum; for OpenStack: rabbit_quorum_queue = true) on three brokers")
 }

@@ -212,7 +212,7 @@ fn connections_through_a_frontend() {
     };
     let says = |many: &str| {
         vec![format!(
-            "'clients' lets {many} connections through, the database takes 100"
+            "'clients' allows {many} connections, but the database accepts 100"
         )]
     };
     assert_eq!(found("", ""), says("4000"));
@@ -240,7 +240,7 @@ fn connections_that_the_database_does_not_take() {
     };
     let passes = |many: &str| {
         vec![format!(
-            "'db' lets {many} connections through, the database takes 100"
+            "'db' allows {many} connections, but the database accepts 100"
         )]
     };
     assert_eq!(found("", "", ""), passes("4000"));
@@ -372,8 +372,11 @@ fn a_database_is_asked_by_who_can_answer() {
     let said = |text: &str| report("haproxy.cfg", text, &controllers());
     assert!(!said(text).contains("database-check"));
     for (line, expected) in [
-        ("option httpchk", "are not asked whether they may serve"),
-        ("default-server port 8000", "on the database's own port"),
+        (
+            "option httpchk",
+            "does not test whether the databases can serve",
+        ),
+        ("default-server port 8000", "on the database port"),
     ] {
         assert!(text.contains(line));
         let said = said(&text.replace(line, ""));

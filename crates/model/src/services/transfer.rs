@@ -44,16 +44,16 @@ pub(super) fn check(text: &str, surroundings: &Surroundings) -> Vec<Diagnostic> 
         Diagnostic::new(
             Code::ShortTimeout,
             format!(
-                "a state transfer took {seconds} s, the promotion of galera may take {}",
+                "a state transfer took {seconds} s, but the galera promote timeout is only {}",
                 times::spell(timeout_ms)
             ),
         )
-        .at(longest.span, "it was complete here")
+        .at(longest.span, "the transfer finished here")
         .because(
-            "the agent's promote waits for the transfer: if it times out, the promotion fails and the transfer starts \
-             from scratch",
+            "the promote operation waits for the transfer; if it times out, the promotion fails \
+             and the transfer restarts from scratch",
         )
-        .help(format!("op promote interval=0 timeout={advised}")),
+        .help(format!("set `op promote interval=0 timeout={advised}`")),
     ]
 }
 

@@ -56,7 +56,7 @@ fn search(text: &str, found: &mut Vec<Diagnostic>) -> ReadResult<()> {
                 found.push(
                     Diagnostic::new(
                         Code::DuplicateIdXml,
-                        format!("the {what} `{name}` is defined twice"),
+                        format!("{what} `{name}` is defined twice"),
                     )
                     .at(span, "defined again here")
                     .also(first, "first defined here")

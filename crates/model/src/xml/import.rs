@@ -155,8 +155,8 @@ impl Upgrade {
         if number.starts_with("0.") || number.starts_with("1.") || number.starts_with("2.") {
             self.note(
                 Some(span(root)),
-                format!("written for the schema `{schema}`: older forms are respelled as schema 3 has them"),
-                "an older schema",
+                format!("the CIB uses schema `{schema}`; older syntax is converted to schema 3"),
+                "older schema",
             );
         }
     }
@@ -178,8 +178,8 @@ impl Upgrade {
                 };
                 self.note(
                     Some(span(node)),
-                    format!("the access rule <{name}> became <{new}>"),
-                    "form of schema 1",
+                    format!("ACL rule <{name}> was converted to <{new}>"),
+                    "schema 1 syntax",
                 );
             }
         }
@@ -216,8 +216,8 @@ impl Upgrade {
                 if let Some(new) = new {
                     self.note(
                         self.places.pair(&pair),
-                        format!("the option `{}` is called `{new}` now", pair.name),
-                        "older name",
+                        format!("option `{}` was renamed to `{new}`", pair.name),
+                        "old name",
                     );
                     pair.name = new;
                 }
@@ -241,8 +241,8 @@ impl Upgrade {
             };
             self.note(
                 self.places.pair(&pair),
-                format!("the option `{}` became `{section} {new}`", pair.name),
-                "older place",
+                format!("option `{}` was converted to `{section} {new}`", pair.name),
+                "old location",
             );
             default(
                 sets,
@@ -274,8 +274,8 @@ impl Upgrade {
         for (pair, new) in found {
             self.note(
                 self.places.pair(&pair),
-                format!("the meta attribute `{}` is called `{new}` now", pair.name),
-                "older name",
+                format!("meta attribute `{}` was renamed to `{new}`", pair.name),
+                "old name",
             );
         }
     }
@@ -300,8 +300,8 @@ impl Upgrade {
         for (pair, new) in found {
             self.note(
                 self.places.pair(&pair),
-                format!("the parameter `{}` is called `{new}` now", pair.name),
-                "older name",
+                format!("parameter `{}` was renamed to `{new}`", pair.name),
+                "old name",
             );
         }
     }
@@ -321,10 +321,10 @@ impl Upgrade {
             self.note(
                 self.places.0.get(&order.id).copied(),
                 format!(
-                    "the order `{}` had score={score}: it is kind={kind} now",
+                    "score={score} of order `{}` was converted to kind={kind}",
                     order.id
                 ),
-                "score of an order",
+                "deprecated order score",
             );
         }
     }
@@ -417,15 +417,15 @@ fn lost(document: &Document<'_>, cib: &Cib) -> Vec<Diagnostic> {
             found.push(
                 Diagnostic::new(
                     Code::NotKept,
-                    format!("<{name} id=\"{id}\"> loses its attribute {list}"),
+                    format!("discarded attribute {list} of <{name} id=\"{id}\">"),
                 )
-                .at(span(node), "has no place here"),
+                .at(span(node), "not valid on this element"),
             );
             return true;
         }
         found.push(
-            Diagnostic::new(Code::NotKept, format!("<{name}> is left out"))
-                .at(span(node), "not a part of any known schema at this place"),
+            Diagnostic::new(Code::NotKept, format!("discarded element <{name}>"))
+                .at(span(node), "not valid here in any supported schema"),
         );
         false
     });

@@ -139,7 +139,7 @@ impl<'a> Pull<'a> {
             return self.fault(&what);
         }
         if !self.had_root {
-            return self.fault("there is no element");
+            return self.fault("no root element");
         }
         Ok(Step::Over)
     }
@@ -152,12 +152,14 @@ impl<'a> Pull<'a> {
             match byte {
                 b'<' => return Ok(()),
                 b' ' | b'\t' | b'\n' | b'\r' => self.at += 1,
-                _ if !inside => return self.fault("text outside of the root element"),
+                _ if !inside => return self.fault("text outside the root element"),
                 b'&' => {
                     self.reference()?;
                 }
-                b']' if self.rest().starts_with("]]>") => return self.fault("']]>' in a text"),
-                0..0x20 => return self.fault("a control character"),
+                b']' if self.rest().starts_with("]]>") => {
+                    return self.fault("']]>' is not allowed in text");
+                }
+                0..0x20 => return self.fault("invalid control character"),
                 _ => self.at += 1,
             }
         }
@@ -172,9 +174,9 @@ impl<'a> Pull<'a> {
         } else if rest.starts_with("<![CDATA[") && !self.open.is_empty() {
             (9, "]]>")
         } else if rest.starts_with("<!DOCTYPE") {
-            return self.fault("a document type is not accepted");
+            return self.fault("DOCTYPE declarations are not allowed");
         } else {
-            return self.fault("'<!' begins neither a comment nor CDATA here");
+            return self.fault("expected a comment or CDATA section after '<!'");
         };
         match rest[skip..].find(end) {
             Some(length) => {
@@ -183,12 +185,12 @@ impl<'a> Pull<'a> {
                     return self.fault("'--' inside a comment");
                 }
                 if inner.bytes().any(control) {
-                    return self.fault("a control character");
+                    return self.fault("invalid control character");
                 }
                 self.at += skip + length + end.len();
                 Ok(())
             }
-            None => self.fault("a comment or CDATA is not closed"),
+            None => self.fault("unclosed comment or CDATA section"),
         }
     }
 
@@ -202,18 +204,18 @@ impl<'a> Pull<'a> {
             0
         };
         if first && self.at != begin {
-            return self.fault("'<?xml' may only stand at the begin");
+            return self.fault("'<?xml' is allowed only at the start of the document");
         }
         if !rest[2..].starts_with(name_byte_char) {
-            return self.fault("an instruction without a name");
+            return self.fault("processing instruction without a name");
         }
         match rest.find("?>") {
             Some(length) if !rest[..length].bytes().any(control) => {
                 self.at += length + 2;
                 Ok(())
             }
-            Some(_) => self.fault("a control character"),
-            None => self.fault("an instruction is not closed"),
+            Some(_) => self.fault("invalid control character"),
+            None => self.fault("unclosed processing instruction"),
         }
     }
 
@@ -231,7 +233,7 @@ impl<'a> Pull<'a> {
         let name = self.name()?;
         self.blanks();
         if self.byte() != Some(b'>') {
-            return self.fault("an end tag holds more than a name");
+            return self.fault("expected '>' after the name in an end tag");
         }
         match self.open.pop() {
             Some(open) if open == name => {
@@ -242,7 +244,7 @@ impl<'a> Pull<'a> {
                 let what = format!("<{open}> is closed by </{name}>");
                 self.fault(&what)
             }
-            None => self.fault("an end tag without a begin"),
+            None => self.fault("end tag without a start tag"),
         }
     }
 
@@ -250,7 +252,7 @@ impl<'a> Pull<'a> {
         self.start = self.at;
         self.at += 1;
         if self.open.is_empty() && self.had_root {
-            return self.fault("a second root element");
+            return self.fault("more than one root element");
         }
         if self.open.len() >= DEPTH_MAX {
             let line = self.line_of(self.start);
@@ -278,9 +280,9 @@ impl<'a> Pull<'a> {
                     self.empty = true;
                     break;
                 }
-                Some(b'<') | None => return self.fault("a tag is not closed"),
+                Some(b'<') | None => return self.fault("unclosed tag"),
                 Some(_) if apart => self.attribute(end)?,
-                Some(_) => return self.fault("no blank before an attribute"),
+                Some(_) => return self.fault("expected whitespace before an attribute"),
             }
         }
         self.open.push(name);
@@ -301,7 +303,7 @@ impl<'a> Pull<'a> {
         };
         self.blanks();
         if self.byte() != Some(b'=') {
-            return self.fault("an attribute without a value");
+            return self.fault("attribute without a value");
         }
         self.at += 1;
         self.blanks();
@@ -313,7 +315,7 @@ impl<'a> Pull<'a> {
         let whole = &self.text[end..self.at];
         let attribute = Attribute { name, value };
         if !self.habits.add(&mut self.attributes, whole, attribute) {
-            let what = format!("the attribute '{name}' stands twice");
+            let what = format!("duplicate attribute '{name}'");
             return self.fault(&what);
         }
         Ok(())
@@ -321,7 +323,7 @@ impl<'a> Pull<'a> {
 
     fn value(&mut self) -> Pulled<Cow<'a, str>> {
         let Some(quote @ (b'"' | b'\'')) = self.byte() else {
-            return self.fault("a value without quotes");
+            return self.fault("attribute value is not quoted");
         };
         self.at += 1;
         let begin = self.at;
@@ -345,13 +347,13 @@ impl<'a> Pull<'a> {
                     return Ok(Cow::Owned(out));
                 }
                 b'&' => out.push(self.reference()?),
-                b'<' => return self.fault("'<' in a value"),
+                b'<' => return self.fault("'<' is not allowed in an attribute value"),
                 b'\r' if bytes.get(self.at + 1) == Some(&b'\n') => self.at += 1,
                 b'\t' | b'\n' | b'\r' => {
                     out.push(' ');
                     self.at += 1;
                 }
-                0..0x20 => return self.fault("a control character"),
+                0..0x20 => return self.fault("invalid control character"),
                 _ => {
                     let from = self.at;
                     self.at += plain(&bytes[from..], quote);
@@ -359,7 +361,7 @@ impl<'a> Pull<'a> {
                 }
             }
         }
-        self.fault("a value is not closed")
+        self.fault("unclosed attribute value")
     }
 
     /// `&amp;`, `&#10;`, `&#xA;` ...
@@ -367,7 +369,7 @@ impl<'a> Pull<'a> {
         let rest = self.rest();
         // The longest is `&#x10FFFF;`; zeroes may stand before.
         let Some(length) = rest.bytes().take(32).position(|b| b == b';') else {
-            return self.fault("'&' begins no reference");
+            return self.fault("'&' does not start a valid reference");
         };
         let name = &rest[1..length];
         let number = |digits: &str, radix| {
@@ -420,7 +422,7 @@ impl<'a> Pull<'a> {
         let bad = |b: u8| b.is_ascii_digit() || matches!(b, b'-' | b'.' | b':');
         if name.bytes().next().is_none_or(bad) || name.ends_with(':') {
             self.at = from;
-            return self.fault("a name was expected");
+            return self.fault("expected a name");
         }
         Ok(name)
     }

@@ -27,7 +27,7 @@ pub const DEPTH_MAX: usize = 64;
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum ReadError {
     /// The text is longer than [`TEXT_BYTES_MAX`].
-    #[error("the document has {bytes} bytes; more than {TEXT_BYTES_MAX} are not read")]
+    #[error("the XML is too large: {bytes} bytes, the limit is {TEXT_BYTES_MAX}")]
     TooLong {
         /// Its length.
         bytes: usize,
@@ -41,15 +41,13 @@ pub enum ReadError {
         what: String,
     },
     /// Nested deeper than [`DEPTH_MAX`].
-    #[error("line {line}: elements are nested deeper than {DEPTH_MAX}")]
+    #[error("line {line}: elements are nested more than {DEPTH_MAX} levels deep")]
     TooDeep {
         /// Line of the first element that is too deep.
         line: u32,
     },
     /// Some other document.
-    #[error(
-        "line {line}: the root element is <{found}>, a cluster information base begins with <cib>"
-    )]
+    #[error("line {line}: expected the root element <cib>, found <{found}>")]
     NotACib {
         /// Line of the root.
         line: u32,

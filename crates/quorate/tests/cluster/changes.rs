@@ -198,7 +198,7 @@ fn crm_configure_load_update_refuses_errors_and_forced_loads_the_rest() {
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(1), "{said}");
     assert!(
-        said.contains("error[undefined-member]: `glance-ip-p` is not defined anywhere"),
+        said.contains("error[undefined-member]: `glance-ip-p` is not defined"),
         "{said}"
     );
     assert!(said.contains("one.crm:3:13"), "{said}");

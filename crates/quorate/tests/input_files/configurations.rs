@@ -121,13 +121,13 @@ fn the_consequence_of_a_timeout_follows_from_the_configuration() {
     let device = "primitive f stonith:fence_ipmilan\n";
     let off = format!("{device}property stonith-enabled=false\n");
     for (operation, extra, rest, expected) in [
-        ("stop", "", device, "node fenced"),
+        ("stop", "", device, "node to be fenced"),
         ("stop", "", &off, "blocks the resource"),
         ("stop", "", "", "blocks the resource"),
         ("stop", "on-fail=block", device, "blocks the resource"),
-        ("demote", "", device, "counts as failed"),
+        ("demote", "", device, "is treated as a failure"),
         ("monitor", "", device, "restarts"),
-        ("monitor", "on-fail=fence", device, "node fenced"),
+        ("monitor", "on-fail=fence", device, "node to be fenced"),
         ("monitor", "", "op_defaults on-fail=ignore\n", "ignored"),
     ] {
         let metadata = AgentMetadata {

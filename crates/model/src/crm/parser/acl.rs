@@ -61,7 +61,7 @@ impl Parser<'_, '_> {
             let Some(kind) = kind else {
                 self.syntax(
                     word.span,
-                    format!("`{}` is neither read, write nor deny", word.text),
+                    format!("expected `read`, `write` or `deny`, found `{}`", word.text),
                     usage,
                 );
                 return None;
@@ -79,7 +79,7 @@ impl Parser<'_, '_> {
         if role.permissions.is_empty() {
             self.syntax(
                 self.end,
-                format!("the role `{}` permits nothing", role.id),
+                format!("role `{}` has no permissions", role.id),
                 usage,
             );
             return None;
@@ -122,14 +122,18 @@ impl Parser<'_, '_> {
             } else {
                 self.syntax(
                     word.span,
-                    format!("`{}` is not an object of access", word.text),
-                    "objects are xpath:, ref:, type:, attribute:, meta:RSC[:ATTR], params:RSC[:ATTR], utilization:RSC, location:RSC, property[:NAME], node[:NAME], nodeattr[:NAME], nodeutil[:NAME], status, cib",
+                    format!("`{}` is not a valid ACL object", word.text),
+                    "valid objects are xpath:, ref:, type:, attribute:, meta:RSC[:ATTR], params:RSC[:ATTR], utilization:RSC, location:RSC, property[:NAME], node[:NAME], nodeattr[:NAME], nodeutil[:NAME], status, cib",
                 );
                 return None;
             }
         }
         if !has_object {
-            self.syntax(self.here(), format!("`{kind}` of what?"), "");
+            self.syntax(
+                self.here(),
+                format!("expected an ACL object after `{kind}`"),
+                "",
+            );
             return None;
         }
         Some(permission)
@@ -152,11 +156,11 @@ impl Parser<'_, '_> {
                 self.push(
                     Diagnostic::new(
                         Code::DeprecatedWord,
-                        "rules inside `user` are no longer part of the schema",
+                        "rules inside `user` are no longer supported",
                     )
-                    .at(word.span, "old form")
+                    .at(word.span, "obsolete syntax")
                     .weighing(crate::diag::Severity::Error)
-                    .help("put the rules into `role NAME ...` and write `acl_target USER NAME`"),
+                    .help("move the rules to `role NAME ...` and add `acl_target USER NAME`"),
                 );
                 return None;
             }
@@ -180,7 +184,7 @@ impl Parser<'_, '_> {
         let id = self.id.clone();
         let description = self.description();
         let Some(path) = self.next() else {
-            self.syntax(self.end, "the program's path is missing", usage);
+            self.syntax(self.end, "expected the path of the alert program", usage);
             return None;
         };
         self.context.spans.put(&id, "path", path.span);
@@ -254,7 +258,11 @@ impl Parser<'_, '_> {
             let id = self.context.ids.make(&format!("{owner}-{}", names.len()));
             names.push((id, word.text.clone()));
         }
-        self.syntax(self.end, "`}` is missing", "select attributes { NAME ... }");
+        self.syntax(
+            self.end,
+            "missing closing `}`",
+            "select attributes { NAME ... }",
+        );
         names
     }
 
@@ -285,7 +293,7 @@ impl Parser<'_, '_> {
         else {
             self.syntax(
                 self.here(),
-                "a recipient is missing",
+                "expected a recipient",
                 "alert NAME PROGRAM to RECIPIENT",
             );
             return None;
@@ -302,7 +310,7 @@ impl Parser<'_, '_> {
             if !self.eat("}") {
                 self.syntax(
                     self.here(),
-                    "`}` is missing",
+                    "missing closing `}`",
                     "to { RECIPIENT [attributes ...] [meta ...] }",
                 );
                 return None;

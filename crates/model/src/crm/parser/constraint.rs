@@ -31,7 +31,7 @@ impl Parser<'_, '_> {
             }
         }
         let Some(word) = self.peek() else {
-            self.syntax(self.end, "neither a node nor a rule", usage);
+            self.syntax(self.end, "expected a score and a node, or a rule", usage);
             return None;
         };
         if word.keyword().as_deref() == Some("rule") {
@@ -44,7 +44,7 @@ impl Parser<'_, '_> {
         }
         location.score = Some(self.score(usage)?);
         let Some(node) = self.next() else {
-            self.syntax(self.end, "a node is missing", usage);
+            self.syntax(self.end, "expected a node name", usage);
             return None;
         };
         self.context.spans.put(&id, "node", node.span);
@@ -56,17 +56,17 @@ impl Parser<'_, '_> {
     /// A resource, a pattern between slashes or sets between braces.
     fn location_target(&mut self, location: &mut Location, usage: &str) -> Option<()> {
         let Some(word) = self.next() else {
-            self.syntax(self.end, "a resource is missing", usage);
+            self.syntax(self.end, "expected a resource name", usage);
             return None;
         };
         if word.text == "{" || (!word.quoted && word.text.starts_with('{')) {
             if word.text != "{" {
-                self.syntax(word.span, "a blank is missing behind `{`", usage);
+                self.syntax(word.span, "expected a space after `{`", usage);
                 return None;
             }
             let members = self.members(Suffix::Role, true)?;
             if members.sets.is_empty() {
-                self.syntax(word.span, "the braces are empty", usage);
+                self.syntax(word.span, "expected a resource between the braces", usage);
                 return None;
             }
             location.sets = members.sets;
@@ -80,7 +80,7 @@ impl Parser<'_, '_> {
             else {
                 self.syntax(
                     word.span,
-                    "a pattern stands between two slashes",
+                    "a pattern must be enclosed in slashes",
                     "location NAME /db-.*/ 100: NODE",
                 );
                 return None;
@@ -95,7 +95,7 @@ impl Parser<'_, '_> {
         if !is_id(name) {
             self.syntax(
                 word.span,
-                format!("`{}` cannot be the name of a resource", word.text),
+                format!("`{}` is not a valid resource name", word.text),
                 usage,
             );
             return None;
@@ -117,8 +117,8 @@ impl Parser<'_, '_> {
             return Some(score);
         }
         let diagnostic = if let Some(score) = plain_score(&word.text) {
-            Diagnostic::new(Code::BadScore, "a score ends with a colon")
-                .at(word.span, "the colon is missing")
+            Diagnostic::new(Code::BadScore, "a score must end with a colon")
+                .at(word.span, "missing colon")
                 .fix(word.span, format!("{}:", word.text))
                 .help(format!(
                     "write `{}:`",
@@ -129,9 +129,12 @@ impl Parser<'_, '_> {
                     }
                 ))
         } else {
-            Diagnostic::new(Code::BadScore, format!("`{}` is not a score", word.text))
-                .at(word.span, "a number, inf: or -inf: is expected")
-                .help(usage)
+            Diagnostic::new(
+                Code::BadScore,
+                format!("`{}` is not a valid score", word.text),
+            )
+            .at(word.span, "expected a number, `inf:` or `-inf:`")
+            .help(usage)
         };
         self.push(diagnostic);
         None
@@ -163,7 +166,11 @@ impl Parser<'_, '_> {
                 colocation.with_role.clone_from(&with.suffix);
             }
             Some([] | [_]) => {
-                self.syntax(self.end, "a colocation needs two resources", usage);
+                self.syntax(
+                    self.end,
+                    "a colocation constraint requires two resources",
+                    usage,
+                );
                 return None;
             }
             _ => colocation.sets = members.sets,
@@ -202,7 +209,11 @@ impl Parser<'_, '_> {
                 order.then_action.clone_from(&then.suffix);
             }
             Some([] | [_]) => {
-                self.syntax(self.end, "an order needs two resources", usage);
+                self.syntax(
+                    self.end,
+                    "an order constraint requires two resources",
+                    usage,
+                );
                 return None;
             }
             _ => order.sets = members.sets,
@@ -229,10 +240,9 @@ impl Parser<'_, '_> {
                 .to_owned(),
             );
         }
-        let mut diagnostic =
-            Diagnostic::new(Code::Syntax, format!("`{text}` is not a kind of order"))
-                .at(word.span, "unknown kind")
-                .help("kinds are Mandatory, Optional and Serialize");
+        let mut diagnostic = Diagnostic::new(Code::Syntax, format!("unknown order kind `{text}`"))
+            .at(word.span, "unknown kind")
+            .help("valid kinds are Mandatory, Optional and Serialize");
         if let Some(near) = nearest(text, ["Mandatory", "Optional", "Serialize"]) {
             diagnostic = diagnostic.fix(word.span, format!("{near}:"));
         }
@@ -255,7 +265,7 @@ impl Parser<'_, '_> {
         else {
             self.syntax(
                 self.here(),
-                "a ticket's name with a colon is expected",
+                "expected a ticket name followed by a colon",
                 usage,
             );
             return None;
@@ -270,7 +280,7 @@ impl Parser<'_, '_> {
                 ticket.role.clone_from(&one.suffix);
             }
             Some([]) => {
-                self.syntax(self.end, "a resource is missing", usage);
+                self.syntax(self.end, "expected a resource name", usage);
                 return None;
             }
             _ => {

@@ -85,9 +85,9 @@ pub(super) fn statement(line: &Line, context: &mut Context) -> Option<Statement>
         context.diagnostics.push(
             Diagnostic::new(
                 Code::DeprecatedWord,
-                format!("`{word}` is an old word for `{}`", verb.word()),
+                format!("`{word}` is a deprecated name for `{}`", verb.word()),
             )
-            .at(first.span, "old word")
+            .at(first.span, "deprecated")
             .fix(first.span, verb.word()),
         );
     }
@@ -206,13 +206,13 @@ impl<'w> Parser<'w, '_> {
     /// The name of the object, as `NAME`, `id=NAME` or `$id=NAME`.
     fn take_id(&mut self, usage: &str) -> Option<()> {
         let Some(word) = self.next() else {
-            self.syntax(self.end, "a name is missing", usage);
+            self.syntax(self.end, "expected a name", usage);
             return None;
         };
         let (id, span) = match word.pair() {
             Some(("id" | "$id", id, span)) => (id.to_owned(), span),
             Some(_) => {
-                self.syntax(word.span, "a name is expected before this", usage);
+                self.syntax(word.span, "expected a name before this parameter", usage);
                 return None;
             }
             None => (word.text.clone(), word.span),
@@ -220,10 +220,10 @@ impl<'w> Parser<'w, '_> {
         self.id_span = span;
         if !is_id(&id) {
             self.push(
-                Diagnostic::new(Code::BadId, format!("`{id}` cannot be a name"))
-                    .at(span, "not an XML id")
+                Diagnostic::new(Code::BadId, format!("`{id}` is not a valid name"))
+                    .at(span, "not a valid XML ID")
                     .help(
-                        "begin with a letter or '_' and go on with letters, digits, '-', '_', '.'",
+                        "a name must start with a letter or '_' and may contain letters, digits, '-', '_' and '.'",
                     ),
             );
             return None;
@@ -256,7 +256,7 @@ impl<'w> Parser<'w, '_> {
     /// Complains of every word that is left.
     fn finish(&mut self) {
         if let Some(word) = self.next() {
-            let message = format!("`{}` is not expected here", word.text);
+            let message = format!("unexpected `{}`", word.text);
             let rest = word.span.to(Span::new(self.end.start, self.end.start));
             let span = if self.at == self.words.len() {
                 word.span
@@ -272,12 +272,16 @@ impl<'w> Parser<'w, '_> {
         let usage = "tag NAME: RESOURCE ...";
         let word = self.next();
         let Some(word) = word else {
-            self.syntax(self.end, "a tag needs a name", usage);
+            self.syntax(self.end, "expected a tag name", usage);
             return None;
         };
         let name = word.text.strip_suffix(':').unwrap_or(&word.text).to_owned();
         if !is_id(&name) {
-            self.syntax(word.span, format!("`{name}` cannot be a tag's name"), usage);
+            self.syntax(
+                word.span,
+                format!("`{name}` is not a valid tag name"),
+                usage,
+            );
             return None;
         }
         self.id.clone_from(&name);
@@ -291,11 +295,7 @@ impl<'w> Parser<'w, '_> {
             references.push(word.text.clone());
         }
         if references.is_empty() {
-            self.syntax(
-                self.end,
-                format!("the tag `{name}` stands for nothing"),
-                usage,
-            );
+            self.syntax(self.end, format!("tag `{name}` has no members"), usage);
             return None;
         }
         Some(Body::Tag(Tag {
@@ -307,7 +307,7 @@ impl<'w> Parser<'w, '_> {
     fn monitor(&mut self) -> Option<Body> {
         let usage = "monitor RESOURCE[:ROLE] INTERVAL[:TIMEOUT]";
         let (Some(target), Some(times)) = (self.next(), self.next()) else {
-            self.syntax(self.end, "a resource and an interval are needed", usage);
+            self.syntax(self.end, "expected a resource and an interval", usage);
             return None;
         };
         let (name, role) = match target.text.split_once(':') {
@@ -354,9 +354,9 @@ impl<'w> Parser<'w, '_> {
             return Some(known.to_owned());
         }
         self.push(
-            Diagnostic::new(Code::BadRole, format!("`{role}` is not a role"))
-                .at(span, "unknown role")
-                .help("roles are Started, Stopped, Promoted (Master), Unpromoted (Slave)"),
+            Diagnostic::new(Code::BadRole, format!("unknown role `{role}`"))
+                .at(span, "not a role")
+                .help("valid roles are Started, Stopped, Promoted (Master) and Unpromoted (Slave)"),
         );
         None
     }

@@ -69,7 +69,7 @@ impl Parser<'_, '_> {
             word = self.next();
         }
         let Some(word) = word.filter(|word| word.equals.is_none()) else {
-            self.syntax(self.end, "a node's name is missing", usage);
+            self.syntax(self.end, "expected a node name", usage);
             return None;
         };
         let (name, kind) = match word.text.split_once(':') {
@@ -80,8 +80,8 @@ impl Parser<'_, '_> {
             if !matches!(kind, "normal" | "member" | "ping" | "remote") {
                 self.syntax(
                     word.span,
-                    format!("`{kind}` is not a kind of node"),
-                    "kinds are member, remote, ping",
+                    format!("unknown node type `{kind}`"),
+                    "valid types are member, remote and ping",
                 );
                 return None;
             }
@@ -125,7 +125,7 @@ impl Parser<'_, '_> {
             ..Primitive::default()
         };
         let Some(word) = self.next() else {
-            self.syntax(self.end, "an agent is missing", usage);
+            self.syntax(self.end, "expected a resource agent", usage);
             return None;
         };
         self.agent(word, &mut primitive)?;
@@ -220,7 +220,7 @@ impl Parser<'_, '_> {
         if agent.is_empty() {
             self.syntax(
                 word.span,
-                format!("`{}` names no agent", word.text),
+                format!("`{}` is not a valid agent name", word.text),
                 "write ocf:PROVIDER:TYPE, systemd:UNIT, stonith:TYPE, lsb:SCRIPT or @TEMPLATE",
             );
             return None;
@@ -254,10 +254,10 @@ impl Parser<'_, '_> {
                 self.push(
                     Diagnostic::new(
                         Code::MemberTwice,
-                        format!("`{}` is named twice", reference.name),
+                        format!("`{}` is listed twice", reference.name),
                     )
-                    .at(reference.span, "named again here")
-                    .also(first, "first named here")
+                    .at(reference.span, "listed again here")
+                    .also(first, "first listed here")
                     .help("remove one of them"),
                 );
                 continue;
@@ -268,9 +268,9 @@ impl Parser<'_, '_> {
             self.push(
                 Diagnostic::new(
                     Code::EmptyGroup,
-                    format!("the group `{}` has no members", self.id),
+                    format!("group `{}` has no members", self.id),
                 )
-                .at(self.id_span, "nothing to run")
+                .at(self.id_span, "empty group")
                 .help(usage),
             );
             return None;
@@ -284,7 +284,7 @@ impl Parser<'_, '_> {
         let usage = "clone NAME RESOURCE [meta NAME=VALUE ...]";
         self.take_id(usage)?;
         let Some(word) = self.next().filter(|word| word.equals.is_none()) else {
-            self.syntax(self.here(), "the resource to clone is missing", usage);
+            self.syntax(self.here(), "expected the resource to clone", usage);
             return None;
         };
         let child = self.reference(word)?;
@@ -335,7 +335,7 @@ impl Parser<'_, '_> {
         if !is_id(&word.text) {
             self.syntax(
                 word.span,
-                format!("`{}` cannot be the name of a resource", word.text),
+                format!("`{}` is not a valid resource name", word.text),
                 "",
             );
             return None;
@@ -392,7 +392,7 @@ impl Parser<'_, '_> {
                 }
                 Some("primitive") => match self.next() {
                     Some(word) => child = Some(self.reference(word)?),
-                    None => self.syntax(self.end, "the primitive's name is missing", usage),
+                    None => self.syntax(self.end, "expected the name of a primitive", usage),
                 },
                 Some("meta") => {
                     let set = self.attribute_set(SetKind::Meta, &id, BUNDLE_SECTIONS);
@@ -408,13 +408,13 @@ impl Parser<'_, '_> {
             }
         }
         if bundle.container.0.is_empty() {
-            self.syntax(self.id_span, "the bundle names no container", usage);
+            self.syntax(self.id_span, "the bundle has no container type", usage);
             return None;
         }
         if child.is_some() && bundle.network.is_none() {
             self.syntax(
                 self.id_span,
-                "a bundle with a primitive needs a network",
+                "a bundle with a primitive requires a network",
                 "add `network ip-range-start=ADDRESS` or `network control-port=PORT`",
             );
             return None;

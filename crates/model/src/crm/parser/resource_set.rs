@@ -71,7 +71,7 @@ impl Parser<'_, '_> {
                 "(" | "[" if !word.quoted => {
                     if let Some(open) = &open {
                         let outer = open.span;
-                        self.bad_set(word.span, "brackets do not nest", Some(outer));
+                        self.bad_set(word.span, "brackets cannot be nested", Some(outer));
                         return None;
                     }
                     members.plain = None;
@@ -85,15 +85,15 @@ impl Parser<'_, '_> {
                             members.sets.push(open.set);
                         }
                         Some(open) => {
-                            self.bad_set(
-                                word.span,
-                                "this does not close what was opened",
-                                Some(open.span),
-                            );
+                            self.bad_set(word.span, "mismatched closing bracket", Some(open.span));
                             return None;
                         }
                         None => {
-                            self.bad_set(word.span, "nothing was opened", None);
+                            self.bad_set(
+                                word.span,
+                                "closing bracket without an opening bracket",
+                                None,
+                            );
                             return None;
                         }
                     }
@@ -166,11 +166,11 @@ impl Parser<'_, '_> {
             }
         }
         if let Some(open) = open {
-            self.bad_set(open.span, "this bracket is never closed", None);
+            self.bad_set(open.span, "unclosed bracket", None);
             return None;
         }
         if in_braces && !closed_braces {
-            self.bad_set(self.end, "`}` is missing", None);
+            self.bad_set(self.end, "missing closing `}`", None);
             return None;
         }
         members.sets.extend(run.map(|(_, set)| set));
@@ -213,7 +213,7 @@ impl Parser<'_, '_> {
         if !super::is_id(name) {
             self.syntax(
                 word.span,
-                format!("`{}` cannot be the name of a resource", word.text),
+                format!("`{}` is not a valid resource name", word.text),
                 "",
             );
             return None;
@@ -238,11 +238,11 @@ impl Parser<'_, '_> {
             Some(action) => {
                 let lower = action.to_ascii_lowercase();
                 if !ACTIONS.contains(&lower.as_str()) {
-                    let message = format!("`{action}` is not an action");
+                    let message = format!("unknown action `{action}`");
                     self.syntax(
                         word.span,
                         message,
-                        "actions are start, stop, promote, demote",
+                        "valid actions are start, stop, promote and demote",
                     );
                     return None;
                 }
@@ -257,7 +257,7 @@ impl Parser<'_, '_> {
             Diagnostic::new(Code::BadSet, message)
                 .at(span, "here")
                 .also(opened, "opened here")
-                .help("( a b ) is a set in any order, [ a b ] one of which is enough, a b without brackets goes one after the other"),
+                .help("use ( a b ) for an unordered set, [ a b ] if one active member is enough, and a b without brackets for a sequence"),
         );
     }
 }

@@ -98,9 +98,9 @@ impl Parser<'_, '_> {
                         None if joiner == "and" => {}
                         Some(known) if known == joiner => {}
                         _ => self.push(
-                            Diagnostic::new(Code::BadRule, "`and` and `or` in one rule")
-                                .at(span, "the other word stands before this")
-                                .help("write two rules, or use one word only"),
+                            Diagnostic::new(Code::BadRule, "cannot mix `and` and `or` in one rule")
+                                .at(span, "the rule already uses the other operator")
+                                .help("split it into two rules, or use only one operator"),
                         ),
                     }
                     // `and` first and `or` later must be noticed as well.
@@ -109,9 +109,9 @@ impl Parser<'_, '_> {
                     } else if joiner == "or" && !rule.extra.is_empty() {
                         rule.extra.clear();
                         self.push(
-                            Diagnostic::new(Code::BadRule, "`and` and `or` in one rule")
-                                .at(span, "`and` stands before this")
-                                .help("write two rules, or use one word only"),
+                            Diagnostic::new(Code::BadRule, "cannot mix `and` and `or` in one rule")
+                                .at(span, "the rule already uses `and`")
+                                .help("split it into two rules, or use only one operator"),
                         );
                     }
                 }
@@ -127,7 +127,7 @@ impl Parser<'_, '_> {
     fn rule_part(&mut self, owner: &str) -> Option<RulePart> {
         let usage = "ATTRIBUTE eq VALUE, defined ATTRIBUTE, date in start=... end=...";
         let Some(first) = self.next() else {
-            self.bad_rule(self.end, "an expression is missing", usage);
+            self.bad_rule(self.end, "expected an expression", usage);
             return None;
         };
         let keyword = first.keyword().unwrap_or_default();
@@ -141,7 +141,11 @@ impl Parser<'_, '_> {
         let id = self.context.ids.make(&format!("{owner}-expression"));
         if matches!(keyword.as_str(), "defined" | "not_defined") {
             let Some(attribute) = self.next() else {
-                self.bad_rule(self.end, format!("`{keyword}` needs an attribute"), usage);
+                self.bad_rule(
+                    self.end,
+                    format!("expected an attribute name after `{keyword}`"),
+                    usage,
+                );
                 return None;
             };
             return Some(RulePart::Expression {
@@ -156,7 +160,7 @@ impl Parser<'_, '_> {
         let Some(operator) = self.peek() else {
             self.bad_rule(
                 first.span,
-                format!("`{}` is compared with nothing", first.text),
+                format!("expected a comparison operator after `{}`", first.text),
                 usage,
             );
             return None;
@@ -171,19 +175,19 @@ impl Parser<'_, '_> {
             .is_none_or(|kind| TYPES.contains(&kind));
         if !COMPARISONS.contains(&operation.as_str()) || !type_known {
             let message = format!(
-                "`{}` does not compare `{}` with anything",
+                "`{}` is not a valid comparison operator for `{}`",
                 operator.text, first.text
             );
             self.bad_rule(
                 operator.span,
                 message,
-                "comparisons are lt, gt, lte, gte, eq, ne; with a type: number:gt, version:gt",
+                "valid operators are lt, gt, lte, gte, eq and ne, with an optional type: number:gt, version:gt",
             );
             return None;
         }
         self.at += 1;
         let Some(value) = self.next() else {
-            self.bad_rule(operator.span, "a value to compare with is missing", usage);
+            self.bad_rule(operator.span, "expected a value after this operator", usage);
             return None;
         };
         self.context.spans.put(&id, "", first.span.to(value.span));
@@ -203,7 +207,7 @@ impl Parser<'_, '_> {
         let usage = "date lt DATE, date gt DATE, date in start=DATE end=DATE, date spec hours=9-16";
         let id = self.context.ids.make(&format!("{owner}-expression"));
         let Some(word) = self.next() else {
-            self.bad_rule(self.end, "`date` needs an operation", usage);
+            self.bad_rule(self.end, "expected an operator after `date`", usage);
             return None;
         };
         let operation = match word.text.to_ascii_lowercase().as_str() {
@@ -214,7 +218,7 @@ impl Parser<'_, '_> {
             _ => {
                 self.bad_rule(
                     word.span,
-                    format!("`{}` is not an operation on dates", word.text),
+                    format!("unknown date operator `{}`", word.text),
                     usage,
                 );
                 return None;
@@ -223,7 +227,7 @@ impl Parser<'_, '_> {
         let (mut start, mut end, mut fields) = (None, None, Extra::new());
         if matches!(operation, "lt" | "gt") {
             let Some(date) = self.next() else {
-                self.bad_rule(word.span, "a date is missing", usage);
+                self.bad_rule(word.span, "expected a date", usage);
                 return None;
             };
             let value = Some(

@@ -116,12 +116,12 @@ impl Parser<'_, '_> {
                         self.push(
                             Diagnostic::new(
                                 Code::DuplicateId,
-                                format!("`{}` is given twice", pair.name),
+                                format!("`{}` is set twice", pair.name),
                             )
-                            .at(word.span, "given again here")
-                            .also(known_span, "first given here")
+                            .at(word.span, "set again here")
+                            .also(known_span, "first set here")
                             .weighing(crate::diag::Severity::Warning)
-                            .help("the last one counts; remove the other"),
+                            .help("the last value is used; remove the other one"),
                         );
                         known.value = pair.value;
                         // Who changes the pair has to change what counts.
@@ -170,7 +170,7 @@ impl Parser<'_, '_> {
                 self.syntax(
                     word.span,
                     message,
-                    "write NAME=VALUE; quote a value that has spaces",
+                    "write NAME=VALUE, and quote values that contain spaces",
                 );
                 return None;
             }
@@ -200,7 +200,7 @@ impl Parser<'_, '_> {
         let lower = word.text.to_ascii_lowercase();
         // Shell commands that stray into a file, and brackets, are no parameters either.
         if !is_id(&word.text) {
-            let message = format!("`{}` is not expected here", word.text);
+            let message = format!("unexpected `{}`", word.text);
             self.syntax(word.span, message, "write NAME=VALUE");
             return true;
         }
@@ -213,7 +213,10 @@ impl Parser<'_, '_> {
         let Some(near) = near.filter(|near| stops.contains(near)) else {
             return false;
         };
-        let message = format!("`{}` would be a parameter without a value", word.text);
+        let message = format!(
+            "`{}` would be read as a parameter without a value",
+            word.text
+        );
         self.push(
             Diagnostic::new(Code::UnknownSection, message)
                 .at(word.span, "unknown section")
@@ -233,7 +236,7 @@ impl Parser<'_, '_> {
                 .map_or(self.end, |word| word.span);
             self.syntax(
                 span,
-                "an operation's name is missing",
+                "expected an operation name",
                 "op monitor interval=20s timeout=30s",
             );
             return;
@@ -305,8 +308,8 @@ impl Parser<'_, '_> {
         let Some(owner) = operations.list.last().map(|operation| operation.id.clone()) else {
             self.syntax(
                 keyword,
-                "no operation stands before this",
-                "put it behind `op NAME ...`",
+                "this section must follow an operation",
+                "move it after `op NAME ...`",
             );
             return;
         };

@@ -48,7 +48,7 @@ impl Parser<'_, '_> {
         let Some(word) = self.next() else {
             self.syntax(
                 self.end,
-                "an element is missing",
+                "expected an XML element",
                 "xml <primitive id=... >...</primitive>",
             );
             return None;
@@ -57,9 +57,9 @@ impl Parser<'_, '_> {
             Ok(configuration) => Some(self.xml_body(word, configuration)),
             Err(reason) => {
                 self.push(
-                    Diagnostic::new(Code::BadXml, format!("the XML cannot be used: {reason}"))
+                    Diagnostic::new(Code::BadXml, format!("invalid XML: {reason}"))
                         .at(word.span, "here")
-                        .help("give one element of a configuration on one line, for example `xml <primitive id=...>...</primitive>`"),
+                        .help("write one configuration element on one line, for example `xml <primitive id=...>...</primitive>`"),
                 );
                 None
             }
@@ -117,7 +117,7 @@ fn fragment(text: &str) -> Result<Configuration, String> {
         }
         None if name == "configuration" => format!("<cib>{text}</cib>"),
         None if name == "cib" => text.to_owned(),
-        None => return Err(format!("`<{name}` begins no part of a configuration")),
+        None => return Err(format!("`<{name}>` is not a configuration element")),
     };
     read::read(&wrapped)
         .map(|cib| cib.configuration)

@@ -8,7 +8,7 @@ use super::{Form, MASK, Secret, mask, replaced, secrets};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MaskError {
     /// There is nothing that could stand in this place.
-    #[error("`{name}` of `{owner}` is masked, and the cluster has no value for it")]
+    #[error("`{name}` of `{owner}` is masked, and the cluster has no stored value for it")]
     Unknown {
         /// The parameter.
         name: String,
@@ -16,9 +16,7 @@ pub enum MaskError {
         owner: String,
     },
     /// Several could: an earlier statement stands in a comment beside the present one.
-    #[error(
-        "`{name}` of `{owner}` is masked, and which of the cluster's values belongs there cannot be told"
-    )]
+    #[error("`{name}` of `{owner}` is masked, and matches more than one stored value")]
     Ambiguous {
         /// The parameter.
         name: String,
@@ -26,7 +24,7 @@ pub enum MaskError {
         owner: String,
     },
     /// A mask where no secret is expected.
-    #[error("a value is still the mask {MASK}, and the cluster has none for its place")]
+    #[error("a value is still masked as {MASK}, and the cluster has no stored value for it")]
     Elsewhere,
 }
 
