@@ -45,7 +45,7 @@ impl Bounded {
         let mut bytes = self.head.clone();
         if self.dropped > 0 {
             bytes.extend_from_slice(
-                format!("\n[... {} bytes not kept ...]\n", self.dropped).as_bytes(),
+                format!("\n[... {} bytes omitted ...]\n", self.dropped).as_bytes(),
             );
         }
         bytes.extend(&self.tail);
@@ -73,7 +73,7 @@ mod tests {
         }
         assert_eq!(
             output.text(),
-            "abcd\n[... 10 bytes not kept ...]\nopqrstuvwxyz"
+            "abcd\n[... 10 bytes omitted ...]\nopqrstuvwxyz"
         );
     }
 

@@ -370,28 +370,28 @@ fn prepare_reaper() -> std::io::Result<Reaper> {
 /// Says in one sentence why a program could not be started, and whether that is the program's fault or the machine's.
 fn not_started(program: &str, error: &std::io::Error) -> Ended {
     let why = match error.kind() {
-        std::io::ErrorKind::NotFound if Path::new(program).exists() => format!(
-            "{program} cannot be run: the interpreter named in its first line does not exist"
-        ),
+        std::io::ErrorKind::NotFound if Path::new(program).exists() => {
+            format!("cannot run {program}: the interpreter on its `#!` line does not exist")
+        }
         std::io::ErrorKind::NotFound => format!("{program} does not exist"),
         std::io::ErrorKind::PermissionDenied => format!(
-            "{program} is not executable (chmod +x {program}, and no `noexec` on its file system)"
+            "{program} is not executable; run `chmod +x {program}`, and check that its file system is not mounted `noexec`"
         ),
         _ if error.raw_os_error() == Some(rustix::io::Errno::NOEXEC.raw_os_error()) => {
-            format!("{program} is no program: it has no `#!` line and is no binary")
+            format!("{program} is not executable: it is not a binary and has no `#!` line")
         }
         // It never runs with these either: too long for the kernel, or with a zero byte.
         std::io::ErrorKind::ArgumentListTooLong | std::io::ErrorKind::InvalidInput => {
-            format!("{program} cannot be called with these parameters: {error}")
+            format!("cannot run {program} with these parameters: {error}")
         }
-        _ => return Ended::Unable(format!("{program} cannot be run: {error}")),
+        _ => return Ended::Unable(format!("cannot run {program}: {error}")),
     };
     Ended::NotRun(why)
 }
 
 fn no_thread(invocation: &Invocation, error: &std::io::Error) -> Ended {
     Ended::Unable(format!(
-        "{} was not started: this machine has no thread left to look after it: {error}",
+        "cannot run {}: failed to create a thread: {error}",
         invocation.program
     ))
 }
@@ -408,7 +408,7 @@ fn spawn(invocation: &Invocation) -> Result<Child, Ended> {
         let thread = std::thread::Builder::new().spawn_scoped(scope, || {
             view::enter(Path::new(&invocation.tools_view)).map_err(|error| {
                 Ended::Unable(format!(
-                    "{} cannot be run: no view of {} with our tools: {error}",
+                    "cannot run {}: failed to mount Quorate's tools over {}: {error}",
                     invocation.program,
                     view::SYSTEM_TOOLS
                 ))
@@ -589,7 +589,7 @@ mod tests {
         assert_eq!(end.ended, Ended::Exited(1));
         assert!(end.output.len() < OUTPUT_BYTES_MAX + 100);
         // The reason stands at the end of one endless line: it is part of it, not a line of its own.
-        assert!(end.output.contains("bytes not kept"));
+        assert!(end.output.contains("bytes omitted"));
     }
 
     /// On a busy machine the thread that has the exit code may wait for its turn for long.

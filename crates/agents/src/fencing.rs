@@ -75,7 +75,8 @@ impl Runner {
                 () = self.killed(run) => true,
             };
             if is_killed {
-                let mut result = outcome::not_run("cancelled during its delay: nothing was done");
+                let mut result =
+                    outcome::not_run("cancelled during the fencing delay; the agent was not run");
                 result.took_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
                 return result;
             }
@@ -117,7 +118,7 @@ impl Runner {
                 .await
                 .unwrap_or_else(|error| {
                     ended(Ended::Unable(format!(
-                        "the journal cannot be written: {error}; nothing was started"
+                        "cannot write the agent journal: {error}; the agent was not run"
                     )))
                 });
             let code = read(call, step, &finished);
@@ -139,7 +140,7 @@ fn describe(call: &AgentCall, step: &Step, code: Option<i32>, finished: &Finishe
     if step.reading == Reading::PathStatus && code == Some(2) {
         let target = call.target.as_deref().unwrap_or("the node");
         return outcome::not_run(format!(
-            "{} has cut {target} off, which is not to say that its power is off: {} does not switch power",
+            "{} has isolated {target} but cannot confirm a power-off: {} does not control power",
             call.resource, call.agent
         ));
     }
@@ -184,12 +185,12 @@ fn describe(call: &AgentCall, step: &Step, code: Option<i32>, finished: &Finishe
             .map(str::trim)
             .rfind(|line| !line.is_empty());
         let said = said.map_or_else(
-            || "without a word".to_owned(),
-            |line| format!("it said: {}", mask_said(line, &call.parameters)),
+            || "no output".to_owned(),
+            |line| format!("last output: {}", mask_said(line, &call.parameters)),
         );
         let failed = match step.reading {
             Reading::Success => format!(
-                "{}{node} with {} failed (exit code {code})",
+                "{}{node} using {} failed (exit code {code})",
                 call.action, call.resource
             ),
             Reading::ListsTarget => format!(
@@ -197,8 +198,9 @@ fn describe(call: &AgentCall, step: &Step, code: Option<i32>, finished: &Finishe
                 call.resource
             ),
             _ => format!(
-                "{} could not tell whether{node} is on (exit code {code})",
-                call.resource
+                "{} could not read the power state of {} (exit code {code})",
+                call.resource,
+                call.target.as_deref().unwrap_or("the node")
             ),
         };
         result.exit_reason = format!("{failed}; {said}");

@@ -272,10 +272,7 @@ pub fn clear(runs: &Path) -> io::Result<()> {
         .collect();
     for supervisor in ending {
         if !supervisor.exits_within(KILLED_WITHIN) {
-            let why = format!(
-                "process {}, which ends an agent, does not come to an end",
-                supervisor.pid
-            );
+            let why = format!("supervisor process {} did not exit", supervisor.pid);
             return Err(io::Error::new(io::ErrorKind::TimedOut, why));
         }
     }

@@ -38,8 +38,8 @@ pub fn to_ocf(action: &str, code: i32) -> (i32, &'static str) {
     if matches!(action, "monitor" | "status") {
         return match code {
             0 => (0, "running"),
-            1 => (7, "dead, and its pid file exists"),
-            2 => (7, "dead, and its lock file exists"),
+            1 => (7, "not running, but the PID file exists"),
+            2 => (7, "not running, but the lock file exists"),
             3 => (7, "not running"),
             150 => (5, "not installed"),
             151 => (4, "insufficient privileges"),

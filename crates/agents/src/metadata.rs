@@ -24,7 +24,7 @@ const CACHE_ENTRIES_MAX: usize = 512;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MetadataError {
     /// There is no such agent on this machine.
-    #[error("{agent} is not installed here ({path} does not exist)")]
+    #[error("{agent} is not installed on this host ({path} does not exist)")]
     Missing {
         /// `class:provider:agent`.
         agent: String,
@@ -32,7 +32,7 @@ pub enum MetadataError {
         path: String,
     },
     /// It could not be asked, or said nothing of use.
-    #[error("{agent} does not tell its metadata: {why}")]
+    #[error("cannot read the metadata of {agent}: {why}")]
     Failed {
         /// `class:provider:agent`.
         agent: String,
@@ -40,7 +40,7 @@ pub enum MetadataError {
         why: String,
     },
     /// What it printed cannot be understood.
-    #[error("{agent} prints metadata that are not well-formed: {why}")]
+    #[error("{agent} returned malformed metadata: {why}")]
     Malformed {
         /// `class:provider:agent`.
         agent: String,
@@ -297,7 +297,7 @@ impl Question {
             },
             "lsb" | "service" | "systemd" => question.without_job = Ok(service_metadata(agent)),
             _ => {
-                let why = format!("there is no class `{class}`");
+                let why = format!("unknown agent class `{class}`");
                 question.without_job = Err(MetadataError::Failed { agent: name, why });
             }
         }
@@ -364,14 +364,17 @@ fn program(
 fn answer(name: &str, finished: Finished) -> Result<String, MetadataError> {
     let why = match finished.ended {
         Ended::Exited(0) if !finished.stdout.trim().is_empty() => return Ok(finished.stdout),
-        Ended::Exited(0) => "it printed nothing".to_owned(),
-        Ended::Exited(code) => format!("it exited with {code}: {}", last_line(&finished.output)),
-        Ended::Signaled(signal) => format!("it was killed by signal {signal}"),
+        Ended::Exited(0) => "the agent produced no output".to_owned(),
+        Ended::Exited(code) => format!(
+            "the agent exited with code {code}: {}",
+            last_line(&finished.output)
+        ),
+        Ended::Signaled(signal) => format!("the agent was killed by signal {signal}"),
         Ended::TimedOut | Ended::Cancelled => {
-            format!("it did not answer within {} s", TIMEOUT_MS / 1000)
+            format!("the agent timed out after {} s", TIMEOUT_MS / 1000)
         }
         Ended::NotRun(why) | Ended::Unable(why) => why,
-        Ended::Lost => "its supervisor was killed".to_owned(),
+        Ended::Lost => "the agent's supervisor was killed".to_owned(),
     };
     Err(MetadataError::Failed {
         agent: name.to_owned(),

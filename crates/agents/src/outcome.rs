@@ -79,7 +79,7 @@ fn last_words(output: &str) -> Option<&str> {
 
 fn with_last_words(sentence: String, finished: &Finished) -> String {
     match last_words(&finished.output) {
-        Some(words) => format!("{sentence}; its last words: {words}"),
+        Some(words) => format!("{sentence}; last output: {words}"),
         None => sentence,
     }
 }
@@ -91,7 +91,7 @@ fn code_and_reason(call: &AgentCall, code: i32, finished: &Finished) -> (i32, St
         let reason = match mapped {
             0 | 7 => String::new(),
             _ => with_last_words(
-                format!("the init script exited with {code} ({meaning})"),
+                format!("the init script exited with code {code} ({meaning})"),
                 finished,
             ),
         };
@@ -106,7 +106,7 @@ fn code_and_reason(call: &AgentCall, code: i32, finished: &Finished) -> (i32, St
         (_, Some(said), Some(_)) => said,
         (_, said, None) => with_last_words(
             format!(
-                "the agent exited with {code}, which the OCF API does not define: taken as a failure{}",
+                "the agent exited with code {code}, which is not an OCF exit code and counts as a failure{}",
                 said.map(|said| format!(" ({said})")).unwrap_or_default()
             ),
             finished,
@@ -131,34 +131,38 @@ pub fn of(call: &AgentCall, finished: &Finished) -> AgentResult {
         Ended::Signaled(signal) => (
             Outcome::Exited(1),
             with_last_words(
-                format!("{what}: the agent was killed by signal {signal}, not by us"),
+                format!(
+                    "{what}: the agent was killed by signal {signal}, which Quorate did not send"
+                ),
                 finished,
             ),
         ),
         Ended::TimedOut if finished.unkillable > 0 => (
             Outcome::TimedOut,
             format!(
-                "{what} did not end within {after}, and {} of its processes do not die (waiting in the kernel, \
-                 often for a disk or a network file system)",
+                "{what} timed out after {after}, and {} of its processes cannot be killed \
+                 (blocked in the kernel, often on a disk or a network file system)",
                 finished.unkillable
             ),
         ),
         Ended::TimedOut => (
             Outcome::TimedOut,
             with_last_words(
-                format!("{what} did not end within {after}; it was killed with all it had started"),
+                format!(
+                    "{what} timed out after {after}; the agent and its child processes were killed"
+                ),
                 finished,
             ),
         ),
         Ended::Cancelled => (
             Outcome::TimedOut,
-            format!("{what} was killed on request after {after}"),
+            format!("{what} was cancelled after {after}; the agent was killed"),
         ),
         Ended::NotRun(why) if !reads_power(call) => (Outcome::NotRun, why.clone()),
         Ended::NotRun(why) | Ended::Unable(why) => (unable(call, "").outcome, why.clone()),
         Ended::Lost => (
             Outcome::Lost,
-            format!("{what}: the agent's supervisor was killed, so that nobody knows how it ended"),
+            format!("{what}: the agent's supervisor was killed, so the result is unknown"),
         ),
     };
     // A fence device's answer to `list` is read by the core: a password that is a node's name, too, must not be missed there.

@@ -73,19 +73,23 @@ pub fn prepare(
     let refuse = |reason: String| Prepared::Done(outcome::not_run(reason));
     match call.class.as_str() {
         "ocf" if !is_plain_name(provider) || !is_plain_name(&call.agent) => refuse(format!(
-            "`ocf:{provider}:{}` is no agent's name",
+            "`ocf:{provider}:{}` is not a valid agent name",
             call.agent
         )),
         "ocf" => Prepared::Program(ocf::invocation(surroundings, &in_its_words(call, agent))),
-        "lsb" if !is_plain_name(&call.agent) => {
-            refuse(format!("`lsb:{}` is no init script's name", call.agent))
-        }
+        "lsb" if !is_plain_name(&call.agent) => refuse(format!(
+            "`lsb:{}` is not a valid init script name",
+            call.agent
+        )),
         "lsb" => Prepared::Program(lsb::invocation(surroundings, call)),
         "stonith" => {
             let kind = Kind::of(&call.agent);
             let (Kind::FenceAgent(name) | Kind::External(name) | Kind::Glue(name)) = kind;
             if !is_plain_name(name) {
-                return refuse(format!("`stonith:{}` is no fence agent's name", call.agent));
+                return refuse(format!(
+                    "`stonith:{}` is not a valid fence agent name",
+                    call.agent
+                ));
             }
             match stonith::plan(surroundings, call, agent) {
                 Ok(plan) => Prepared::Fence(plan),
@@ -96,13 +100,14 @@ pub fn prepare(
             }
         }
         "systemd" if !is_plain_name(&call.agent) => {
-            refuse(format!("`systemd:{}` is no unit's name", call.agent))
+            refuse(format!("`systemd:{}` is not a valid unit name", call.agent))
         }
         "systemd" => Prepared::Unit(call.agent.clone()),
         // Whatever this machine's init calls it: a unit where systemd runs, else an init script.
-        "service" if !is_plain_name(&call.agent) => {
-            refuse(format!("`service:{}` is no service's name", call.agent))
-        }
+        "service" if !is_plain_name(&call.agent) => refuse(format!(
+            "`service:{}` is not a valid service name",
+            call.agent
+        )),
         "service" if std::path::Path::new("/run/systemd/system").is_dir() => {
             Prepared::Unit(call.agent.clone())
         }

@@ -42,9 +42,7 @@ const LOOK_AGAIN: Duration = Duration::from_millis(250);
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// The journal's directory cannot be made or written.
-    #[error(
-        "the journal of agent runs, {path}, cannot be used (it must be a writable directory on a tmpfs)"
-    )]
+    #[error("cannot use the agent journal {path} (it must be a writable directory on a tmpfs)")]
     Journal {
         /// Where it should be.
         path: PathBuf,
@@ -205,7 +203,7 @@ impl Runner {
             && !matches!(result.outcome, Outcome::Lost | Outcome::NotRun)
             && self.inner.is_blind.swap(false, Ordering::Relaxed)
         {
-            tracing::info!("The resources of this host are monitored again.");
+            tracing::info!("Resource monitoring on this host has resumed.");
         }
         if call.class != "stonith" && result.outcome != Outcome::NotRun {
             if let Some(asked) = asked {
@@ -219,7 +217,7 @@ impl Runner {
         }
         if killed > 0 {
             result.output.push_str(&format!(
-                "\n[{killed} processes were killed first that would have started the service again]\n"
+                "\n[first killed {killed} processes that would have restarted the service]\n"
             ));
         }
         result.exit_reason = outcome::bounded(&result.exit_reason);
@@ -266,7 +264,7 @@ impl Runner {
             return None;
         }
         let mut result = outcome::lost(format!(
-            "the start of {} still hangs in the kernel, often for a disk or a network file system, and may take effect at any time",
+            "the start of {} is still blocked in the kernel, often on a disk or a network file system, and may complete at any time",
             call.resource
         ));
         result.outcome = Outcome::TimedOut;
@@ -284,10 +282,10 @@ impl Runner {
         }
         let who = match left {
             Hanging::Supervisor(supervisor) => format!("process {}", supervisor.pid),
-            Hanging::Reader(_) => "who reads the agent's file".to_owned(),
+            Hanging::Reader(_) => "the thread that reads the agent file".to_owned(),
         };
         let mut result = outcome::lost(format!(
-            "{} of {} still hangs since an earlier time ({who}, waiting in the kernel, often for a disk or a network file system)",
+            "an earlier {} of {} is still running ({who} is blocked in the kernel, often on a disk or a network file system)",
             call.action, call.resource
         ));
         result.outcome = Outcome::TimedOut;
@@ -358,7 +356,7 @@ impl Runner {
         let result = tokio::select! {
             result = self.inner.systemd.run(call) => result,
             () = self.killed(run) => {
-                let mut result = outcome::not_run("no longer waited for, on request; systemd goes on with the job");
+                let mut result = outcome::not_run("cancelled; the systemd job continues");
                 result.outcome = Outcome::TimedOut;
                 result
             }
@@ -469,16 +467,15 @@ impl Runner {
     /// The result of a run that the journal has no place for.
     fn not_journaled(&self, call: &AgentCall, error: &io::Error) -> AgentResult {
         let journal = self.inner.surroundings.runs.display();
-        let why = format!(
-            "the run could not be written to the journal {journal}: {error}; nothing was started"
-        );
+        let why =
+            format!("cannot write the agent journal {journal}: {error}; the agent was not run");
         if call.interval_ms == 0 {
             return outcome::unable(call, why);
         }
         // All services of this host would be taken for failed at once, and may be well.
         if !self.inner.is_blind.swap(true, Ordering::Relaxed) {
             tracing::error!(
-                "No resource of this host is monitored: {journal} cannot be written ({error}). Make room there."
+                "Resource monitoring on this host has stopped: cannot write {journal} ({error}). Free space on that file system."
             );
         }
         outcome::lost(why)
@@ -504,7 +501,7 @@ impl Runner {
         match self.patiently(timeout_ms, supervised).await {
             Some(Ok(())) => end_of(directory).await,
             Some(Err(error)) => ended(Ended::Unable(format!(
-                "the agent's supervisor cannot be started: {error}"
+                "cannot start the agent's supervisor: {error}"
             ))),
             None => given_up(directory, timeout_ms),
         }

@@ -201,7 +201,7 @@ fn needs_target(call: &AgentCall) -> Result<&str, String> {
         .filter(|target| !target.is_empty())
         .ok_or_else(|| {
             format!(
-                "`{}` of {} needs the name of a node",
+                "`{}` of {} requires a target node",
                 call.action, call.resource
             )
         })
@@ -302,14 +302,14 @@ fn fence_agent_steps(
                 // The coordinator took it for a power switch: no node had reported its metadata yet.
                 Some(false) if is_power_only => {
                     tracing::info!(
-                        "{} does not switch power: {target} stays cut off until it has rebooted.",
+                        "{} does not control power: {target} stays isolated until it has rebooted.",
                         call.resource
                     );
                     Vec::new()
                 }
                 None if is_power_only => {
                     return Err(format!(
-                        "{} printed no metadata, so `on` might unfence {target} while it is running",
+                        "{} returned no metadata, so `on` might unfence {target} while it is running",
                         call.agent
                     ));
                 }
@@ -365,7 +365,11 @@ fn glue_action(call: &AgentCall, device: &Device<'_>) -> Result<(String, bool), 
         "start" | "monitor" | "status" => ("status".to_owned(), false),
         "list" => ("gethosts".to_owned(), false),
         "getconfignames" => (action, false),
-        other => return Err(format!("plugins of cluster-glue have no action `{other}`")),
+        other => {
+            return Err(format!(
+                "cluster-glue plugins do not support the action `{other}`"
+            ));
+        }
     })
 }
 
@@ -381,8 +385,8 @@ fn external_steps(
             return Ok(vec![ipmitool_step(surroundings, call)?]);
         }
         return Err(format!(
-            "stonith:external/{name} cannot tell whether a machine is off: its `status` speaks of the device \
-             only. Where that matters (two nodes), use fence-agents or external/ipmi"
+            "stonith:external/{name} cannot report a node's power state: its `status` action \
+             checks only the device. In a two-node cluster, use fence-agents or external/ipmi"
         ));
     }
     let (action, wants_target) = glue_action(call, device)?;
@@ -413,9 +417,7 @@ fn glue_steps(
     agent: Option<&Description>,
 ) -> Result<Vec<Step>, String> {
     if call.action == "power-status" {
-        return Err(format!(
-            "stonith:{name} cannot tell whether a machine is off"
-        ));
+        return Err(format!("stonith:{name} cannot report a node's power state"));
     }
     let (action, wants_target) = glue_action(call, device)?;
     let mut arguments: Vec<String> = ["-t", name, "-E"].map(str::to_owned).to_vec();
@@ -442,7 +444,7 @@ fn ipmitool_step(surroundings: &Surroundings, call: &AgentCall) -> Result<Step, 
             .filter(|value| !value.is_empty())
     };
     let required = |name: &str| {
-        value(name).ok_or_else(|| format!("{} has no parameter `{name}`", call.resource))
+        value(name).ok_or_else(|| format!("{} is missing the parameter `{name}`", call.resource))
     };
     let mut arguments = vec![
         "-I".to_owned(),

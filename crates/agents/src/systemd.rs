@@ -37,11 +37,11 @@ const DROP_IN: &str = "50-quorate.conf";
 pub enum UnitError {
     /// No connection, or no systemd at its other end.
     #[error(
-        "systemd cannot be reached over D-Bus: {0} (`systemd:` resources need systemd as process 1 and the dbus package)"
+        "cannot connect to systemd over D-Bus: {0} (`systemd:` resources require systemd as PID 1 and the dbus package)"
     )]
     Unreachable(String),
     /// There is no such unit, or none that may be started.
-    #[error("the unit {unit} {why}")]
+    #[error("unit {unit} {why}")]
     Unusable {
         /// Its name.
         unit: String,
@@ -49,7 +49,7 @@ pub enum UnitError {
         why: String,
     },
     /// The call failed.
-    #[error("systemd refused {what}: {why}")]
+    #[error("systemd request failed ({what}): {why}")]
     Refused {
         /// Which call.
         what: String,
@@ -57,7 +57,7 @@ pub enum UnitError {
         why: String,
     },
     /// The call got no answer of systemd. That says nothing of the unit.
-    #[error("systemd did not answer {what}: {why}")]
+    #[error("systemd did not respond ({what}): {why}")]
     Unanswered {
         /// Which call.
         what: String,
@@ -182,7 +182,7 @@ impl Systemd {
         let connection = self.connection().await?;
         Proxy::new(&connection, SERVICE, MANAGER_PATH, MANAGER)
             .await
-            .map_err(refused("a connection"))
+            .map_err(refused("connect"))
     }
 
     async fn unit(&self, unit: &str, interface: &'static str) -> Result<Proxy<'static>, UnitError> {
@@ -191,17 +191,17 @@ impl Systemd {
             .await?
             .call("LoadUnit", &(unit,))
             .await
-            .map_err(refused("to load the unit"))?;
+            .map_err(refused("load unit"))?;
         let connection = self.connection().await?;
         zbus::proxy::Builder::new(&connection)
             .destination(SERVICE)
             .and_then(|builder| builder.path(path))
             .and_then(|builder| builder.interface(interface))
-            .map_err(refused("a unit's path"))?
+            .map_err(refused("resolve unit path"))?
             .cache_properties(CacheProperties::No)
             .build()
             .await
-            .map_err(refused("a unit's properties"))
+            .map_err(refused("read unit properties"))
     }
 
     /// The state of a unit.
@@ -211,7 +211,7 @@ impl Systemd {
             proxy
                 .get_property::<String>(name)
                 .await
-                .map_err(refused("a unit's properties"))
+                .map_err(refused("read unit properties"))
         };
         let main_process = match unit.ends_with(".service") {
             true => self.main_process(unit).await,
@@ -220,7 +220,7 @@ impl Systemd {
         let (job, _): (u32, OwnedObjectPath) = proxy
             .get_property("Job")
             .await
-            .map_err(refused("a unit's properties"))?;
+            .map_err(refused("read unit properties"))?;
         Ok(UnitState {
             active: get("ActiveState").await?,
             sub: get("SubState").await?,
@@ -245,7 +245,7 @@ impl Systemd {
         manager
             .call("GetUnitFileState", &(unit,))
             .await
-            .map_err(refused("the state of a unit's file"))
+            .map_err(refused("read unit file state"))
     }
 
     /// Starts or stops, and awaits the job's end. The job's result (`done`, `failed`, `timeout` ..., or `UNTOLD`).
@@ -257,12 +257,12 @@ impl Systemd {
             .await
             .or_else(|error| match error {
                 zbus::Error::MethodError(..) => Ok(()),
-                other => Err(refused("a subscription")(other)),
+                other => Err(refused("subscribe to job events")(other)),
             })?;
         let mut removed = manager
             .receive_signal("JobRemoved")
             .await
-            .map_err(refused("a subscription"))?;
+            .map_err(refused("subscribe to job events"))?;
         let job: OwnedObjectPath = manager
             .call(method, &(unit, "replace"))
             .await
@@ -292,14 +292,14 @@ impl Systemd {
             }
         }
         Err(UnitError::Unreachable(
-            "the connection was closed while a job ran".into(),
+            "the connection was closed while a job was running".into(),
         ))
     }
 
     async fn has_job(&self, unit: &str, job: &OwnedObjectPath) -> Result<bool, UnitError> {
         let unit = self.unit(unit, UNIT).await?;
         let present = unit.get_property::<(u32, OwnedObjectPath)>("Job").await;
-        let (_, path) = present.map_err(refused("a unit's properties"))?;
+        let (_, path) = present.map_err(refused("read unit properties"))?;
         Ok(path == *job)
     }
 
@@ -308,7 +308,7 @@ impl Systemd {
         let directory = self.drop_ins.join(format!("{unit}.d"));
         let changed =
             write_drop_in(&directory, drop_in.as_deref()).map_err(|error| UnitError::Refused {
-                what: format!("the drop-in {}", directory.join(DROP_IN).display()),
+                what: format!("update drop-in {}", directory.join(DROP_IN).display()),
                 why: error.to_string(),
             })?;
         // A reload that failed earlier has left systemd with what it knew before.
@@ -316,13 +316,13 @@ impl Systemd {
         let is_outdated: bool = known
             .get_property("NeedDaemonReload")
             .await
-            .map_err(refused("a unit's properties"))?;
+            .map_err(refused("read unit properties"))?;
         if changed || is_outdated {
             let manager = self.manager().await?;
             manager
                 .call::<_, _, ()>("Reload", &())
                 .await
-                .map_err(refused("to reload its units"))?;
+                .map_err(refused("reload units"))?;
         }
         Ok(())
     }
@@ -343,8 +343,8 @@ impl Systemd {
             other => outcome::exited(
                 1,
                 format!(
-                    "systemd could not start {unit}: the job ended as `{result}`, the unit is {other} ({}); \
-                         `journalctl -u {unit}` tells more",
+                    "systemd could not start {unit}: job result `{result}`, unit state {other} \
+                     ({}); see `journalctl -u {unit}`",
                     state.sub
                 ),
                 0,
@@ -395,7 +395,7 @@ impl Systemd {
         let owned = self.own(unit, Some(drop_in)).await;
         let (result, state) = stopped?;
         let mut why = format!(
-            "systemd could not stop {unit}: the job ended as `{result}`, the unit is {}",
+            "systemd could not stop {unit}: job result `{result}`, unit state {}",
             state.active
         );
         for error in [released, owned].into_iter().filter_map(Result::err) {
@@ -418,13 +418,11 @@ impl Systemd {
         let state = self.settled(unit).await?;
         Ok(match state.active.as_str() {
             "active" | "reloading" => outcome::exited(0, "", 0),
-            "failed" => {
-                outcome::exited(7, format!("the unit {unit} has failed ({})", state.sub), 0)
-            }
+            "failed" => outcome::exited(7, format!("unit {unit} has failed ({})", state.sub), 0),
             // Not "not running": it would be started elsewhere, and by systemd here.
             "activating" => outcome::exited(
                 1,
-                format!("the unit {unit} has failed, and systemd is about to start it again"),
+                format!("unit {unit} has failed, and systemd is about to restart it"),
                 0,
             ),
             _ => outcome::exited(7, "", 0),
@@ -485,13 +483,13 @@ impl Systemd {
                 Ok(outcome::exited(
                     // What an untold one has broken the monitor finds.
                     i32::from(result != "done" && result != UNTOLD),
-                    format!("the reload ended as `{result}`"),
+                    format!("reload job result `{result}`"),
                     0,
                 ))
             }
             other => Ok(outcome::exited(
                 3,
-                format!("systemd units have no action `{other}`"),
+                format!("systemd units do not support the action `{other}`"),
                 0,
             )),
         }
@@ -527,7 +525,7 @@ impl Systemd {
             Ok(Err(error)) => outcome::exited(1, error.to_string(), 0),
             Err(_) => {
                 let mut late = outcome::not_run(format!(
-                    "{} of {unit} did not end within {} ms; systemd goes on with the job (`systemctl status {unit}`)",
+                    "{} of {unit} timed out after {} ms; the systemd job continues (see `systemctl status {unit}`)",
                     call.action, call.timeout_ms
                 ));
                 late.outcome = Outcome::TimedOut;
@@ -541,10 +539,10 @@ impl Systemd {
 
 fn usable(unit: &str, state: &UnitState) -> Result<(), UnitError> {
     let why = match state.load.as_str() {
-        "not-found" => "does not exist on this machine".to_owned(),
-        "masked" => format!("is masked (systemctl unmask {unit})"),
+        "not-found" => "does not exist on this host".to_owned(),
+        "masked" => format!("is masked; run `systemctl unmask {unit}`"),
         "bad-setting" | "error" => format!(
-            "cannot be loaded ({}; systemd-analyze verify {unit})",
+            "cannot be loaded ({}); run `systemd-analyze verify {unit}`",
             state.load
         ),
         _ => return Ok(()),

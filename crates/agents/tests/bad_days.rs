@@ -110,7 +110,7 @@ async fn a_hanging_agent_is_killed_with_all_it_started() {
     assert_eq!(result.outcome, Outcome::TimedOut);
     assert!(began.elapsed() < Duration::from_secs(60));
     assert!(
-        result.exit_reason.contains("did not end within"),
+        result.exit_reason.contains("timed out after"),
         "{}",
         result.exit_reason
     );
@@ -139,7 +139,7 @@ async fn undocumented_exit_code() {
     bench.agent("odd", "#!/bin/sh\necho strange things happen\nexit 42\n");
     let result = bench.run("odd", "monitor", 60_000).await;
     assert_eq!(result.outcome, Outcome::Exited(42));
-    insta::assert_snapshot!(result.exit_reason, @"the agent exited with 42, which the OCF API does not define: taken as a failure; its last words: strange things happen");
+    insta::assert_snapshot!(result.exit_reason, @"the agent exited with code 42, which is not an OCF exit code and counts as a failure; last output: strange things happen");
 }
 
 #[tokio::test]
@@ -149,7 +149,9 @@ async fn killed_by_somebody() {
     let result = bench.run("suicide", "monitor", 60_000).await;
     assert_eq!(result.outcome, Outcome::Exited(1));
     assert!(
-        result.exit_reason.contains("signal 9, not by us"),
+        result
+            .exit_reason
+            .contains("signal 9, which Quorate did not send"),
         "{}",
         result.exit_reason
     );
@@ -170,7 +172,7 @@ async fn killed_on_request() {
     let result = run.await.expect("no panic");
     assert_eq!(result.outcome, Outcome::TimedOut);
     assert!(
-        result.exit_reason.contains("on request"),
+        result.exit_reason.contains("was cancelled"),
         "{}",
         result.exit_reason
     );
@@ -293,7 +295,10 @@ async fn what_is_left_of_an_earlier_daemons_start_keeps_a_stop_from_succeeding()
         mount.kill().expect("it is ours");
         mount.wait().expect("it ends");
         for result in [stop, probe] {
-            assert!(result.exit_reason.contains("still hangs"), "{result:?}");
+            assert!(
+                result.exit_reason.contains("blocked in the kernel"),
+                "{result:?}"
+            );
         }
         assert!(is_kept && !run.hangs());
         let stop = again
@@ -379,7 +384,10 @@ impl Stuck {
         };
         let result = bench.run_call(monitor.clone()).await;
         assert_eq!(result.outcome, Outcome::TimedOut, "{result:?}");
-        assert!(result.exit_reason.contains("do not die"), "{result:?}");
+        assert!(
+            result.exit_reason.contains("cannot be killed"),
+            "{result:?}"
+        );
         Self {
             bench,
             marker,
@@ -420,7 +428,10 @@ async fn a_supervisor_that_hangs_is_not_waited_for() {
     for runner in [&stuck.bench.runner, &again] {
         let result = runner.run(RunId(7), stuck.monitor.clone()).await;
         assert_eq!(result.outcome, Outcome::TimedOut, "{result:?}");
-        assert!(result.exit_reason.contains("still hangs"), "{result:?}");
+        assert!(
+            result.exit_reason.contains("blocked in the kernel"),
+            "{result:?}"
+        );
     }
     stuck.goes_on().await;
 }
@@ -442,7 +453,10 @@ async fn a_stop_does_not_succeed_while_the_start_hangs_in_the_kernel() {
         .args(["-CONT", supervisor.trim()])
         .status();
     assert!(goes_on.expect("it runs").success());
-    assert!(early.exit_reason.contains("may take effect"), "{early:?}");
+    assert!(
+        early.exit_reason.contains("may complete at any time"),
+        "{early:?}"
+    );
     let late = bench.run("mount", "stop", 60_000).await;
     assert_eq!(late.outcome, Outcome::Exited(0), "{late:?}");
 }
@@ -471,10 +485,16 @@ async fn an_agent_that_cannot_be_read_holds_up_no_other() {
     );
     assert_eq!(fine.outcome, Outcome::Exited(0), "{fine:?}");
     assert_eq!(hung.outcome, Outcome::TimedOut, "{hung:?}");
-    assert!(hung.exit_reason.contains("cannot be read"), "{hung:?}");
+    assert!(
+        hung.exit_reason.contains("while reading the agent file"),
+        "{hung:?}"
+    );
     // Each further one would leave another thread behind.
     let again = bench.run_call(monitor.clone()).await;
-    assert!(again.exit_reason.contains("still hangs"), "{again:?}");
+    assert!(
+        again.exit_reason.contains("blocked in the kernel"),
+        "{again:?}"
+    );
     bench.runner.kill(RunId(1_000));
     let killed = stopping.await.expect("no panic");
     assert_eq!(killed.outcome, Outcome::TimedOut, "{killed:?}");
@@ -543,7 +563,7 @@ async fn journal_on_a_full_or_read_only_disk() {
             assert_eq!(result.outcome, Outcome::Exited(1));
             let reason = &result.exit_reason;
             assert!(
-                reason.contains(why) && reason.contains("nothing was started"),
+                reason.contains(why) && reason.contains("the agent was not run"),
                 "{reason}"
             );
         }
@@ -610,7 +630,9 @@ async fn a_machine_that_can_start_no_process() {
     let result = bench.run("fine", "monitor", 60_000).await;
     assert_eq!(result.outcome, Outcome::Exited(1));
     assert!(
-        result.exit_reason.contains("supervisor cannot be started"),
+        result
+            .exit_reason
+            .contains("cannot start the agent's supervisor"),
         "{}",
         result.exit_reason
     );
@@ -620,7 +642,7 @@ async fn a_machine_that_can_start_no_process() {
     // Nor has it said that it has no power state to read.
     let state = bench.run_call(fence("fence_dummy", "power-status")).await;
     assert_eq!(state.outcome, Outcome::Exited(1), "{state:?}");
-    let why = "supervisor cannot be started";
+    let why = "cannot start the agent's supervisor";
     assert!(state.exit_reason.contains(why), "{state:?}");
 }
 
@@ -637,7 +659,7 @@ async fn a_machine_that_can_start_no_thread() {
     let result = bench.run("fine", "start", 60_000).await;
     assert_eq!(result.outcome, Outcome::Exited(1));
     assert!(
-        result.exit_reason.contains("no thread left"),
+        result.exit_reason.contains("failed to create a thread"),
         "{}",
         result.exit_reason
     );

@@ -191,7 +191,7 @@ async fn fence_ipmilan_powers_off_and_reads_back() {
     let wrong = run(&bench, "fence_ipmilan", "off", fence_ipmilan(&bmc, "wrong")).await;
     assert_eq!(wrong.outcome, Outcome::Exited(1), "{wrong:?}");
     assert!(
-        wrong.exit_reason.contains("off n1 with fence-n1 failed"),
+        wrong.exit_reason.contains("off n1 using fence-n1 failed"),
         "{}",
         wrong.exit_reason
     );

@@ -231,7 +231,7 @@ fn what_metadata_say_of_actions_and_parameters() {
     let missing = metadata::metadata("ocf", Some("heartbeat"), "nosuch").expect_err("missing");
     assert_eq!(
         missing.to_string(),
-        "ocf:heartbeat:nosuch is not installed here (/usr/lib/ocf/resource.d/heartbeat/nosuch does not exist)"
+        "ocf:heartbeat:nosuch is not installed on this host (/usr/lib/ocf/resource.d/heartbeat/nosuch does not exist)"
     );
 }
 
@@ -318,7 +318,7 @@ async fn a_plugin_that_cannot_tell_the_power_state_says_so() {
         .await;
     assert_eq!(result.outcome, Outcome::NotRun);
     assert!(
-        result.exit_reason.contains("speaks of the device only"),
+        result.exit_reason.contains("checks only the device"),
         "{}",
         result.exit_reason
     );

@@ -380,7 +380,9 @@ async fn no_systemd_is_said_so() {
         for (result, outcome) in results {
             assert_eq!(result.outcome, outcome, "{action}: {result:?}");
             assert!(
-                result.exit_reason.contains("cannot be reached over D-Bus"),
+                result
+                    .exit_reason
+                    .contains("cannot connect to systemd over D-Bus"),
                 "{}",
                 result.exit_reason
             );

@@ -112,7 +112,10 @@ async fn who_loses_a_worker_is_stopped_by_its_agent() {
     assert_eq!(lost.expect("noticed").as_deref(), Some("thing"));
     let stop = bench.run("service", "stop", 60_000).await;
     assert_eq!(stop.outcome, Outcome::Exited(0), "{stop:?}");
-    assert!(!stop.output.contains("were killed first"), "{stop:?}");
+    assert!(
+        !stop.output.contains("would have restarted the service"),
+        "{stop:?}"
+    );
 }
 
 #[tokio::test]

@@ -77,9 +77,9 @@ impl Check {
                 kept.memory.note(&facts, Instant::now());
                 judge(&facts, kept.memory, self.settings.policy)
             }
-            Ok(Err(error)) => Verdict::down(format!("The database cannot be asked: {error}.")),
+            Ok(Err(error)) => Verdict::down(format!("Cannot query the database: {error}.")),
             Err(_) => Verdict::down(format!(
-                "The database did not answer within {} ms.",
+                "The database did not respond within {} ms.",
                 self.settings.timeout.as_millis()
             )),
         };

@@ -52,13 +52,13 @@ impl std::fmt::Debug for Client {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum MyCnfError {
     /// It is larger than an option file is.
-    #[error("the option file has {0} bytes; at most {FILE_BYTES_MAX} are read")]
+    #[error("the option file is too large: {0} bytes, the limit is {FILE_BYTES_MAX}")]
     TooLong(usize),
     /// A group header without its bracket.
-    #[error("line {0}: a group begins with '[' and ends with ']'")]
+    #[error("line {0}: a group header must start with '[' and end with ']'")]
     Group(usize),
     /// A port that is none.
-    #[error("line {line}: '{value}' is not a port (1 to 65535)")]
+    #[error("line {line}: '{value}' is not a valid port (1 to 65535)")]
     Port {
         /// Line number from 1.
         line: usize,

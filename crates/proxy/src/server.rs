@@ -192,7 +192,7 @@ mod tests {
     async fn a_dead_database_is_503_with_the_reason() {
         let answer = ask(b"OPTIONS / HTTP/1.0\r\n\r\n", nowhere()).await;
         assert!(answer.starts_with("HTTP/1.1 503 "), "{answer}");
-        assert!(answer.contains("cannot be asked"), "{answer}");
+        assert!(answer.contains("Cannot query the database"), "{answer}");
     }
 
     #[tokio::test]

@@ -149,18 +149,20 @@ fn donor(facts: &Facts, memory: Memory, policy: Policy) -> Verdict {
     // server again, also where an arbitrator joins, which is over at once.
     // Not by a method that blocks it: the first of several others that has the data is the better server, and nobody tells when that is.
     if facts.servers <= 2 || memory.is_only() && !facts.transfer_blocks() {
-        return Verdict::up("Galera node is a donor, and no other server could take its place.");
+        return Verdict::up("Galera node is a donor, but no other server is available.");
     }
     if !policy.available_when_donor {
-        return Verdict::down("Galera node is a donor or desynced; option -a would accept that.");
+        return Verdict::down(
+            "Galera node is a donor or desynced. Use option -a to keep it available.",
+        );
     }
     if facts.transfer_blocks() {
         return Verdict::down(format!(
-            "Galera node is a donor, and a state transfer by {} blocks it; mariabackup would not.",
+            "Galera node is a donor and is blocked by a state transfer with {}. mariabackup does not block the donor.",
             facts.sst_method
         ));
     }
-    Verdict::up("Galera node is a donor whose state transfer does not block it.")
+    Verdict::up("Galera node is a donor with a non-blocking state transfer.")
 }
 
 #[cfg(test)]

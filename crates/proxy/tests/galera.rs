@@ -199,7 +199,11 @@ async fn a_galera_server_serves_until_it_is_desynced_or_dead() {
 
     server.kill().await.expect("killed");
     let dead = settles(&check, false).await;
-    assert!(dead.reason.contains("cannot be asked"), "{}", dead.reason);
+    assert!(
+        dead.reason.contains("Cannot query the database"),
+        "{}",
+        dead.reason
+    );
 }
 
 #[tokio::test]

@@ -61,11 +61,11 @@ impl Runner {
     /// Waits for a run of the inventory that had no result yet.
     pub async fn finish_found(&self, run: RunId) -> AgentResult {
         let Some(entry) = lock(&self.inner.found).remove(&run) else {
-            return outcome::lost("this run is not in the inventory");
+            return outcome::lost("this operation is not in the agent journal");
         };
         if entry.call.name.is_empty() {
             self.drop_unnamed(run, &entry).await;
-            return outcome::lost("it was given up: the daemon that had begun it is no more");
+            return outcome::lost("cancelled: the daemon that started this operation has exited");
         }
         if entry.call.class == "stonith" {
             // Of its steps only the present one is in the journal; all may be done again.
@@ -130,7 +130,7 @@ impl Runner {
                 return (result, self.main_process(&unit).await.into_iter().collect());
             }
         }
-        let why = "the daemon was restarted, and does not begin this by itself";
+        let why = "the daemon was restarted and does not resume this operation";
         (outcome::lost(why), Vec::new())
     }
 }

@@ -154,7 +154,7 @@ impl Runner {
                     return Prepared::Program(program);
                 }
                 Ok(prepared) => return prepared,
-                Err(error) => outcome::unable(call, format!("no thread is left to read the agent: {error}")),
+                Err(error) => outcome::unable(call, format!("cannot create a thread to read the agent: {error}")),
             },
             () = self.killed(run) => outcome::of(call, &ended(Ended::Cancelled)),
             () = tokio::time::sleep(limit) => unread(call),
@@ -170,7 +170,7 @@ impl Runner {
 /// The agent's file could not be read in the call's time.
 fn unread(call: &AgentCall) -> AgentResult {
     let reason = format!(
-        "{} of {} did not end within {} ms: the agent's file cannot be read (often a disk or a network file system that does not answer)",
+        "{} of {} timed out after {} ms while reading the agent file (often an unresponsive disk or network file system)",
         call.action, call.resource, call.timeout_ms
     );
     AgentResult {
