@@ -36,7 +36,9 @@ impl Alerts {
             .filter(|p| !p.is_empty());
         for program in program.into_iter().chain(self.program.clone()) {
             let Ok(slot) = self.slots.clone().try_acquire_owned() else {
-                tracing::warn!("An alert was dropped: {AT_ONCE_MAX} alert programs run already.");
+                tracing::warn!(
+                    "Dropped an alert: {AT_ONCE_MAX} alert programs are already running."
+                );
                 return;
             };
             let variables = variables.to_vec();
@@ -46,12 +48,12 @@ impl Alerts {
                 match tokio::time::timeout(LIMIT, crate::program::status(command, slot)).await {
                     Ok(Ok(status)) if status.success() => {}
                     Ok(Ok(status)) => {
-                        tracing::warn!("The alert program {program} failed: {status}.");
+                        tracing::warn!("Alert program {program} failed: {status}.");
                     }
-                    Ok(Err(e)) => tracing::warn!("The alert program {program} cannot be run: {e}."),
+                    Ok(Err(e)) => tracing::warn!("Cannot run alert program {program}: {e}."),
                     Err(_) => {
                         tracing::warn!(
-                            "The alert program {program} was killed: it took over {} s.",
+                            "Alert program {program} timed out after {} s and was killed.",
                             LIMIT.as_secs()
                         );
                     }

@@ -95,8 +95,13 @@ fn boot(paths: &Paths, first_process: Option<&str>) -> Result<Boot, FileError> {
 /// its actions by the same names, and would take these results for its own. An agent at work is ended with all it started.
 pub fn forget(paths: &Paths) -> Result<(), FileError> {
     let runs = paths.runs();
-    quorate_agents::journal::clear(&runs)
-        .map_err(|e| FileError::new("cannot end the agents' runs in", &runs, e))?;
+    quorate_agents::journal::clear(&runs).map_err(|e| {
+        FileError::new(
+            "cannot terminate the agent operations recorded in",
+            &runs,
+            e,
+        )
+    })?;
     // The next daemon makes another one, if there is to be one.
     let _ = std::fs::remove_file(paths.reserve());
     for directory in [paths.memory(), paths.watched()] {

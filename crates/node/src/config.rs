@@ -83,8 +83,8 @@ impl Default for Timing {
 pub enum ConfigError {
     /// There are none: the node is in no cluster.
     #[error(
-        "{path} does not exist: this host is in no cluster yet; make one with `quorate init`, or enter one with \
-         `echo TOKEN | quorate join -`"
+        "{path} does not exist: this host is not in a cluster; create one with `quorate init`, or \
+         join one with `echo TOKEN | quorate join -`"
     )]
     Missing {
         /// Where they were expected.
@@ -94,7 +94,7 @@ pub enum ConfigError {
     #[error(transparent)]
     File(#[from] FileError),
     /// The text.
-    #[error("{path} cannot be used: {problem}")]
+    #[error("invalid {path}: {problem}")]
     Syntax {
         /// Where.
         path: String,
@@ -160,21 +160,22 @@ impl NodeConfig {
         if (&next.name, &next.cluster) != (&self.name, &self.cluster) {
             return refused(
                 "name, cluster",
-                "they belong to this node's certificate and log; to change them, take the node out (`quorate leave --wipe`) \
-                 and let it join anew",
+                "these are bound to the node's certificate and Raft log; to change them, run \
+                 `quorate leave --wipe` and join the node again",
             );
         }
         if !next.links.iter().any(|link| self.links.contains(link)) {
             return refused(
                 "links",
-                "no address stays, so the others would lose this node. Change one, reload, wait until `quorate status` shows \
-                 no link down, then change the other; or `systemctl restart quorate`, which empties the node first",
+                "changing all addresses at once would disconnect this node. Change one, reload, \
+                 wait until `quorate status` shows all links up, then change the other. Or run \
+                 `systemctl restart quorate`, which drains the node first",
             );
         }
         if self.watchdog.is_some() && self.watchdog != next.watchdog {
             return refused(
                 "watchdog",
-                "it is armed: `systemctl restart quorate` empties the node first, and disarms it",
+                "cannot be changed while the watchdog is armed; run `systemctl restart quorate`, which drains the node and disarms the watchdog",
             );
         }
         Ok(())
@@ -185,9 +186,7 @@ impl NodeConfig {
         let text = toml::to_string(self).expect("strings and numbers have a TOML form");
         let text = without_table(&text);
         let text = format!(
-            "# This node's own settings. Everything else is in the cluster's configuration (`quorate show`).\n\
-             # The timing must be the same on every node. After a change: quorate check {}, then\n\
-             # systemctl reload quorate (nothing moves).\n\n{text}",
+            "# Settings of this node. All other settings are in the cluster configuration (`quorate show`).\n# The timing must be the same on every node. After a change, run: quorate check {}\n# Then run: systemctl reload quorate (resources are not affected).\n\n{text}",
             path.display()
         );
         files::write(path, text.as_bytes(), 0o644)?;
@@ -207,22 +206,19 @@ impl NodeConfig {
         if self.links.is_empty() || self.links.len() > LINKS_MAX {
             return Err(ConfigError::Value {
                 field: "links",
-                problem: format!(
-                    "{} addresses are given; a node has one or two",
-                    self.links.len()
-                ),
+                problem: format!("expected one or two addresses, found {}", self.links.len()),
             });
         }
         for link in &self.links {
             let address = link.parse::<SocketAddr>().map_err(|_| ConfigError::Value {
                 field: "links",
-                problem: format!("`{link}` is not ADDRESS:PORT with a numeric address"),
+                problem: format!("expected IP_ADDRESS:PORT, found `{link}`"),
             })?;
             if address.ip().is_unspecified() || address.ip().is_multicast() {
                 return Err(ConfigError::Value {
                     field: "links",
                     problem: format!(
-                        "`{link}`: peers must be able to reach it, name the host's own address"
+                        "`{link}` is not reachable from other nodes; use a specific address of this host"
                     ),
                 });
             }
@@ -230,7 +226,10 @@ impl NodeConfig {
         if !DETECTION_MS.contains(&self.timing.detection_ms) {
             return Err(ConfigError::Value {
                 field: "timing.detection_ms",
-                problem: format!("{} is outside 100 to 60000", self.timing.detection_ms),
+                problem: format!(
+                    "must be between 100 and 60000, found {}",
+                    self.timing.detection_ms
+                ),
             });
         }
         Ok(())
@@ -269,13 +268,16 @@ pub fn complete_address(text: &str) -> Result<String, ConfigError> {
         return Ok(text.to_owned());
     }
     let bare = text.trim_start_matches('[').trim_end_matches(']');
-    let address = bare.parse::<std::net::IpAddr>().map_err(|_| ConfigError::Value {
-        field: "address",
-        problem: format!(
-            "`{text}` is no address; give the numeric address of this host on that network, as 10.0.0.1 or \
-             10.0.0.1:{PORT} (names could resolve differently when they are needed most)"
-        ),
-    })?;
+    let address = bare
+        .parse::<std::net::IpAddr>()
+        .map_err(|_| ConfigError::Value {
+            field: "address",
+            problem: format!(
+                "`{text}` is not an IP address; use this host's address on that network, such as \
+             10.0.0.1 or 10.0.0.1:{PORT} (host names are not accepted, because name resolution \
+             may fail during an outage)"
+            ),
+        })?;
     Ok(SocketAddr::new(address, PORT).to_string())
 }
 
@@ -287,7 +289,7 @@ pub fn check_name(field: &'static str, name: &str) -> Result<(), ConfigError> {
         return Err(ConfigError::Value {
             field,
             problem: format!(
-                "`{name}` cannot be used: 1 to 64 letters, digits, `-`, `_`, `.`, beginning with a letter or digit"
+                "`{name}` is not a valid name: use 1 to 64 letters, digits, `-`, `_` or `.`, starting with a letter or digit"
             ),
         });
     }

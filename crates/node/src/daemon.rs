@@ -91,12 +91,12 @@ pub enum DaemonError {
     Agents(#[from] quorate_agents::OpenError),
     /// Who it is.
     #[error(
-        "{0} is missing or damaged: wipe the state directory and let this node join again (`quorate remove` it on \
-         another node first)"
+        "{0} is missing or corrupt; run `quorate remove` for this node on another node, then wipe \
+         the state directory and join again"
     )]
     Identity(String),
     /// The system.
-    #[error("the system refuses {what}: {source}")]
+    #[error("cannot create {what}: {source}")]
     System {
         /// What was asked.
         what: &'static str,
@@ -179,9 +179,9 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
     ));
     let is_stopping = Arc::new(AtomicBool::new(false));
     spawn_signals(&work, events.clone(), is_stopping.clone(), &config, paths)?;
-    let (batches, writer) = storage::spawn(store, events.clone())
-        .map_err(DaemonError::system("a thread for the store"))?;
-    let planning = Planning::start(&events).map_err(DaemonError::system("a thread for plans"))?;
+    let (batches, writer) =
+        storage::spawn(store, events.clone()).map_err(DaemonError::system("the storage thread"))?;
+    let planning = Planning::start(&events).map_err(DaemonError::system("the scheduler thread"))?;
 
     let mut start = Start {
         name: NodeName(config.name.clone()),
@@ -234,7 +234,7 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
     shell.store_gathered();
     drop(shell);
     if !writer.finish(LAST_WRITES) {
-        tracing::error!("The disk does not end a write: the daemon ends without it.");
+        tracing::error!("A disk write is not completing. Exiting without waiting for it.");
     }
     work.shutdown_background();
     if let Some(watchdog) = watchdog {
@@ -250,7 +250,7 @@ fn await_reset(watchdog: &Watchdog) {
         && !crate::program::is_unit_restarted()
     {
         tracing::error!(
-            "Resources run on, and others count on this host's watchdog: it resets the host now."
+            "Resources are still running and other nodes rely on this host's watchdog. The watchdog will now reset the host."
         );
         std::thread::sleep(Duration::from_millis(promise_ms));
     }
@@ -278,7 +278,7 @@ fn run_core(
 ) -> Result<Ending, DaemonError> {
     priority::raise();
     tracing::info!(
-        "Quorate {} starts as {} of cluster {}: detection {} ms, links {}.",
+        "Starting Quorate {} as node {} of cluster {}: detection time {} ms, links {}.",
         env!("CARGO_PKG_VERSION"),
         config.name,
         config.cluster,
@@ -299,8 +299,8 @@ fn run_core(
     );
     let _ = sd_notify::notify(&[sd_notify::NotifyState::Stopping]);
     match ending.is_clean {
-        true => tracing::info!("The daemon ends: {}.", ending.reason),
-        false => tracing::error!("The daemon ends: {}.", ending.reason),
+        true => tracing::info!("Daemon exiting: {}.", ending.reason),
+        false => tracing::error!("Daemon exiting: {}.", ending.reason),
     }
     Ok(ending)
 }
@@ -416,7 +416,7 @@ fn make_tools(options: &DaemonOptions) -> Result<(), FileError> {
         let link = directory.join(name);
         let _ = std::fs::remove_file(&link);
         std::os::unix::fs::symlink(&options.program, &link)
-            .map_err(|e| FileError::new("cannot make the link", &link, e))?;
+            .map_err(|e| FileError::new("cannot create the symlink", &link, e))?;
     }
     Ok(())
 }
@@ -454,11 +454,11 @@ fn spawn_signals(
             }
             if let Err(error) = next_settings(&running, &paths) {
                 tracing::error!(
-                    "The daemon is not restarted and goes on with its present settings: {error}"
+                    "Reload rejected; the daemon keeps its current settings: {error}"
                 );
                 continue;
             }
-            tracing::info!("The daemon restarts itself; resources go on, nothing moves.");
+            tracing::info!("Restarting the daemon. Resources are not affected.");
             // The service manager notes first that its `kill` succeeded, or it calls the reload failed.
             tokio::time::sleep(RELOAD_GRACE).await;
             // What is durable is whole at any moment; the next start finds the rest in tmpfs.
@@ -472,7 +472,7 @@ fn spawn_signals(
             sd_notify::NotifyState::ExtendTimeoutUsec(patience),
         ]);
         tracing::info!(
-            "The daemon is asked to stop: it drains this node first (at most {} s).",
+            "Shutdown requested. Draining this node first (at most {} s).",
             limit.as_secs()
         );
         is_stopping.store(true, Ordering::Relaxed);
@@ -482,7 +482,7 @@ fn spawn_signals(
             _ = hangup.recv() => {}
         }
         tracing::error!(
-            "The drain did not end in time: the daemon stops and leaves its resources running."
+            "The drain did not finish in time. The daemon is stopping and leaves its resources running."
         );
         crate::log::finish();
         std::process::exit(1);

@@ -31,13 +31,21 @@ pub(crate) fn hang_up(node: String, links: Vec<String>) {
                 .stderr(Stdio::null());
             match tokio::time::timeout(LIMIT, crate::program::status(command, ())).await {
                 Ok(Ok(status)) if status.success() => {
-                    tracing::info!("Ended the connections to {address}: {node} is confirmed dead.");
+                    tracing::info!(
+                        "Closed the connections to {address}: {node} is confirmed down."
+                    );
                 }
                 Ok(Ok(status)) => {
-                    tracing::debug!("Connections to {address} stay: ss ended with {status}.");
+                    tracing::debug!(
+                        "Cannot close the connections to {address}: ss failed with {status}."
+                    );
                 }
-                Ok(Err(e)) => tracing::debug!("Connections to {address} stay: no ss: {e}."),
-                Err(_) => tracing::debug!("Connections to {address} stay: ss does not end."),
+                Ok(Err(e)) => tracing::debug!(
+                    "Cannot close the connections to {address}: cannot run ss: {e}."
+                ),
+                Err(_) => {
+                    tracing::debug!("Cannot close the connections to {address}: ss timed out.");
+                }
             }
         }
     });

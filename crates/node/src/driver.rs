@@ -77,8 +77,8 @@ impl StallWatch {
         is_new.then(|| {
             self.told = Some(now);
             format!(
-                "This host stalled: a timer of the daemon fired {late_ms} ms late ({} such stalls since the last \
-                 message); peers count this node as lost after {detection_ms} ms.",
+                "This host stalled: a daemon timer fired {late_ms} ms late (stalls since the last \
+                 message: {}). Other nodes consider this node lost after {detection_ms} ms.",
                 std::mem::take(&mut self.unsaid)
             )
         })
@@ -109,7 +109,7 @@ pub fn run(
             Err(RecvTimeoutError::Timeout) => None,
             Err(RecvTimeoutError::Disconnected) => {
                 return Ending {
-                    reason: "all inputs are gone".into(),
+                    reason: "all event sources have closed".into(),
                     is_clean: false,
                 };
             }
@@ -167,9 +167,15 @@ mod tests {
         // It was due before the daemon began to wait: the step before took long, not the sleep.
         assert_eq!(woke(1_000, 1_500, 1_510), None);
         let told = woke(2_000, 1_900, 2_700).expect("700 ms are a stall");
-        assert!(told.contains("700 ms late (1 such"), "{told}");
+        assert!(
+            told.contains("700 ms late (stalls since the last message: 1)"),
+            "{told}"
+        );
         assert_eq!(woke(3_000, 2_900, 3_600), None, "it was told just now");
         let told = woke(13_000, 12_900, 13_400).expect("it is time to tell it");
-        assert!(told.contains("400 ms late (2 such"), "{told}");
+        assert!(
+            told.contains("400 ms late (stalls since the last message: 2)"),
+            "{told}"
+        );
     }
 }

@@ -150,9 +150,9 @@ pub struct FileError {
 fn hint(source: &io::Error) -> &'static str {
     match source.kind() {
         io::ErrorKind::ReadOnlyFilesystem => {
-            "; the file system went read-only: look at `dmesg`, remount it read-write, start again"
+            "; the file system is read-only: check `dmesg`, remount it read-write, and retry"
         }
-        io::ErrorKind::StorageFull => "; the file system is full: make room, start again",
+        io::ErrorKind::StorageFull => "; the file system is full: free some space and retry",
         io::ErrorKind::PermissionDenied => "; run it as root",
         _ => "",
     }
@@ -185,12 +185,12 @@ pub fn make_private_dir(path: &Path) -> Result<(), FileError> {
         .recursive(true)
         .mode(0o700)
         .create(path)
-        .map_err(|e| FileError::new("cannot make the directory", path, e))
+        .map_err(|e| FileError::new("cannot create the directory", path, e))
 }
 
 /// Makes a directory (and its parents) that anybody may read.
 pub fn make_dir(path: &Path) -> Result<(), FileError> {
-    fs::create_dir_all(path).map_err(|e| FileError::new("cannot make the directory", path, e))
+    fs::create_dir_all(path).map_err(|e| FileError::new("cannot create the directory", path, e))
 }
 
 /// Reads a text of bounded length; `None` where there is no such file.
@@ -201,7 +201,7 @@ pub fn read(path: &Path) -> Result<Option<String>, FileError> {
             path,
             io::Error::new(
                 io::ErrorKind::InvalidData,
-                "longer than 1 MiB, which no file of ours is",
+                "the file is larger than the limit of 1 MiB",
             ),
         )),
         Ok(_) => fs::read_to_string(path)
@@ -218,7 +218,7 @@ pub fn rename(from: &Path, to: &Path) -> Result<(), FileError> {
         fs::rename(from, to)?;
         sync_directory_of(to)
     };
-    attempt().map_err(|e| FileError::new("cannot make", to, e))
+    attempt().map_err(|e| FileError::new("cannot create", to, e))
 }
 
 /// Removes a file that may not be there.

@@ -102,7 +102,7 @@ pub fn begin() -> io::Result<()> {
         .with(sink)
         .try_init();
     let missing = move |lost| {
-        let text = format!("{lost} sentences are missing here: the log did not take them in time.");
+        let text = format!("Dropped {lost} log messages: the log destination was too slow.");
         target.line(Level::WARN, &text)
     };
     std::thread::Builder::new()

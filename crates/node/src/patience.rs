@@ -13,7 +13,7 @@ const MORE: Duration = Duration::from_secs(30);
 pub fn however_long<T>(work: impl FnOnce() -> T) -> T {
     let more = u32::try_from(MORE.as_micros()).unwrap_or(u32::MAX);
     let ask = || {
-        tracing::info!("The replicated log is being read and checked: this disk takes its time.");
+        tracing::info!("Still reading and verifying the Raft log: the disk is slow.");
         let _ = sd_notify::notify(&[sd_notify::NotifyState::ExtendTimeoutUsec(more)]);
     };
     while_asking(EVERY, ask, work)

@@ -13,7 +13,7 @@ pub fn raise() {
     if let Err(e) = rustix::process::setpriority_process(Some(thread), NICE) {
         TOLD.call_once(|| {
             tracing::info!(
-                "The daemon runs without raised priority ({e}): on a busy host a higher detection time is advised."
+                "Cannot raise the daemon's priority ({e}). On a busy host, use a longer detection time."
             );
         });
     }
@@ -25,7 +25,7 @@ pub fn lock_memory() {
     if let Err(e) =
         mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT)
     {
-        tracing::info!("The daemon's memory is not locked ({e}): a swapping host may stall it.");
+        tracing::info!("Cannot lock the daemon's memory ({e}). Swapping may stall the daemon.");
     }
 }
 

@@ -24,7 +24,7 @@ const SOON: std::time::Duration = std::time::Duration::from_secs(10);
 /// A certificate is valid from two days before it was made: a clock may be ahead by less than that.
 pub(crate) const CLOCKS_DIFFER_S: i64 = 86_400;
 
-const EARLY: &str = "by this host's clock the certificate of this node is not valid yet";
+const EARLY: &str = "this node's certificate is not yet valid according to this host's clock";
 
 /// What status says of the certificate: (what, way out).
 #[derive(Debug, Clone, Default)]
@@ -60,8 +60,8 @@ pub fn load(paths: &Paths, name: &str, notice: &CertificateNotice) -> Result<Ide
             Ok(has_key) => early(has_key),
             // The daemon goes on: others may take the one on disk.
             Err(e) => (
-                format!("{EARLY}, and none can be made for the meantime: {e}"),
-                "set the clock if it is behind; if it is right, see to that".to_owned(),
+                format!("{EARLY}, and a temporary certificate cannot be issued: {e}"),
+                "correct the clock if it is behind; otherwise fix the error above".to_owned(),
             ),
         };
         if notice.get().is_none_or(|(told, _)| told != what) {
@@ -76,14 +76,14 @@ pub fn load(paths: &Paths, name: &str, notice: &CertificateNotice) -> Result<Ide
             notice.set(None);
             return Ok(identity);
         }
-        Validity::Ending { days } => format!("the certificate of this node ends in {days} days"),
+        Validity::Ending { days } => format!("this node's certificate expires in {days} days"),
         Validity::Expired { days } => {
-            format!("the certificate of this node expired {days} days ago")
+            format!("this node's certificate expired {days} days ago")
         }
     };
     match renew(paths, &identity, name) {
         Ok(Some(certificate)) => {
-            tracing::info!("The certificate of this node was renewed ({sentence}).");
+            tracing::info!("Renewed the node certificate ({sentence}).");
             identity.certificate_pem = certificate;
             notice.set(None);
         }
@@ -139,9 +139,9 @@ pub fn identity(paths: &Paths) -> Result<Identity, TlsError> {
 
 fn early(has_key: bool) -> (String, String) {
     let way_out = if has_key {
-        "set the clock if it is behind; if it is right, another one was ahead when the certificate was made: `quorate certificate rotate`"
+        "correct the clock if it is behind; otherwise the issuing node's clock was ahead, so run `quorate certificate rotate`"
     } else {
-        "set the clock if it is behind; if it is right, another one was ahead when the certificate was made: remove the node and let it join again"
+        "correct the clock if it is behind; otherwise the issuing node's clock was ahead, so remove this node and join it again"
     };
     (EARLY.to_owned(), way_out.to_owned())
 }
@@ -151,11 +151,11 @@ fn early(has_key: bool) -> (String, String) {
 pub fn way_out(name: &str, validity: Validity) -> String {
     match validity {
         Validity::Expired { .. } => format!(
-            "remove the node and let it join again: {}",
+            "remove the node and join it again: {}",
             join_again(name)
         ),
         Validity::Good { .. } | Validity::Ending { .. } => {
-            "a server renews it as soon as one is connected; if that does not happen, the log says why"
+            "it is renewed automatically when a server is connected; if that does not happen, check the log"
                 .to_owned()
         }
     }
@@ -165,8 +165,9 @@ pub fn way_out(name: &str, validity: Validity) -> String {
 #[must_use]
 pub fn join_again(name: &str) -> String {
     format!(
-        "`quorate remove {name}` and `quorate token create` on a server; then on {name} `systemctl disable --now quorate`, \
-         `quorate leave --wipe` and `echo TOKEN | quorate join - && systemctl enable --now quorate`"
+        "on a server, run `quorate remove {name}` and `quorate token create`; then on {name}, run \
+         `systemctl disable --now quorate`, `quorate leave --wipe` and `echo TOKEN | quorate join \
+         - && systemctl enable --now quorate`"
     )
 }
 
@@ -187,16 +188,18 @@ fn ask_for_another(paths: &Paths, name: &str, hub: &Hub) -> Result<(), String> {
     let own = shown.facts().map_err(|e| e.to_string())?;
     let new = Facts::of_pem(&certificate).map_err(|e| e.to_string())?;
     if new.name != name || new.key != own.key {
-        return Err("the new certificate is another node's".to_owned());
+        return Err("the new certificate belongs to another node".to_owned());
     }
     if new.made_s > clock::wall_s() + CLOCKS_DIFFER_S {
-        return Err("it would be valid later only: a clock is wrong".to_owned());
+        return Err(
+            "the new certificate is not yet valid; check the clocks of both nodes".to_owned(),
+        );
     }
     let present = Identity::load(paths).map_err(|e| e.to_string())?;
     let is_same = present.certificate_pem == shown.certificate_pem
         && present.authority_pem == shown.authority_pem;
     if !is_same || authority::split(&present.authority_pem).len() > 1 {
-        return Err("the authority is being replaced".to_owned());
+        return Err("a CA rotation is in progress".to_owned());
     }
     files::write(&paths.certificate(), certificate.as_bytes(), 0o644).map_err(|e| e.to_string())
 }
@@ -220,9 +223,9 @@ pub async fn watch(paths: Paths, name: String, notice: CertificateNotice, hub: A
             let (paths, name, hub) = (paths.clone(), name.clone(), hub.clone());
             let asks = move || ask_for_another(&paths, &name, &hub);
             match tokio::task::spawn_blocking(asks).await {
-                Ok(Ok(())) => tracing::info!("A server has renewed the certificate of this node."),
+                Ok(Ok(())) => tracing::info!("A server renewed this node's certificate."),
                 Ok(Err(why)) => {
-                    tracing::warn!("No server renews the certificate of this node: {why}.");
+                    tracing::warn!("Cannot renew this node's certificate: {why}.");
                 }
                 Err(_) => {}
             }
@@ -230,7 +233,7 @@ pub async fn watch(paths: Paths, name: String, notice: CertificateNotice, hub: A
         let configs = load(&paths, &name, &notice).and_then(|identity| TlsConfigs::new(&identity));
         match configs {
             Ok(configs) => hub.tls().replace(configs),
-            Err(e) => tracing::error!("The certificates of this node cannot be read: {e}."),
+            Err(e) => tracing::error!("Cannot read this node's certificates: {e}."),
         }
         let on_disk = Identity::load(&paths).ok();
         let on_disk = on_disk.and_then(|identity| identity.facts().ok());
@@ -274,8 +277,8 @@ mod tests {
         let (_dir, paths) = node(30, true);
         let refused = load(&paths, "n2", &CertificateNotice::default());
         let said = refused.map(drop).unwrap_err().to_string();
-        assert!(said.contains("is that of `n1`"), "{said}");
-        assert!(said.contains("remove `n2`"), "{said}");
+        assert!(said.contains("belongs to `n1`"), "{said}");
+        assert!(said.contains("`quorate remove n2`"), "{said}");
     }
 
     #[test]
@@ -295,7 +298,7 @@ mod tests {
         ));
         let (what, way_out) = notice.get().unwrap();
         assert!(
-            what.contains("ends in") && way_out.contains("a server renews it"),
+            what.contains("expires in") && way_out.contains("renewed automatically"),
             "{what} {way_out}"
         );
 
@@ -338,7 +341,7 @@ mod tests {
             assert_eq!(left, early, "it is the only one of its kind");
             let (what, way_out) = notice.get().unwrap();
             assert!(
-                what.contains("not valid yet") && way_out.contains("rotate"),
+                what.contains("not yet valid") && way_out.contains("rotate"),
                 "{what} {way_out}"
             );
         }
@@ -349,7 +352,7 @@ mod tests {
         load(&server, "n1", &notice).unwrap();
         let (what, _) = notice.get().unwrap();
         assert!(
-            what.contains("not valid yet") && what.contains("(ca.key)"),
+            what.contains("not yet valid") && what.contains("(ca.key)"),
             "{what}"
         );
 
@@ -357,7 +360,7 @@ mod tests {
         load(&server, "n1", &notice).unwrap();
         let (what, way_out) = notice.get().unwrap();
         assert!(
-            what.contains("not valid yet") && way_out.contains("set the clock"),
+            what.contains("not yet valid") && way_out.contains("correct the clock"),
             "{what} {way_out}"
         );
     }
@@ -370,11 +373,11 @@ mod tests {
         assert!(error.contains("`n1`") && error.contains("`n2`"), "{error}");
         std::fs::write(paths.certificate(), "-----BEGIN CERTIFICATE-----\nAAAA\n").unwrap();
         let error = load(&paths, "n1", &notice).unwrap_err().to_string();
-        assert!(error.contains("damaged"), "{error}");
+        assert!(error.contains("is invalid"), "{error}");
         std::fs::remove_file(paths.certificate()).unwrap();
         let error = load(&paths, "n1", &notice).unwrap_err().to_string();
         assert!(
-            error.contains("missing") && error.contains("join again"),
+            error.contains("missing") && error.contains("join with a new token"),
             "{error}"
         );
     }

@@ -43,7 +43,7 @@ impl Reserve {
             if self.is_there && self.is_told {
                 self.is_told = false;
                 let directory = self.path.with_file_name("");
-                tracing::info!("There is room in {} again.", directory.display());
+                tracing::info!("{} has free space again.", directory.display());
             }
         }
     }
@@ -57,8 +57,9 @@ impl Reserve {
             self.is_told = true;
             let directory = self.path.with_file_name("");
             tracing::error!(
-                "The file system of {} is full. The last {} MiB, which were kept for that, let this host stop its services; then \
-                 each action here fails, and the host may be fenced. Make room there.",
+                "The file system of {} is full. Released the {} MiB reserve so that this host can \
+                 stop its resources. When that is used up, all operations here fail and the host \
+                 may be fenced. Free space on that file system.",
                 directory.display(),
                 RESERVE_BYTES >> 20
             );

@@ -36,13 +36,14 @@ pub enum StorageError {
     },
     /// There is none.
     #[error(
-        "{0} is missing: if `init` or `join` was interrupted, repeat it; otherwise this node's state is lost: \
-         `quorate leave --wipe`, `quorate remove` it on another node, and let it join again"
+        "{0} is missing. If `init` or `join` was interrupted, run it again. Otherwise this node's \
+         state is lost: run `quorate leave --wipe` here and `quorate remove` on another node, \
+         then join again"
     )]
     Missing(String),
     /// Somebody else has it open.
     #[error(
-        "{0} is in use by another process: a daemon runs already on this host (`systemctl status quorate`)"
+        "{0} is in use by another process: a daemon is already running on this host (see `systemctl status quorate`)"
     )]
     InUse(String),
 }
@@ -68,12 +69,11 @@ fn backend(path: &Path, make: bool) -> Result<FileBackend, StorageError> {
         std::io::ErrorKind::NotFound => StorageError::Missing(path.display().to_string()),
         _ => FileError::new("cannot open", path, e).into(),
     })?;
-    forget_cache(&file)
-        .map_err(|e| FileError::new("cannot read what is on the disk of", path, e))?;
+    forget_cache(&file).map_err(|e| FileError::new("cannot drop the cached pages of", path, e))?;
     FileBackend::new(file).map_err(|e| StorageError::Store {
         path: path.display().to_string(),
         source: StoreError::Failed {
-            doing: "opening the replicated log's file",
+            doing: "opening the Raft log file",
             reason: e.to_string(),
         },
     })
@@ -105,7 +105,7 @@ fn commit(store: &mut Store, batches: &[Batch]) -> Result<(), String> {
     match catch_unwind(AssertUnwindSafe(|| store.commit_all(batches))) {
         Ok(outcome) => outcome.map_err(|error| error.to_string()),
         Err(_) => Err(
-            "writing the replicated log failed: its file may be damaged; the next start checks it as a whole"
+            "writing the Raft log failed; the file may be corrupt, and is fully verified at the next start"
                 .to_owned(),
         ),
     }
@@ -148,7 +148,7 @@ fn write(mut store: Store, batches: &Receiver<Vec<Batch>>, events: &Sender<Event
         let outcome = commit(&mut store, &waiting);
         let took = clock::mono().since(begun);
         if took > SLOW_MS {
-            tracing::warn!("The disk took {took} ms to write the replicated log.");
+            tracing::warn!("Slow disk: writing the Raft log took {took} ms.");
         }
         // The last batch stands for all before it.
         let last = waiting.last().map_or(BatchId(0), |batch| batch.id);
@@ -247,7 +247,7 @@ mod tests {
         let Some(Event::StoreFailed(why)) = failure else {
             panic!("{failure:?}");
         };
-        assert!(why.contains("may be damaged"), "{why}");
+        assert!(why.contains("may be corrupt"), "{why}");
         assert!(writer.finish(Duration::MAX));
     }
 

@@ -87,7 +87,7 @@ impl Watchdog {
         let earlier = std::fs::read_to_string(&note).unwrap_or_default();
         if earlier == BROKEN {
             tracing::error!(
-                "The watchdog {path} could not be fed earlier: nobody counts on it until this host is booted anew."
+                "Feeding watchdog {path} failed earlier. It is not used for fencing until this host is rebooted."
             );
             return Self::default();
         }
@@ -101,8 +101,9 @@ impl Watchdog {
         if surroundings.has_promised && !surroundings.is_kept {
             // Opened again it would have to be closed again, and each close feeds it.
             tracing::error!(
-                "The watchdog {path} was left armed by an earlier session and nobody kept it open: it resets this host soon. \
-                 Start the daemon with its own unit (FileDescriptorStoreMax=1)."
+                "Watchdog {path} was left armed by a previous daemon and was not kept open. It \
+                 will reset this host soon. Run the daemon with its systemd unit \
+                 (FileDescriptorStoreMax=1)."
             );
             return Self::default();
         }
@@ -112,8 +113,9 @@ impl Watchdog {
                 Ok(device) => device,
                 Err(e) => {
                     tracing::error!(
-                        "The watchdog {path} cannot be opened ({e}): a daemon that hangs will not reset this host. Load the \
-                         driver's module, stop what else uses it, or take `watchdog` out of node.toml; then `systemctl restart quorate`."
+                        "Cannot open watchdog {path} ({e}). This host will not be reset if the \
+                         daemon hangs. Load the driver module, stop other users of the device, or \
+                         remove `watchdog` from node.toml. Then run `systemctl restart quorate`."
                     );
                     // An earlier session may have armed it: the end in good order forgets that.
                     return Self {
@@ -126,12 +128,15 @@ impl Watchdog {
         if armed.is_none()
             && let Err(e) = files::write(&path_note(&note), path.as_bytes(), 0o644)
         {
-            tracing::warn!("{e}: leave `watchdog` in node.toml as it is while the daemon runs.");
+            tracing::warn!(
+                "{e}. Do not change `watchdog` in node.toml while the daemon is running."
+            );
         }
         if armed.is_some() && armed != config.watchdog {
             tracing::warn!(
-                "The watchdog {path} is armed, and node.toml does not name it: the daemon goes on feeding it, or it would reset this host. \
-                 `systemctl restart quorate` empties this node first, and disarms it."
+                "Watchdog {path} is armed but is no longer set in node.toml. The daemon keeps \
+                 feeding it to prevent a reset. Run `systemctl restart quorate` to drain this \
+                 node and disarm it."
             );
         }
         Self::with_device(Box::new(device), config, surroundings, note, &keep)
@@ -147,7 +152,7 @@ impl Watchdog {
         // A device that others count on is fed only as far as the core allows.
         let fed = match surroundings.is_kept {
             true => Ok(()),
-            false => device.feed().map_err(|e| format!("it cannot be fed: {e}")),
+            false => device.feed().map_err(|e| format!("feeding it failed: {e}")),
         };
         let usual = || usual_timeout_s(surroundings.detection_ms);
         let seconds = config.watchdog_s.unwrap_or_else(usual);
@@ -161,7 +166,7 @@ impl Watchdog {
             && *real != seconds
         {
             tracing::info!(
-                "The watchdog keeps {real} s. It gets the {seconds} s of node.toml with `systemctl restart quorate`, which empties this node first."
+                "The watchdog timeout stays at {real} s. To apply the {seconds} s from node.toml, run `systemctl restart quorate`, which drains this node first."
             );
         }
         if let (Err(why), false) = (&timeout_s, surroundings.is_kept)
@@ -171,7 +176,7 @@ impl Watchdog {
                 let _ = files::remove(&path_note(&note));
             }
             tracing::error!(
-                "The watchdog is not armed: {why}. Set `watchdog_s` in node.toml to more."
+                "The watchdog is not armed: {why}. Increase `watchdog_s` in node.toml."
             );
             return Self::default();
         }
@@ -192,11 +197,11 @@ impl Watchdog {
             });
         match &promise {
             Ok(ms) => tracing::info!(
-                "The watchdog is armed; without a fence device the others may recover from this host {} s after its lease.",
+                "The watchdog is armed. Without a fence device, other nodes may recover this host's resources {} s after its lease expires.",
                 ms.div_ceil(1000)
             ),
             Err(why) => tracing::info!(
-                "The watchdog is armed, in case the daemon hangs. Nobody's recovery counts on it: {why}."
+                "The watchdog is armed in case the daemon hangs. It is not used for fencing: {why}."
             ),
         }
         Self {
@@ -246,14 +251,14 @@ impl Watchdog {
         };
         if !self.has_failed {
             self.has_failed = true;
-            tracing::error!("The watchdog cannot be fed ({e}): it may reset this host.");
+            tracing::error!("Cannot feed the watchdog ({e}). It may reset this host.");
         }
         match (self.promise_ms, &self.note) {
             (Some(_), Some(note)) => {
                 // Without the note the next session finds out by itself.
                 let _ = files::write(note, BROKEN.as_bytes(), 0o644);
                 Err(format!(
-                    "the watchdog that others count on cannot be fed: {e}"
+                    "cannot feed the watchdog that other nodes rely on: {e}"
                 ))
             }
             _ => Ok(()),
@@ -265,7 +270,7 @@ impl Watchdog {
         if let Some(device) = &mut self.device
             && let Err(e) = device.release()
         {
-            tracing::error!("The watchdog cannot be disarmed ({e}): it may reset this host.");
+            tracing::error!("Cannot disarm the watchdog ({e}). It may reset this host.");
             return;
         }
         if self.is_bound {
@@ -294,11 +299,11 @@ fn usual_timeout_s(detection_ms: u64) -> u32 {
 fn programmed(device: &dyn WatchdogDevice, seconds: u32) -> Result<u32, String> {
     device
         .set_timeout(seconds)
-        .map_err(|e| format!("its time cannot be set: {e}"))?;
+        .map_err(|e| format!("cannot set its timeout: {e}"))?;
     match real_time(device)? {
-        real if real > seconds.saturating_mul(4) => {
-            Err(format!("it was told {seconds} s and uses {real} s"))
-        }
+        real if real > seconds.saturating_mul(4) => Err(format!(
+            "requested a timeout of {seconds} s, but the device uses {real} s"
+        )),
         real => Ok(real),
     }
 }
@@ -307,10 +312,10 @@ fn programmed(device: &dyn WatchdogDevice, seconds: u32) -> Result<u32, String> 
 fn real_time(device: &dyn WatchdogDevice) -> Result<u32, String> {
     let real = device
         .timeout()
-        .map_err(|e| format!("it does not tell its time: {e}"))?;
+        .map_err(|e| format!("cannot read its timeout: {e}"))?;
     match real {
         0..WATCHDOG_S_MIN => Err(format!(
-            "its time is {real} s, too short to be fed reliably"
+            "its timeout of {real} s is too short to feed it reliably"
         )),
         real => Ok(real),
     }
@@ -324,23 +329,23 @@ fn may_count(
 ) -> Result<(), String> {
     // What `watchdog_counts` said of it may have gone with its name.
     if config.watchdog.as_deref() != Some(around.path) && !around.has_promised {
-        return Err("node.toml does not name it".to_owned());
+        return Err("it is not set in node.toml".to_owned());
     }
     if config.watchdog_counts == Some(false) {
-        return Err("`watchdog_counts = false` in node.toml".to_owned());
+        return Err("node.toml sets `watchdog_counts = false`".to_owned());
     }
     let driver = device.driver();
     if let Ok(driver) = &driver {
         // Nobody can vouch for these.
         if !driver.resets {
             return Err(format!(
-                "its driver ({}) raises an alarm and resets nothing",
+                "its driver ({}) only raises an alarm and does not reset the host",
                 driver.name
             ));
         }
         if !driver.outlives_close {
             return Err(format!(
-                "its driver ({}) stops it when a daemon dies for good",
+                "its driver ({}) disarms it when the device is closed",
                 driver.name
             ));
         }
@@ -349,14 +354,14 @@ fn may_count(
         return Ok(());
     }
     let name = driver
-        .map_err(|e| format!("it does not tell what it is: {e}"))?
+        .map_err(|e| format!("cannot identify its driver: {e}"))?
         .name;
     if name.eq_ignore_ascii_case("Software Watchdog") {
-        return Err("it is the kernel's own timer, which stops with the kernel".to_owned());
+        return Err("it is a software watchdog, which stops if the kernel hangs".to_owned());
     }
     if around.is_virtual {
         return Err(
-            "this host is a virtual machine, and a paused one pauses its watchdog".to_owned(),
+            "this host is a virtual machine, and pausing it also pauses the watchdog".to_owned(),
         );
     }
     Ok(())
@@ -373,15 +378,15 @@ fn kept_descriptor() -> Option<RawFd> {
 /// Has the service manager keep the open device.
 fn keep(device: &dyn WatchdogDevice) -> Result<(), String> {
     if std::env::var_os("NOTIFY_SOCKET").is_none() {
-        return Err("no service manager keeps it open when the daemon dies".to_owned());
+        return Err("no service manager keeps the device open if the daemon exits".to_owned());
     }
-    let descriptor = device.descriptor().ok_or("it has no descriptor")?;
+    let descriptor = device.descriptor().ok_or("it has no file descriptor")?;
     let state = [
         sd_notify::NotifyState::FdStore,
         sd_notify::NotifyState::FdName(KEPT_AS),
     ];
     sd_notify::notify_with_fds(&state, &[descriptor])
-        .map_err(|e| format!("the service manager does not keep it: {e}"))
+        .map_err(|e| format!("cannot pass the device to the service manager: {e}"))
 }
 
 #[cfg(test)]

@@ -25,9 +25,10 @@ use crate::watchdog::Watchdog;
 fn refused(by: Vec<(NodeName, String)>) -> impl Iterator<Item = (String, String)> {
     by.into_iter().map(|(peer, why)| {
         (
-            format!("{peer} refuses this node: {why}"),
-            "set the clock of this host if it is wrong; if the node was removed or replaced: `quorate leave --wipe` here, `quorate token create` there, then \
-             `echo TOKEN | quorate join -`"
+            format!("{peer} rejects this node: {why}"),
+            "correct this host's clock if it is wrong; if this node was removed or replaced, run \
+             `quorate leave --wipe` here, `quorate token create` on a server, then `echo TOKEN | \
+             quorate join -` here"
                 .to_owned(),
         )
     })
@@ -39,12 +40,12 @@ fn left_behind(hub: &Hub) -> Option<(String, String)> {
     let own = hub.name();
     Some((
         format!(
-            "the cluster's authority was replaced while this node was away, and no member lets it in: {by} shows a certificate of \
-             a later one"
+            "the cluster CA was rotated while this node was offline, and no member accepts it: \
+             {by} presents a certificate from a newer CA"
         ),
         format!(
-            "let it join anew: {}. If nobody has said `quorate certificate rotate --without {own}`, find out first who answers at the \
-             address of {by}",
+            "join this node again: {}. If `quorate certificate rotate --without {own}` was never \
+             run, first verify which host is at the address of {by}",
             renewal::join_again(&own.0)
         ),
     ))
@@ -93,7 +94,7 @@ impl World for Shell {
                     && let Err(e) = self.memory.catch_up()
                 {
                     // The next session of the daemon would not know of it, and do it once more.
-                    let why = format!("{e}; nothing was started");
+                    let why = format!("{e}; the agent was not run");
                     let result = outcome::unable(&call, why);
                     let _ = self.events.send(Event::AgentDone { run, result });
                     return None;
@@ -168,7 +169,7 @@ impl World for Shell {
         let _ = self.memory.catch_up();
         if !self.store_gathered() {
             return Some(Ending {
-                reason: "the store's thread has ended".into(),
+                reason: "the storage thread has exited".into(),
                 is_clean: false,
             });
         }

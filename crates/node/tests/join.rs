@@ -281,13 +281,16 @@ async fn expired_token_wrong_cluster_nobody_there() {
     let mut plan = cluster.plan("n2");
     plan.token.authority = [0; 32];
     let error = join(&here, &plan).await.unwrap_err().to_string();
-    assert!(error.contains("another cluster than the token"), "{error}");
+    assert!(
+        error.contains("a different cluster than the token"),
+        "{error}"
+    );
 
     let mut plan = cluster.plan("n2");
     plan.token.addresses = vec!["127.0.0.1:1".into()];
     let error = join(&here, &plan).await.unwrap_err().to_string();
     assert!(
-        error.contains("no node of the cluster answers: 127.0.0.1:1"),
+        error.contains("cannot reach any node of the cluster: 127.0.0.1:1"),
         "{error}"
     );
     assert!(is_untouched(&here));
@@ -350,7 +353,10 @@ async fn the_secret_goes_to_nobody_but_the_server_that_made_the_token() {
     plan.token.server[0] ^= 1;
     let root = tempfile::tempdir().unwrap();
     let refused = join(&paths(root.path()), &plan).await.unwrap_err();
-    assert!(refused.to_string().contains("made the token"), "{refused}");
+    assert!(
+        refused.to_string().contains("did not issue the token"),
+        "{refused}"
+    );
 }
 
 /// Who found an old token would get the new authority's key: only the honest newcomer looks at the fingerprint in it.

@@ -404,7 +404,7 @@ async fn versions_that_are_no_neighbours_say_so() {
     let (this, later) = (Level::CURRENT, Level::REHEARSED.next());
     for versions in [[this, later], [later, this]] {
         for node in &mut of_versions(versions).await {
-            node.says("upgrade the older one").await;
+            node.says("upgrade the older node").await;
         }
     }
 }
@@ -432,8 +432,8 @@ async fn a_member_of_another_cluster_is_told_apart() {
     let mut a = TestNode::start(&authority(), "a", NODE_DAYS).await;
     let mut b = TestNode::start(&other, "b", NODE_DAYS).await;
     acquaint(&[&a, &b]);
-    a.says("another cluster's authority").await;
-    b.says("another cluster's authority").await;
+    a.says("another cluster's CA").await;
+    b.says("another cluster's CA").await;
 }
 
 #[tokio::test]
@@ -443,7 +443,7 @@ async fn an_expired_certificate_is_named_on_both_sides() {
     let mut b = TestNode::start(&authority, "b", NODE_DAYS).await;
     acquaint(&[&a, &b]);
     a.says("this node's certificate has expired").await;
-    b.says("its certificate has expired").await;
+    b.says("the remote certificate has expired").await;
 }
 
 #[tokio::test]
@@ -453,8 +453,8 @@ async fn a_node_that_is_no_member_is_refused() {
     let mut b = TestNode::start(&authority, "b", NODE_DAYS).await;
     a.hub.set_peers(&[a.peer(), b.peer()]);
     b.hub.set_peers(&[b.peer()]);
-    b.says("`a` is no member of the cluster").await;
-    a.says("refuses this node: `a` is no member").await;
+    b.says("`a` is not a member of the cluster").await;
+    a.says("rejected this node: `a` is not a member").await;
 }
 
 /// The certificate of a machine that was removed is valid for years; the name's next owner was admitted later.
@@ -470,7 +470,7 @@ async fn the_certificate_of_an_earlier_membership_is_refused() {
     };
     a.hub.set_peers(&[a.peer(), admitted(&b, 5_000)]);
     b.hub.set_peers(&[a.peer(), b.peer()]);
-    let why = a.says("older than the membership").await;
+    let why = a.says("older than its membership").await;
     assert!(why.contains("leave --wipe"), "{why}");
     // A renewed certificate is another one as well, and younger.
     a.hub.set_peers(&[a.peer(), admitted(&b, -5_000)]);
@@ -514,13 +514,13 @@ async fn a_member_that_was_admitted_by_a_clock_ahead_is_let_in() {
             other.hub.set_peers(&[known, other.peer()]);
             other.says("is up").await;
             let seen = other.seen.lock().unwrap().join("\n");
-            assert!(!seen.contains("older than the membership"), "{seen}");
+            assert!(!seen.contains("older than its membership"), "{seen}");
         }
         other
             .hub
             .set_peers(&[admitted("00".repeat(32), ahead_s + 60), other.peer()]);
-        let why = other.says("older than the membership").await;
-        assert!(why.contains("the clock of that host"), "{why}");
+        let why = other.says("older than its membership").await;
+        assert!(why.contains("that host's clock"), "{why}");
     }
 }
 
@@ -565,8 +565,11 @@ async fn of_two_machines_with_one_name_the_second_is_refused() {
     let Hello::Refused { reason } = hello::receive(&mut tls).await.unwrap() else {
         panic!("it was let in")
     };
-    assert!(reason.contains("two nodes have one name"), "{reason}");
-    a.says("two nodes have one name").await;
+    assert!(
+        reason.contains("another host is already connected"),
+        "{reason}"
+    );
+    a.says("another host is already connected").await;
     speaking.abort();
     first
         .hub
@@ -627,11 +630,11 @@ async fn silent_strangers_keep_no_member_out() {
         let to = b.hub.bound(Link(0)).unwrap();
         silent.push(socket.connect(to).await.unwrap());
     }
-    b.says("too many strangers").await;
+    b.says("too many unauthenticated connections").await;
     a.hub.set_peers(&[a.peer(), b.peer()]);
     a.says("Link 1 to b is up").await;
     let seen = a.seen.lock().unwrap();
-    assert!(!seen.iter().any(|said| said.contains("not answer")));
+    assert!(!seen.iter().any(|said| said.contains("timed out")));
 }
 
 #[tokio::test]
@@ -691,6 +694,6 @@ async fn a_link_ends_when_its_authority_is_replaced() {
         b.says(&format!("Link 1 to {thief} is up")).await;
         let renewed = TestNode::identity(&new, "b", NODE_DAYS);
         b.hub.tls().replace(TlsConfigs::new(&renewed).unwrap());
-        b.says("authority that has been replaced").await;
+        b.says("CA that has been replaced").await;
     }
 }

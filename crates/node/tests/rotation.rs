@@ -176,7 +176,10 @@ async fn who_was_removed_after_it_got_the_new_key_does_not_have_that_in_force() 
     let nodes = nodes(&[100, 100, 3]).await;
     let old = nodes[0].key();
     let stopped = attempt(&nodes[0], &nodes).unwrap_err();
-    assert!(stopped.starts_with("retire: n3"), "{stopped}");
+    assert!(
+        stopped.starts_with("CA rotation step `retire` failed: n3"),
+        "{stopped}"
+    );
     let stolen = nodes[2].key();
     assert_ne!(stolen, old);
     attempt(&nodes[0], &nodes[..2]).unwrap();
@@ -241,7 +244,7 @@ async fn members_that_were_admitted_by_a_clock_ahead_are_led_to_a_new_authority(
     with_witness[1].is_witness = true;
     let refused = lead(&with_witness).unwrap_err().to_string();
     assert!(
-        refused.contains("n2 has joined in the future, on 2"),
+        refused.contains("n2 joined in the future, on 2"),
         "{refused}"
     );
     assert_eq!(trusted(&nodes[0].paths).unwrap(), 1);
@@ -261,7 +264,10 @@ async fn attempts_that_reach_nobody_else_do_not_add_up() {
     for _ in 0..20 {
         for leader in &nodes[..2] {
             let stopped = attempt(leader, &nodes).unwrap_err();
-            assert!(stopped.starts_with("trust: n3"), "{stopped}");
+            assert!(
+                stopped.starts_with("CA rotation step `trust` failed: n3"),
+                "{stopped}"
+            );
         }
     }
     assert!(trusted(&nodes[0].paths).unwrap() <= 16);
@@ -282,7 +288,7 @@ async fn while_a_member_is_down_nobody_hears_of_a_new_authority() {
     let stopped = rotate(&nodes[0].paths, &Plan::default(), &mut members, &mut |_| {}).unwrap_err();
     let stopped = stopped.to_string();
     assert!(
-        stopped.starts_with("trust: n3 does not answer"),
+        stopped.starts_with("CA rotation step `trust` failed: n3 is unreachable"),
         "{stopped}"
     );
     for node in &nodes {
@@ -347,7 +353,7 @@ async fn of_two_rotations_at_a_time_the_later_one_goes_on() {
         }
         let authority = earlier.clone();
         let refused = hear(&Round::Retire { authority }).unwrap_err();
-        assert!(refused.contains("another rotation"), "{refused}");
+        assert!(refused.contains("a newer CA rotation"), "{refused}");
     }
     // What those have left is in nobody's way.
     attempt(&nodes[0], &nodes).unwrap();
@@ -364,7 +370,7 @@ async fn who_joins_while_the_old_authority_is_retired_is_led_along() {
     let is_in = AtomicUsize::new(2);
     let mut members = || Ok(all[..is_in.load(Ordering::Relaxed)].to_vec());
     let mut joins = |step: &str| {
-        if step == "n2 trusts the new authority only" {
+        if step == "n2 trusts only the new CA" {
             // He is given all authorities that are trusted then.
             std::fs::copy(
                 nodes[0].paths.ca_certificate(),
@@ -410,9 +416,9 @@ async fn a_rotation_leaves_out_who_is_away_and_that_one_is_told_when_it_is_back(
 
     assert_eq!(nodes[2].hub.left_behind_by(), None);
     nodes[2].hub.set_peers(&peers);
-    nodes[2].warns("replaced while this node was away").await;
+    nodes[2].warns("rotated while this node was offline").await;
     assert!(nodes[2].hub.left_behind_by().is_some());
-    nodes[0].warns("replaced while that node was away").await;
+    nodes[0].warns("rotated while that node was offline").await;
     assert_eq!(nodes[0].hub.left_behind_by(), None);
 }
 
@@ -427,10 +433,10 @@ async fn nobody_is_left_out_who_is_up() {
         let stopped = rotate(&nodes[0].paths, &without(name), &mut members, &mut |_| {});
         stopped.unwrap_err().to_string()
     };
-    assert!(says("n2", true).contains("n2 is up"));
+    assert!(says("n2", true).contains("cannot exclude n2: it is online"));
     // The cluster does not see it, but this node reaches it.
-    assert!(says("n2", false).contains("n2 is up"));
-    assert!(says("n7", true).contains("n7 is no member"));
+    assert!(says("n2", false).contains("cannot exclude n2: it is online"));
+    assert!(says("n7", true).contains("cannot exclude n7: it is not a member"));
     assert_eq!(trusted(&nodes[0].paths).unwrap(), 1);
 }
 
@@ -447,7 +453,7 @@ async fn who_is_back_before_the_end_is_led_along() {
         Ok(vec![nodes[0].participant(), nodes[1].participant(), third])
     };
     let mut comes_back = |step: &str| {
-        is_back.fetch_or(step.starts_with("n2 shows"), Ordering::Relaxed);
+        is_back.fetch_or(step.starts_with("n2 uses"), Ordering::Relaxed);
     };
     let plan = without("n3");
     let left_out = rotate(&nodes[0].paths, &plan, &mut members, &mut comes_back).unwrap();

@@ -22,7 +22,7 @@ const FOREIGN_DISK: &str = "\
     systemctl stop quorate && rm -rf /var/lib/quorate && mv /root/foreign /var/lib/quorate || exit
     cursor=$(journalctl --quiet --lines 1 --output cat --show-cursor | sed -n 's/^-- cursor: //p')
     if systemctl start quorate; then echo \"the daemon runs on the state of $1\" >&2; exit 1; fi
-    until journalctl --quiet --unit quorate --after-cursor \"$cursor\" | grep -q \"is that of .$1.\"; do sleep 0.1; done";
+    until journalctl --quiet --unit quorate --after-cursor \"$cursor\" | grep -q \"belongs to .$1.\"; do sleep 0.1; done";
 
 /// The active server's own disk ends no write any more, and there is something to write. The other one must name the disk.
 pub(super) fn hang_disk(
@@ -74,12 +74,12 @@ pub(super) fn outlive_fencing(active: &Host, passive: &Host) -> Result<(), LabEr
     };
     passive.set_bmc_mode(BmcMode::Liar)?;
     passive.freeze()?;
-    await_status(active, &format!("that {name} is off"), |status| {
+    await_status(active, &format!("that {name} is offline"), |status| {
         node(status).is_some_and(|node| node["state"] == "OFFLINE")
     })?;
     passive.thaw()?;
     for server in [active, passive] {
-        await_status(server, &format!("that {name} lives on"), |status| {
+        await_status(server, &format!("that {name} is still running"), |status| {
             let has_spoken = |node: Value| node["code"] == NodeEvent::Refuted.code();
             node(status).is_some_and(has_spoken) && status["blocked"].to_string().contains(name)
         })?;
@@ -101,7 +101,7 @@ fn await_status(host: &Host, what: &str, says: impl Fn(&Value) -> bool) -> Resul
         if Instant::now() > deadline {
             return Err(LabError::Client {
                 what: format!(
-                    "waited {} s for {} to say {what}: {} {}",
+                    "timed out after {} s waiting for {} to report {what}: {} {}",
                     WORD_MAX.as_secs(),
                     host.name(),
                     status["nodes"],

@@ -54,10 +54,10 @@ pub enum JoinError {
     #[error(transparent)]
     Pki(#[from] PkiError),
     /// Nobody answered.
-    #[error("no node of the cluster answers: {0}")]
+    #[error("cannot reach any node of the cluster: {0}")]
     Unreachable(String),
     /// The cluster said no.
-    #[error("the cluster refuses: {reason}")]
+    #[error("the cluster rejected the join request: {reason}")]
     Refused {
         /// Why.
         reason: String,
@@ -110,7 +110,7 @@ pub async fn join(paths: &Paths, plan: &JoinPlan) -> Result<Joined, JoinError> {
                 // The cluster's clock decides; this host's may be wrong, and then it is worth a word.
                 let reason = match plan.token.check(clock::wall_s()) {
                     Ok(()) => reason,
-                    Err(late) => format!("{reason} (by this host's clock, {late})"),
+                    Err(late) => format!("{reason} (according to this host's clock, {late})"),
                 };
                 return Err(JoinError::Refused { reason, help });
             }
@@ -147,22 +147,21 @@ pub async fn join(paths: &Paths, plan: &JoinPlan) -> Result<Joined, JoinError> {
 /// # Errors
 /// Why not, as a clause.
 pub async fn connect(address: &str, authority: [u8; 32]) -> Result<TlsStream<TcpStream>, String> {
-    let to: SocketAddr = address.parse().map_err(|_| "no address".to_owned())?;
+    let to: SocketAddr = address.parse().map_err(|_| "invalid address".to_owned())?;
     let connect = async {
         let stream = TcpStream::connect(to).await.map_err(|e| e.to_string())?;
         TlsConnector::from(pinned(authority))
             .connect(tls::server_name(), stream)
             .await
-            .map_err(|e| match tls::explain(&e) {
-                text if text.contains("another cluster") => {
-                    "the node there belongs to another cluster than the token".to_owned()
-                }
-                text => text,
+            .map_err(|e| match tls::is_of_another_cluster(&e) {
+                true => "the node at this address belongs to a different cluster than the token"
+                    .to_owned(),
+                false => tls::explain(&e),
             })
     };
     tokio::time::timeout(CONNECT_LIMIT, connect)
         .await
-        .map_err(|_| format!("no answer in {} s", CONNECT_LIMIT.as_secs()))?
+        .map_err(|_| format!("no response within {} s", CONNECT_LIMIT.as_secs()))?
 }
 
 async fn ask(address: &str, token: &Token, request: &JoinRequest) -> Result<JoinReply, String> {
@@ -174,7 +173,7 @@ async fn ask(address: &str, token: &Token, request: &JoinRequest) -> Result<Join
         .and_then(<[_]>::first);
     let shown = shown.and_then(|der| Facts::of_der(der).ok());
     if shown.as_ref().map(Token::server_of) != Some(token.server) {
-        return Err("the node there is not the one that made the token".to_owned());
+        return Err("the node at this address did not issue the token".to_owned());
     }
     let converse = async {
         let bytes = minicbor::to_vec(request).expect("writing to memory cannot fail");
@@ -184,12 +183,12 @@ async fn ask(address: &str, token: &Token, request: &JoinRequest) -> Result<Join
         let reply = frame::read(&mut stream, message::BYTES_MAX)
             .await
             .map_err(|e| tls::explain(&e))?
-            .ok_or_else(|| "it closed the connection without an answer".to_owned())?;
-        minicbor::decode(&reply).map_err(|_| "its answer is not understood".to_owned())
+            .ok_or_else(|| "the node closed the connection without a response".to_owned())?;
+        minicbor::decode(&reply).map_err(|_| "cannot decode the response".to_owned())
     };
     tokio::time::timeout(ANSWER_LIMIT, converse)
         .await
-        .map_err(|_| format!("no answer in {} s", ANSWER_LIMIT.as_secs()))?
+        .map_err(|_| format!("no response within {} s", ANSWER_LIMIT.as_secs()))?
 }
 
 fn pinned(authority: [u8; 32]) -> Arc<ClientConfig> {
@@ -243,7 +242,7 @@ impl ServerCertVerifier for Pinned {
         _cert: &CertificateDer<'_>,
         _dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        Err(rustls::Error::General("TLS 1.2 is not spoken here".into()))
+        Err(rustls::Error::General("TLS 1.2 is not supported".into()))
     }
 
     fn verify_tls13_signature(

@@ -28,13 +28,13 @@ pub struct InitPlan {
 pub enum InitError {
     /// It is in a cluster.
     #[error(
-        "this host is in a cluster already ({0} exists); to begin anew, stop the daemon and run `quorate leave --wipe`"
+        "this host is already in a cluster ({0} exists); to start over, stop the daemon and run `quorate leave --wipe`"
     )]
     InUse(String),
     /// Its files are elsewhere, or were deleted while it runs.
     #[error(
-        "a daemon runs on this host and answers at {0}; to enter a cluster now would end the agents that it runs: stop it first \
-         (`systemctl disable --now quorate`)"
+        "a daemon is running on this host (socket {0}), and joining a cluster would kill its \
+         agents; stop it first with `systemctl disable --now quorate`"
     )]
     Running(String),
     /// Settings.
@@ -250,7 +250,7 @@ mod tests {
             let (_, saved) = storage::open(&paths.store()).unwrap();
             drop(saved);
             let again = init(&paths, &plan()).unwrap_err().to_string();
-            assert!(again.contains("in a cluster already"), "{again}");
+            assert!(again.contains("already in a cluster"), "{again}");
         }
     }
 

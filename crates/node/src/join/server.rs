@@ -142,7 +142,7 @@ impl JoinDesk {
         }
         if self.turned_away.is_due() {
             let from = address_of(stream);
-            tracing::info!("A connection from {from} began to join and asked nothing.");
+            tracing::info!("A join connection from {from} sent no request.");
         }
         None
     }
@@ -155,8 +155,8 @@ impl JoinDesk {
                 self.admit(&mut stream, &request).await
             }
             _ => Err(Refusal::new(
-                "the newcomer's software has another version than this node's",
-                "install the same version of Quorate on it",
+                "the joining node runs an incompatible version of Quorate",
+                "install the same version of Quorate as on the cluster",
             )),
         };
         let reply = match verdict {
@@ -166,7 +166,7 @@ impl JoinDesk {
             }
             Err(Refusal { reason, help }) => {
                 if self.turned_away.is_due() {
-                    tracing::warn!("A node at {from} was not let in: {reason}.");
+                    tracing::warn!("Rejected a join request from {from}: {reason}.");
                 }
                 JoinReply::Refused { reason, help }
             }
@@ -174,7 +174,9 @@ impl JoinDesk {
         let bytes = minicbor::to_vec(&reply).expect("writing to memory cannot fail");
         let is_in = matches!(reply, JoinReply::Accepted { .. });
         if frame::write(&mut stream, &bytes).await.is_err() && is_in {
-            tracing::warn!("The node at {from} went away before it got its answer.");
+            tracing::warn!(
+                "The joining node at {from} disconnected before it received the response."
+            );
         }
         // Ends TLS properly, so that the newcomer has the whole answer.
         let _ = tokio::io::AsyncWriteExt::shutdown(&mut stream).await;
@@ -187,15 +189,15 @@ impl JoinDesk {
     ) -> Result<(String, JoinReply), Refusal> {
         let name = &request.name;
         check_name("name", name)
-            .map_err(|e| Refusal::new(e.to_string(), "choose another with `--name`"))?;
+            .map_err(|e| Refusal::new(e.to_string(), "choose a different name with `--name`"))?;
         let good = |a: &String| a.len() < 64 && a.parse::<std::net::SocketAddr>().is_ok();
         if request.addresses.is_empty()
             || request.addresses.len() > LINKS_MAX
             || !request.addresses.iter().all(good)
         {
             return Err(Refusal::new(
-                "its addresses are not usable",
-                "give one or two with `--address`",
+                "the joining node's addresses are invalid",
+                "specify one or two addresses with `--address`",
             ));
         }
         let authority = self.authority()?;
@@ -219,7 +221,12 @@ impl JoinDesk {
         let identity = match self.ask(stream, admission).await? {
             Response::Admitted(identity) => identity,
             Response::Refused { reason, help, .. } => return Err(Refusal { reason, help }),
-            other => return Err(Refusal::new(format!("the cluster answered {other:?}"), "")),
+            other => {
+                return Err(Refusal::new(
+                    format!("unexpected response from the cluster: {other:?}"),
+                    "",
+                ));
+            }
         };
         // What the cluster is configured for counts more than what this node was made with.
         let state = match self.ask(stream, Request::State).await {
@@ -258,13 +265,13 @@ impl JoinDesk {
         let broken = |e: String| Refusal::new(e, "");
         let certificate = files::read(&self.paths.ca_certificate())
             .map_err(|e| broken(e.to_string()))?
-            .ok_or_else(|| broken("this node has no authority's certificate".into()))?;
+            .ok_or_else(|| broken("this node has no CA certificate".into()))?;
         let key = files::read(&self.paths.ca_key())
             .map_err(|e| broken(e.to_string()))?
             .ok_or_else(|| {
                 Refusal::new(
                     "this node is a witness and cannot sign certificates",
-                    "make the token on a server and use its address",
+                    "create the token on a server and use that server's address",
                 )
             })?;
         Authority::load(&certificate, &key).map_err(|e| broken(e.to_string()))
@@ -290,14 +297,17 @@ impl JoinDesk {
                 {
                     let gave_up = tokio::time::timeout(AGAIN, stream.read_u8()).await;
                     if gave_up.is_ok() {
-                        return Err(Refusal::new("it gave up", "try again with the same token"));
+                        return Err(Refusal::new(
+                            "the joining node disconnected",
+                            "retry with the same token",
+                        ));
                     }
                 }
                 Ok(Some(response)) => return Ok(response),
                 _ => {
                     return Err(Refusal::new(
-                        "the cluster did not decide in time: it has no leader or no quorum",
-                        "look at `quorate status` there, then try again with a new token",
+                        "the request timed out: the cluster has no leader or no quorum",
+                        "check `quorate status` on a cluster node, then retry with a new token",
                     ));
                 }
             }

@@ -57,7 +57,7 @@ pub(super) async fn listen(hub: Arc<Hub>, link: Link, address: SocketAddr) {
             Err(e) => {
                 if is_first {
                     hub.events().log_warn(format!(
-                        "Cannot listen on {address} (link {link}): {e}; trying again until it works."
+                        "Cannot listen on {address} (link {link}): {e}. Retrying."
                     ));
                 }
                 is_first = false;
@@ -91,14 +91,14 @@ pub(super) async fn listen(hub: Arc<Hub>, link: Link, address: SocketAddr) {
         tokio::spawn(async move {
             let greeting = tokio::select! {
                 greeting = tokio::time::timeout(HANDSHAKE_LIMIT, greet(&hub, link, stream)) => greeting,
-                _ = displaced => Ok(Err("too many strangers connect at once".to_owned())),
+                _ = displaced => Ok(Err("too many unauthenticated connections".to_owned())),
             };
             drop((slot, seat));
             match greeting {
                 Ok(Ok(Some(peer))) => peer.await,
                 Ok(Ok(None)) => {}
                 Ok(Err(problem)) => hub.stranger(Some(from), &problem),
-                Err(_) => hub.stranger(Some(from), "it connected and said nothing"),
+                Err(_) => hub.stranger(Some(from), "the handshake timed out"),
             }
         });
     }
@@ -118,9 +118,9 @@ fn chain(stream: &TlsStream<TcpStream>) -> Option<&[CertificateDer<'static>]> {
 /// The peer that shows this.
 fn member(hub: &Hub, shown: &Shown, link: Link) -> Result<Arc<PeerLink>, String> {
     let name = &shown.facts.name;
-    let peer = hub.peer(&NodeName(name.clone()), link).ok_or_else(|| {
-        format!("`{name}` is no member of the cluster (any more); let it join with a token")
-    })?;
+    let peer = hub
+        .peer(&NodeName(name.clone()), link)
+        .ok_or_else(|| format!("`{name}` is not a member of the cluster; join it with a token"))?;
     hub.admit(&peer, shown).map(|()| peer)
 }
 
@@ -149,7 +149,7 @@ async fn greet(hub: &Arc<Hub>, link: Link, stream: TcpStream) -> Result<Option<S
         let operator = chain(&stream)
             .and_then(<[_]>::first)
             .and_then(|der| operator_of(der).ok().flatten())
-            .ok_or_else(|| "it showed no certificate of an operator".to_owned())?;
+            .ok_or_else(|| "the client presented no operator certificate".to_owned())?;
         hub.events().client(stream, operator);
         return Ok(None);
     }
@@ -160,7 +160,7 @@ async fn greet(hub: &Arc<Hub>, link: Link, stream: TcpStream) -> Result<Option<S
             .map_err(|e| tls::explain(&e))?;
         let (facts, part) = Shown::read(chain(&stream), &configs)
             .and_then(|shown| hub.part_of(&shown).map(|part| (shown.facts, part)))
-            .ok_or_else(|| "it wants something of the authority and is no member".to_owned())?;
+            .ok_or_else(|| "only cluster members may send CA requests".to_owned())?;
         hub.events().rotation(stream, facts, part);
         return Ok(None);
     }
@@ -169,7 +169,7 @@ async fn greet(hub: &Arc<Hub>, link: Link, stream: TcpStream) -> Result<Option<S
         .await
         .map_err(|e| tls::explain(&e))?;
     let shown = Shown::read(chain(&stream), &configs)
-        .ok_or_else(|| "it showed no certificate of a node".to_owned())?;
+        .ok_or_else(|| "the remote node presented no node certificate".to_owned())?;
     let speaks = hub.options().speaks;
     let verdict = match hello::receive(&mut stream).await {
         Ok(Hello::Welcome {
@@ -180,11 +180,11 @@ async fn greet(hub: &Arc<Hub>, link: Link, stream: TcpStream) -> Result<Option<S
         }) => hello::common(speaks, version, oldest).and_then(|framing| match theirs == link.0 {
             true => member(hub, &shown, link).map(|peer| (peer, framing)),
             false => Err(format!(
-                "its link {} reaches this node's link {link}: the networks are crossed, correct the addresses",
+                "link {} of the connecting node reaches link {link} of the listening node; the networks are swapped, so correct the addresses",
                 Link(theirs)
             )),
         }),
-        Ok(Hello::Refused { reason }) => Err(format!("it refuses this node: {reason}")),
+        Ok(Hello::Refused { reason }) => Err(dial::DialError::Refused(reason).to_string()),
         Err(error) => Err(tls::explain(&error)),
     };
     let (peer, framing) = match verdict {

@@ -14,11 +14,10 @@ use tokio_rustls::client::TlsStream;
 
 use super::hello::{self, Hello};
 use super::hub::{Hub, PeerLink};
+use super::issuer::Replaced;
 use super::shown::Shown;
 use super::{connection, tls};
 
-/// How a refusal begins.
-pub(super) const REFUSES: &str = "it refuses this node: ";
 const PAUSE_MS_MIN: u64 = 50;
 const PAUSE_MS_MAX: u64 = 500;
 /// Between calls to who is no member any more.
@@ -31,6 +30,35 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Looks at a host whose daemon is gone: for as long as the others wait for that daemon.
 const LOOKS: u32 = 6;
+
+/// Why a connection attempt failed.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(super) enum DialError {
+    /// The remote node rejected this one, for the given reason.
+    #[error("the remote node rejected this node: {0}")]
+    Refused(String),
+    /// The CA was rotated without this node.
+    #[error("{}", Replaced::Later)]
+    NewerAuthority,
+    /// Any other failure. It is only logged.
+    #[error("{0}")]
+    Other(String),
+}
+
+impl From<String> for DialError {
+    fn from(problem: String) -> Self {
+        Self::Other(problem)
+    }
+}
+
+impl From<io::Error> for DialError {
+    fn from(error: io::Error) -> Self {
+        match tls::is_of_newer_authority(&error) {
+            true => Self::NewerAuthority,
+            false => Self::Other(tls::explain(&error)),
+        }
+    }
+}
 
 /// Who begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -75,7 +103,10 @@ pub(super) async fn keep(hub: Arc<Hub>, peer: Arc<PeerLink>, turn: Turn) {
                 }
             }
             Ok(Err(problem)) => hub.trouble(&peer, &problem),
-            Err(_) => hub.trouble(&peer, "it does not answer"),
+            Err(_) => hub.trouble(
+                &peer,
+                &DialError::Other("the connection timed out".to_owned()),
+            ),
         }
         // Spread by up to a half, so that nodes that were cut off together do not come back in step.
         let spread = u64::from(crate::pki::random::<1>()[0]) * pause_ms / 512;
@@ -111,38 +142,35 @@ pub(super) async fn look(hub: &Hub, peer: &PeerLink) {
     }
 }
 
-async fn dial(hub: &Hub, peer: &PeerLink) -> Result<(TlsStream<TcpStream>, Level, Shown), String> {
-    let stream = connect(hub, peer).await.map_err(|e| e.to_string())?;
-    connection::prepare(&stream, hub.options().detection_ms).map_err(|e| e.to_string())?;
+async fn dial(
+    hub: &Hub,
+    peer: &PeerLink,
+) -> Result<(TlsStream<TcpStream>, Level, Shown), DialError> {
+    let stream = connect(hub, peer).await?;
+    connection::prepare(&stream, hub.options().detection_ms)?;
     let configs = hub.tls().get();
     let mut stream = TlsConnector::from(configs.dial.clone())
         .connect(tls::server_name(), stream)
-        .await
-        .map_err(|e| tls::explain(&e))?;
+        .await?;
     let shown = Shown::read(stream.get_ref().1.peer_certificates(), &configs)
-        .ok_or_else(|| "it showed no certificate of a node".to_owned())?;
+        .ok_or_else(|| "the remote node presented no node certificate".to_owned())?;
     if shown.facts.name != peer.name.0 {
-        return Err(format!(
-            "the node there is `{}`: the addresses of two nodes are confused, correct node.toml there or remove the \
-             node and let it join again",
+        return Err(DialError::Other(format!(
+            "the node at this address is `{}`; correct the addresses in its node.toml, or remove \
+             the node and join it again",
             shown.facts.name
-        ));
+        )));
     }
     hub.admit(peer, &shown)?;
     let speaks = hub.options().speaks;
     let own = hello::welcome(speaks, peer.link.0, &hub.options().cluster);
-    hello::send(&mut stream, &own)
-        .await
-        .map_err(|e| tls::explain(&e))?;
+    hello::send(&mut stream, &own).await?;
     // In TLS 1.3 a refusal of our certificate arrives only with the first read.
-    match hello::receive(&mut stream)
-        .await
-        .map_err(|e| tls::explain(&e))?
-    {
+    match hello::receive(&mut stream).await? {
         Hello::Welcome {
             version, oldest, ..
-        } => hello::common(speaks, version, oldest).map(|framing| (stream, framing, shown)),
-        Hello::Refused { reason } => Err(format!("{REFUSES}{reason}")),
+        } => Ok((stream, hello::common(speaks, version, oldest)?, shown)),
+        Hello::Refused { reason } => Err(DialError::Refused(reason)),
     }
 }
 
@@ -150,7 +178,7 @@ async fn connect(hub: &Hub, peer: &PeerLink) -> io::Result<TcpStream> {
     let to: SocketAddr = peer
         .address
         .parse()
-        .map_err(|_| io::Error::new(io::ErrorKind::InvalidInput, "its address is no address"))?;
+        .map_err(|_| io::Error::new(io::ErrorKind::InvalidInput, "invalid address"))?;
     // From this node's own address on that link, so that the traffic takes that network and no other.
     let own = hub.options().addresses.get(usize::from(peer.link.0));
     let connected = open(to, own.map(SocketAddr::ip)).await;

@@ -24,16 +24,16 @@ const LAST: u8 = 0x80;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// Too long a chunk.
-    #[error("a chunk of {0} bytes was announced, {CHUNK_BYTES_MAX} are allowed")]
+    #[error("chunk of {0} bytes exceeds the limit of {CHUNK_BYTES_MAX}")]
     ChunkTooLong(usize),
     /// Too long a message.
-    #[error("a message grew beyond {MESSAGE_BYTES_MAX} bytes")]
+    #[error("message exceeds the limit of {MESSAGE_BYTES_MAX} bytes")]
     MessageTooLong,
     /// Damage.
-    #[error("a checksum does not match")]
+    #[error("checksum mismatch")]
     Checksum,
     /// No such lane.
-    #[error("an unknown mark 0x{0:02x} was sent")]
+    #[error("unknown frame marker 0x{0:02x}")]
     Mark(u8),
 }
 

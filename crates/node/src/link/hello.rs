@@ -62,7 +62,7 @@ pub fn common(speaks: Level, version: u32, oldest: Option<u32>) -> Result<Level,
     match common >= oldest.unwrap_or(version).max(oldest_of(speaks)) {
         true => Ok(Level(common)),
         false => Err(format!(
-            "it speaks version {version} of the link protocol, this node version {speaks}: upgrade the older one"
+            "link protocol version {version} is not compatible with version {speaks}; upgrade the older node"
         )),
     }
 }
@@ -98,11 +98,11 @@ pub async fn receive<S: AsyncRead + Unpin>(stream: &mut S) -> std::io::Result<He
     stream.read_exact(&mut length).await?;
     let length = usize::from(u16::from_be_bytes(length));
     if length > BYTES_MAX {
-        return Err(invalid("its greeting is too long"));
+        return Err(invalid("the handshake message is too long"));
     }
     let mut bytes = vec![0; length];
     stream.read_exact(&mut bytes).await?;
-    minicbor::decode(&bytes).map_err(|_| invalid("its greeting is not understood"))
+    minicbor::decode(&bytes).map_err(|_| invalid("cannot decode the handshake message"))
 }
 
 fn invalid(text: &str) -> std::io::Error {
@@ -131,7 +131,7 @@ mod tests {
         assert_eq!(met(Level::FIRST, next), Ok(Level::FIRST));
         for (one, other) in [(Level::FIRST, next.next()), (next.next(), Level::FIRST)] {
             let why = met(one, other).unwrap_err();
-            assert!(why.contains("upgrade the older one"), "{why}");
+            assert!(why.contains("upgrade the older node"), "{why}");
         }
     }
 

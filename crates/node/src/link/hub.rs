@@ -13,8 +13,8 @@ use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio_rustls::server::TlsStream;
 
+use super::dial::DialError;
 use super::frame::Lane;
-use super::issuer::Replaced;
 use super::outbox::Outbox;
 use super::shown::Shown;
 use super::tls::TlsHolder;
@@ -107,7 +107,7 @@ struct PeerLinkState {
     /// Ends the present accepted connection.
     replaced: Option<Arc<Notify>>,
     /// The last trouble and when it was told.
-    trouble: Option<(String, u64)>,
+    trouble: Option<(DialError, u64)>,
 }
 
 impl PeerLink {
@@ -322,11 +322,13 @@ impl Hub {
         peers
             .iter()
             .filter_map(|(name, entry)| {
-                let why = entry.links.iter().find_map(|link| {
-                    let state = link.lock();
-                    let (trouble, _) = state.trouble.as_ref()?;
-                    trouble.strip_prefix(dial::REFUSES).map(str::to_owned)
-                })?;
+                let why = entry
+                    .links
+                    .iter()
+                    .find_map(|link| match &link.lock().trouble {
+                        Some((DialError::Refused(reason), _)) => Some(reason.clone()),
+                        _ => None,
+                    })?;
                 Some((name.clone(), why))
             })
             .collect()
@@ -336,15 +338,13 @@ impl Hub {
     /// without this node.
     #[must_use]
     pub fn left_behind_by(&self) -> Option<NodeName> {
-        let later = Replaced::Later.to_string();
         let peers = self.lock_peers();
         let mut links = peers.values().flat_map(|entry| &entry.links);
         if links.clone().any(|link| link.is_connected()) {
             return None;
         }
         let shows_later = |link: &&Arc<PeerLink>| {
-            let state = link.lock();
-            state.trouble.as_ref().is_some_and(|(why, _)| *why == later)
+            matches!(link.lock().trouble, Some((DialError::NewerAuthority, _)))
         };
         links.find(shows_later).map(|link| link.name.clone())
     }
@@ -435,15 +435,16 @@ impl Hub {
             .map(|e| (e.peer.clone(), e.links.clone()));
         let Some((known, rivals)) = entry else {
             return Err(format!(
-                "`{}` is no member of the cluster any more",
+                "`{}` is no longer a member of the cluster",
                 peer.name
             ));
         };
         // A renewed certificate is younger than the admission.
         if !known.fingerprint.is_empty() && !shown.is_of(&known) {
             return Err(format!(
-                "its certificate is older than the membership of `{}`: either the clock of that host is days behind (set it), or that \
-                 machine had the name before and was removed (then wipe it with `quorate leave --wipe`, and let it join with a token)",
+                "the certificate of `{}` is older than its membership. If that host's clock is \
+                 days behind, correct it. If the host is a removed node with the same name, run \
+                 `quorate leave --wipe` on it and join it with a token",
                 peer.name
             ));
         }
@@ -453,8 +454,8 @@ impl Hub {
                 && rival.silent_ms().is_some_and(|ms| ms < ALIVE_MS);
             if is_alive && rival.lock().key.is_some_and(|key| key != shown.facts.key) {
                 return Err(format!(
-                    "another machine is connected under the name `{}`: two nodes have one name; stop one of them and \
-                     let it join under a name of its own",
+                    "another host is already connected as `{}`; stop one of the two and join it \
+                     under a different name",
                     peer.name
                 ));
             }
@@ -491,7 +492,7 @@ impl Hub {
         }
         peer.ended(end);
         let why = match end.kind() {
-            std::io::ErrorKind::UnexpectedEof => "the other side closed it".to_owned(),
+            std::io::ErrorKind::UnexpectedEof => "closed by the remote node".to_owned(),
             _ => super::tls::explain(end),
         };
         self.events.log_warn(format!(
@@ -500,7 +501,7 @@ impl Hub {
         ));
     }
 
-    pub(super) fn trouble(&self, peer: &PeerLink, problem: &str) {
+    pub(super) fn trouble(&self, peer: &PeerLink, problem: &DialError) {
         let now = clock::mono().0;
         let mut state = peer.lock();
         // That who was removed does not answer is no trouble for long.
@@ -512,10 +513,10 @@ impl Hub {
         if is_known {
             return;
         }
-        state.trouble = Some((problem.to_owned(), now));
+        state.trouble = Some((problem.clone(), now));
         drop(state);
         self.events.log_warn(format!(
-            "No link {} to {} at {}: {problem}.",
+            "Cannot establish link {} to {} at {}: {problem}.",
             peer.link, peer.name, peer.address
         ));
     }
@@ -525,11 +526,10 @@ impl Hub {
             return;
         }
         let from = from.map_or_else(
-            || "A listener".to_owned(),
-            |a| format!("A connection from {a}"),
+            || "Listener error".to_owned(),
+            |a| format!("Rejected a connection from {a}"),
         );
-        self.events
-            .log_warn(format!("{from} was turned away: {problem}."));
+        self.events.log_warn(format!("{from}: {problem}."));
     }
 }
 

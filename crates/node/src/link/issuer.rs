@@ -15,13 +15,13 @@ use crate::pki::certificate::Facts;
 pub enum Replaced {
     /// Made after all that are trusted here.
     #[error(
-        "its certificate is of a later authority of this cluster, which was replaced while this node was away"
+        "the remote certificate is from a newer CA of this cluster; the CA was rotated while this node was offline"
     )]
     Later,
     /// Made before.
     #[error(
-        "its certificate is of an earlier authority of this cluster, which was replaced while that node was away: let it join \
-         again with a new token"
+        "the remote certificate is from an older CA of this cluster; the CA was rotated while \
+         that node was offline, so join it again with a new token"
     )]
     Earlier,
 }

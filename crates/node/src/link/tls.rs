@@ -31,8 +31,9 @@ pub const AUTHORITY_PROTOCOL: &[u8] = b"quorate-authority/1";
 pub enum TlsError {
     /// One is not there.
     #[error(
-        "{0} is missing: this node cannot show who it is; restore it from a backup of the state directory, or wipe the \
-         directory and join again with a new token (`quorate remove` it on another node first)"
+        "{0} is missing, so this node cannot authenticate. Restore it from a backup of the state \
+         directory. Or run `quorate remove` for this node on another node, wipe the directory, \
+         and join with a new token"
     )]
     Missing(String),
     /// Reading.
@@ -42,13 +43,14 @@ pub enum TlsError {
     #[error(transparent)]
     Pki(#[from] PkiError),
     /// They do not fit together.
-    #[error("the certificates in the state directory do not fit together: {0}")]
+    #[error("the certificates and keys in the state directory do not match: {0}")]
     Unfit(String),
     /// Another node's.
     #[error(
-        "the certificate in the state directory is that of `{found}`, but node.toml names this node `{wanted}`: if this host \
-         is `{found}`, correct node.toml; if it has a copy of that one's disk, remove `{wanted}` (`quorate remove` on another \
-         node), wipe it (`quorate leave --wipe`) and let it join again"
+        "the certificate in the state directory belongs to `{found}`, but node.toml names this \
+         node `{wanted}`. If this host is `{found}`, correct node.toml. If its disk was cloned \
+         from `{found}`, run `quorate remove {wanted}` on another node, run `quorate leave \
+         --wipe` here, and join again"
     )]
     OtherName {
         /// In the certificate.
@@ -141,7 +143,7 @@ pub(crate) fn has_signed(authority_pem: &str, certificate: &[u8]) -> bool {
 
 fn authority_of(pem: &str) -> Result<CertificateDer<'static>, TlsError> {
     CertificateDer::from_pem_slice(pem.as_bytes())
-        .map_err(|e| PkiError::damaged("the authority's certificate (ca.pem)", e).into())
+        .map_err(|e| PkiError::damaged("the CA certificate (ca.pem)", e).into())
 }
 
 fn key_of(pem: &str) -> Result<PrivateKeyDer<'static>, TlsError> {
@@ -166,8 +168,8 @@ impl TlsConfigs {
         let mut latest = Facts::of_der(&authority)?;
         // More than one while the authority is being rotated; the first signs.
         for trusted in CertificateDer::pem_slice_iter(identity.authority_pem.as_bytes()) {
-            let trusted = trusted
-                .map_err(|e| PkiError::damaged("the authority's certificate (ca.pem)", e))?;
+            let trusted =
+                trusted.map_err(|e| PkiError::damaged("the CA certificate (ca.pem)", e))?;
             let facts = Facts::of_der(&trusted)?;
             if facts.made_s > latest.made_s {
                 latest = facts;
@@ -278,53 +280,75 @@ pub fn server_name() -> ServerName<'static> {
     ServerName::try_from(SERVER_NAME).expect("it is a DNS name")
 }
 
+fn tls_error(error: &std::io::Error) -> Option<&rustls::Error> {
+    error.get_ref()?.downcast_ref()
+}
+
+/// Whether a handshake failed because one side's certificate is from an unrelated CA.
+pub(crate) fn is_of_another_cluster(error: &std::io::Error) -> bool {
+    use rustls::Error::{AlertReceived, InvalidCertificate};
+    matches!(
+        tls_error(error),
+        Some(
+            InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)
+                | AlertReceived(AlertDescription::UnknownCA | AlertDescription::DecryptError)
+        )
+    )
+}
+
+/// Whether a handshake failed because the remote certificate is from a newer CA of this cluster.
+pub(super) fn is_of_newer_authority(error: &std::io::Error) -> bool {
+    let Some(rustls::Error::InvalidCertificate(CertificateError::Other(other))) = tls_error(error)
+    else {
+        return false;
+    };
+    matches!(other.0.downcast_ref(), Some(Replaced::Later))
+}
+
 /// A failed handshake in an operator's words.
 #[must_use]
 pub fn explain(error: &std::io::Error) -> String {
-    let Some(tls) = error
-        .get_ref()
-        .and_then(|e| e.downcast_ref::<rustls::Error>())
-    else {
+    let Some(tls) = tls_error(error) else {
         return error.to_string();
     };
     match tls {
         rustls::Error::InvalidCertificate(problem) => match problem {
             CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
-                "its certificate has expired (or this host's clock is wrong): start its daemon where the authority's \
-                 key is, or remove it and let it join again"
+                "the remote certificate has expired, or this host's clock is wrong; restart the \
+                 remote daemon if that node has the CA key, or remove the node and join it again"
                     .to_owned()
             }
             CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
-                "its certificate is not valid yet: this host's clock is days behind; set it".to_owned()
+                "the remote certificate is not yet valid; this host's clock is days behind, so correct it".to_owned()
             }
             CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-                "its certificate was made by another cluster's authority".to_owned()
+                "the remote certificate was issued by another cluster's CA".to_owned()
             }
             CertificateError::Other(other) if other.0.is::<Replaced>() => other.to_string(),
-            other => format!("its certificate is refused: {other}"),
+            other => format!("the remote certificate was rejected: {other}"),
         },
         rustls::Error::AlertReceived(alert) => match alert {
             AlertDescription::CertificateExpired => {
-                "it says that this node's certificate has expired (or its clock is wrong): `quorate certificate` shows \
-                 until when ours is valid"
+                "the remote node reports that this node's certificate has expired, or its clock \
+                 is wrong; `quorate certificate` shows the expiry date"
                     .to_owned()
             }
             AlertDescription::UnknownCA | AlertDescription::DecryptError => {
-                "it says that this node's certificate was made by another cluster's authority".to_owned()
+                "the remote node reports that this node's certificate was issued by another cluster's CA".to_owned()
             }
             AlertDescription::CertificateUnknown => {
-                "it says that this node's certificate is of another authority of this cluster: one of the two was away while \
-                 that was replaced"
+                "the remote node reports that this node's certificate is from a different CA of \
+                 this cluster; one of the two was offline during a CA rotation"
                     .to_owned()
             }
-            AlertDescription::CertificateRequired => "it asks for a certificate".to_owned(),
+            AlertDescription::CertificateRequired => "the remote node requires a certificate".to_owned(),
             AlertDescription::NoApplicationProtocol => {
-                "it speaks another version of the link protocol, or is no Quorate".to_owned()
+                "the remote side uses an incompatible protocol version, or is not Quorate".to_owned()
             }
-            other => format!("it refused the handshake: {other:?}"),
+            other => format!("the remote side rejected the TLS handshake: {other:?}"),
         },
-        rustls::Error::NoCertificatesPresented => "it showed no certificate".to_owned(),
-        rustls::Error::InvalidMessage(_) => "what it sent is not TLS".to_owned(),
+        rustls::Error::NoCertificatesPresented => "the remote side presented no certificate".to_owned(),
+        rustls::Error::InvalidMessage(_) => "the remote side sent data that is not TLS".to_owned(),
         other => other.to_string(),
     }
 }

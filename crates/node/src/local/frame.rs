@@ -30,7 +30,7 @@ pub async fn read_keeping<R: AsyncRead + Unpin>(
     if length > bytes_max {
         return Err(std::io::Error::new(
             std::io::ErrorKind::InvalidData,
-            format!("a frame of {length} bytes was announced, {bytes_max} are allowed"),
+            format!("frame of {length} bytes exceeds the limit of {bytes_max}"),
         ));
     }
     let mut bytes = Vec::new();

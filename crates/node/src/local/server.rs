@@ -159,7 +159,7 @@ async fn connection(stream: UnixStream, clients: &Clients) -> std::io::Result<()
     let permission = may_ask(&stream);
     let (mut reader, mut writer) = stream.into_split();
     if let Err(reason) = permission {
-        let help = "run it as root, or let root add the user to the group".to_owned();
+        let help = "run the command as root, or add the user to that group".to_owned();
         return respond(
             &mut writer,
             &Response::Refused {
@@ -175,7 +175,7 @@ async fn connection(stream: UnixStream, clients: &Clients) -> std::io::Result<()
             Ok(Some(bytes)) => bytes,
             Ok(None) => return Ok(()),
             Err(e) => {
-                let help = "shorten the request".to_owned();
+                let help = "send a smaller request".to_owned();
                 respond(
                     &mut writer,
                     &Response::Refused {
@@ -189,9 +189,9 @@ async fn connection(stream: UnixStream, clients: &Clients) -> std::io::Result<()
             }
         };
         let Ok(request) = Request::decode(&bytes) else {
-            let reason = "the request is not understood by this daemon".to_owned();
-            let help = "client and daemon have different versions: restart the daemon with `systemctl reload quorate` \
-                        (nothing moves)"
+            let reason = "the daemon cannot decode the request".to_owned();
+            let help = "the client and daemon versions differ; restart the daemon with `systemctl \
+                        reload quorate` (resources are not affected)"
                 .to_owned();
             respond(
                 &mut writer,

@@ -27,10 +27,10 @@ pub(crate) const BACKDATED_DAYS: i64 = 2;
 #[derive(Debug, thiserror::Error)]
 pub enum PkiError {
     /// Making one.
-    #[error("cannot make a certificate")]
+    #[error("cannot create a certificate")]
     Make(#[from] rcgen::Error),
     /// Reading one.
-    #[error("{what} is damaged: {problem}")]
+    #[error("{what} is invalid: {problem}")]
     Damaged {
         /// Which file or message.
         what: &'static str,
@@ -82,11 +82,10 @@ impl Authority {
     /// From its two files. Of several certificates that of the key signs: a rotation that was interrupted leaves the new key beside
     /// certificates of which the first is still the old one.
     pub fn load(certificates_pem: &str, key_pem: &str) -> Result<Self, PkiError> {
-        let damaged = |e: &dyn std::fmt::Display| {
-            PkiError::damaged("the authority's certificate (ca.pem)", e)
-        };
-        let key = KeyPair::from_pem(key_pem)
-            .map_err(|e| PkiError::damaged("the authority's key (ca.key)", e))?;
+        let damaged =
+            |e: &dyn std::fmt::Display| PkiError::damaged("the CA certificate (ca.pem)", e);
+        let key =
+            KeyPair::from_pem(key_pem).map_err(|e| PkiError::damaged("the CA key (ca.key)", e))?;
         let own = super::sha256(&key.subject_public_key_info());
         let mut certificate_pem = None;
         for pem in split(certificates_pem) {
@@ -96,7 +95,7 @@ impl Authority {
             }
         }
         let certificate_pem = certificate_pem.ok_or_else(|| {
-            damaged(&"it is not that of the authority's key (ca.key); restore both from one backup")
+            damaged(&"it does not match the CA key (ca.key); restore both from the same backup")
         })?;
         let issuer = Issuer::from_ca_cert_pem(&certificate_pem, key).map_err(|e| damaged(&e))?;
         Ok(Self {
@@ -208,7 +207,7 @@ pub fn made(certificate_pem: &str) -> Result<(i64, [u8; 32]), PkiError> {
 /// SHA-256 of an authority's certificate: what a token pins.
 pub fn fingerprint(certificate_pem: &str) -> Result<[u8; 32], PkiError> {
     let der = CertificateDer::from_pem_slice(certificate_pem.as_bytes())
-        .map_err(|e| PkiError::damaged("the authority's certificate (ca.pem)", e))?;
+        .map_err(|e| PkiError::damaged("the CA certificate (ca.pem)", e))?;
     Ok(super::sha256(&der))
 }
 

@@ -41,7 +41,7 @@ pub fn operator_of(der: &[u8]) -> Result<Option<Operator>, PkiError> {
         .strip_prefix(CLIENT_UNIT)
         .and_then(Role::parse)
         .filter(|_| units.len() == 1)
-        .ok_or_else(|| PkiError::damaged("a certificate", "it names no role that is known"))?;
+        .ok_or_else(|| PkiError::damaged("a certificate", "it does not contain a known role"))?;
     let mut names = parsed.subject().iter_common_name();
     match (
         names
@@ -55,7 +55,7 @@ pub fn operator_of(der: &[u8]) -> Result<Option<Operator>, PkiError> {
         })),
         _ => Err(PkiError::damaged(
             "a certificate",
-            "it does not name one operator",
+            "it does not name exactly one operator",
         )),
     }
 }
@@ -88,7 +88,7 @@ impl Facts {
         if parsed.subject().iter_organizational_unit().next().is_some() {
             return Err(PkiError::damaged(
                 "a certificate",
-                "it is an operator's, not a node's",
+                "expected a node certificate, found an operator certificate",
             ));
         }
         let mut names = parsed.subject().iter_common_name();
@@ -102,7 +102,7 @@ impl Facts {
             _ => {
                 return Err(PkiError::damaged(
                     "a certificate",
-                    "it does not name one node",
+                    "it does not name exactly one node",
                 ));
             }
         };

@@ -37,11 +37,11 @@ pub struct Token {
 #[derive(Debug, thiserror::Error)]
 pub enum TokenError {
     /// Not a token.
-    #[error("this is no join token: {0}; copy the whole line that `quorate token create` printed")]
+    #[error("invalid join token: {0}; copy the whole line that `quorate token create` printed")]
     Malformed(&'static str),
     /// Too late.
     #[error(
-        "this token expired {0} s ago; make a new one with `quorate token create` on a node of the cluster"
+        "the token expired {0} s ago; create a new one with `quorate token create` on a cluster node"
     )]
     Expired(i64),
 }
@@ -84,7 +84,7 @@ impl Token {
         }
         let body = text
             .strip_prefix(PREFIX)
-            .ok_or(TokenError::Malformed("it does not begin with `quorate1-`"))?;
+            .ok_or(TokenError::Malformed("it does not start with `quorate1-`"))?;
         let sealed = BASE64URL_NOPAD
             .decode(body.as_bytes())
             .map_err(|_| TokenError::Malformed("a character is wrong or missing"))?;
@@ -94,7 +94,7 @@ impl Token {
         if crc32fast::hash(bytes) != u32::from_be_bytes(*crc) {
             return Err(TokenError::Malformed("a character is wrong or missing"));
         }
-        minicbor::decode(bytes).map_err(|_| TokenError::Malformed("a part is missing"))
+        minicbor::decode(bytes).map_err(|_| TokenError::Malformed("it is incomplete"))
     }
 }
 

@@ -31,7 +31,7 @@ impl RemoteStream {
     pub fn connect(address: &str, credentials: &str) -> Result<Self, String> {
         let to: SocketAddr = address
             .parse()
-            .map_err(|_| format!("`{address}` is no address: write ADDRESS:PORT"))?;
+            .map_err(|_| format!("invalid address `{address}`: expected IP_ADDRESS:PORT"))?;
         let config = config(credentials, None, CLIENT_PROTOCOL)?;
         let stream = TcpStream::connect_timeout(&to, CONNECT_LIMIT).map_err(|e| e.to_string())?;
         let _ = stream.set_nodelay(true);
@@ -78,7 +78,7 @@ pub(crate) fn config(
     beside: Option<&str>,
     protocol: &[u8],
 ) -> Result<ClientConfig, String> {
-    let damaged = |e: &dyn std::fmt::Display| format!("the credentials are damaged: {e}");
+    let damaged = |e: &dyn std::fmt::Display| format!("invalid credentials: {e}");
     let mut certificates = CertificateDer::pem_slice_iter(credentials.as_bytes())
         .collect::<Result<Vec<_>, _>>()
         .map_err(|e| damaged(&e))?

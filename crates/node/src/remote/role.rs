@@ -107,12 +107,12 @@ impl Operator {
         if self.role < needed {
             return Err((
                 format!(
-                    "`{}` has the role `{}`; this needs `{}`",
+                    "permission denied: `{}` has the role `{}`, but this request requires `{}`",
                     self.name,
                     self.role.as_str(),
                     needed.as_str()
                 ),
-                "ask somebody who may, or for a certificate with that role (`quorate client add` on a server)".to_owned(),
+                "use a certificate with that role; an administrator can create one with `quorate client add` on a server".to_owned(),
             ));
         }
         Ok(self.signed(request))
@@ -195,8 +195,8 @@ impl Operator {
                 }
                 Err(_) => Response::Refused {
                     code: None,
-                    reason: "the state cannot be shown without its secrets".to_owned(),
-                    help: "look at it on a server".to_owned(),
+                    reason: "cannot mask the secrets in the cluster state".to_owned(),
+                    help: "run the command on a server".to_owned(),
                 },
             },
             Response::Conflict {

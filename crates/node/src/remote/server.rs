@@ -64,17 +64,17 @@ async fn converse(
         }
         if length > kept_max {
             let reason = format!(
-                "{length} bytes are too many for a request of the role `{}`",
+                "a request of {length} bytes is too large for the role `{}`",
                 operator.role.as_str()
             );
-            let help = "to change the configuration, the role `configure` is needed";
+            let help = "configuration changes require the role `configure`";
             respond(stream, refused(&reason, help)).await?;
             continue;
         }
         let Ok(request) = Request::decode(&bytes) else {
             let (reason, help) = (
-                "the request is not understood by this daemon",
-                "use the version of the cluster",
+                "the daemon cannot decode the request",
+                "use the same version of Quorate as the cluster",
             );
             respond(stream, refused(reason, help)).await?;
             continue;
@@ -82,7 +82,7 @@ async fn converse(
         let request = match operator.authorize(request) {
             Ok(request) => request,
             Err((reason, help)) => {
-                tracing::warn!("Refused to a remote client: {reason}.");
+                tracing::warn!("Rejected a remote client request: {reason}.");
                 respond(stream, refused(&reason, &help)).await?;
                 continue;
             }
@@ -166,8 +166,8 @@ impl<'a> Rights<'a> {
         let shown = self.shown.as_ref();
         if !shown.is_some_and(|shown| configs.admits(shown, now_s)) {
             return Some((
-                format!("the certificate of `{name}` has expired, or its authority was replaced"),
-                "ask an administrator for another one (`quorate client add` on a server)",
+                format!("the certificate of `{name}` has expired, or its CA was replaced"),
+                "ask an administrator for a new certificate (`quorate client add` on a server)",
             ));
         }
         #[allow(
@@ -181,8 +181,8 @@ impl<'a> Rights<'a> {
         {
             if is_out(self.clients, name).await {
                 return Some((
-                    format!("the rights of `{name}` were revoked"),
-                    "ask an administrator of the cluster",
+                    format!("access for `{name}` was revoked"),
+                    "contact a cluster administrator",
                 ));
             }
             self.looked_up = Some(now);

@@ -70,25 +70,27 @@ pub enum RotationError {
     #[error(transparent)]
     Tls(#[from] TlsError),
     /// Who they are.
-    #[error("the members cannot be asked for: {0}")]
+    #[error("cannot list the cluster members: {0}")]
     Members(String),
     /// This node cannot sign.
-    #[error("this node does not have the authority's key")]
+    #[error("this node does not have the CA key")]
     NoKey,
     /// Whoever has that host could have the new key, too.
     #[error(
-        "{0} was removed after it had got the key of the new authority: that one must not come into force, the next attempt \
-         makes another; nothing is lost, all nodes still trust each other"
+        "{0} was removed after it received the new CA key, so that CA is discarded; all nodes \
+         still trust each other, and the next attempt creates a new CA"
     )]
     Left(String),
     /// To be left out, and nobody knows it.
-    #[error("{0} is no member of the cluster: it cannot be left out")]
+    #[error("cannot exclude {0}: it is not a member of the cluster")]
     Unknown(String),
     /// To be left out, and there.
-    #[error("{0} is up, or was a moment ago: it would be shut out while it runs resources")]
+    #[error(
+        "cannot exclude {0}: it is online or was until recently, and would be locked out while it runs resources"
+    )]
     Up(String),
     /// Its next certificate would have to be later than that, and so be valid later only. It could not make another one for the meantime.
-    #[error("by this host's clock {name} has joined in the future, on {date}")]
+    #[error("according to this host's clock, {name} joined in the future, on {date}")]
     Ahead {
         /// Which member.
         name: String,
@@ -96,7 +98,9 @@ pub enum RotationError {
         date: String,
     },
     /// A member.
-    #[error("{round}: {name} {problem}; nothing is lost, all nodes still trust each other")]
+    #[error(
+        "CA rotation step `{round}` failed: {name} {problem}; all nodes still trust each other"
+    )]
     Member {
         /// Which round.
         round: &'static str,
@@ -203,7 +207,7 @@ impl Rounds<'_> {
             self.requests.insert(member.admission(), request);
             self.others_s = self.others_s.max(others_s);
             (self.tell)(&format!(
-                "{} trusts the new authority beside the old one",
+                "{} trusts both the old and the new CA",
                 member.name
             ));
         }
@@ -229,7 +233,7 @@ impl Rounds<'_> {
                 .map_err(|problem| failed("switch", member, problem))?;
             self.switched.insert(member.admission());
             (self.tell)(&format!(
-                "{} shows a certificate of the new authority",
+                "{} uses a certificate from the new CA",
                 member.name
             ));
         }
@@ -246,7 +250,7 @@ impl Rounds<'_> {
             ask(self.paths, member, &round, Some(self.new.certificate_pem()))
                 .map_err(|problem| failed("retire", member, problem))?;
             self.retired.insert(member.admission());
-            (self.tell)(&format!("{} trusts the new authority only", member.name));
+            (self.tell)(&format!("{} trusts only the new CA", member.name));
         }
         Ok(())
     }
@@ -387,7 +391,7 @@ pub fn renewed(paths: &Paths, name: &str, servers: &[Participant]) -> Result<Str
             let problem = match ask_at(paths, &server.name, address, &round, None) {
                 Ok(Answer::Signed { certificate }) => return Ok(certificate),
                 Ok(Answer::Refused { reason }) => reason,
-                Ok(Answer::Done { .. }) => "it answers something else".to_owned(),
+                Ok(Answer::Done { .. }) => "unexpected response".to_owned(),
                 Err(problem) => problem,
             };
             problems.push(format!("{}: {problem}", server.name));
@@ -409,8 +413,8 @@ fn ask(
     let ask = |address: &str| ask_at(paths, &member.name, address, round, only);
     match at_any(member, ask)? {
         Answer::Done { request, others_s } => Ok((request, others_s)),
-        Answer::Refused { reason } => Err(format!("refuses: {reason}")),
-        Answer::Signed { .. } => Err("answers something else".to_owned()),
+        Answer::Refused { reason } => Err(format!("rejected the request: {reason}")),
+        Answer::Signed { .. } => Err("sent an unexpected response".to_owned()),
     }
 }
 
@@ -426,7 +430,7 @@ fn at_any<T>(
             Err(problem) => problems.push(format!("{address}: {problem}")),
         }
     }
-    Err(format!("does not answer ({})", problems.join("; ")))
+    Err(format!("is unreachable ({})", problems.join("; ")))
 }
 
 type Stream = StreamOwned<ClientConnection, TcpStream>;
@@ -446,7 +450,7 @@ fn connect(
     );
     let beside = identity.lasting_pem.as_deref();
     let config = remote::client::config(&credentials, beside, AUTHORITY_PROTOCOL)?;
-    let to: SocketAddr = address.parse().map_err(|_| "no address".to_owned())?;
+    let to: SocketAddr = address.parse().map_err(|_| "invalid address".to_owned())?;
     let socket = TcpStream::connect_timeout(&to, LIMIT).map_err(|e| e.to_string())?;
     socket
         .set_read_timeout(Some(LIMIT))
@@ -466,9 +470,10 @@ fn connect(
     // The key of the new authority goes to nobody else.
     let shown = stream.conn.peer_certificates().and_then(<[_]>::first);
     let shown = shown.map(|der| der.to_vec()).unwrap_or_default();
-    let facts = Facts::of_der(&shown).map_err(|_| "it showed no certificate of a node")?;
+    let facts =
+        Facts::of_der(&shown).map_err(|_| "the remote node presented no node certificate")?;
     if facts.name != name {
-        return Err(format!("the node there is `{}`", facts.name));
+        return Err(format!("the node at this address is `{}`", facts.name));
     }
     Ok((stream, shown))
 }
@@ -493,13 +498,13 @@ fn ask_at(
         .map_err(|e| tls::explain(&e))?;
     let length = u32::from_be_bytes(length) as usize;
     if length > BYTES_MAX {
-        return Err("its answer is too long".to_owned());
+        return Err("the response is too long".to_owned());
     }
     let mut bytes = vec![0; length];
     stream
         .read_exact(&mut bytes)
         .map_err(|e| tls::explain(&e))?;
-    minicbor::decode(&bytes).map_err(|_| "its answer is not understood".to_owned())
+    minicbor::decode(&bytes).map_err(|_| "cannot decode the response".to_owned())
 }
 
 /// How many authorities a node trusts now: more than one while a rotation is under way.

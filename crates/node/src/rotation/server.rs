@@ -43,14 +43,14 @@ pub async fn serve(
     let answer = match minicbor::decode::<Round>(&bytes) {
         Ok(Round::Renew { request }) => match sign(&paths, &from, &request) {
             Ok(certificate) => {
-                tracing::info!("The certificate of {} was renewed.", from.name);
+                tracing::info!("Renewed the certificate of {}.", from.name);
                 Answer::Signed { certificate }
             }
             Err(reason) => Answer::Refused { reason },
         },
         // Whoever makes others trust an authority of its own could name itself as anybody.
         Ok(_) if part == Part::Other => Answer::Refused {
-            reason: "only a server replaces the authority".to_owned(),
+            reason: "only a server can rotate the CA".to_owned(),
         },
         Ok(round) => match take_in_turn(&paths, &name, &round, &turn).await {
             Ok(request) => {
@@ -59,11 +59,7 @@ pub async fn serve(
                 match reloaded {
                     Ok((configs, identity)) => {
                         hub.tls().replace(configs);
-                        tracing::info!(
-                            "Rotation of the authority by {}: {}.",
-                            from.name,
-                            told(&round)
-                        );
+                        tracing::info!("CA rotation by {}: {}.", from.name, told(&round));
                         Answer::Done {
                             request,
                             others_s: others_s(&identity, &round),
@@ -75,15 +71,13 @@ pub async fn serve(
                 }
             }
             Err(reason) => {
-                tracing::warn!(
-                    "Rotation of the authority by {} was refused: {reason}.",
-                    from.name
-                );
+                tracing::warn!("Rejected a CA rotation by {}: {reason}.", from.name);
                 Answer::Refused { reason }
             }
         },
         Err(_) => Answer::Refused {
-            reason: "it is not understood: install the same version everywhere".to_owned(),
+            reason: "cannot decode the request; install the same version of Quorate on all nodes"
+                .to_owned(),
         },
     };
     let bytes = minicbor::to_vec(&answer).expect("writing to memory cannot fail");
@@ -93,9 +87,9 @@ pub async fn serve(
 
 fn told(round: &Round) -> &'static str {
     match round {
-        Round::Trust { .. } => "the new authority is trusted beside the old one",
-        Round::Switch { .. } => "this node shows a certificate of the new authority",
-        Round::Retire { .. } => "the old authority is trusted no more",
+        Round::Trust { .. } => "both the old and the new CA are trusted",
+        Round::Switch { .. } => "this node uses a certificate from the new CA",
+        Round::Retire { .. } => "the old CA is no longer trusted",
         Round::Renew { .. } => "a certificate was renewed",
     }
 }
@@ -104,11 +98,11 @@ fn told(round: &Round) -> &'static str {
 fn sign(paths: &Paths, from: &Facts, request: &[u8]) -> Result<String, String> {
     let told = |e: &dyn std::fmt::Display| e.to_string();
     let key = files::read(&paths.ca_key()).map_err(|e| told(&e))?;
-    let key = key.ok_or("this node does not have the authority's key")?;
+    let key = key.ok_or("this node does not have the CA key")?;
     let identity = Identity::load(paths).map_err(|e| told(&e))?;
     // What the old authority had signed must not become a certificate of the new one; the rotation gives every member its own.
     if authority::split(&identity.authority_pem).len() > 1 {
-        return Err("the authority is being replaced".to_owned());
+        return Err("a CA rotation is in progress".to_owned());
     }
     let authority = Authority::load(&identity.authority_pem, &key).map_err(|e| told(&e))?;
     // Never older than the one shown: the clock of whoever signed that may have been ahead.
@@ -117,7 +111,7 @@ fn sign(paths: &Paths, from: &Facts, request: &[u8]) -> Result<String, String> {
     let certificate = signed.map_err(|e| told(&e))?;
     match Facts::of_pem(&certificate) {
         Ok(facts) if facts.key == from.key => Ok(certificate),
-        _ => Err("the request is for another key than the one shown".to_owned()),
+        _ => Err("the certificate request does not match the key of the connection".to_owned()),
     }
 }
 
@@ -131,7 +125,7 @@ async fn take_in_turn(
 ) -> Result<Vec<u8>, String> {
     let _turn = tokio::time::timeout(TURN_LIMIT, turn.lock())
         .await
-        .map_err(|_| "a node is joining by this one: say the same again when it is in")?;
+        .map_err(|_| "a node is joining through this node; retry when the join has finished")?;
     take(paths, name, round)
 }
 
@@ -143,10 +137,7 @@ pub fn take(paths: &Paths, name: &str, round: &Round) -> Result<Vec<u8>, String>
     if let Some(new) = authority_of(round) {
         let made = authority::made(new).map_err(|e| told(&e))?;
         if !is_real(made.0) {
-            return Err(
-                "that authority would be valid later only: a clock is wrong, there or here"
-                    .to_owned(),
-            );
+            return Err("the new CA is not yet valid; check the clocks of both nodes".to_owned());
         }
         // Of two rotations at a time the later one goes on: whoever trusts its authority follows no earlier one any more, and it begins
         // to switch when all do.
@@ -155,10 +146,7 @@ pub fn take(paths: &Paths, name: &str, round: &Round) -> Result<Vec<u8>, String>
             other.is_ok_and(|other| other > made && is_real(other.0))
         };
         if !matches!(round, Round::Trust { .. }) && trusted.iter().any(is_late) {
-            return Err(
-                "another rotation was begun after this one: when it is over, say the same again"
-                    .to_owned(),
-            );
+            return Err("a newer CA rotation has started; retry when it has finished".to_owned());
         }
     }
     match round {
@@ -187,11 +175,11 @@ pub fn take(paths: &Paths, name: &str, round: &Round) -> Result<Vec<u8>, String>
             let facts = Facts::of_pem(certificate).map_err(|e| told(&e))?;
             let own = identity.facts().map_err(|e| told(&e))?;
             if facts.name != name || facts.key != own.key {
-                return Err("the certificate is another node's".to_owned());
+                return Err("the certificate belongs to another node".to_owned());
             }
             let fingerprint = authority::fingerprint(new).map_err(|e| told(&e))?;
             if !is_among(&trusted, fingerprint) {
-                return Err("that authority is not trusted here yet".to_owned());
+                return Err("this node does not trust the new CA yet".to_owned());
             }
             if let Some(key) = authority_key {
                 Authority::load(new, key).map_err(|e| told(&e))?;
@@ -212,14 +200,14 @@ pub fn take(paths: &Paths, name: &str, round: &Round) -> Result<Vec<u8>, String>
         Round::Retire { authority: new } => {
             if !identity.is_signed_by(new) {
                 return Err(
-                    "this node's certificate is not of that authority: it would lock itself out"
+                    "this node's certificate is not from the new CA, so the node would lock itself out"
                         .to_owned(),
                 );
             }
             write_trusted(paths, &[new])?;
             Ok(Vec::new())
         }
-        Round::Renew { .. } => Err("that is no round of a rotation".to_owned()),
+        Round::Renew { .. } => Err("the request is not a CA rotation step".to_owned()),
     }
 }
 
@@ -261,7 +249,7 @@ fn make_room(
     // The first is who signs.
     let mut others = trusted.iter().skip(1);
     let oldest = others.position(|pem| !is_needed(pem)).ok_or(
-        "too many authorities are trusted already, and members may show certificates of each: install the same version everywhere",
+        "too many CAs are already trusted, and each may still be in use; install the same version of Quorate on all nodes",
     )?;
     trusted.remove(oldest + 1);
     Ok(())

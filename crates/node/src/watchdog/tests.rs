@@ -415,7 +415,7 @@ fn a_feeding_that_fails_ends_a_daemon_that_others_count_on() {
     assert!(
         dog.feed(Millis(2000))
             .unwrap_err()
-            .contains("cannot be fed")
+            .contains("cannot feed the watchdog")
     );
     assert_eq!(std::fs::read_to_string(&note).unwrap(), BROKEN);
     // Where nobody counts on it, it is worth a sentence, no more.

@@ -48,11 +48,11 @@ fn tokens_names_and_verbs_without_a_daemon_are_refused_in_words() {
     let mut first = Node::new(root.path(), "n1");
     first.init();
     let error = first.bad(&["init", "--address", "127.0.0.1"]);
-    assert!(error.contains("in a cluster already"), "{error}");
+    assert!(error.contains("already in a cluster"), "{error}");
     first.start();
     first.until("itself leading", |s| s["leader"] == "n1");
     let error = first.bad(&["run"]);
-    assert!(error.contains("a daemon runs already"), "{error}");
+    assert!(error.contains("a daemon is already running"), "{error}");
     let error = first.bad(&["version", "--hold", "0"]);
     assert!(error.contains("lowest protocol version is 1"), "{error}");
 
@@ -130,7 +130,7 @@ fn a_read_only_state_directory_is_refused_with_the_way_out() {
         assert!(!node.end().success());
         let log = node.log();
         assert!(
-            log.contains("went read-only") && log.contains("remount it"),
+            log.contains("the file system is read-only") && log.contains("remount it"),
             "{log}"
         );
     }
@@ -211,7 +211,7 @@ fn whoever_fills_the_runtime_directory_keeps_no_service_from_being_stopped() {
     fill();
     node.quorate(&["start", "d1"]);
     node.until("a failed start", |_| {
-        node.log().contains("nothing was started")
+        node.log().contains("the agent was not run")
     });
     fs::remove_file(&filler).unwrap();
     node.good(&["cleanup", "d1"]);

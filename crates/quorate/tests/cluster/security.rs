@@ -184,7 +184,7 @@ fn the_authority_is_rotated_while_everything_runs() {
     nodes[2].kill();
     let said = nodes[0].bad(&["certificate", "rotate", "--yes"]);
     assert!(
-        said.contains("n3") && said.contains("nothing is lost"),
+        said.contains("n3") && said.contains("all nodes still trust each other"),
         "{said}"
     );
     nodes[2].start();
@@ -234,7 +234,7 @@ fn the_authority_is_rotated_while_everything_runs() {
     // Nobody was turned away, and everybody is there.
     for node in &nodes {
         assert!(
-            !node.log().contains("another cluster's authority"),
+            !node.log().contains("another cluster's CA"),
             "{}",
             node.log()
         );
@@ -274,7 +274,7 @@ fn the_authority_is_replaced_without_a_server_that_is_away() {
     nodes[0].sees_online(3);
     let rotate = ["certificate", "rotate", "--yes", "--without", "n3"];
     let said = nodes[0].bad(&rotate);
-    assert!(said.contains("n3 is up"), "{said}");
+    assert!(said.contains("cannot exclude n3: it is online"), "{said}");
     let said = nodes[0].bad(&["certificate", "rotate", "--yes", "--without", "n7"]);
     assert!(said.contains("unknown node `n7`"), "{said}");
 
@@ -290,7 +290,7 @@ fn the_authority_is_replaced_without_a_server_that_is_away() {
         }
         // One node misses it before the cluster gives it up.
         let said = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert!(said.contains("n3 is up, or was a moment ago"), "{said}");
+        assert!(said.contains("cannot exclude n3: it is online"), "{said}");
         tries += 1;
         assert!(tries < 1_000, "{said}");
         nodes[0].until("n3 still lost", |s| {
@@ -306,7 +306,7 @@ fn the_authority_is_replaced_without_a_server_that_is_away() {
     let is_told = |s: &Value| s["blocked"].to_string().contains("quorate remove n3");
     nodes[2].until("what to do", is_told);
     let log = nodes[2].log();
-    assert!(log.contains("replaced while this node was away"), "{log}");
+    assert!(log.contains("rotated while this node was offline"), "{log}");
     nodes[0].good(&["remove", "n3", "--yes"]);
     nodes[2].kill();
     nodes[2].good(&["leave", "--wipe", "--yes"]);
@@ -337,7 +337,7 @@ fn who_cannot_sign_has_a_server_renew_its_certificate() {
     let ends = |status: &Value| {
         status
             .to_string()
-            .contains("certificate of this node ends in")
+            .contains("this node's certificate expires in")
     };
     node.until("a certificate that does not end soon", |s| !ends(s));
     assert_ne!(read("node.pem"), certificate);
@@ -373,7 +373,7 @@ fn a_witness_does_not_replace_the_authority() {
     let own = Authority::create("cluster", clock::wall_s()).unwrap();
     fs::write(witness.root.join("var/ca.key"), own.key_pem()).unwrap();
     let said = witness.bad(&["certificate", "rotate", "--yes"]);
-    assert!(said.contains("only a server replaces"), "{said}");
+    assert!(said.contains("only a server can rotate"), "{said}");
     let trusted = server.good(&["certificate", "--json"]);
     assert!(trusted.contains("\"authorities\":1"), "{trusted}");
 }

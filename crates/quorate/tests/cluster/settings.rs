@@ -39,7 +39,7 @@ fn a_reload_with_settings_that_cannot_work_is_refused_and_the_daemon_goes_on() {
     let said = node.bad(&["check", &file]);
     assert!(said.contains("watchdgo") && said.contains("line"), "{said}");
     node.signal("-HUP");
-    until_said(&node, "is not restarted", 1);
+    until_said(&node, "Reload rejected", 1);
     assert!(node.log().contains("watchdgo"), "{}", node.log());
     assert_eq!(node.status().unwrap()["leader"], "n1");
 
@@ -81,7 +81,7 @@ fn a_nodes_addresses_change_one_after_the_other_and_all_at_once_after_a_drain() 
     change(&fresh[0], &old[0]);
     change(&fresh[1], &old[1]);
     nodes[2].signal("-HUP");
-    until_said(&nodes[2], "no address stays", 1);
+    until_said(&nodes[2], "changing all addresses at once", 1);
     nodes[2].signal("-TERM");
     assert_eq!(nodes[2].end().code(), Some(0), "{}", nodes[2].log());
     nodes[2].start();
