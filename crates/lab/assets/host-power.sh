@@ -87,7 +87,7 @@ off() {
 	tries=0
 	while powered; do
 		tries=$((tries + 1))
-		[ $tries -lt 500 ] || { log "the host does not die"; return 1; }
+		[ $tries -lt 500 ] || { log "the host is still running after the kill"; return 1; }
 		sleep 0.01
 	done
 	# A host that died frozen boots again thawed.

@@ -85,7 +85,7 @@ impl Host {
             if Instant::now() > deadline {
                 return Err(LabError::Command {
                     command: carrier.display().to_string(),
-                    status: "carries nothing".to_owned(),
+                    status: "not forwarding packets".to_owned(),
                     output: fs::read_to_string(&log_path).unwrap_or_default(),
                 });
             }

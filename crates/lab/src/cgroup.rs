@@ -40,8 +40,8 @@ pub(crate) fn kill(cgroup: &Path) -> Result<(), LabError> {
         fs::write(&file, "1").io("cannot write", &file)?;
         if Instant::now() > deadline {
             return Err(LabError::Command {
-                command: format!("kill everything in {}", cgroup.display()),
-                status: "still alive after 10 s".to_owned(),
+                command: format!("kill all processes in {}", cgroup.display()),
+                status: "still running after 10 s".to_owned(),
                 output: String::new(),
             });
         }

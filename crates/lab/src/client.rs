@@ -187,7 +187,7 @@ impl Client {
             runtime().block_on(read_rows(&target))
         })?
         .map_err(|error| LabError::Client {
-            what: format!("cannot read its rows back: {error}"),
+            what: format!("the client cannot read back its rows: {error}"),
         })?;
         Ok(acknowledged
             .into_iter()
@@ -239,7 +239,7 @@ async fn connect(target: &Target, patience: Duration) -> Result<Conn, String> {
     match tokio::time::timeout(patience, Conn::new(options(target))).await {
         Ok(Ok(connection)) => Ok(connection),
         Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err("no answer".to_owned()),
+        Err(_) => Err("connection timed out".to_owned()),
     }
 }
 
@@ -289,7 +289,7 @@ async fn attempt(
     match tokio::time::timeout(INSERT_MAX, insert).await {
         Ok(Ok(())) => Ok(number),
         Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err("an insert got no answer".to_owned()),
+        Err(_) => Err("INSERT timed out".to_owned()),
     }
 }
 

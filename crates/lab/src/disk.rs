@@ -122,7 +122,7 @@ pub(crate) fn make(layout: &Layout, contents: &Contents<'_>) -> Result<(), LabEr
 /// Makes an ext4 image of `mib` MiB, with the given content.
 pub(crate) fn make_image(image: &Path, mib: u64, content: Option<&Path>) -> Result<(), LabError> {
     let file = fs::File::create(image).io("cannot create", image)?;
-    file.set_len(mib * 1024 * 1024).io("cannot size", image)?;
+    file.set_len(mib * 1024 * 1024).io("cannot resize", image)?;
     let mut mkfs = command(["mkfs.ext4", "-q", "-F", "-m", "0"]);
     mkfs.env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
     if let Some(content) = content {

@@ -93,8 +93,8 @@ impl Host {
             return Ok(());
         }
         Err(LabError::Command {
-            command: format!("let the disk of {} hang", self.name()),
-            status: "it does not".to_owned(),
+            command: format!("suspend the disk of {}", self.name()),
+            status: "the disk is still responding".to_owned(),
             output: said,
         })
     }
@@ -107,8 +107,8 @@ impl Host {
         while there.exists() {
             if Instant::now() > deadline {
                 return Err(LabError::Command {
-                    command: format!("let the disk of {} go on", self.name()),
-                    status: "it still stands".to_owned(),
+                    command: format!("resume the disk of {}", self.name()),
+                    status: "the disk is still suspended".to_owned(),
                     output: String::new(),
                 });
             }

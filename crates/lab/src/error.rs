@@ -6,16 +6,18 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 pub enum LabError {
     /// The caller may not make namespaces and mounts.
-    #[error("a lab needs root: it makes namespaces, mounts and loop devices; run it with sudo")]
+    #[error(
+        "the lab requires root to create namespaces, mounts and loop devices; run it with sudo"
+    )]
     NotRoot,
     /// The machine does not let even root make what a lab needs.
-    #[error("this machine cannot hold a lab: {what}")]
+    #[error("cannot run a lab on this machine: {what}")]
     NotPossible {
         /// What is refused.
         what: String,
     },
     /// A program is not installed.
-    #[error("{program} is not installed; `apt-get install {package}` brings it")]
+    #[error("{program} is not installed; run `apt-get install {package}`")]
     ProgramMissing {
         /// The program.
         program: &'static str,
@@ -24,20 +26,20 @@ pub enum LabError {
     },
     /// A name that cannot be a lab's or a host's.
     #[error(
-        "{name:?} cannot be used as a name: 1 to 24 letters, digits and hyphens, beginning with a letter"
+        "{name:?} is not a valid name: use 1 to 24 letters, digits and hyphens, starting with a letter"
     )]
     BadName {
         /// The name.
         name: String,
     },
     /// Two hosts would have one name.
-    #[error("two hosts cannot both be called {name:?}")]
+    #[error("duplicate host name {name:?}")]
     SameName {
         /// The name.
         name: String,
     },
     /// The number of hosts is outside what a lab can hold.
-    #[error("a lab has 1 to {max} hosts, not {count}")]
+    #[error("a lab must have 1 to {max} hosts, found {count}")]
     BadHostCount {
         /// Asked for.
         count: usize,
@@ -45,7 +47,7 @@ pub enum LabError {
         max: usize,
     },
     /// There is no such lab.
-    #[error("there is no lab {name:?} under {} ({known}); `quorate lab --name {name} up` makes one", state.display())]
+    #[error("no lab named {name:?} in {} ({known}); create it with `quorate lab --name {name} up`", state.display())]
     NoLab {
         /// Those that are.
         known: String,
@@ -55,7 +57,7 @@ pub enum LabError {
         state: PathBuf,
     },
     /// There is no such host.
-    #[error("the lab has no host {host:?}; it has {known}")]
+    #[error("unknown host {host:?}; the lab has {known}")]
     NoHost {
         /// Its name.
         host: String,
@@ -63,13 +65,13 @@ pub enum LabError {
         known: String,
     },
     /// The host is powered off, so nothing can run on it.
-    #[error("host {host} is powered off; `quorate lab power on {host}` boots it")]
+    #[error("host {host} is powered off; start it with `quorate lab power on {host}`")]
     PoweredOff {
         /// Its name.
         host: String,
     },
     /// A host did not get ready in time.
-    #[error("host {host} was not ready within {seconds} s (it said {state:?}); see {}", console.display())]
+    #[error("host {host} was not ready within {seconds} s (state: {state:?}); see {}", console.display())]
     BootTimeout {
         /// Its name.
         host: String,
@@ -82,7 +84,7 @@ pub enum LabError {
     },
     /// The kernel has no cgroup v2 hierarchy.
     #[error(
-        "no cgroup v2 hierarchy is mounted below /sys/fs/cgroup: hosts could be neither frozen nor killed"
+        "no cgroup v2 hierarchy is mounted under /sys/fs/cgroup; the lab requires one to freeze and kill hosts"
     )]
     NoCgroup2,
     /// A command failed.
@@ -96,7 +98,7 @@ pub enum LabError {
         output: String,
     },
     /// A command inside a host failed.
-    #[error("on {host} `{command}` failed ({status}): {output}")]
+    #[error("`{command}` failed on {host} ({status}): {output}")]
     OnHost {
         /// The host.
         host: String,
@@ -117,10 +119,10 @@ pub enum LabError {
         /// Why it failed.
         source: std::io::Error,
     },
-    /// The database client failed in a way that ends the measurement.
-    #[error("the client {what}")]
+    /// The scenario or its client failed in a way that ends the measurement.
+    #[error("{what}")]
     Client {
-        /// What it could not do.
+        /// What failed.
         what: String,
     },
 }

@@ -125,7 +125,7 @@ pub fn prepare(hosts: &[Host], setup: Setup) -> Result<(), LabError> {
     }
     let Some(first) = controllers().next() else {
         return Err(LabError::Client {
-            what: "needs a host named controller01".to_owned(),
+            what: "this scenario requires a host named controller01".to_owned(),
         });
     };
     bring_up(first)?;

@@ -26,9 +26,11 @@ pub fn down_after(state: PathBuf, name: String, last_words: impl FnOnce() + Send
         let code = runtime.block_on(interrupted());
         ENDS.store(true, Ordering::Relaxed);
         last_words();
-        report!("interrupted: the lab {name} is taken down");
+        report!("interrupted: removing lab {name}");
         if let Err(error) = Lab::down(&state, &name) {
-            report!("it could not be removed ({error}); the next lab that is made removes it");
+            report!(
+                "cannot remove the lab ({error}); it will be removed when the next lab is created"
+            );
         }
         exit(code);
     });

@@ -122,8 +122,8 @@ impl Lab {
             name: name.to_owned(),
             state: state.to_owned(),
             known: match Self::list(state) {
-                names if names.is_empty() => "none is there".to_owned(),
-                names => format!("there are: {}", names.join(", ")),
+                names if names.is_empty() => "no labs exist".to_owned(),
+                names => format!("existing labs: {}", names.join(", ")),
             },
         };
         let names = fs::read_to_string(layout.dir().join("hosts")).map_err(|_| missing())?;
@@ -252,7 +252,8 @@ impl Lab {
         let layout = &self.layout;
         let dir = layout.dir();
         fs::create_dir_all(&dir).io("cannot create", &dir)?;
-        fs::set_permissions(&dir, fs::Permissions::from_mode(0o700)).io("cannot protect", &dir)?;
+        fs::set_permissions(&dir, fs::Permissions::from_mode(0o700))
+            .io("cannot set the permissions of", &dir)?;
         // A lab that is not complete belongs to the process that makes it; a lasting one to nobody afterwards.
         let owned = dir.join("owner");
         fs::write(&owned, owner()).io("cannot write", &owned)?;
@@ -325,7 +326,7 @@ impl Drop for Lab {
         if self.ephemeral
             && let Err(error) = remove(&self.layout)
         {
-            report!("the lab {} could not be removed: {error}", self.layout.name);
+            report!("cannot remove lab {}: {error}", self.layout.name);
         }
     }
 }
@@ -365,7 +366,7 @@ fn check_machine() -> Result<(), LabError> {
         what: what.to_owned(),
     };
     if !Path::new("/dev/loop-control").exists() {
-        return Err(refused("there are no loop devices"));
+        return Err(refused("loop devices are not available"));
     }
     run(&mut command([
         "unshare", "--net", "--mount", "--pid", "--fork", "true",
@@ -374,7 +375,7 @@ fn check_machine() -> Result<(), LabError> {
     let layout = Layout::new(STATE_DEFAULT, "probe")?;
     let cgroup = layout.cgroup()?;
     fs::create_dir_all(&cgroup)
-        .map_err(|error| refused(&format!("no cgroup can be made: {error}")))?;
+        .map_err(|error| refused(&format!("cannot create a cgroup: {error}")))?;
     cgroup::remove(&cgroup);
     Ok(())
 }
@@ -461,10 +462,7 @@ fn sweep(state: &Path) {
             && let Ok(layout) = Layout::new(state, &entry.file_name().to_string_lossy())
             && let Err(error) = remove(&layout)
         {
-            report!(
-                "the abandoned lab {} could not be removed: {error}",
-                layout.name
-            );
+            report!("cannot remove abandoned lab {}: {error}", layout.name);
         }
     }
 }

@@ -151,7 +151,7 @@ impl Publisher {
         let status = child.wait().io("cannot wait for the consumer", PYTHON)?;
         if !status.success() {
             return Err(LabError::Client {
-                what: format!("could not consume: {status}"),
+                what: format!("the client could not consume messages: {status}"),
             });
         }
         let numbers = text.lines().filter_map(|line| line.strip_prefix("got "));

@@ -224,7 +224,7 @@ fn missing(definitions: &Value, policy: Policy) -> Vec<String> {
         serde_json::from_str(policy.definition()).expect("a policy's definition is JSON");
     let settings = [
         (
-            "the cluster's name",
+            "the cluster name",
             "global_parameters",
             json!({"name": "cluster_name", "value": CLUSTER}),
         ),
@@ -256,7 +256,7 @@ fn missing(definitions: &Value, policy: Policy) -> Vec<String> {
     settings
         .into_iter()
         .filter(|(_, kind, wanted)| is_missing(kind, wanted))
-        .map(|(what, kind, _)| format!("{what}, and has {}", definitions[kind]))
+        .map(|(what, kind, _)| format!("{what}; it has {}", definitions[kind]))
         .collect()
 }
 
@@ -299,22 +299,18 @@ mod tests {
         };
         assert_eq!(lacks("", "", Policy::Document), Vec::<String>::new());
         for (from, to, what) in [
-            (
-                "rabbit@TRAIN",
-                "rabbit@controller01",
-                "the cluster's name, ",
-            ),
+            ("rabbit@TRAIN", "rabbit@controller01", "the cluster name; "),
             (
                 r#","vhost":"openstack","write":".*""#,
                 r#","vhost":"openstack","write":"""#,
-                "the permissions, ",
+                "the permissions; ",
             ),
-            (r#""ha-params":2"#, r#""ha-params":3"#, "the policy, "),
-            (r#"["management"]"#, "[]", "the user with its tag, "),
+            (r#""ha-params":2"#, r#""ha-params":3"#, "the policy; "),
+            (r#"["management"]"#, "[]", "the user with its tag; "),
             (
                 r#"{"name":"/"},{"name":"openstack"}"#,
                 r#"{"name":"/"}"#,
-                "the vhost, ",
+                "the vhost; ",
             ),
         ] {
             let found = lacks(from, to, Policy::Document);

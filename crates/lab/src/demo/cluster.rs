@@ -106,26 +106,32 @@ pub trait Cluster: Sync {
     /// Takes a member out and lets it join as a new one. The peer's members are always the same.
     fn replace(&self, member: &Host) -> Result<(), LabError> {
         Err(LabError::Client {
-            what: format!("found nobody who replaces {}", member.name()),
+            what: format!(
+                "cannot replace {}: not supported for this cluster manager",
+                member.name()
+            ),
         })
     }
     /// All other machines are lost for good, with what was on their disks. An operator has this one go on alone, and new
     /// machines join it. Of the peer nobody asks for that.
     fn go_on_alone(&self, survivor: &Host) -> Result<(), LabError> {
         Err(LabError::Client {
-            what: format!("found nobody who lets {} go on alone", survivor.name()),
+            what: format!(
+                "cannot recover {} as a single node: not supported for this cluster manager",
+                survivor.name()
+            ),
         })
     }
     /// Gives one host after the other another version, as its package does. The peer's stays.
     fn upgrade(&self) -> Result<(), LabError> {
         Err(LabError::Client {
-            what: format!("found no package to upgrade {} with", self.name()),
+            what: format!("upgrades are not supported for {}", self.name()),
         })
     }
     /// What has failed may be tried again. Of the peer nobody asks for that.
     fn forget_failures(&self) -> Result<(), LabError> {
         Err(LabError::Client {
-            what: format!("found nobody who cleans up after {}", self.name()),
+            what: format!("failure cleanup is not supported for {}", self.name()),
         })
     }
     /// What it says cannot go on by itself, each with the reason. None of a manager that names no reasons.
@@ -185,7 +191,7 @@ pub(crate) fn wait_settled(cluster: &dyn Cluster, patience: Duration) -> Result<
                 let reasons = cluster.reasons().join("; ");
                 return Err(LabError::Client {
                     what: format!(
-                        "waited {} s for {} to settle, but {problem} ({reasons})",
+                        "timed out after {} s waiting for {} to settle: {problem} ({reasons})",
                         patience.as_secs(),
                         cluster.name()
                     ),
@@ -252,7 +258,7 @@ impl<'a> Quorate<'a> {
     pub(super) fn admit_by(&self, member: &Host, host: &Host) -> Result<(), LabError> {
         let token = self.patiently(member, &["quorate", "--json", "token", "create"])?;
         let token = string_field(&token, "token").ok_or_else(|| LabError::Client {
-            what: format!("found no token in {token:?}"),
+            what: format!("no join token in {token:?}"),
         })?;
         let mut join = vec!["quorate".to_owned(), "join".to_owned(), token];
         join.extend(addresses(host));
@@ -303,7 +309,7 @@ impl<'a> Quorate<'a> {
     /// The first answer of a live host.
     pub(super) fn ask(&self, words: &[&str]) -> Result<serde_json::Value, LabError> {
         let mut last = LabError::Client {
-            what: "found no host with power".to_owned(),
+            what: "no host is powered on".to_owned(),
         };
         for host in self.live() {
             // The exit code says that something needs attention; the answer is there all the same.
@@ -314,7 +320,11 @@ impl<'a> Quorate<'a> {
                     }
                     let said = String::from_utf8_lossy(&output.stderr);
                     last = LabError::Client {
-                        what: format!("got no status from {}: {}", host.name(), said.trim()),
+                        what: format!(
+                            "cannot get the status from {}: {}",
+                            host.name(),
+                            said.trim()
+                        ),
                     };
                 }
                 Err(error) => last = error,
@@ -398,14 +408,14 @@ impl Cluster for Quorate<'_> {
             let node = nodes
                 .iter()
                 .find(|node| node["name"] == host.name())
-                .ok_or_else(|| format!("{} is no member", host.name()))?;
+                .ok_or_else(|| format!("{} is not a member", host.name()))?;
             if node["state"] != "online" || node["is_learner"] == true {
                 return Err(format!("{} is {}", host.name(), node["state"]));
             }
         }
         match status["running"].as_array().map(Vec::as_slice) {
             None | Some([]) => {}
-            Some(running) => return Err(format!("{} actions run", running.len())),
+            Some(running) => return Err(format!("{} actions are still running", running.len())),
         }
         // Only the leader knows of running actions; that a start is over shows everywhere. A fault in the middle of
         // a start is a failed start, which bans the resource from its node.

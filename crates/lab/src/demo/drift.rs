@@ -61,7 +61,7 @@ pub(super) fn end(cluster: &dyn Cluster) -> Result<(), LabError> {
         }
         Err(LabError::Client {
             what: format!(
-                "found that the clock of {}'s daemon did not run both fast and slow: {record:?}",
+                "the daemon clock on {} did not drift in both directions: {record:?}",
                 host.name()
             ),
         })

@@ -86,13 +86,13 @@ impl Fault {
             Self::PowerLoss => "power loss of the active server",
             Self::ProcessDeath => "kill -9 of mariadbd",
             Self::Standby => "standby of the active server",
-            Self::Reboot => "orderly reboot of the active server",
+            Self::Reboot => "clean reboot of the active server",
             Self::OneLinkLost => "loss of one heartbeat link",
             Self::AllLinksLost => "loss of all heartbeat links of the active server",
             Self::StandbyLoss => "power loss of the standby",
-            Self::BothReset => "both servers reset at once",
+            Self::BothReset => "reset of both servers at once",
             Self::LeaderKilled => "kill -9 of the leader's daemon",
-            Self::FrozenHost => "the active host frozen",
+            Self::FrozenHost => "freeze of the active host",
         }
     }
 

@@ -102,17 +102,17 @@ impl Meanwhile {
     /// What happens, for people.
     pub(crate) fn title(self) -> &'static str {
         match self {
-            Self::Apply => "a changed configuration is applied",
+            Self::Apply => "a configuration change is applied",
             Self::Move => "the database is moved",
             Self::Empty => "the other server is put in standby",
-            Self::Fence => "it is fenced by hand",
+            Self::Fence => "the affected server is fenced manually",
             Self::DaemonKilled => "a daemon is killed",
             Self::DatabaseKilled => "mariadbd is killed",
-            Self::OtherLost => "the other server loses its power, too",
-            Self::WitnessLost => "the witness loses its power for a while",
-            Self::Apart => "the other server and the witness do not hear each other for a while",
+            Self::OtherLost => "the other server also loses power",
+            Self::WitnessLost => "the witness loses power temporarily",
+            Self::Apart => "the other server and the witness are partitioned temporarily",
             Self::LinkLost => "the other server loses a heartbeat link",
-            Self::BmcSilent => "its BMC is silent for a while",
+            Self::BmcSilent => "the affected server's BMC is temporarily unresponsive",
         }
     }
 
@@ -253,7 +253,10 @@ fn kill_database(cluster: &Quorate<'_>) -> Result<(), LabError> {
         std::thread::sleep(Duration::from_millis(20));
     }
     Err(LabError::Client {
-        what: format!("found no database to kill for {} s", PROCESS_MAX.as_secs()),
+        what: format!(
+            "found no database process to kill within {} s",
+            PROCESS_MAX.as_secs()
+        ),
     })
 }
 

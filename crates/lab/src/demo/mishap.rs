@@ -260,46 +260,50 @@ impl Mishap {
     pub fn title(self) -> &'static str {
         match self {
             Self::Demo(fault) => fault.title(),
-            Self::BmcSilent => "power loss of the active server, its BMC silent",
-            Self::BmcLies => "the active host frozen, its BMC lying",
-            Self::BmcLiesFully => "the standby frozen, its BMC lying that it is off",
-            Self::BmcSlow => "power loss of the active server, its BMC slow",
-            Self::BmcRefuses => "power loss of the active server, its BMC refusing",
-            Self::BmcLate => "the active host frozen, its BMC saying no and acting later",
+            Self::BmcSilent => "power loss of the active server with an unresponsive BMC",
+            Self::BmcLies => "freeze of the active host with a BMC that falsely reports success",
+            Self::BmcLiesFully => "freeze of the standby with a BMC that falsely reports power off",
+            Self::BmcSlow => "power loss of the active server with a slow BMC",
+            Self::BmcRefuses => "power loss of the active server with a BMC that rejects commands",
+            Self::BmcLate => {
+                "freeze of the active host with a BMC that reports failure but acts later"
+            }
             Self::BmcOutOfReach => {
-                "power loss of the active server, its BMC out of the other one's reach"
+                "power loss of the active server with its BMC unreachable from the other server"
             }
-            Self::ShortFreeze => "the active host frozen for a moment",
-            Self::DeafHost => "the active server hears nobody",
-            Self::MuteHost => "nobody hears the active server",
-            Self::BadLinks => "bad heartbeat links",
-            Self::SlowDisk => "slow disk under the active server's daemon",
-            Self::StallingDisk => "stalls of seconds of the disk under the active server's daemon",
-            Self::HungDisk => "hung disk under the active server's daemon",
-            Self::FullDisk => "full disk under the active server's daemon",
-            Self::BrokenDisk => "broken disk under the active server's daemon",
-            Self::BusyHost => "busy processors on the active server",
-            Self::CrashLoop => "the active server's daemon dies again and again",
-            Self::HangingAgents => "all agents of the active server hang, and go on later",
-            Self::HangingMonitor => "the address's monitor hangs",
-            Self::LyingMonitor => "the address's monitor says that it is gone",
-            Self::LyingStart => {
-                "the database dies, and its next start does nothing and says that it worked"
+            Self::ShortFreeze => "brief freeze of the active host",
+            Self::DeafHost => "loss of inbound cluster traffic on the active server",
+            Self::MuteHost => "loss of outbound cluster traffic on the active server",
+            Self::BadLinks => "degraded heartbeat links",
+            Self::SlowDisk => "slow system disk on the active server",
+            Self::StallingDisk => "multi-second stalls of the system disk on the active server",
+            Self::HungDisk => "hung system disk on the active server",
+            Self::FullDisk => "full system disk on the active server",
+            Self::BrokenDisk => "failed system disk on the active server",
+            Self::BusyHost => "CPU overload on the active server",
+            Self::CrashLoop => "daemon crash loop on the active server",
+            Self::HangingAgents => "all agents on the active server hang temporarily",
+            Self::HangingMonitor => "the virtual IP monitor hangs",
+            Self::LyingMonitor => "the virtual IP monitor falsely reports a failure",
+            Self::LyingStart => "the database crashes, and its next start falsely reports success",
+            Self::FailedStart => "the database crashes and fails to restart on that server",
+            Self::FailedStop => "standby of the active server, and the virtual IP fails to stop",
+            Self::HangingStop => {
+                "standby of the active server, and the stop of the virtual IP hangs"
             }
-            Self::FailedStart => "the database dies and does not start there again",
-            Self::FailedStop => "standby of the active server, where the address's stop fails",
-            Self::HangingStop => "standby of the active server, where the address's stop hangs",
             Self::WitnessLost => "power loss of the witness",
-            Self::WitnessReplaced => "the witness is removed and joins as a new one",
-            Self::StandbyReplaced => "the standby is removed and joins as a new one",
-            Self::OldDisk => "the witness comes back with an earlier state of its disk",
-            Self::ForeignDisk => "the standby comes back with the active server's state",
-            Self::Upgrade => "one host after the other gets another version",
-            Self::ServersApart(_) => "the servers do not hear each other, the witness hears both",
-            Self::WrongClock => "the clock of the active server's daemon an hour ahead",
-            Self::DriftingClock => "the daemons' clocks drift apart by 2 %",
+            Self::WitnessReplaced => "the witness is removed and joins again",
+            Self::StandbyReplaced => "the standby is removed and joins again",
+            Self::OldDisk => "the witness is restored from an outdated disk",
+            Self::ForeignDisk => "the standby restarts with a copy of the active server's state",
+            Self::Upgrade => "rolling upgrade",
+            Self::ServersApart(_) => "partition between the servers while the witness reaches both",
+            Self::WrongClock => "daemon clock one hour ahead on the active server",
+            Self::DriftingClock => "daemon clocks drift apart by 2%",
             Self::Blackout => "power loss of all hosts at once",
-            Self::Disaster => "the witness and the standby are lost for good, `quorate recover`",
+            Self::Disaster => {
+                "permanent loss of the witness and the standby, then `quorate recover`"
+            }
         }
     }
 

@@ -55,7 +55,7 @@ impl Quorate<'_> {
     fn tell_by(&self, first: &Host, words: &[&str]) -> Result<(), LabError> {
         let deadline = Instant::now() + PATIENCE;
         let mut last = LabError::Client {
-            what: format!("found no host to say `{}` to", words.join(" ")),
+            what: format!("no host is available to run `{}`", words.join(" ")),
         };
         while Instant::now() < deadline {
             let mut live: Vec<&Host> = self.live().collect();
@@ -129,7 +129,9 @@ impl Quorate<'_> {
 
     fn compare(&self) -> Result<(), String> {
         if let Some(reason) = self.reasons().first() {
-            return Err(format!("it still waits for an operator: {reason}"));
+            return Err(format!(
+                "the cluster is still waiting for an operator: {reason}"
+            ));
         }
         let mut first: Option<(&Host, String)> = None;
         for host in self.lab.hosts() {
@@ -139,7 +141,7 @@ impl Quorate<'_> {
                 && !told.contains(&change.replace('"', "\\\""))
             {
                 return Err(format!(
-                    "{} does not have {change}, which was acknowledged",
+                    "{} is missing the acknowledged change {change}",
                     host.name()
                 ));
             }
@@ -166,12 +168,12 @@ impl Quorate<'_> {
 fn difference(one: (&str, &str), other: (&str, &str)) -> String {
     let mut others = other.1.lines();
     let line = one.1.lines().find_map(|line| {
-        let theirs = others.next().unwrap_or("nothing more");
+        let theirs = others.next().unwrap_or("end of output");
         (line != theirs).then_some((line.trim(), theirs.trim()))
     });
-    let (ours, theirs) = line.unwrap_or(("nothing more", others.next().unwrap_or_default()));
+    let (ours, theirs) = line.unwrap_or(("end of output", others.next().unwrap_or_default()));
     format!(
-        "{} and {} do not tell the same: `{ours}`, `{theirs}`",
+        "{} and {} report different states: `{ours}`, `{theirs}`",
         one.0, other.0
     )
 }
@@ -184,7 +186,7 @@ mod tests {
     fn the_first_difference_is_told() {
         let told = |other| difference(("a", "1\n 2\n3"), ("b", other));
         assert!(told("1\n 4\n3").ends_with(": `2`, `4`"));
-        assert!(told("1\n 2").ends_with(": `3`, `nothing more`"));
-        assert!(told("1\n 2\n3\n5").ends_with(": `nothing more`, `5`"));
+        assert!(told("1\n 2").ends_with(": `3`, `end of output`"));
+        assert!(told("1\n 2\n3\n5").ends_with(": `end of output`, `5`"));
     }
 }

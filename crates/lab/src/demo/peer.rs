@@ -109,7 +109,10 @@ impl<'a> Peer<'a> {
             std::thread::sleep(Duration::from_millis(500));
         }
         Err(LabError::Client {
-            what: format!("waited 90 s for the peer's members: {}", self.monitor()),
+            what: format!(
+                "timed out after 90 s waiting for the Pacemaker nodes: {}",
+                self.monitor()
+            ),
         })
     }
 
@@ -154,7 +157,7 @@ impl Cluster for Peer<'_> {
         if members != hosts {
             return Err(format!("{members} of {hosts} nodes are online"));
         }
-        let host = self.live().ok_or("no host has power")?;
+        let host = self.live().ok_or("no host is powered on")?;
         let state = host
             .run(["crmadmin", "-S", &self.leader().unwrap_or_default()])
             .map_err(|error| error.to_string())?;

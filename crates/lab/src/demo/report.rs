@@ -38,16 +38,16 @@ pub fn html_of(
     let mut page = format!(
         "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"><title>{title}</title>\n<style>{STYLE}</style></head>\n\
          <body><h1>{title}</h1>\n<p class=\"sum\"><b>{survived}</b> of {total} faults survived · <b>{lost}</b> of {rows} \
-         acknowledged {noun} lost</p>\n<p class=\"key\">The cluster: {cluster}</p>\n<p class=\"key\">Its client: {client}</p>\n",
+         acknowledged {noun} lost</p>\n<p class=\"key\">Cluster: {cluster}</p>\n<p class=\"key\">Client: {client}</p>\n",
         title = escape(title),
         total = results.len(),
         cluster = key(&[
             (DETECTED, "until detected"),
             (FENCED, "until fenced"),
             (STARTED, "until started"),
-            (SERVING, "until it answers"),
+            (SERVING, "until serving"),
         ]),
-        client = key(&[(SERVED, "served"), (AWAY, "without an answer")]),
+        client = key(&[(SERVED, "served"), (AWAY, "no response")]),
     );
     for (number, result) in results.iter().enumerate() {
         let joined = result.joined.iter().map(|how| format!("joined: {how}"));
@@ -86,7 +86,7 @@ fn section(page: &mut String, result: &FaultResult, scale: f64, noun: &str, rema
         format!("{} → {}", result.active_before, result.active_after)
     };
     let fenced = match result.fenced.as_slice() {
-        [] => "nobody fenced".to_owned(),
+        [] => "no node fenced".to_owned(),
         names => format!("fenced: {}", names.join(", ")),
     };
     let outage = match result.phases.serving_s {
@@ -161,7 +161,7 @@ fn timeline(result: &FaultResult, scale: f64) -> String {
     }
     svg += &bar((0.0, scale), (27, 7), SERVED, "served");
     if let Some(back) = result.phases.serving_s {
-        let says = format!("{:.2} s without an answer", result.outage_s);
+        let says = format!("no response for {:.2} s", result.outage_s);
         svg += &bar(
             ((back - result.outage_s).max(0.0), back),
             (27, 7),

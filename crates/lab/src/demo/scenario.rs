@@ -123,7 +123,7 @@ impl<'a> Scenario<'a> {
         if !scenario.client.wait_success(Instant::now(), OUTAGE_MAX) {
             return Err(LabError::Client {
                 what: format!(
-                    "was not served within {} s: {}",
+                    "the client got no service within {} s: {}",
                     OUTAGE_MAX.as_secs(),
                     scenario.client.last_error()
                 ),
@@ -164,7 +164,10 @@ impl<'a> Scenario<'a> {
             return Ok(());
         }
         Err(LabError::Client {
-            what: format!("was not served steadily: {}", self.client.last_error()),
+            what: format!(
+                "the client did not get steady service: {}",
+                self.client.last_error()
+            ),
         })
     }
 
@@ -205,7 +208,7 @@ impl<'a> Scenario<'a> {
         let fault = fault.where_led(self.cluster, active, passive);
         let process = active.process(DATABASE);
         let (name, title) = names(fault, second.map(|(second, _)| second));
-        progress(&format!("{} serves; now: {title}", active.name()));
+        progress(&format!("{} is active; injecting: {title}", active.name()));
         let mark = Mark::now();
         let (served, problem) = if let Some((second, cluster)) = second {
             fault.inject(self.cluster, active, passive)?;
@@ -235,14 +238,14 @@ impl<'a> Scenario<'a> {
         };
         if !served {
             result.problems.push(format!(
-                "the database was not served again within {} s: {}",
+                "the database did not recover within {} s: {}",
                 OUTAGE_MAX.as_secs(),
                 self.client.last_error()
             ));
             result.outage_s = seconds(Instant::now());
         }
         progress(&format!(
-            "served again after {:.2} s without an answer",
+            "service restored; outage {:.2} s",
             result.outage_s
         ));
         fault.end(self.cluster, active, passive)?;
@@ -295,7 +298,7 @@ impl<'a> Scenario<'a> {
         if !self.client.wait_success(mark.mono, OUTAGE_MAX) {
             return Err(LabError::Client {
                 what: format!(
-                    "was not served within {} s of a cold start: {}",
+                    "the client got no service within {} s of a cold start: {}",
                     OUTAGE_MAX.as_secs(),
                     self.client.last_error()
                 ),
@@ -342,7 +345,7 @@ impl<'a> Scenario<'a> {
             }
             std::thread::sleep(Duration::from_millis(20));
         }
-        let unseen = "no survivor showed the lost host as UNCLEAN (offline)";
+        let unseen = "no surviving node reported the lost host as UNCLEAN (offline)";
         Ok(Some(unseen.to_owned()))
     }
 
@@ -352,7 +355,7 @@ impl<'a> Scenario<'a> {
         while Instant::now() < deadline {
             if other.has_shared_mounted() {
                 return Some(format!(
-                    "it was started on {} before {} was known to be off",
+                    "the database was started on {} before {} was confirmed to be off",
                     other.name(),
                     lost.name()
                 ));
@@ -364,7 +367,7 @@ impl<'a> Scenario<'a> {
             std::thread::sleep(Duration::from_millis(100));
         }
         Some(format!(
-            "for {} s nothing said why the database was away",
+            "the cluster reported no reason for the outage within {} s",
             REASON_MAX.as_secs()
         ))
     }
@@ -462,7 +465,7 @@ impl<'a> Scenario<'a> {
             .copied()
             .find(|host| host.has_shared_mounted())
             .ok_or_else(|| LabError::Client {
-                what: "found no server with the shared disk mounted".to_owned(),
+                what: "no server has the shared disk mounted".to_owned(),
             })
     }
 
@@ -535,12 +538,12 @@ impl<'a> Scenario<'a> {
     ) {
         let mut problem = |text: String| result.problems.push(text);
         if result.lost_rows > 0 {
-            problem(format!("{} acknowledged rows are lost", result.lost_rows));
+            problem(format!("{} acknowledged rows were lost", result.lost_rows));
         }
         let wrong = self.watch.seen().wrong;
         if let Some((at, what)) = wrong.into_iter().find(|(at, _)| *at >= mark.mono) {
             let after_s = (at - mark.mono).as_secs_f64();
-            problem(format!("{after_s:.2} s after the fault {what}"));
+            problem(format!("{after_s:.2} s after the fault, {what}"));
         }
         // A lineage of its own begins with a term that the lost ones may have had, too.
         let is_one_lineage = fault != Mishap::Disaster;
@@ -556,12 +559,9 @@ impl<'a> Scenario<'a> {
             Expectation::Moves if stayed => {
                 problem("the database did not move".to_owned());
             }
-            Expectation::Stays if !stayed => problem("the database moved".to_owned()),
+            Expectation::Stays if !stayed => problem("the database moved unexpectedly".to_owned()),
             Expectation::Stays if result.outage_s > 1.0 => {
-                problem(format!(
-                    "an outage of {:.2} s where none is allowed",
-                    result.outage_s
-                ));
+                problem(format!("unexpected outage of {:.2} s", result.outage_s));
             }
             _ => {}
         }
@@ -572,7 +572,7 @@ impl<'a> Scenario<'a> {
         {
             let names = result.fenced.join(" and ");
             problem(format!(
-                "{fenced} hosts were fenced ({names}), {wanted} had to be"
+                "{fenced} hosts were fenced ({names}), expected {wanted}"
             ));
         }
     }
@@ -596,7 +596,7 @@ fn led_twice(mut leaders: Vec<(u64, String)>) -> Option<String> {
     let [(term, one), (_, other)] = pair else {
         return None;
     };
-    Some(format!("{one} and {other} both led in term {term}"))
+    Some(format!("{one} and {other} were both leader in term {term}"))
 }
 
 /// A line of a power log that tells of the host's power being switched through its BMC.
@@ -621,7 +621,7 @@ mod tests {
         assert_eq!(led(&[(4, "a"), (5, "b"), (4, "a")]), None);
         assert_eq!(
             led(&[(4, "b"), (5, "b"), (4, "a")]),
-            Some("a and b both led in term 4".to_owned())
+            Some("a and b were both leader in term 4".to_owned())
         );
     }
 }

@@ -36,7 +36,7 @@ impl Quorate<'_> {
         if !said_by_all(format!("test -e {NEXT_VERSION}")) {
             return Err(LabError::Client {
                 what:
-                    "found no next version on the hosts, which only a program built for it brings"
+                    "the next version is not installed on the hosts; this fault requires a build that includes it"
                         .to_owned(),
             });
         }
@@ -52,7 +52,7 @@ impl Quorate<'_> {
             if Instant::now() > deadline {
                 return Err(LabError::Client {
                     what: format!(
-                        "found the cluster at level {level}, and all have the next version"
+                        "the cluster is still at protocol version {level} although all hosts are upgraded"
                     ),
                 });
             }
@@ -73,7 +73,7 @@ impl Quorate<'_> {
     fn level(&self) -> Result<u64, LabError> {
         let told = self.ask(&["quorate", "--json", "version"])?;
         told["level"].as_u64().ok_or_else(|| LabError::Client {
-            what: format!("found no level in {told}"),
+            what: format!("no protocol version in {told}"),
         })
     }
 }

@@ -63,14 +63,14 @@ fn wrong(holds: &[(&str, Holds)]) -> BTreeSet<String> {
         }
     };
     single("the shared disk was mounted", |holds| holds.disk);
-    single("the virtual address was", |holds| holds.address);
+    single("the virtual IP was active", |holds| holds.address);
     single("the database ran", |holds| holds.database);
     for (name, holds) in holds {
         if holds.address && !holds.disk {
-            found.insert(format!("{name} had the address without the disk"));
+            found.insert(format!("{name} had the virtual IP without the shared disk"));
         }
         if holds.database && !holds.address {
-            found.insert(format!("the database ran on {name} without the address"));
+            found.insert(format!("the database ran on {name} without the virtual IP"));
         }
     }
     found
@@ -176,15 +176,15 @@ mod tests {
         let said = |holds: &[(&str, Holds)]| Vec::from_iter(wrong(holds)).join("; ");
         assert_eq!(
             said(&[("a", all), ("b", holds(true, true, false))]),
-            "the shared disk was mounted on a and b at once; the virtual address was on a and b at once"
+            "the shared disk was mounted on a and b at once; the virtual IP was active on a and b at once"
         );
         assert_eq!(
             said(&[("a", holds(false, true, false))]),
-            "a had the address without the disk"
+            "a had the virtual IP without the shared disk"
         );
         assert_eq!(
             said(&[("a", holds(true, false, true))]),
-            "the database ran on a without the address"
+            "the database ran on a without the virtual IP"
         );
     }
 

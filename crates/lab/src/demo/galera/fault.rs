@@ -80,18 +80,18 @@ impl GaleraFault {
     #[must_use]
     pub fn title(self) -> &'static str {
         match self {
-            Self::ServerKilled => "kill -9 of mariadbd on the host with the address",
+            Self::ServerKilled => "kill -9 of mariadbd on the host with the virtual IP",
             Self::OtherServerKilled => "kill -9 of mariadbd on the other host",
             Self::ProxyKilled => "kill -9 of haproxy",
-            Self::HostKilled => "power loss of the host with the address",
+            Self::HostKilled => "power loss of the host with the virtual IP",
             Self::OtherHostKilled => "power loss of the other host",
             Self::BothKilled => "power loss of both hosts at once",
-            Self::NetworkCut => "all cables of the host with the address pulled",
+            Self::NetworkCut => "loss of all links of the host with the virtual IP",
             Self::TiebreakerLost => "power loss of the tiebreaker",
-            Self::Standby => "standby of the host with the address",
-            Self::StopStart => "clean stop of everything, and start",
+            Self::Standby => "standby of the host with the virtual IP",
+            Self::StopStart => "clean stop and start of all resources",
             Self::LeaderKilled => "kill -9 of the leader's daemon",
-            Self::FilesLost => "one database's files lost: state transfer",
+            Self::FilesLost => "loss of one database's files (full state transfer)",
         }
     }
 

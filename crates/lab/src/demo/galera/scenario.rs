@@ -52,7 +52,7 @@ impl<'a> GaleraScenario<'a> {
 
     fn unserved(&self) -> LabError {
         LabError::Client {
-            what: format!("was not served: {}", self.client.last_error()),
+            what: format!("the client got no service: {}", self.client.last_error()),
         }
     }
 
@@ -67,7 +67,7 @@ impl<'a> GaleraScenario<'a> {
                 if Instant::now() > deadline {
                     return Err(LabError::Client {
                         what: format!(
-                            "waited {} s for {}: {problem}",
+                            "timed out after {} s waiting for {}: {problem}",
                             SETTLE_MAX.as_secs(),
                             host.name()
                         ),
@@ -100,7 +100,7 @@ impl<'a> GaleraScenario<'a> {
         self.settle()?;
         let servers = self.cluster.servers();
         let active = self.active().ok_or_else(|| LabError::Client {
-            what: "found no server with the address".to_owned(),
+            what: "no server has the virtual IP".to_owned(),
         })?;
         let other = servers
             .iter()
@@ -108,7 +108,7 @@ impl<'a> GaleraScenario<'a> {
             .find(|host| host.name() != active.name())
             .unwrap_or(active);
         progress(&format!(
-            "{} has the address; now: {}",
+            "{} has the virtual IP; injecting: {}",
             active.name(),
             fault.title()
         ));
@@ -136,7 +136,7 @@ impl<'a> GaleraScenario<'a> {
             result.outage_s = mono.elapsed().as_secs_f64();
         }
         progress(&format!(
-            "served again after {:.2} s without an answer",
+            "service restored; outage {:.2} s",
             result.outage_s
         ));
         if fault == GaleraFault::Standby {
@@ -148,15 +148,15 @@ impl<'a> GaleraScenario<'a> {
         // What happened while the lost server came back counts, too.
         result.outage_s = result.outage_s.max(self.outage_s(mono));
         progress(&format!(
-            "all is well again after {:.1} s",
+            "cluster healthy again after {:.1} s",
             mono.elapsed().as_secs_f64()
         ));
         let mut wholes = Vec::new();
         for (host, before) in servers.iter().zip(joined_before) {
             for is_whole in joined(host).into_iter().skip(before) {
                 let how = match is_whole {
-                    true => "SST (everything)",
-                    false => "IST (what it had missed)",
+                    true => "SST (full transfer)",
+                    false => "IST (incremental transfer)",
                 };
                 let text = format!("{} joined by {how}", host.name());
                 progress(&text);
@@ -205,7 +205,7 @@ impl<'a> GaleraScenario<'a> {
         while self.cluster.servers().iter().any(runs) {
             if Instant::now() > deadline {
                 return Err(LabError::Client {
-                    what: "waited 180 s for a clean stop".to_owned(),
+                    what: "timed out after 180 s waiting for a clean stop".to_owned(),
                 });
             }
             std::thread::sleep(Duration::from_millis(100));
@@ -264,28 +264,28 @@ impl<'a> GaleraScenario<'a> {
     fn judge(&self, fault: GaleraFault, wholes: &[bool], result: &mut FaultResult) {
         let mut problem = |text: String| result.problems.push(text);
         match fault.needs_everything() {
-            Some(_) if wholes.is_empty() => problem("no database has joined the others".to_owned()),
+            Some(_) if wholes.is_empty() => problem("no database rejoined the cluster".to_owned()),
             Some(false) if wholes.contains(&true) => {
-                problem("a database that had its files got everything again".to_owned());
+                problem("a database with intact files needed a full state transfer".to_owned());
             }
             Some(true) if !wholes.contains(&true) => {
-                problem("a database without files joined with what it had missed".to_owned());
+                problem("a database without files joined by an incremental transfer".to_owned());
             }
             _ => {}
         }
         if result.lost_rows > 0 {
-            problem(format!("{} acknowledged rows are lost", result.lost_rows));
+            problem(format!("{} acknowledged rows were lost", result.lost_rows));
         }
         let stayed = result.active_before == result.active_after;
         match fault.moves() {
-            Some(true) if stayed => problem("the address did not move".to_owned()),
-            Some(false) if !stayed => problem("the address moved".to_owned()),
+            Some(true) if stayed => problem("the virtual IP did not move".to_owned()),
+            Some(false) if !stayed => problem("the virtual IP moved unexpectedly".to_owned()),
             _ => {}
         }
         let fenced = result.fenced.len();
         if let Some(wanted) = fault.fences().filter(|wanted| *wanted != fenced) {
             problem(format!(
-                "{fenced} hosts were fenced ({}), {wanted} had to be",
+                "{fenced} hosts were fenced ({}), expected {wanted}",
                 result.fenced.join(" and ")
             ));
         }
@@ -296,7 +296,7 @@ impl<'a> GaleraScenario<'a> {
             .collect();
         if uuids.windows(2).any(|pair| pair[0] != pair[1]) {
             problem(format!(
-                "the servers are of different clusters: {}",
+                "the servers belong to different Galera clusters: {}",
                 uuids.join(", ")
             ));
         }
@@ -343,6 +343,6 @@ fn synced(host: &Host) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "it is {state:?} in a {status:?} component of {size:?} members"
+        "Galera state {state:?}, component {status:?}, size {size:?}"
     ))
 }

@@ -57,9 +57,9 @@ impl BrokerFault {
             Self::OtherKilled => "kill -9 of another broker",
             Self::PromotedHostLost => "power loss of the promoted broker's host",
             Self::OtherHostLost => "power loss of another broker's host",
-            Self::CutOff => "all cables of the promoted broker's host pulled",
-            Self::NetworkBetween => "the brokers' network cut for 80 s at the promoted one's host",
-            Self::AllReset => "all hosts reset at once",
+            Self::CutOff => "loss of all links of the promoted broker's host",
+            Self::NetworkBetween => "80 s broker network outage on the promoted broker's host",
+            Self::AllReset => "reset of all hosts at once",
         }
     }
 

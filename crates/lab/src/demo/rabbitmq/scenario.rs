@@ -141,7 +141,7 @@ impl<'a> BrokerScenario<'a> {
         };
         let publisher = self.publish_at(victim)?;
         progress(&format!(
-            "{} is promoted; now: {}",
+            "{} is promoted; injecting: {}",
             promoted.name(),
             fault.title()
         ));
@@ -215,7 +215,7 @@ impl<'a> BrokerScenario<'a> {
         let first = hosts.iter().find(|host| promoted == [host.name()]);
         let other = hosts.iter().find(|host| promoted != [host.name()]);
         first.zip(other).ok_or_else(|| LabError::Client {
-            what: format!("found these brokers promoted: {promoted:?}"),
+            what: format!("expected one promoted broker, found {promoted:?}"),
         })
     }
 
@@ -275,7 +275,7 @@ impl<'a> BrokerScenario<'a> {
             .err()
             .unwrap_or_default();
         watched.problems.push(format!(
-            "the brokers were not one cluster within {} s: {state}",
+            "the brokers did not form one cluster within {} s: {state}",
             WHOLE_MAX.as_secs()
         ));
         watched
@@ -328,19 +328,19 @@ impl<'a> BrokerScenario<'a> {
     ) {
         let mut problem = |text: String| result.problems.push(text);
         if fault.is_single_loss() && result.lost_rows > 0 {
-            problem(format!("{} confirmed messages are lost", result.lost_rows));
+            problem(format!("{} confirmed messages were lost", result.lost_rows));
         }
         let is_demoted = match fault.spares_the_promoted() {
             true => watched.has_left || result.active_before != result.active_after,
             false => fault.is_single_loss() && watched.moved_on,
         };
         if is_demoted {
-            problem("a healthy broker was demoted because another one died".to_owned());
+            problem("a healthy broker was demoted after another broker failed".to_owned());
         }
         let fenced = result.fenced.len();
         if let Some(wanted) = fault.fences().filter(|wanted| *wanted != fenced) {
             problem(format!(
-                "{fenced} hosts were fenced ({}), {wanted} had to be",
+                "{fenced} hosts were fenced ({}), expected {wanted}",
                 result.fenced.join(" and ")
             ));
         }
@@ -350,7 +350,7 @@ impl<'a> BrokerScenario<'a> {
                 let told = host.run(["cat", rabbitmq::TOLD]).unwrap_or_default();
                 if host.name() != victim.name() && !tells_of_stop(&told, victim.name()) {
                     problem(format!(
-                        "{} did not hear of the fenced broker of {}",
+                        "{} was not notified of the fenced broker on {}",
                         host.name(),
                         victim.name()
                     ));
@@ -366,7 +366,7 @@ impl<'a> BrokerScenario<'a> {
             }
             for host in self.lab.hosts() {
                 for what in rabbitmq::forgotten(host, self.setup.policy) {
-                    problem(format!("{}'s broker has forgotten {what}", host.name()));
+                    problem(format!("the broker on {} has lost {what}", host.name()));
                 }
             }
         }
@@ -377,7 +377,10 @@ fn wait_steady(publisher: &Publisher, patience: Duration) -> Result<(), LabError
     let deadline = Instant::now() + patience;
     while !publisher.is_steady(Duration::from_secs(3), GAP_MAX) {
         if Instant::now() > deadline {
-            let what = format!("could not publish steadily: {}", publisher.last_error());
+            let what = format!(
+                "the client could not publish steadily: {}",
+                publisher.last_error()
+            );
             return Err(LabError::Client { what });
         }
         std::thread::sleep(Duration::from_millis(100));
@@ -456,7 +459,7 @@ fn promoted_in(xml: &str) -> Vec<String> {
 fn is_whole(lab: &Lab, cluster: &dyn Cluster, agent: Agent) -> Result<(), String> {
     let now = promoted(cluster);
     if agent == Agent::ServerHa && now.len() != 1 {
-        return Err(format!("{now:?} are promoted"));
+        return Err(format!("expected one promoted broker, found {now:?}"));
     }
     let mut all: Vec<String> = lab
         .hosts()
@@ -467,7 +470,7 @@ fn is_whole(lab: &Lab, cluster: &dyn Cluster, agent: Agent) -> Result<(), String
     for host in lab.hosts() {
         let seen = rabbitmq::brokers(host);
         if seen != all {
-            return Err(format!("{} sees the brokers {seen:?}", host.name()));
+            return Err(format!("{} reports the brokers {seen:?}", host.name()));
         }
     }
     Ok(())
@@ -483,7 +486,8 @@ fn wait_whole(
         match is_whole(lab, cluster, agent) {
             Ok(()) => break,
             Err(problem) if Instant::now() > deadline => {
-                let what = format!("waited for one broker cluster, but {problem}");
+                let what =
+                    format!("timed out waiting for the brokers to form one cluster: {problem}");
                 return Err(LabError::Client { what });
             }
             Err(_) => std::thread::sleep(Duration::from_secs(1)),
