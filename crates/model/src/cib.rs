@@ -2,7 +2,7 @@
 //!
 //! The types mirror the CIB's elements one to one, so that reading and writing lose nothing. They hold
 //! what was written, not what it means: defaults, inheritance from templates and rule evaluation belong to
-//! `quorate-policy`. Attributes that no field stands for are kept in `extra`, in their order.
+//! `quorate-scheduler`. Attributes that no field stands for are kept in `extra`, in their order.
 //! Source of the vocabulary: the schemas and "Pacemaker Explained" of Pacemaker 1.1 to 3.0.
 
 use crate::status::Status;
