@@ -264,7 +264,7 @@ impl<'c> Reading<'c> {
         self.pending = None;
         let call = Call::of(result);
         match call {
-            Call::Recurring => return self.recur(result, false),
+            Call::Recurring => self.recur(result, false),
             Call::Stop => {
                 self.recurring.clear();
                 self.activations.clear();
