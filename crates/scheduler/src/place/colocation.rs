@@ -100,7 +100,8 @@ impl Placer<'_> {
     pub(super) fn is_strict(&self, link: &Link) -> bool {
         let copies = self.catalog.scope(link.dependent).copies();
         link.is_mandatory()
-            && (link.dependent_role.is_none() || copies.is_some_and(|it| it.interleave))
+            && (link.dependent_role.is_none()
+                || link.attribute.is_none() && copies.is_some_and(|it| it.interleave))
     }
 
     /// Adds the term for a primary that has been placed.
