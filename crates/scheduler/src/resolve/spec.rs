@@ -258,7 +258,7 @@ impl Operation {
 /// How the instances of a clone or the replicas of a bundle cooperate.
 #[derive(Debug, Clone)]
 pub struct Copies {
-    /// `clone-max` or `replicas`.
+    /// `clone-max` or `replicas`. By default, a clone fills every node.
     pub max: u32,
     /// `clone-node-max` or `replicas-per-host`.
     pub node_max: u32,
@@ -300,9 +300,11 @@ impl Copies {
         };
         let node_max = number(&["clone-node-max"], 1);
         let unique = flag(meta, "globally-unique").unwrap_or(node_max > 1);
+        let node_max = if unique { node_max } else { node_max.min(1) };
+        let nodes = u32::try_from(nodes.max(1)).unwrap_or(1);
         Copies {
-            max: number(&["clone-max"], u32::try_from(nodes.max(1)).unwrap_or(1)),
-            node_max: if unique { node_max } else { node_max.min(1) },
+            max: number(&["clone-max"], nodes.saturating_mul(node_max.max(1))),
+            node_max,
             min: number(&["clone-min"], 0),
             unique,
             notify: flag(meta, "notify") == Some(true),
