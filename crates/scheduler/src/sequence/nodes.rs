@@ -183,7 +183,15 @@ fn after_fencing(
     let around = catalog
         .lineage(entry.scope)
         .filter(|_| entry.part.is_none() && phase == Phase::Stop);
-    let around = around.filter(|it| waits || catalog.scope(*it).copies().is_some());
+    // A copy that has failed on a reachable node is stopped at once: the fencing may never succeed.
+    let course = layout.inputs.steps.course(unit);
+    let is_urgent = layout.inputs.options.own_rules
+        && course.failed
+        && course
+            .from
+            .iter()
+            .any(|it| layout.inputs.steps.node(it.0).reachable);
+    let around = around.filter(|it| waits && !is_urgent || catalog.scope(*it).copies().is_some());
     let later: Vec<_> = around.filter_map(|it| layout.span((it, phase))).collect();
     // A connection is set up again only to a node that runs nothing, and it is not given up before it can be.
     let connection = catalog
