@@ -271,11 +271,11 @@ impl<'a> Links<'a> {
             let (stop, own) = (inverse(start(unit)), steps.node(node));
             match (own.fence, catalog.node(node).container) {
                 (Some(_), Some(container)) => {
-                    self.require(inverse(start(container)), stop, Relation::Host)
+                    self.require(inverse(start(container)), stop, Relation::Host);
                 }
                 (Some(_), None) => {}
                 (None, _) if own.reachable => {
-                    self.pin(start(connection), start(unit), Relation::Host)
+                    self.pin(start(connection), start(unit), Relation::Host);
                 }
                 (None, _) => {
                     self.require(start(connection), stop, Relation::Host);

@@ -111,7 +111,7 @@ pub(super) fn precede_stops(layout: &mut Layout<'_>, links: &[Link]) {
         match (link.first.1, link.then.1) {
             (Phase::Stop, _) => dependent_first(layout, &mut needs, link),
             (Phase::Start | Phase::Promote, Phase::Start) if link.is_mandatory => {
-                needs.inherit(layout, link)
+                needs.inherit(layout, link);
             }
             _ => {}
         }
