@@ -100,7 +100,7 @@ fn set_promotion_scores(plan: &Plan, catalog: &Catalog, cib: &mut Cib) {
         let name = format!("master-{}", resource.instance);
         match action.kind {
             ActionKind::Start | ActionKind::Demote => {
-                set_transient(cib, &node.id, &node.name, &name, "5")
+                set_transient(cib, &node.id, &node.name, &name, "5");
             }
             ActionKind::Promote => set_transient(cib, &node.id, &node.name, &name, "10"),
             ActionKind::Stop => {

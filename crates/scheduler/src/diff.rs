@@ -44,6 +44,7 @@ pub fn diff(catalog: &Catalog, observed: &Observed, desired: &Desired, options: 
         recurring::adjust(inputs, unit, &courses[unit.index()], &nodes, &mut chores);
     }
     housekeeping::add(inputs, &courses, &nodes, &mut chores);
+    housekeeping::forget_stopped(inputs, &courses, &nodes, &mut chores);
     Steps {
         renames: housekeeping::renames(inputs, &courses),
         courses,

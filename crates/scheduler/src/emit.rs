@@ -115,7 +115,7 @@ impl Decision<'_> {
             Task::MigrateFrom(source) => self.add_route(&mut action, *source, node),
             Task::Cancel(recurring) => set(&mut action, "operation", &recurring.name),
             Task::Notify(moment, phase) => announce(&mut action, *moment, *phase),
-            Task::NotifyOwed(phase, _) => {
+            Task::NotifyOwed(phase) => {
                 announce(&mut action, Moment::Post, *phase);
                 set(&mut action, "notify_owed", "true");
             }

@@ -91,6 +91,42 @@ pub(super) fn add(
     }
 }
 
+/// `remove-after-stop`: a history is deleted if the unit stops on that node. One that holds a failure is kept.
+pub(super) fn forget_stopped(
+    inputs: Inputs<'_>,
+    courses: &[Course],
+    nodes: &[NodeCourse],
+    chores: &mut Vec<Chore>,
+) {
+    let Inputs {
+        catalog, observed, ..
+    } = inputs;
+    if !catalog.cluster.remove_after_stop {
+        return;
+    }
+    for (unit, course) in catalog.unit_ids().zip(courses) {
+        let entry = catalog.unit(unit);
+        // The histories of removed resources and replaced agents are deleted anyway.
+        if course.failed || course.keeps_running || entry.is_orphan && entry.instance.is_none() {
+            continue;
+        }
+        for (node, _) in course.from.iter().copied() {
+            let is_current = observed
+                .record(unit, node)
+                .is_some_and(|it| it.agent == entry.spec.agent);
+            let is_left = course.migration.is_none_or(|it| it.source == node);
+            if is_current && is_left && nodes[node.index()].reachable {
+                chores.push(Chore {
+                    unit,
+                    node,
+                    task: Task::Forget,
+                    cause: None,
+                });
+            }
+        }
+    }
+}
+
 /// Pairs each removed resource that is still active with the stopped ones that have its agent. Without `own_rules`, only with
 /// those that have its parameters too.
 pub(super) fn renames(inputs: Inputs<'_>, courses: &[Course]) -> Vec<Rename> {

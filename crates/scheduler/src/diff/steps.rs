@@ -153,7 +153,7 @@ pub struct Chore {
     pub node: NodeId,
     /// The task.
     pub task: Task,
-    /// Why it is needed. `None` for a monitor that runs already: it is needed only if something interrupts it.
+    /// Why it is needed. `None` if it is needed only when the unit is interrupted, like a monitor that runs already.
     pub cause: Option<Cause>,
 }
 

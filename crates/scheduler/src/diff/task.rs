@@ -21,8 +21,8 @@ pub enum Task {
     Cancel(Recurring),
     /// Announce a phase of the unit's clone.
     Notify(Moment, Phase),
-    /// Send the notification at this index of [`crate::Options::owed`].
-    NotifyOwed(Phase, usize),
+    /// Announce the operations of a phase in [`crate::Options::owed`] that the unit has missed.
+    NotifyOwed(Phase),
     /// Delete its history.
     Forget,
     /// Clear its fail count.

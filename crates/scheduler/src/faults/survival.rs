@@ -77,7 +77,7 @@ impl<'a> Recovery<'a> {
         match faults.last() {
             Some(Fault::Node(node)) => down.extend([node.as_str()]),
             Some(Fault::Resource { resource, node }) => {
-                interrupted.extend([(resource.as_str(), node.as_str())])
+                interrupted.extend([(resource.as_str(), node.as_str())]);
             }
             _ => {}
         }

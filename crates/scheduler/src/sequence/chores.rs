@@ -99,6 +99,7 @@ fn cause(layout: &Layout<'_>, chore: &Chore) -> Option<Cause> {
         return None;
     }
     let is_interrupted = match chore.task {
+        Task::Forget => facts.runs(unit, Phase::Stop),
         Task::Monitor(_, Role::Stopped) => steps.course(unit).is_on(chore.node),
         _ => {
             facts.runs(unit, Phase::Start)
@@ -141,7 +142,8 @@ fn order(layout: &mut Layout<'_>, chore: &Chore, vertex: Vertex) {
     }
     for phase in later.iter().copied() {
         let begin = match phase {
-            Start => layout.departure(chore.unit),
+            // A deletion follows the stop, with which a migration ends.
+            Start if chore.task != Task::Forget => layout.departure(chore.unit),
             _ => layout.span_of(chore.unit, phase).map(|it| it.begin),
         };
         if let Some(begin) = begin {

@@ -28,8 +28,8 @@ pub(super) fn add(layout: &mut Layout<'_>, fences: &Fences) -> Vec<Notice> {
             announced[root.index()] = Some(notices.len());
             notices.push(roster.notice(layout.inputs));
         }
-        for (index, owed) in options.owed.iter().enumerate() {
-            notices.extend(repeat(layout, &roster, (index, owed), notices.len()));
+        for phase in Phase::ALL.into_iter().filter(|_| !options.owed.is_empty()) {
+            repeat(layout, &roster, phase, &mut notices);
         }
     }
     for step in &mut layout.graph.steps {
@@ -286,52 +286,51 @@ fn report_fencing(layout: &mut Layout<'_>, fences: &Fences, roster: &Roster, not
     }
 }
 
-/// Adds a notification that an earlier transition did not deliver, if it concerns this clone.
-fn repeat(
-    layout: &mut Layout<'_>,
-    roster: &Roster,
-    (index, owed): (usize, &Owed),
-    notice: usize,
-) -> Option<Notice> {
-    let catalog = layout.inputs.catalog;
-    let phase = Phase::ALL
-        .into_iter()
-        .find(|it| it.name() == owed.operation)?;
-    let subject = subject(catalog, owed).filter(|it| catalog.unit(*it).root == roster.root)?;
-    let has_heard = |node: NodeId| {
-        owed.heard
-            .iter()
-            .any(|it| *it == catalog.node(node).name.as_str())
-    };
-    let audience: Vec<_> = roster
-        .present
+/// Tells each instance, in one notification, of all operations of a phase that earlier transitions did not announce to it.
+fn repeat(layout: &mut Layout<'_>, roster: &Roster, phase: Phase, notices: &mut Vec<Notice>) {
+    let Inputs {
+        catalog, options, ..
+    } = layout.inputs;
+    let owed = options
+        .owed
         .iter()
-        .filter(|it| !has_heard(it.1))
-        .collect();
-    for (unit, node) in audience.iter().copied().copied() {
-        let work = Work::Task(unit, node, Task::NotifyOwed(phase, index));
-        let vertex = layout.graph.add(work, Cause::Unfinished);
-        layout.graph.steps[vertex].notice = Some(notice);
+        .filter(|it| it.operation == phase.name());
+    let owed = owed.filter_map(|it| Some((it, catalog.unit(subject(catalog, it)?))));
+    let owed: Vec<_> = owed.filter(|it| it.1.root == roster.root).collect();
+    if owed.is_empty() {
+        return;
     }
     let past = Roster {
         passing: Default::default(),
         ..roster.clone()
     };
-    let mut notice = (!audience.is_empty()).then(|| past.notice(layout.inputs))?;
-    let is_numbered = owed.resource.contains(':');
-    let resource = if is_numbered {
-        &owed.resource
-    } else {
-        catalog.unit(subject).name.as_str()
-    };
-    for (kind, word) in [("resource", resource), ("uname", &owed.node)] {
-        let name = format!("notify_{}_{kind}", phase.name());
-        let variables = notice.variables.iter_mut();
-        variables
-            .filter(|it| it.0 == name)
-            .for_each(|it| word.clone_into(&mut it.1));
+    let state = past.notice(layout.inputs);
+    for (unit, node) in roster.present.iter().copied() {
+        let name = catalog.node(node).name.as_str();
+        let missed = owed
+            .iter()
+            .filter(|it| !it.0.heard.iter().any(|it| it == name));
+        let (resources, nodes): (Vec<&str>, Vec<&str>) = missed
+            .map(|(owed, subject)| match owed.resource.contains(':') {
+                true => (owed.resource.as_str(), owed.node.as_str()),
+                false => (subject.name.as_str(), owed.node.as_str()),
+            })
+            .unzip();
+        if nodes.is_empty() {
+            continue;
+        }
+        let mut notice = state.clone();
+        for (kind, words) in [("resource", resources), ("uname", nodes)] {
+            let name = format!("notify_{}_{kind}", phase.name());
+            if let Some(variable) = notice.variables.iter_mut().find(|it| it.0 == name) {
+                variable.1 = words.join(" ");
+            }
+        }
+        let work = Work::Task(unit, node, Task::NotifyOwed(phase));
+        let vertex = layout.graph.add(work, Cause::Unfinished);
+        layout.graph.steps[vertex].notice = Some(notices.len());
+        notices.push(notice);
     }
-    Some(notice)
 }
 
 /// The instance that an owed notification is about.

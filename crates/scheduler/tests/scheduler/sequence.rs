@@ -1,7 +1,7 @@
 //! What must restart, what cannot run, and what waits for what.
 
 use quorate_scheduler::plan::Plan;
-use quorate_scheduler::{Options, schedule};
+use quorate_scheduler::{Options, Owed, schedule};
 
 use crate::cluster::{Cluster, NOW, absent, dummy, history, meta, op, pair, runs};
 
@@ -202,4 +202,52 @@ fn the_expected_copy_of_a_multiply_active_resource_restarts_only_with_what_it_ne
     };
     assert_eq!(stops(runs("p")), [false, true]);
     assert_eq!(stops(absent("p")), [true, true]);
+}
+
+#[test]
+fn remove_after_stop_deletes_the_history_where_a_resource_stops() {
+    let cluster = |target: &str| {
+        let mut cluster = Cluster::new()
+            .node("a", "", "", &[runs("p")])
+            .node("b", "", "", &[absent("p")])
+            .resources(&dummy("p", ""))
+            .constraints(&pin("p", target));
+        cluster.options += &pair("remove-after-stop", "true");
+        cluster
+    };
+    assert_eq!(plan(&cluster("a")).actions, []);
+    assert!(waits(&plan(&cluster("b")), "p_delete_0@a", "p_stop_0@a"));
+}
+
+#[test]
+fn missed_operations_are_announced_in_one_notification_for_each_instance() {
+    let options = meta("ps", &pair("notify", "true"));
+    let cluster = Cluster::new()
+        .node("a", "", "", &[runs("p")])
+        .node("b", "", "", &[runs("p")])
+        .resources(&format!(
+            r#"<clone id="ps">{options}{}</clone>"#,
+            dummy("p", "")
+        ));
+    let owed = |node: &str, heard: &[&str]| Owed {
+        operation: "start".to_owned(),
+        resource: "p".to_owned(),
+        node: node.to_owned(),
+        heard: heard.iter().map(|it| (*it).to_owned()).collect(),
+    };
+    let options = Options {
+        now: NOW,
+        owed: vec![owed("a", &["a"]), owed("b", &[])],
+        own_rules: true,
+        ..Options::default()
+    };
+    let plan = schedule(&cluster.cib(), &options);
+    let told = plan.actions.iter().map(|action| {
+        let nodes = action.meta.iter().find(|it| it.0 == "notify_start_uname");
+        (action.node.as_deref(), nodes.map(|it| it.1.as_str()))
+    });
+    assert_eq!(
+        told.collect::<Vec<_>>(),
+        [(Some("a"), Some("b")), (Some("b"), Some("a b"))]
+    );
 }
