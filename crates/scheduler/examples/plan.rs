@@ -89,7 +89,7 @@ fn main() {
                 repeat = args
                     .next()
                     .and_then(|n| n.parse().ok())
-                    .expect("--repeat N")
+                    .expect("--repeat N");
             }
             _ if arg.starts_with("--") => mode = arg,
             _ => files.push(arg),
