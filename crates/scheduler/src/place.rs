@@ -16,7 +16,7 @@ mod room;
 mod scores;
 mod tally;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use desired::{Cause, Desired, Sheet, Sheets, Target, Term, Tie};
 pub use scores::Scores;
@@ -45,7 +45,8 @@ pub fn place_with_sheets(catalog: &Catalog, observed: &Observed, options: &Optio
 fn run(catalog: &Catalog, observed: &Observed, options: &Options, explains: bool) -> Desired {
     let links = Links::new(catalog);
     let mut unpaired = pairing::Unpaired::new();
-    // Each round closes at least one more node to a clone, and nearly always the first is the last.
+    let mut futile = BTreeSet::new();
+    // Each round closes at least one more node to a clone or gives up on an order, and nearly always the first is the last.
     loop {
         let own = own::Own::new(catalog, observed, &unpaired);
         let mut placer = Placer {
@@ -70,7 +71,9 @@ fn run(catalog: &Catalog, observed: &Observed, options: &Options, explains: bool
             }
         }
         let units: Vec<_> = catalog.unit_ids().map(|it| placer.target(it)).collect();
-        if !(options.own_rules && pairing::close_unpaired(catalog, &units, &mut unpaired)) {
+        if !(options.own_rules
+            && pairing::close_unpaired(catalog, &units, &mut unpaired, &mut futile))
+        {
             return Desired {
                 units,
                 discovery: own.discovery,
@@ -177,8 +180,7 @@ impl Placer<'_> {
             self.record(unit, node, 0, tally, None);
             // It still occupies its node.
             if let Some(current) = current.filter(|_| state.failed) {
-                self.room
-                    .take(current, &self.catalog.unit(unit).spec.utilization);
+                self.room.take(current, self.need(unit));
             }
             return current;
         }
@@ -249,7 +251,7 @@ impl Placer<'_> {
         self.turn += 1;
         self.is_decided[unit.scope.index()] = true;
         if let Some(node) = node {
-            self.room.take(node, &unit.spec.utilization);
+            self.room.take(node, self.need(id));
         }
         if self.explains {
             if self.observed.unit(id).managed {

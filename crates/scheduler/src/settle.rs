@@ -4,6 +4,8 @@
 //! the best placement. A running cluster goes straight to the placement at which that ends. If the placements form a circle, it goes
 //! to the first one in the circle and stays there.
 
+mod numbering;
+
 use crate::Options;
 use crate::diff::{Phase, Task, diff};
 use crate::observe::{Observed, Recovery, UnitState};
@@ -55,19 +57,24 @@ pub(crate) fn settle(
             chosen = rounds.len() - 1;
             break;
         }
-        let imagined = observed.units.iter().zip(&last.outcome);
-        let imagined = imagined
-            .map(|(state, place)| after(state, *place))
+        let origins = numbering::renumber(catalog, &last.outcome);
+        let imagined = (origins.iter())
+            .map(|it| after(&observed.units[*it], last.outcome[*it]))
             .collect();
         let real = std::mem::replace(&mut observed.units, imagined);
-        let desired = place(catalog, observed, options);
+        let mut desired = place(catalog, observed, options);
         observed.units = real;
+        numbering::restore(catalog, &mut desired, origins, &now);
         if is_same(&desired, &last.desired) {
             chosen = rounds.len() - 1;
             break;
         }
         let next = reach(observed, keep_reasons(desired, &rounds[0].desired));
-        if let Some(earlier) = rounds.iter().position(|it| it.outcome == next.outcome) {
+        let found = numbering::renumbered(catalog, &next.outcome);
+        let is_repeated = |it: &Round| numbering::renumbered(catalog, &it.outcome) == found;
+        if next.outcome != now
+            && let Some(earlier) = rounds.iter().position(is_repeated)
+        {
             chosen = earlier;
             break;
         }

@@ -23,6 +23,10 @@ pub(super) fn adjust(
         // Leaving the cluster ends every recurring operation.
         let is_tidied = !nodes[record.node.index()].shutdown && !entry.is_orphan;
         let node = record.node;
+        // What was recorded before a start that is still in progress may no longer run. Its result is awaited.
+        if state.pending == Some((node, observe::Pending::Start)) {
+            continue;
+        }
         for running in record.recurring.iter().map(|it| &it.result) {
             let configured = entry
                 .spec

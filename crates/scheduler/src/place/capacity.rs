@@ -7,10 +7,20 @@ use super::colocation::{Reach, share};
 use super::links::{Link, priority};
 use super::tally::Tally;
 use super::{Cause, Placer, Scores};
-use crate::resolve::{NodeId, ScopeId, ScopeKind, Strategy, UnitId};
+use crate::resolve::{NodeId, Part, ScopeId, ScopeKind, Strategy, UnitId};
 use crate::score::{self, INF, Score};
 
-impl Placer<'_> {
+impl<'a> Placer<'a> {
+    /// What a unit takes from its node. Pacemaker charges the utilization of a bundle's primitive to the container's host. A running
+    /// cluster charges it to the replica's own node, so no container is stopped for it and none displaces another resource.
+    pub(super) fn need(&self, id: UnitId) -> &'a [i64] {
+        let unit = self.catalog.unit(id);
+        match (unit.part, self.own_rules) {
+            (Some(Part::Container), true) | (Some(Part::Primitive), false) => &[],
+            _ => &unit.spec.utilization,
+        }
+    }
+
     /// The resources in the order in which they choose. Connections are first: they decide which remote nodes are usable.
     pub(super) fn turns(&self) -> Vec<ScopeId> {
         let catalog = self.catalog;
@@ -98,8 +108,8 @@ impl Placer<'_> {
         let mut open: Vec<_> = self.room.open(&tally.total).map(|it| it.0).collect();
         open.sort_unstable_by_key(|node| self.room.rank(*node));
         let fits = (open.iter()).any(|node| self.room.lacks(*node, &together).is_none());
-        let own = &self.catalog.unit(unit).spec.utilization;
-        let need = if fits { &together } else { own };
+        let own = self.need(unit);
+        let need = if fits { &together[..] } else { own };
         for kind in 0..need.len() {
             let short = open
                 .iter()
@@ -132,8 +142,10 @@ impl Placer<'_> {
                 .children
                 .first()
                 .map_or(scope, |it| catalog.scope(*it));
-            for unit in &instance.units {
-                for (sum, part) in need.iter_mut().zip(&catalog.unit(*unit).spec.utilization) {
+            let shares_node =
+                |it: &&UnitId| **it == id || catalog.unit(**it).part != Some(Part::Primitive);
+            for unit in instance.units.iter().filter(shares_node) {
+                for (sum, part) in need.iter_mut().zip(self.need(*unit)) {
                     *sum = sum.saturating_add(*part);
                 }
             }

@@ -202,6 +202,8 @@ impl Placer<'_> {
         reach: Reach,
     ) {
         let mut open: Vec<_> = first.rev().map(|link| (link, link, 1.0, 1)).collect();
+        let unit = self.catalog.scope(item).unit().filter(|_| self.own_rules);
+        let current = unit.and_then(|it| self.observed.unit(it).node());
         let mut way = vec![item];
         let mut on_way = BTreeSet::from([item]);
         let (mut seen, mut steps) = (BTreeSet::new(), 0);
@@ -232,6 +234,12 @@ impl Placer<'_> {
             };
             let wanted = self.spread(by, wanted);
             let mut term = (tally.total).zip(&wanted, |own, wanted| share(own, wanted, weight));
+            // A preference that rounds to nothing breaks ties, but does not drive a running resource from its node.
+            if let Some(node) =
+                current.filter(|it| (weight * f64::from(wanted.on(*it))).abs() < 0.5)
+            {
+                term.add(&Scores::one(node, -term.on(node).min(0)));
+            }
             if !term.is_zero() && !self.room.is_open(&tally.total.zip(&term, score::add)) {
                 continue;
             }

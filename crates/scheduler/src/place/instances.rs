@@ -370,9 +370,27 @@ impl Placer<'_> {
         }
         fitted.total.add(&shared.total);
         let better = self.room.open(&fitted.total).map(|it| it.0);
-        let better = better.filter(|other| score_on(*other) > score_on(node));
+        // An instance does not leave its partner for the preferences of what depends on it.
+        let ranking = match self.is_paired(unit.root, copies) {
+            true => &firm.total,
+            false => &shared.total,
+        };
+        let rank_on = |node| score::add(ranking.on(node), candidate.own.total.on(node));
+        let better = better
+            .filter(|other| score_on(*other) > score_on(node) && rank_on(*other) > rank_on(node));
         let places = better.map(|it| copies.node_max.saturating_sub(census.by_node[it.index()]));
         (places.fold(census.total, u32::saturating_add) < copies.max).then_some(node)
+    }
+
+    /// Whether each instance must run beside one instance of another clone.
+    fn is_paired(&self, root: ScopeId, copies: &Copies) -> bool {
+        let pairs = |link: &Link| {
+            link.score >= INF
+                && link.attribute.is_none()
+                && link.dependent_role.is_none()
+                && self.catalog.scope(link.primary).copies().is_some()
+        };
+        self.own_rules && copies.interleave && self.links.primaries(root).any(pairs)
     }
 
     /// Places the other units of an instance.

@@ -270,7 +270,13 @@ impl<'a> Own<'a> {
         let (unit, state) = (self.catalog.unit(id), self.observed.unit(id));
         let is_anonymous =
             matches!(&self.catalog.scope(unit.root).kind, ScopeKind::Clone(it) if !it.unique);
+        // The primitive of a replica has no other node, so an error from which it has recovered does not stop it.
+        let has_recovered = unit.part == Some(Part::Primitive) && !state.failed;
         for ban in &state.bans {
+            let is_local_error = !ban.everywhere && matches!(ban.cause, BanCause::Error(_));
+            if has_recovered && is_local_error && state.node() == Some(ban.node) {
+                continue;
+            }
             let scores = match ban.everywhere {
                 true => Scores::all(-INF),
                 false => Scores::one(ban.node, -INF),

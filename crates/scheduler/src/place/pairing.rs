@@ -10,8 +10,13 @@ use crate::score::INF;
 pub(super) type Unpaired = BTreeMap<usize, Scores>;
 
 /// Where instances would wait forever, confines both clones to the nodes that the first one has. Returns whether they have to be
-/// placed again.
-pub(super) fn close_unpaired(catalog: &Catalog, targets: &[Target], closed: &mut Unpaired) -> bool {
+/// placed again. An order for which that leaves the second clone no node becomes `futile`, and confines nothing from then on.
+pub(super) fn close_unpaired(
+    catalog: &Catalog,
+    targets: &[Target],
+    closed: &mut Unpaired,
+    futile: &mut BTreeSet<usize>,
+) -> bool {
     let nodes = |scope: ScopeId| {
         let units = catalog.scope(scope).units.iter();
         let units =
@@ -21,7 +26,14 @@ pub(super) fn close_unpaired(catalog: &Catalog, targets: &[Target], closed: &mut
     let orders = catalog.orders.iter().enumerate();
     let pairs =
         orders.filter_map(|(index, order)| Some((index, partner(catalog, order)?, order.then)));
-    let pairs: Vec<_> = pairs.collect();
+    let pairs: Vec<_> = pairs.filter(|it| !futile.contains(&it.0)).collect();
+    let in_vain =
+        (pairs.iter()).find(|it| closed.contains_key(&it.0) && nodes(it.2).next().is_none());
+    if let Some((index, ..)) = in_vain {
+        closed.remove(index);
+        futile.insert(*index);
+        return true;
+    }
     let troubled = pairs.iter().filter_map(|&(index, first, then)| {
         let paired = Scores::only(nodes(first));
         let before = closed.get(&index).cloned().unwrap_or_default();

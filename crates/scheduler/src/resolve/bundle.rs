@@ -40,11 +40,9 @@ pub(super) fn lower(lowering: &mut Lowering<'_>, bundle: &Bundle) {
     let mut inner = heritage.clone();
     lowering.make_sticky(&mut inner);
     let primitive = bundle.primitive.as_ref();
-    let mut primitive = primitive.and_then(|it| lowering.spec(it, &inner));
-    // The container's host provides what the primitive uses.
-    let utilization = primitive
-        .as_mut()
-        .map(|it| std::mem::take(&mut it.utilization));
+    let primitive = primitive.and_then(|it| lowering.spec(it, &inner));
+    // Placement charges it to either the container or the primitive.
+    let utilization = primitive.as_ref().map(|it| it.utilization.clone());
     let primitive = primitive.map(Arc::new);
     let image = layout.container("image").unwrap_or_default().into();
     scope.kind = ScopeKind::Bundle { copies, image };

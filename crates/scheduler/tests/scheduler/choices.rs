@@ -1,11 +1,13 @@
 //! Where resources go when several constraints meet, and the score sheets that say why.
 
 use quorate_model::cib::Cib;
+use quorate_model::status::OperationHistory;
 use quorate_scheduler::Options;
-use quorate_scheduler::converge::{advance, all_up, is_empty};
+use quorate_scheduler::converge::{advance, all_up, is_empty, settle};
 use quorate_scheduler::decision::Situation;
 use quorate_scheduler::event::{Event, apply};
 use quorate_scheduler::place::{Cause, place, place_with_sheets};
+use quorate_scheduler::plan::ActionKind;
 use quorate_scheduler::resolve::{Role, resolve};
 
 use crate::cluster::NOW;
@@ -192,4 +194,118 @@ fn the_chosen_node_has_the_highest_total_of_its_sheet() {
     let first = catalog.unit_named("first").expect("a unit");
     assert_eq!(desired.unit(first).node, catalog.node_named("a"));
     assert_eq!(desired.unit(first).cause, Some(Cause::Unavailable));
+}
+
+/// Brings a cluster to rest with some `pins`, and takes them away.
+fn released_from(primitives: &str, text: &str, pins: &str, added: &str) -> Cib {
+    let pinned = settle(&fresh(primitives, &format!("{text}{pins}")), &options()).cib;
+    configure(pinned, primitives, &format!("{text}{added}"))
+}
+
+fn assert_rests(cib: &Cib) {
+    let plan = advance(cib, &options()).0;
+    assert!(is_empty(&plan), "{:#?}", plan.actions);
+}
+
+/// The recorded results of a resource on all nodes.
+fn results<'a>(cib: &'a mut Cib, id: &'a str) -> impl Iterator<Item = &'a mut OperationHistory> {
+    let histories = cib.status.nodes.iter_mut().flat_map(|it| &mut it.resources);
+    let histories = histories.filter(move |it| it.id.split(':').next() == Some(id));
+    histories.flat_map(|it| it.operations.iter_mut())
+}
+
+const BUNDLE: &str = "node a utilization cpu=1\nprimitive inner ocf:x:D utilization cpu=2 op monitor interval=10s\n\
+                      bundle box docker image=x network control-port=9999 primitive inner\n";
+
+#[test]
+fn a_container_is_not_stopped_for_the_utilization_of_its_primitive() {
+    let text = format!("property placement-strategy=utilization\n{BUNDLE}");
+    let cib = settle(&fresh("", &text), &options()).cib;
+    assert_eq!(running(&cib), "box-0@a box-docker-0@a");
+    let pacemaker = Options {
+        own_rules: false,
+        ..options()
+    };
+    assert_eq!(running(&advance(&cib, &pacemaker).1), "");
+}
+
+#[test]
+fn a_replica_keeps_a_primitive_that_has_recovered_from_a_hard_error() {
+    let mut cib = settle(&fresh("", BUNDLE), &options()).cib;
+    let start = results(&mut cib, "inner").find(|it| it.operation == "start");
+    let failure = OperationHistory {
+        id: "inner_last_failure_0".into(),
+        call_id: 0,
+        rc: 3,
+        transition_magic: None,
+        ..start.expect("a start").clone()
+    };
+    let guest = cib.status.nodes.iter_mut().flat_map(|it| &mut it.resources);
+    for history in guest.filter(|it| it.id.starts_with("inner")) {
+        history.operations.push(failure.clone());
+    }
+    assert_rests(&cib);
+}
+
+#[test]
+fn no_monitor_is_cancelled_while_a_start_is_in_progress() {
+    let monitored = "node a\nprimitive p ocf:x:D op monitor interval=10s\n";
+    let mut cib = configure(carried_out(&fresh("", monitored)), "p", "node a\n");
+    assert!(!is_empty(&advance(&cib, &options()).0));
+    for start in results(&mut cib, "p").filter(|it| it.operation == "start") {
+        (start.call_id, start.rc, start.status) = (-1, 193, -1);
+    }
+    let plan = advance(&cib, &options()).0;
+    assert!(plan.actions.iter().all(|it| it.kind != ActionKind::Cancel));
+}
+
+#[test]
+fn a_paired_instance_does_not_move_for_a_dependent() {
+    let text = "node a\nnode b\nclone bases base\nclone tops top meta clone-max=1 interleave=true\n\
+                colocation pair inf: tops bases\ncolocation apart -inf: other tops\nlocation l other -30: b\n";
+    let pins = "location pin tops -inf: b\n";
+    let cib = released_from("base top other", text, pins, "");
+    assert_eq!(running(&carried_out(&cib)), "base@a base@b top@a");
+    let cib = released_from("base top other", text, pins, "location go tops inf: b\n");
+    assert_eq!(running(&carried_out(&cib)), "base@a base@b other@a top@b");
+}
+
+#[test]
+fn a_preference_that_rounds_to_nothing_moves_nothing() {
+    let text = "node a\nnode b\nprimitive top ocf:x:D meta resource-stickiness=100\nlocation l top 100: a\n";
+    let pins = "location pin base inf: a\n";
+    let cib = released_from(
+        "base",
+        text,
+        pins,
+        "colocation apart -60: top base\nprimitive far ocf:x:D meta priority=1\nlocation f far inf: b\n",
+    );
+    assert_eq!(running(&carried_out(&cib)), "base@a far@b top@a");
+}
+
+#[test]
+fn a_clone_that_can_be_paired_nowhere_moves_nothing() {
+    let text = "node a\nnode b\nclone firsts first meta clone-max=1\nclone thens then meta interleave=true\n\
+                order o Mandatory: firsts thens\ncolocation apart -inf: thens firsts\n\
+                colocation near 1000: thens base\nlocation l thens 500: b\n";
+    let pins = "location pin base inf: b\nlocation too firsts inf: a\n";
+    let cib = released_from("base first then", text, pins, "");
+    assert_eq!(running(&cib), "base@b first@a");
+    assert_rests(&cib);
+}
+
+/// Which instances the group can avoid depends on their numbers, and those change once more of them run.
+#[test]
+fn the_look_ahead_numbers_instances_as_the_next_decision_will() {
+    let text = "node n1 utilization cpu=9\nnode n2 utilization cpu=8\nnode n3 utilization cpu=2\nnode n4 utilization cpu=3\n\
+                primitive ga ocf:x:D utilization cpu=1\nprimitive gb ocf:x:D utilization cpu=1\n\
+                primitive gc ocf:x:D utilization cpu=1\ngroup g ga gb gc\nprimitive p ocf:x:D\n\
+                primitive c ocf:x:D utilization cpu=2\nclone cs c meta interleave=true\n";
+    let pins = "location pg g inf: n4\nlocation pp p inf: n1\nlocation c1 cs -inf: n1\n\
+                location c2 cs -inf: n2\nlocation c3 cs -inf: n3\n";
+    let added = "property placement-strategy=utilization\nlocation lc cs 20: n2\nlocation lp p -inf: n2\n\
+                 colocation gcs -60: g cs\ncolocation gp -60: g p\n";
+    let cib = released_from("", text, pins, added);
+    assert_eq!(running(&cib), "c@n4 ga@n4 gb@n4 gc@n4 p@n1");
+    assert!(running(&carried_out(&cib)).starts_with("c@n1 c@n2 c@n3"));
 }
