@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use quorate_model::cib::{self, AttributeSet, Rule, SetKind};
+use quorate_model::options;
 use quorate_model::text::Text;
 
 use super::values::{Reader, fill};
@@ -415,10 +416,20 @@ impl Defaults {
             })
             .collect()
         };
+        // What identifies or schedules one operation has no default.
+        let mut operations: Vec<(_, Attributes)> = layers(&configuration.operation_defaults);
+        for option in options::OPERATION
+            .iter()
+            .filter(|it| it.scope == options::Scope::OneOperation)
+        {
+            for (_, pairs) in &mut operations {
+                pairs.remove(option.name);
+            }
+        }
         Defaults {
             now,
             resources: layers(&configuration.resource_defaults),
-            operations: layers(&configuration.operation_defaults),
+            operations,
         }
     }
 

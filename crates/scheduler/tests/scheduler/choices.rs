@@ -309,3 +309,15 @@ fn the_look_ahead_numbers_instances_as_the_next_decision_will() {
     assert_eq!(running(&cib), "c@n4 ga@n4 gb@n4 gc@n4 p@n1");
     assert!(running(&carried_out(&cib)).starts_with("c@n1 c@n2 c@n3"));
 }
+
+#[test]
+fn operation_defaults_cannot_disable_a_monitor_or_give_it_a_role() {
+    let text = "node a\nprimitive p ocf:x:D op monitor interval=10s\n";
+    for setting in ["enabled=false", "role=Promoted"] {
+        let mut cib = carried_out(&fresh("", &format!("{text}op_defaults {setting}\n")));
+        assert!(
+            results(&mut cib, "p").any(|it| it.interval_ms == 10_000),
+            "{setting}"
+        );
+    }
+}
