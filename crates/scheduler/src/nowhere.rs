@@ -1,6 +1,6 @@
 //! Services that should run and have no node.
 
-use quorate_model::cib::Cib;
+use quorate_model::cib::{Cib, Constraint, Rule, RulePart};
 
 use crate::Options;
 use crate::decision::{Decision, Situation};
@@ -49,4 +49,37 @@ fn is_missing(decision: &Decision<'_>, unit: UnitId) -> bool {
     instances.first() == Some(&unit)
         && instances.iter().all(is_down)
         && !(is_intended || only_follows || spec.agent.is_fence_device())
+        && !waits_for_its_turn(decision, unit)
+}
+
+/// Whether the unit lacks a ticket, or is banned from all nodes and from some of them only at this time.
+fn waits_for_its_turn(decision: &Decision<'_>, unit: UnitId) -> bool {
+    let Situation { catalog, cib, .. } = &decision.situation;
+    let terms = &decision.desired.sheets[unit.index()].node.terms;
+    let bans_on = |node| {
+        terms.iter().filter_map(move |term| match term.cause {
+            Cause::Location(at) if term.scores.on(node) < 0 => Some(&catalog.locations[at].id),
+            _ => None,
+        })
+    };
+    let is_dated = |id: &str| {
+        cib.configuration.constraints.iter().any(|constraint| {
+            matches!(constraint, Constraint::Location(it) if it.id == id && it.rules.iter().any(has_date))
+        })
+    };
+    terms
+        .iter()
+        .any(|term| matches!(term.cause, Cause::Ticket(_)))
+        || (catalog
+            .node_ids()
+            .all(|node| bans_on(node).next().is_some())
+            && catalog.node_ids().flat_map(bans_on).any(|id| is_dated(id)))
+}
+
+fn has_date(rule: &Rule) -> bool {
+    rule.parts.iter().any(|part| match part {
+        RulePart::Date { .. } => true,
+        RulePart::Rule(inner) => has_date(inner),
+        _ => false,
+    })
 }

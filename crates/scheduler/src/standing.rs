@@ -104,7 +104,7 @@ pub struct FailCount {
 /// A negative location score.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ban {
-    /// The id of the constraint or its rule.
+    /// The id of the constraint.
     pub id: String,
     /// The resource.
     pub resource: String,
@@ -284,7 +284,7 @@ fn bans(situation: &Situation<'_>) -> Vec<Ban> {
             };
             if score < 0 {
                 bans.push(Ban {
-                    id: location.rule.as_ref().unwrap_or(&location.id).to_string(),
+                    id: location.id.to_string(),
                     resource: catalog.scope(location.scope).name.to_string(),
                     node: catalog.node(node).name.to_string(),
                     score,

@@ -63,13 +63,15 @@ impl<'a> Reader<'a> {
                 None => groups.push((vec![&verdict.node], &verdict.reason)),
             }
         }
-        let sentences = groups.into_iter().map(|(names, reason)| {
-            plain(format!("not on {}", names.join(", "))).joined(": ", reason.clone())
-        });
+        let sentences = groups
+            .into_iter()
+            .map(|(names, reason)| plain(names.join(", ")).joined(": ", reason.clone()));
+        let mut reason = sentences
+            .reduce(|all, next| all.joined("; ", next))
+            .unwrap_or_default();
+        reason.text = format!("no node may run it ({})", reason.text);
         Advice {
-            reason: sentences
-                .reduce(|all, next| all.joined("; ", next))
-                .unwrap_or_default(),
+            reason,
             fix: nodes.iter().find_map(|it| it.way_out.clone()),
         }
     }
@@ -143,16 +145,28 @@ impl<'a> Reader<'a> {
     fn components(&self, sheet: &Sheet, node: NodeId) -> Vec<Component> {
         let mut total = 0;
         let terms = sheet.terms.iter().filter(|term| term.scores.on(node) != 0);
-        let components = terms.map(|term| {
+        let components = terms.filter_map(|term| {
             let (before, added) = (total, term.scores.on(node));
             total = score::add(total, added);
+            // Where a member of a group is forbidden already, the place of the member before it adds nothing.
+            if before <= -INF
+                && matches!(
+                    term.cause,
+                    Cause::Primary {
+                        colocation: None,
+                        ..
+                    }
+                )
+            {
+                return None;
+            }
             let sign = if added > 0 { "+" } else { "" };
             let reason = self.reasons.term(self.unit, Some(node), term.cause).reason;
-            Component {
+            Some(Component {
                 before: Some(before),
                 after: total,
                 reason: plain(format!("{sign}{}", score::text(added))).joined(" ", reason),
-            }
+            })
         });
         components.collect()
     }

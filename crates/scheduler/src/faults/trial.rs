@@ -240,7 +240,8 @@ impl<'a> Trial<'a> {
             units.find(|unit| footprint.lacks(&catalog.unit(**unit).spec.id))
         });
         let mut lines = Vec::new();
-        for unit in first_missing {
+        // One that has a node is blocked, and the plan has said why.
+        for unit in first_missing.filter(|it| decision.desired.unit(**it).node.is_none()) {
             let verdict = Reader::new(&decision, &reasons, *unit).verdict();
             lines.extend(verdict.nodes.into_iter().map(|on| {
                 let why = format!(

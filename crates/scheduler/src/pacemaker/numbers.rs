@@ -5,6 +5,7 @@ use quorate_model::xml::Element;
 use super::Request;
 use super::view::View;
 use crate::decision::Decision;
+use crate::place::Cause;
 use crate::resolve::UnitId;
 use crate::score;
 
@@ -78,7 +79,12 @@ fn scores(decision: &Decision<'_>, unit: UnitId) -> Vec<Entry> {
             .unit(unit)
             .node
             .zip(sheets.promotion.as_ref());
-        let total = score::text(chosen.map_or(-score::INF, |(node, sheet)| sheet.total(node)));
+        // The limits on promoted instances decide among the scores, and are not part of them.
+        let total = score::text(chosen.map_or(-score::INF, |(node, sheet)| {
+            let terms = sheet.terms.iter();
+            let terms = terms.filter(|it| !matches!(it.cause, Cause::Limit | Cause::NodeLimit));
+            terms.fold(0, |sum, term| score::add(sum, term.scores.on(node)))
+        }));
         let element = Element::new("promotion_score")
             .with("id", name)
             .with("score", &total);

@@ -12,7 +12,7 @@ impl Advice {
         Blocked {
             what: what.to_owned(),
             reason: self.reason,
-            way_out: (self.fix).unwrap_or_else(|| format!("see: quorate explain {what}")),
+            way_out: (self.fix).unwrap_or_else(|| format!("quorate explain {what}")),
         }
     }
 }
@@ -69,14 +69,16 @@ impl Reasons<'_> {
             }
             None => return None,
         };
-        if cause == Cause::MultiplyActive {
+        // The lack of quorum is reported once for the cluster, not for each stopped resource.
+        let waits_for_quorum = cause == Cause::NoQuorum && change.from.is_none();
+        if cause == Cause::MultiplyActive || waits_for_quorum {
             return None;
         }
         let node = change.from.or(change.to).map(|it| it.0);
         let mut advice = self.cause(change.unit, node, phase, cause);
         let name = self.unit(change.unit);
         advice.reason = plain(format!("{name} cannot be {verb}")).joined(": ", advice.reason);
-        let see = format!("see: quorate explain {}", self.primitive(change.unit));
+        let see = format!("quorate explain {}", self.primitive(change.unit));
         advice.fix.get_or_insert(see);
         Some(advice.about(name))
     }
