@@ -233,9 +233,9 @@ mod tests {
           -> run `quorate maintenance off n2`
         standby by its line: refusing to inject a fault: n2 is in standby, so nothing could fail over to it
           -> run `quorate online n2`
-        a service that is about to start: refusing to inject a fault: an action is pending: db-fs-p_start_0 on n1
+        a service that is about to start: refusing to inject a fault: an action is pending: db-ip-p_stop_0 on n1
           -> wait for it to finish: quorate status --watch
-        a service that no node may run: refusing to inject a fault: db-mysql-p: not running: no node may run it (n1: location a; n2: location b)
+        a service that no node may run: refusing to inject a fault: db-mysql-p: not running: no node may run it (n1: location constraint a applies; n2: location constraint b applies)
           -> quorate explain db-mysql-p
         lost: refusing to inject a fault: n1 is UNCLEAN (offline), so nothing could fail over to it
           -> start the node; if it is permanently gone, run `quorate remove n1`

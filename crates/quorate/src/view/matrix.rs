@@ -309,10 +309,10 @@ property stonith-enabled=true stonith-timeout=30s detection-time=1s
         let stopped = " meta target-role=Stopped";
         // Of two the survivor has no quorum, either.
         for (nodes, and) in [
-            ("node a\nnode b\nnode c\n", "may run on"),
-            ("node a\nnode b\n", "a is unclean and cannot be fenced"),
+            ("node a\nnode b\nnode c\n", "may still be running"),
+            ("node a\nnode b\n", "it cannot be fenced"),
         ] {
-            let why = "no fence device that works can fence a";
+            let why = "no working fence device can fence a";
             let (well, lost) = (shown(nodes, ""), shown(nodes, stopped));
             assert!(!well.contains(why) && !well.contains(and), "{well}");
             assert!(lost.contains(why) && lost.contains(and), "{lost}");

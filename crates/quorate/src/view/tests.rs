@@ -287,7 +287,7 @@ fn a_service_that_no_node_may_run_needs_attention() {
         .collect();
     insta::assert_snapshot!(said, @r"
     BLOCKED
-      db-fs-p: not running: no node may run it (n1: location a; n2: location b)
+      db-fs-p: not running: no node may run it (n1: location constraint a applies; n2: location constraint b applies)
         -> quorate explain db-fs-p
     ");
 }

@@ -389,7 +389,13 @@ fn running(data: &Path, program: &Path, scratch: &Path) -> Result<Vec<Row>, Stri
         make_healthy(&file).map_err(|e| format!("{}: {e}", file.display()))?;
         for (what, mode) in modes {
             let name = format!("{} x {} {what}", size.nodes, size.primitives);
-            rows.push(ours(program, &name, &[text(&file)], &[mode], Err("not comparable"))?);
+            rows.push(ours(
+                program,
+                &name,
+                &[text(&file)],
+                &[mode],
+                Err("not comparable"),
+            )?);
         }
     }
     Ok(rows)
