@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use quorate_model::cib::Cib;
-use quorate_policy::Options;
-use quorate_policy::plan::{Action, ActionId, ActionKind, Plan, Reason, ResourceRef};
+use quorate_scheduler::plan::{Action, ActionId, ActionKind, Plan, Reason, ResourceRef};
+use quorate_scheduler::{Memory, Options};
 
 use super::Controller;
 use crate::entry::{Entry, FailureWeight, Report};
@@ -17,7 +17,7 @@ use crate::runner::{Runner, Step};
 use crate::state::{ClusterState, FenceOutcome, FenceRecord, Holder, Member};
 use crate::world::{Contact, World};
 
-fn one_monitor(_: &Cib, _: &Options) -> Plan {
+fn one_monitor(_: &Memory, _: &Cib, _: &Options) -> Plan {
     let monitor = Action {
         kind: ActionKind::Monitor,
         key: "db_monitor_10000".to_owned(),
@@ -105,7 +105,7 @@ fn transitions_have_numbers_of_their_own_before_the_log_knows_them() {
 /// The daemon woke for such an action without end while the fencing before it ran.
 #[test]
 fn an_action_whose_time_has_come_is_no_reason_to_wake() {
-    let mut plan = one_monitor(&Cib::default(), &Options::default());
+    let mut plan = one_monitor(&Memory::default(), &Cib::default(), &Options::default());
     plan.actions.push(plan.actions[0].clone());
     plan.actions[1].inputs = vec![ActionId(0)];
     let mut runner = Runner::new(1, Term(1), plan, String::new());
@@ -184,7 +184,7 @@ thread_local! {
     static PLANS: std::cell::Cell<u32> = const { std::cell::Cell::new(0) };
 }
 
-fn nothing_to_do(_: &Cib, _: &Options) -> Plan {
+fn nothing_to_do(_: &Memory, _: &Cib, _: &Options) -> Plan {
     PLANS.set(PLANS.get() + 1);
     Plan::default()
 }
@@ -325,7 +325,7 @@ fn a_stop_is_not_given_up_while_its_node_kills_it() {
     let mut state = ClusterState::default();
     state.members.insert(name.clone(), Member::default());
     let world = world(&name, &state, &contacts);
-    let mut plan = one_monitor(&Cib::default(), &Options::default());
+    let mut plan = one_monitor(&Memory::default(), &Cib::default(), &Options::default());
     plan.actions[0].kind = ActionKind::Stop;
     plan.actions[0].resource = Some(ResourceRef {
         id: "db".to_owned(),

@@ -1,0 +1,159 @@
+//! Utilization: which resources are placed first, and which nodes have room for one.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use super::colocation::{Reach, share};
+use super::links::{Link, priority};
+use super::tally::Tally;
+use super::{Cause, Placer, Scores};
+use crate::resolve::{NodeId, ScopeId, ScopeKind, Strategy, UnitId};
+use crate::score::{self, INF, Score};
+
+impl Placer<'_> {
+    /// The resources in the order in which they choose. Connections are first: they decide which remote nodes are usable.
+    pub(super) fn turns(&self) -> Vec<ScopeId> {
+        let catalog = self.catalog;
+        let nodes = self.room.by_preference();
+        let mut roots = catalog.roots.clone();
+        roots.sort_by_cached_key(|root| {
+            let unit = catalog.scope(*root).unit();
+            let is_connection = unit.is_some_and(|it| catalog.unit(it).connects.is_some());
+            // A connection that is halfway through a migration must not lose its target to another.
+            let is_migrating = unit.is_some_and(|it| self.observed.unit(it).migration.is_some());
+            let claim = match catalog.cluster.strategy {
+                Strategy::Default => None,
+                _ => self.claim(*root, &nodes),
+            };
+            let kind = (is_connection, is_connection && is_migrating);
+            Reverse((kind, priority(catalog, *root), claim))
+        });
+        roots
+    }
+
+    /// Where capacity is limited, the resource with the highest score on its current node chooses first, "to prevent resource
+    /// shuffling"; then the one with the highest scores on the nodes in order.
+    fn claim(&self, root: ScopeId, nodes: &[NodeId]) -> Option<(Score, Vec<Score>)> {
+        let scope = self.catalog.scope(root);
+        let item = match scope.kind {
+            ScopeKind::Group { .. } => *scope.children.first()?,
+            _ => root,
+        };
+        let mut tally = self.tallies[item.index()].clone();
+        if item != root {
+            let members = self.links.dependents(item).filter(|it| it.origin.is_none());
+            self.consider(&mut tally, item, members, Reach::Exclude);
+            tally.total.add(&self.room.unusable);
+        }
+        // It will go where its primaries go, so their scores count as its own.
+        let mut scores = tally.total;
+        let mut seen = BTreeSet::from([item]);
+        let mut open: Vec<_> = self
+            .links
+            .primaries(item)
+            .rev()
+            .map(|it| (it, 1.0))
+            .collect();
+        while let Some((link, weight)) = open.pop() {
+            let weight = weight * f64::from(link.score) / f64::from(INF);
+            let written = link.origin.map(|it| self.catalog.colocations[it].primary);
+            let group = written
+                .map(|it| self.catalog.scope(it))
+                .filter(|it| matches!(it.kind, ScopeKind::Group { .. }));
+            // A group has only its locations, which its first member holds.
+            let primary = group
+                .and_then(|it| it.children.first())
+                .unwrap_or(&link.primary);
+            let terms = self.tallies[primary.index()].terms.iter();
+            let terms =
+                terms.filter(|it| group.is_none() || matches!(it.cause, Cause::Location(_)));
+            let theirs = &terms.fold(self.room.unusable.clone(), |sum, it| {
+                sum.zip(&it.scores, score::add)
+            });
+            let sum = scores.zip(theirs, |own, theirs| {
+                let theirs = if weight < 0.0 { theirs.max(0) } else { theirs };
+                score::add(own, share(own, theirs, weight))
+            });
+            if seen.insert(*primary) && self.room.is_open(&sum) {
+                scores = sum;
+                open.extend(self.links.primaries(*primary).rev().map(|it| (it, weight)));
+            }
+        }
+        let current = (scope.units.iter()).find_map(|unit| self.observed.unit(*unit).node());
+
+        let here = current.map_or(-INF, |node| scores.on(node));
+        Some((here, nodes.iter().map(|it| scores.on(*it)).collect()))
+    }
+
+    /// Closes the nodes that lack the capacity for a unit. If some node can hold it together with all that must run beside it,
+    /// only such nodes stay open; otherwise the result is the largest node, which wins a tie.
+    pub(super) fn fit(&self, tally: &mut Tally, unit: UnitId) -> Option<NodeId> {
+        if self.catalog.cluster.strategy == Strategy::Default {
+            return None;
+        }
+        let together = self.need_with_companions(unit);
+        if together.iter().all(|it| *it == 0) {
+            return None;
+        }
+        let mut open: Vec<_> = self.room.open(&tally.total).map(|it| it.0).collect();
+        open.sort_unstable_by_key(|node| self.room.rank(*node));
+        let fits = (open.iter()).any(|node| self.room.lacks(*node, &together).is_none());
+        let own = &self.catalog.unit(unit).spec.utilization;
+        let need = if fits { &together } else { own };
+        for kind in 0..need.len() {
+            let short = open
+                .iter()
+                .filter(|it| self.room.lacks(**it, need) == Some(kind));
+            tally.add(
+                Cause::Capacity(kind),
+                Scores::of(short.map(|it| (*it, -INF)), 0),
+            );
+        }
+        let larger = |a, b| match self.room.by_capacity(a, b).is_gt() {
+            true => b,
+            false => a,
+        };
+        open.into_iter().reduce(larger).filter(|_| !fits)
+    }
+
+    /// The utilization of a unit and of all unplaced units that mandatory colocations tie to it.
+    fn need_with_companions(&self, id: UnitId) -> Vec<i64> {
+        let catalog = self.catalog;
+        // A running resource is not moved to make room for an instance of a clone, which has other nodes.
+        let counts_clones = !self.own_rules || self.observed.unit(id).active.is_empty();
+        let is_clone = |item| catalog.scope(item).unit().is_none();
+        let mut need = vec![0_i64; catalog.capacities.len()];
+        let mut open = vec![catalog.unit(id).scope];
+        let mut seen = BTreeSet::from([open[0]]);
+        while let Some(item) = open.pop() {
+            let scope = catalog.scope(item);
+            // Of a clone, one instance has to fit.
+            let instance = scope
+                .children
+                .first()
+                .map_or(scope, |it| catalog.scope(*it));
+            for unit in &instance.units {
+                for (sum, part) in need.iter_mut().zip(&catalog.unit(*unit).spec.utilization) {
+                    *sum = sum.saturating_add(*part);
+                }
+            }
+            let binds = |link: &&Link| {
+                link.score >= INF && link.attribute.is_none() && link.dependent_role.is_none()
+            };
+            let primaries = self
+                .links
+                .primaries(item)
+                .filter(binds)
+                .map(|it| it.primary);
+            let dependents = self
+                .links
+                .dependents(item)
+                .filter(binds)
+                .map(|it| it.dependent);
+            let others = (primaries.filter(|it| !is_clone(*it)))
+                .chain(dependents.filter(|it| counts_clones || !is_clone(*it)));
+            open.extend(others.filter(|it| !self.is_decided[it.index()] && seen.insert(*it)));
+        }
+        need
+    }
+}

@@ -1,0 +1,297 @@
+//! Chooses the instances to promote.
+
+use std::cmp::Reverse;
+use std::ops::Bound;
+
+use super::colocation::Reach;
+use super::own::{attribute, score_at};
+use super::tally::Tally;
+use super::{Cause, Placer, Scores, Term};
+use crate::resolve::{Copies, NoQuorum, NodeId, Role, ScopeId, ScopeKind, UnitId};
+use crate::score::{self, INF, Score};
+
+/// An instance that has a node.
+struct Contender {
+    /// Its units that have a role.
+    units: Vec<UnitId>,
+    node: NodeId,
+    /// Where it counts for colocations.
+    site: NodeId,
+    /// The terms on `node`. It can be promoted only if they add up to 0 or more.
+    merit: Tally,
+    /// Their sum before preferences were added, which decides between two that are both preferred infinitely.
+    own: Score,
+}
+
+impl Placer<'_> {
+    fn promotable_units(&self, instance: ScopeId) -> impl Iterator<Item = UnitId> + Clone + '_ {
+        let units = self.catalog.scope(instance).units.iter().copied();
+        units.filter(|unit| self.catalog.is_promotable(*unit))
+    }
+
+    /// The promotion score that the agent of a unit has set on a node.
+    fn agent_score(&self, id: UnitId, node: NodeId) -> Option<Score> {
+        let (catalog, unit) = (self.catalog, self.catalog.unit(id));
+        let container = catalog.node(node).container;
+        let host = container.filter(|_| unit.spec.uses_host_attributes);
+        let host = host.and_then(|it| self.chosen[it.index()].node);
+        let is_unique = catalog.copies_of(id).is_some_and(|it| it.unique);
+        let recorded = self.observed.record(id, node).map(|it| &it.name);
+        let names = [
+            recorded,
+            Some(&unit.name),
+            (!is_unique).then_some(&unit.spec.id),
+        ];
+        let value = names.into_iter().flatten().find_map(|name| {
+            attribute(
+                self.observed,
+                host.unwrap_or(node),
+                &format!("master-{name}"),
+                false,
+            )
+        });
+        // Older agents add the number of the instance, which an anonymous instance gets only when it starts.
+        let is_unnumbered = !is_unique && self.observed.unit(id).role_on(node) == Role::Stopped;
+        let value = value.or_else(|| {
+            let prefix = format!("master-{}:", unit.spec.id);
+            let attributes = &self.observed.node(host.unwrap_or(node)).attributes;
+            let (name, value) = attributes
+                .range::<str, _>((Bound::Included(&*prefix), Bound::Unbounded))
+                .next()?;
+            (is_unnumbered && name.starts_with(&prefix)).then_some(value.as_str())
+        });
+        value.map(|it| catalog.cluster.colors.score(it))
+    }
+
+    /// The sum for the members of an instance. A score counts once the node has been probed, or if nothing is known yet.
+    fn instance_score(&self, instance: ScopeId, node: NodeId) -> Option<Score> {
+        let scores = self.promotable_units(instance).filter_map(|unit| {
+            let state = self.observed.unit(unit);
+            let counts = state.role_on(node) != Role::Stopped
+                || self.observed.is_known(unit, node)
+                || state.active.is_empty();
+            self.agent_score(unit, node).filter(|_| counts)
+        });
+        scores.reduce(score::add)
+    }
+
+    /// Promotion scores as a preference for nodes, so that the node that is to be promoted gets an instance. Without `instance`,
+    /// each node has the score of the instance that is active there. Groups and replicas are placed without them.
+    pub(super) fn promotion_scores(&self, root: ScopeId, instance: Option<ScopeId>) -> Scores {
+        let instances = &self.catalog.scope(root).children;
+        let unit = instances
+            .first()
+            .and_then(|it| self.catalog.scope(*it).unit());
+        if !unit.is_some_and(|it| self.catalog.is_promotable(it)) {
+            return Scores::default();
+        }
+        let mut on_node = vec![None; self.catalog.nodes.len()];
+        let mut spare = None;
+        for scope in instances.iter().rev().filter(|_| instance.is_none()) {
+            match self
+                .lead(*scope)
+                .and_then(|it| self.observed.unit(it).node())
+            {
+                Some(node) => on_node[node.index()] = Some(*scope),
+                None => spare = Some(*scope),
+            }
+        }
+
+        let other = instance.or(spare).or(instances.first().copied());
+        let scores = self.catalog.node_ids().filter_map(|node| {
+            let score = self.instance_score(on_node[node.index()].or(other)?, node)?;
+            Some((node, score.max(0)))
+        });
+        Scores::of(scores, 0)
+    }
+
+    pub(super) fn promote(&mut self, root: ScopeId, copies: &Copies, instances: &[ScopeId]) {
+        let mut contenders = self.contenders(root, instances);
+        self.add_preferences(root, &mut contenders);
+        contenders.sort_by_cached_key(|it| {
+            let state = self.observed.unit(it.units[0]);
+            let is_promoted = state.role_on(it.node) == Role::Promoted;
+            let is_healthy = (it.units.iter()).all(|unit| !self.observed.unit(*unit).failed);
+            let mut rank = it.merit.total.on(it.node);
+            // A promoted instance is not demoted for a gain that is no more than its stickiness.
+            if self.own_rules && is_healthy && is_promoted {
+                let stickiness = self.catalog.unit(it.units[0]).spec.stickiness;
+                rank = score::add(rank, stickiness.max(0));
+            }
+            let keeps_role = is_promoted && !state.managed;
+            Reverse((keeps_role, rank, state.role, it.own))
+        });
+        let mut by_node = vec![0; self.catalog.nodes.len()];
+        // A promoted instance that has failed and is left alone still has the role. No other is promoted in its place, but
+        // none is demoted for it.
+        let stranded = instances
+            .iter()
+            .filter_map(|it| self.promotable_units(*it).next());
+        let stranded = stranded.filter(|it| {
+            let state = self.observed.unit(*it);
+            !state.managed && state.role == Role::Promoted && self.site(*it).is_none()
+        });
+        let stranded = u32::try_from(stranded.count()).unwrap_or(u32::MAX);
+        let mut total = 0_u32;
+        for mut it in contenders {
+            let state = self.observed.unit(it.units[0]);
+            let on_node = &mut by_node[it.node.index()];
+            let reserved = if state.role == Role::Promoted {
+                0
+            } else {
+                stranded
+            };
+            if *on_node >= copies.promoted_node_max {
+                it.merit.forbid(Cause::NodeLimit);
+            } else if total.saturating_add(reserved) >= copies.promoted_max {
+                it.merit.forbid(Cause::Limit);
+            }
+            let is_promoted = match state.managed {
+                true => it.merit.total.on(it.node) >= 0,
+                false => state.role == Role::Promoted,
+            };
+            *on_node += u32::from(is_promoted);
+            total += u32::from(is_promoted);
+            let cause = it.merit.closed_by(|sum| sum.on(it.node) >= 0);
+            for unit in &it.units {
+                let chosen = &mut self.chosen[unit.index()];
+                if is_promoted && chosen.node.is_some() {
+                    chosen.role = Role::Promoted;
+                } else if state.role == Role::Promoted {
+                    chosen.cause = chosen.cause.or(cause);
+                }
+                if let Some(sheets) = self.sheets.get_mut(unit.index()) {
+                    sheets.promotion = Some(it.merit.clone().into_sheet());
+                }
+            }
+        }
+    }
+
+    fn contenders(&self, root: ScopeId, instances: &[ScopeId]) -> Vec<Contender> {
+        let catalog = self.catalog;
+        let locations = self.promoted_locations.get(&root);
+        let links = self.links.primaries(root);
+        let links: Vec<_> = links
+            .filter(|link| self.is_about_role(link) && self.is_decided[link.primary.index()])
+            .map(|link| (link, self.beside(link)))
+            .collect();
+        let tickets = catalog.tickets.iter().enumerate();
+        let mut tickets =
+            tickets.filter(|it| it.1.scope == root && it.1.role == Some(Role::Promoted));
+        let missing = tickets.find(|(_, it)| {
+            !(self.observed.tickets.get(&it.ticket)).is_some_and(|it| it.is_usable())
+        });
+        let contender = |instance: &ScopeId| {
+            let units: Vec<_> = self.promotable_units(*instance).collect();
+            let first = *units.first()?;
+            let (node, site) = (self.chosen[first.index()].node?, self.site(first)?);
+            let mut merit = Tally::default();
+            // An instance without a promotion score is promoted only if a constraint asks for it.
+            let own = self.instance_score(*instance, node).unwrap_or(-1);
+            merit.add(Cause::PromotionScore, Scores::one(node, own));
+            for index in locations.into_iter().flatten() {
+                let score = score_at(catalog, self.observed, &catalog.locations[*index], node);
+                merit.add(
+                    Cause::Location(*index),
+                    Scores::one(node, score.unwrap_or(0)),
+                );
+            }
+            for (link, beside) in &links {
+                let score = match (link.dependent_role, beside.on(site) >= 0) {
+                    (Some(Role::Promoted), true) => link.score,
+                    (Some(Role::Promoted), false) if link.score >= INF => -INF,
+                    (_, true) => -link.score,
+                    (_, false) => 0,
+                };
+                let cause = Cause::Primary {
+                    colocation: link.origin,
+                    scope: link.primary,
+                };
+                merit.add(cause, Scores::one(node, score));
+            }
+            // A group is promoted as a whole or not at all.
+            let absent = units
+                .iter()
+                .find(|it| self.chosen[it.index()].node.is_none());
+            let absent = absent.map(|it| self.chosen[it.index()].cause.unwrap_or(Cause::Unmanaged));
+            let obstacle = missing.map(|it| Cause::Ticket(it.0)).or(absent);
+            if let Some(cause) = obstacle.or_else(|| units.iter().find_map(|it| self.obstacle(*it)))
+            {
+                merit.forbid(cause);
+            }
+            Some(Contender {
+                units,
+                node,
+                site,
+                own: merit.total.on(node),
+                merit,
+            })
+        };
+        instances.iter().filter_map(contender).collect()
+    }
+
+    /// What keeps a unit from being promoted, whatever its scores.
+    fn obstacle(&self, unit: UnitId) -> Option<Cause> {
+        let state = self.observed.unit(unit);
+        let policy = self.catalog.cluster.no_quorum;
+        if matches!(
+            self.catalog.unit(unit).spec.target_role,
+            Some(Role::Unpromoted | Role::Stopped)
+        ) {
+            Some(Cause::TargetRole)
+        } else if state.must_not_promote {
+            Some(Cause::Failure(unit))
+        } else if !self.observed.has_quorum && policy == NoQuorum::Demote {
+            Some(Cause::Quorum)
+        } else {
+            None
+        }
+    }
+
+    /// Ranks the instances that can be promoted: adds the clone's preferences for their nodes, and those of what depends on
+    /// the promoted role.
+    fn add_preferences(&self, root: ScopeId, contenders: &mut [Contender]) {
+        let is_eligible = |it: &&mut Contender| it.merit.total.on(it.node) >= 0;
+        let is_bundle = matches!(self.catalog.scope(root).kind, ScopeKind::Bundle { .. });
+        let of_clone = self.tallies[root.index()]
+            .terms
+            .iter()
+            .filter(|_| !is_bundle);
+        for it in contenders.iter_mut().filter(is_eligible) {
+            for term in of_clone.clone() {
+                (it.merit).add(term.cause, Scores::one(it.node, term.scores.on(it.site)));
+            }
+        }
+        let merits = contenders
+            .iter()
+            .map(|it| (it.site, it.merit.total.on(it.node)));
+        let merits = Scores::of(merits, -INF);
+        let others = &self.tallies[root.index()].total;
+        let mut ranking = Tally::default();
+        let start = merits.zip(others, |merit, other| if merit < 0 { other } else { merit });
+        ranking.total.clone_from(&start);
+        ranking.terms.push(Term {
+            cause: Cause::PromotionScore,
+            scores: start,
+        });
+        let links = self.links.dependents(root);
+        let links = links.filter(|link| link.primary_role == Some(Role::Promoted));
+
+        self.consider(&mut ranking, root, links, Reach::Rank);
+        for it in contenders.iter_mut().filter(is_eligible) {
+            for term in &ranking.terms[1..] {
+                let mut score = term.scores.on(it.site);
+                let own = it.merit.total.on(it.node);
+                // An instance that shares its node with a better one must not drop below 0 either.
+                if own < INF {
+                    score = score.max(-own);
+                }
+                let scores = Scores::one(it.node, score);
+                if ranking.total.on(it.site) < INF {
+                    it.merit.loosen(&scores);
+                }
+                it.merit.add(term.cause, scores);
+            }
+        }
+    }
+}
