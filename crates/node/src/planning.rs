@@ -69,7 +69,7 @@ mod tests {
     static BOTH: Barrier = Barrier::new(2);
 
     fn request(what_for: Use) -> PlanRequest {
-        let mut planner = Planner::new(what_for, Term(1), |_, _| {
+        let mut planner = Planner::new(what_for, Term(1), |_, _, _| {
             BOTH.wait();
             Plan::default()
         });
