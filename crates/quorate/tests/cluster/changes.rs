@@ -64,7 +64,7 @@ fn a_configuration_is_changed_in_every_way_and_keeps_its_comments() {
     let said = node.good(&["explain", "d2", "--if", "monitor of d2 fails"]);
     assert!(said.contains("restarts in place"), "{said}");
     let said = node.bad(&["explain", "d2", "--if", "the moon falls"]);
-    assert!(said.contains("is no event"), "{said}");
+    assert!(said.contains("unknown event"), "{said}");
 
     // Another name goes through all that refers to it.
     node.good(&["configure", "--yes", "rename", "l1", "l2"]);
