@@ -298,10 +298,7 @@ mod tests {
         let mut world = World::new(&scenario, &Fake::Idle, Trace::default());
         let alert = [
             ("CRM_alert_node", "n2"),
-            (
-                "CRM_alert_desc",
-                "n2 answers: its fence device cannot be trusted",
-            ),
+            ("CRM_alert_code", ALERT_FENCING_REFUTED),
         ];
         let variables = alert.map(|(name, value)| (name.to_owned(), value.to_owned()));
         world.alerts(Host(0), &variables);

@@ -112,7 +112,7 @@ mod tests {
                 [("n2".into(), Holder::default())].into(),
             )]
             .into(),
-            ledger: [plan("nothing"), plan("orders go round in a circle")].into(),
+            ledger: [plan("nothing"), plan(quorate_scheduler::CYCLE)].into(),
             ..ClusterState::default()
         };
         assert_eq!(applied_index(&state.encode()), Some(9));
