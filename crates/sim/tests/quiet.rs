@@ -147,10 +147,18 @@ fn a_fenced_machine_that_nobody_powers_on() {
 /// Its BMC says that it is off. An operator reboots it because the cluster tells him.
 #[test]
 fn a_machine_that_should_be_off_and_is_not_told_of() {
-    let lies = Fault::Bmc {
-        host: Host(1),
-        manner: BmcManner::LiesFully,
-    };
-    let faults = [(10, 45, lies), (20, 15, Fault::Pause(Host(1)))];
-    finds(Lack::Alerts, &faults, "runs on 0 machines");
+    // The missing alert matters on the server that the scheduler chose for the worker.
+    let found = [Host(0), Host(1)].map(|host| {
+        let manner = BmcManner::LiesFully;
+        let faults = [
+            (10, 45, Fault::Bmc { host, manner }),
+            (20, 15, Fault::Pause(host)),
+        ];
+        assert_eq!(violated(Lack::Nothing, &faults), None);
+        violated(Lack::Alerts, &faults).unwrap_or_default()
+    });
+    assert!(
+        found.iter().any(|it| it.contains("runs on 0 machines")),
+        "{found:?}"
+    );
 }
