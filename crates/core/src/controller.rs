@@ -117,7 +117,7 @@ pub struct Controller {
     /// The last plan's blocked things: what, why, the way out.
     pub blocked: Vec<(String, String, String)>,
     /// What the last plan warned of: it is told once.
-    warnings: Vec<String>,
+    warnings: Vec<quorate_scheduler::plan::Warning>,
     /// Timelines that are not complete: node, begin (monotonic), begin (wall).
     open_incidents: BTreeMap<NodeName, OpenIncident>,
     /// The last wait that was said.
@@ -472,8 +472,8 @@ impl Controller {
         let is_news = is_stale || blocked != self.blocked;
         self.blocked.clone_from(&blocked);
         let warnings = plan.warnings.iter();
-        for warning in warnings.filter(|text| !self.warnings.contains(text)) {
-            out.log(LogLevel::Warn, warning.as_str());
+        for warning in warnings.filter(|it| !self.warnings.contains(it)) {
+            out.log(LogLevel::Warn, warning.to_string());
         }
         self.warnings.clone_from(&plan.warnings);
         if !plan

@@ -5,7 +5,7 @@ use quorate_model::pattern::Names;
 
 use crate::call::{Call, bare, exit_code_for, set, set_node};
 use crate::decision::Decision;
-use crate::plan::{Action, ActionId, ActionKind, Placement, Plan, Reason};
+use crate::plan::{Action, ActionId, ActionKind, Placement, Plan, Reason, Warning};
 use crate::reasons::Reasons;
 use crate::resolve::{NodeId, Role, UnitId};
 use crate::score::{self, INF};
@@ -168,7 +168,7 @@ impl Decision<'_> {
         }
     }
 
-    fn warnings(&self) -> Vec<String> {
+    fn warnings(&self) -> Vec<Warning> {
         let (catalog, observed) = (&self.situation.catalog, &self.situation.observed);
         let constraints = self.situation.cib.configuration.constraints.iter();
         let unreadable = constraints.filter_map(|constraint| {
@@ -178,16 +178,20 @@ impl Decision<'_> {
             let (id, pattern) = (&location.id, location.pattern.as_deref()?);
             Names::parse(pattern)
                 .is_none()
-                .then(|| format!("Constraint {id} is ignored: `{pattern}` is not a valid pattern."))
+                .then(|| Warning::InvalidPattern {
+                    constraint: id.clone(),
+                    pattern: pattern.to_owned(),
+                })
         });
         let multiple = catalog
             .unit_ids()
             .filter(|it| observed.unit(*it).is_multiple);
         let multiple = multiple.map(|unit| {
             let nodes = observed.unit(unit).active.iter();
-            let nodes: Vec<String> = nodes.map(|it| self.node_name(it.0)).collect();
-            let name = &catalog.unit(unit).name;
-            format!("{name} is active on several nodes: {}.", nodes.join(", "))
+            Warning::MultiplyActive {
+                resource: catalog.unit(unit).name.to_string(),
+                nodes: nodes.map(|it| self.node_name(it.0)).collect(),
+            }
         });
         unreadable.chain(multiple).collect()
     }

@@ -44,7 +44,6 @@ pub use configured::action_by_hand;
 pub use digest::of as digest_of;
 pub use memory::Memory;
 pub use options::{Options, Owed, ToProbe};
-pub use reasons::CYCLE;
 
 /// Decides what has to happen.
 #[must_use]

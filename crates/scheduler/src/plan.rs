@@ -2,6 +2,7 @@
 //!
 //! A plan is immutable and leaves no choice to whoever executes it.
 
+pub use crate::reasons::{Code, Warning};
 use crate::source::Source;
 
 /// Index of an action inside its plan.
@@ -16,7 +17,7 @@ pub struct Plan {
     /// What cannot be done although it should be: blocked resources, each with the way out.
     pub blocked: Vec<Blocked>,
     /// Warnings about the configuration or the status that the decision stumbled upon.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Warning>,
     /// Unix seconds at which time alone may change the decision (failure-timeout, date rules), if any.
     pub recheck_at: Option<i64>,
     /// How many actions may run at once in the cluster (`batch-limit`; 0 = no limit).
@@ -118,6 +119,8 @@ pub struct ResourceRef {
 /// Why an action is there, in words an operator understands, and what in the configuration made it.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Reason {
+    /// What it is, for programs.
+    pub code: Code,
     /// One sentence or clause (`node n1 was lost`, `db-ip failed on n1: not running`).
     pub text: String,
     /// What it rests on: lines of the configuration, objects, facts.

@@ -3,14 +3,17 @@
 //! Nothing is decided or derived here.
 
 mod blocked;
+mod code;
 mod lines;
 mod nodes;
 mod steps;
 mod terms;
+mod warning;
 
 use std::cell::OnceCell;
 
-pub use steps::CYCLE;
+pub use code::Code;
+pub use warning::Warning;
 
 use crate::decision::Decision;
 use crate::observe::Observed;
@@ -78,18 +81,20 @@ impl<'a> Reasons<'a> {
 
 /// A reason that rests on these sources.
 pub(crate) fn because(
+    code: Code,
     text: impl Into<String>,
     sources: impl IntoIterator<Item = Source>,
 ) -> Reason {
     Reason {
+        code,
         text: text.into(),
         because_of: sources.into_iter().collect(),
     }
 }
 
 /// A reason that rests on no line of the configuration.
-pub(crate) fn plain(text: impl Into<String>) -> Reason {
-    because(text, None)
+pub(crate) fn plain(code: Code, text: impl Into<String>) -> Reason {
+    because(code, text, None)
 }
 
 fn constraint(id: &str) -> Option<Source> {
@@ -110,8 +115,15 @@ impl Reason {
         }
     }
 
-    /// This reason, continued by another.
+    /// This reason with some words before it.
+    pub(crate) fn after(mut self, words: &str) -> Reason {
+        self.text.insert_str(0, words);
+        self
+    }
+
+    /// This reason, continued by another that gives it its code.
     pub(crate) fn joined(mut self, joint: &str, next: Reason) -> Reason {
+        self.code = next.code;
         self.text = format!("{}{joint}{}", self.text, next.text);
         for source in next.because_of {
             if !self.because_of.contains(&source) {

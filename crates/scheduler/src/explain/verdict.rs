@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::{Component, NodeVerdict, Promotion, Standing, Verdict};
 use crate::decision::Decision;
 use crate::place::{Cause, Sheet, Sheets, Target, Term, Tie};
-use crate::plan::Reason;
+use crate::plan::{Code, Reason};
 use crate::reasons::{Advice, Reasons, plain};
 use crate::resolve::{NodeId, Role, UnitId};
 use crate::score::{self, INF, Score};
@@ -48,7 +48,7 @@ impl<'a> Reader<'a> {
     /// Why the unit has its node, or none.
     pub fn summary(&self, nodes: &[NodeVerdict]) -> Advice {
         let Some(first) = nodes.first() else {
-            return plain("the cluster has no nodes").into();
+            return plain(Code::NoNodeAvailable, "the cluster has no nodes").into();
         };
         if first.standing == Standing::Chosen || nodes.iter().all(|it| it.reason == first.reason) {
             return Advice {
@@ -65,10 +65,11 @@ impl<'a> Reader<'a> {
         }
         let sentences = groups
             .into_iter()
-            .map(|(names, reason)| plain(names.join(", ")).joined(": ", reason.clone()));
+            .map(|(names, reason)| reason.clone().after(&format!("{}: ", names.join(", "))));
         let mut reason = sentences
             .reduce(|all, next| all.joined("; ", next))
             .unwrap_or_default();
+        reason.code = Code::NoEligibleNode;
         reason.text = format!("no node may run it ({})", reason.text);
         Advice {
             reason,
@@ -113,33 +114,39 @@ impl<'a> Reader<'a> {
         if !self.decision.situation.observed.unit(self.unit).managed {
             return self.reasons.term(self.unit, Some(node), Cause::Unmanaged);
         }
-        plain(format!(
-            "no other node has a higher score ({})",
-            score::text(total)
-        ))
+        plain(
+            Code::HighestScore,
+            format!("no other node has a higher score ({})", score::text(total)),
+        )
         .into()
     }
 
     /// Why a node that may run the unit did not get it.
     fn passed_over(&self, total: Score) -> Reason {
         let Some(chosen) = self.target.node else {
-            return plain("the resource is not placed on any node");
+            return plain(Code::NotPlaced, "the resource is not placed on any node");
         };
         let (best, name) = (self.sheets.node.total(chosen), self.name(chosen));
         let (own, other) = (score::text(total), score::text(best));
-        plain(match self.sheets.node.tie {
-            _ if total < best => format!("its score {own} is lower than {other} on {name}"),
+        match self.sheets.node.tie {
+            _ if total < best => plain(
+                Code::LowerScore,
+                format!("its score {own} is lower than {other} on {name}"),
+            ),
             Some(tie) if total == best => {
-                let advantage = match tie {
-                    Tie::Current => "already runs the resource",
-                    Tie::Capacity => "has more free capacity",
-                    Tie::Load => "has fewer resources",
-                    Tie::Name => "comes first by name",
+                let (code, advantage) = match tie {
+                    Tie::Current => (Code::TieCurrent, "already runs the resource"),
+                    Tie::Capacity => (Code::TieCapacity, "has more free capacity"),
+                    Tie::Load => (Code::TieLoad, "has fewer resources"),
+                    Tie::Name => (Code::TieName, "comes first by name"),
                 };
-                format!("{name} has the same score ({own}) and {advantage}")
+                plain(
+                    code,
+                    format!("{name} has the same score ({own}) and {advantage}"),
+                )
             }
-            _ => format!("the resource stays on {name}"),
-        })
+            _ => plain(Code::Stays, format!("the resource stays on {name}")),
+        }
     }
 
     fn components(&self, sheet: &Sheet, node: NodeId) -> Vec<Component> {
@@ -165,7 +172,7 @@ impl<'a> Reader<'a> {
             Some(Component {
                 before: Some(before),
                 after: total,
-                reason: plain(format!("{sign}{}", score::text(added))).joined(" ", reason),
+                reason: reason.after(&format!("{sign}{} ", score::text(added))),
             })
         });
         components.collect()
@@ -175,13 +182,20 @@ impl<'a> Reader<'a> {
         let (total, is_promoted) = (sheet.total(node), self.target.role == Role::Promoted);
         let own = format!("its promotion score is {}", score::text(total));
         let reason = match worst_term(sheet, node).filter(|_| total <= -INF) {
-            _ if is_promoted => plain(own),
-            Some(term) if term.cause == Cause::Limit => {
-                plain("other instances are preferred, and promoted-max is reached")
-            }
+            _ if is_promoted => plain(Code::Promoted, own),
+            Some(term) if term.cause == Cause::Limit => plain(
+                Code::PromotedLimit,
+                "other instances are preferred, and promoted-max is reached",
+            ),
             Some(term) => self.reasons.term(self.unit, Some(node), term.cause).reason,
-            None if total < 0 => plain(format!("{own}, and a negative score forbids promotion")),
-            None => plain(format!("{own}, and another instance is preferred")),
+            None if total < 0 => plain(
+                Code::NegativePromotionScore,
+                format!("{own}, and a negative score forbids promotion"),
+            ),
+            None => plain(
+                Code::LowerPromotionScore,
+                format!("{own}, and another instance is preferred"),
+            ),
         };
         Promotion {
             score: total,

@@ -1,6 +1,6 @@
 //! What waits for an operator.
 
-use super::{Advice, Reasons, because, plain};
+use super::{Advice, Code, Reasons, because, plain};
 use crate::plan::Blocked;
 use crate::resolve::{NoQuorum, NodeId};
 use crate::sequence::{Cause, Change, Phase, Verb};
@@ -41,12 +41,20 @@ impl Reasons<'_> {
             return None;
         }
         let cluster = &self.catalog.cluster;
-        let (obstacle, fix) = match (cluster.fencing, cluster.has_fence_device) {
-            (false, _) => ("fencing is disabled", "enable fencing"),
-            (true, false) => ("no fence device is configured", "configure a fence device"),
-            (true, true) => ("the cluster has no quorum", REGAIN_QUORUM),
+        let (code, obstacle, fix) = match (cluster.fencing, cluster.has_fence_device) {
+            (false, _) => (
+                Code::FencingDisabled,
+                "fencing is disabled",
+                "enable fencing",
+            ),
+            (true, false) => (
+                Code::NoFenceDevice,
+                "no fence device is configured",
+                "configure a fence device",
+            ),
+            (true, true) => (Code::NoQuorum, "the cluster has no quorum", REGAIN_QUORUM),
         };
-        let reason = plain(format!("it cannot be fenced: {obstacle}"));
+        let reason = plain(code, format!("it cannot be fenced: {obstacle}"));
         let fix = format!("{fix}, or power {name} off and run: quorate fence confirm {name}");
         Some((self.unclean(node).joined(", and ", reason).with_fix(fix)).about(name))
     }
@@ -77,7 +85,7 @@ impl Reasons<'_> {
         let node = change.from.or(change.to).map(|it| it.0);
         let mut advice = self.cause(change.unit, node, phase, cause);
         let name = self.unit(change.unit);
-        advice.reason = plain(format!("{name} cannot be {verb}")).joined(": ", advice.reason);
+        advice.reason = advice.reason.after(&format!("{name} cannot be {verb}: "));
         let see = format!("quorate explain {}", self.primitive(change.unit));
         advice.fix.get_or_insert(see);
         Some(advice.about(name))
@@ -96,17 +104,20 @@ impl Reasons<'_> {
         let options = [
             (
                 cluster.maintenance,
+                Code::ClusterMaintenance,
                 "maintenance-mode",
                 "no resource is started, stopped or monitored",
             ),
             (
                 cluster.stop_all,
+                Code::StopAllResources,
                 "stop-all-resources",
                 "no resource may run",
             ),
         ];
-        for (_, name, effect) in options.into_iter().filter(|it| it.0) {
+        for (_, code, name, effect) in options.into_iter().filter(|it| it.0) {
             let reason = because(
+                code,
                 format!("{name} is set: {effect}"),
                 self.lines().option(name),
             );
@@ -116,7 +127,7 @@ impl Reasons<'_> {
     }
 
     pub(super) fn no_fence_device(&self) -> Advice {
-        plain("fencing is enabled and no fence device is configured, so no resource is started or stopped")
+        plain(Code::NoFenceDevice, "fencing is enabled and no fence device is configured, so no resource is started or stopped")
             .with_fix("configure a fence device, or accept the risk: quorate property stonith-enabled=false")
     }
 }

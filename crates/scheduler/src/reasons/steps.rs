@@ -1,13 +1,10 @@
 //! Why a step is planned, and why it waits for another.
 
-use super::{Advice, Reasons, because, constraint, plain};
+use super::{Advice, Code, Reasons, because, constraint, plain};
 use crate::place;
 use crate::plan::Reason;
 use crate::resolve::{NodeId, Role, UnitId};
 use crate::sequence::{Cause, Claim, Fact, FactId, Phase, Relation, Step, Task, Work};
-
-/// The reason given for resources whose order constraints depend on each other.
-pub const CYCLE: &str = "order constraints form a cycle";
 
 impl Reasons<'_> {
     /// Why a step is planned.
@@ -15,11 +12,17 @@ impl Reasons<'_> {
         match &step.work {
             Work::Task(unit, node, task) => self.task(*unit, *node, task, step.cause),
             Work::Fence(node) | Work::GuestFenced(node) => self.unclean(*node),
-            Work::Unfence(node) => plain(format!(
-                "{} has not been unfenced with the current device settings",
-                self.node(*node)
-            )),
-            Work::Shutdown(node) => plain(format!("{} is shutting down", self.node(*node))),
+            Work::Unfence(node) => plain(
+                Code::UnfencingRequired,
+                format!(
+                    "{} has not been unfenced with the current device settings",
+                    self.node(*node)
+                ),
+            ),
+            Work::Shutdown(node) => plain(
+                Code::NodeShuttingDown,
+                format!("{} is shutting down", self.node(*node)),
+            ),
             Work::Implied(..) | Work::Barrier => Reason::default(),
         }
     }
@@ -29,12 +32,22 @@ impl Reasons<'_> {
             Task::Change(phase) => *phase,
             Task::MigrateTo(_) => Phase::Stop,
             Task::Monitor(..) if cause != Cause::ParametersChanged => {
-                return plain("the operation is configured for the resource's role");
+                return plain(
+                    Code::MonitorConfigured,
+                    "the operation is configured for the resource's role",
+                );
             }
-            Task::Cancel(_) => return plain("the operation no longer applies"),
-            Task::Notify(..) => return plain("the clone has notify=true"),
-            Task::NotifyOwed(..) => return plain("an earlier operation was not announced"),
-            Task::DropLock => return plain("the shutdown lock has ended"),
+            Task::Cancel(_) => {
+                return plain(Code::MonitorObsolete, "the operation no longer applies");
+            }
+            Task::Notify(..) => return plain(Code::Notification, "the clone has notify=true"),
+            Task::NotifyOwed(..) => {
+                return plain(
+                    Code::NotificationOwed,
+                    "an earlier operation was not announced",
+                );
+            }
+            Task::DropLock => return plain(Code::ShutdownLockEnded, "the shutdown lock has ended"),
             _ => Phase::Start,
         };
         self.cause(unit, Some(node), phase, cause).reason
@@ -49,7 +62,7 @@ impl Reasons<'_> {
         cause: Cause,
     ) -> Advice {
         let name = self.unit(unit);
-        let text = match cause {
+        let (code, text) = match cause {
             Cause::Placement => return self.placement(unit, phase),
             Cause::Follows(premise, relation) => return self.follows(premise, relation),
             Cause::Unmanaged => return self.unmanaged(unit),
@@ -64,36 +77,66 @@ impl Reasons<'_> {
                     "order {} waits for a clone that has no instance to stop or demote",
                     order.id
                 );
-                return plain(&text).with_fix("make the order optional");
+                return plain(Code::OrderWithoutInstance, &text)
+                    .with_fix("make the order optional");
             }
             Cause::Cycle => {
-                return plain(CYCLE)
+                return plain(Code::OrderCycle, "order constraints form a cycle")
                     .with_fix("remove one of the constraints; `quorate check` names them");
             }
-            Cause::MultiplyActive => format!("{name} is active on several nodes"),
-            Cause::ParametersChanged => format!("the parameters of {name} have changed"),
-            Cause::AgentChanged => format!("the agent of {name} has changed"),
-            Cause::Requested => {
+            Cause::MultiplyActive => (
+                Code::MultiplyActive,
+                format!("{name} is active on several nodes"),
+            ),
+            Cause::ParametersChanged => (
+                Code::ParametersChanged,
+                format!("the parameters of {name} have changed"),
+            ),
+            Cause::AgentChanged => (
+                Code::AgentChanged,
+                format!("the agent of {name} has changed"),
+            ),
+            Cause::Requested => (Code::RestartRequested, {
                 let mut records = self.observed.records(unit).iter();
                 let who = records.find_map(|it| it.restart_for.as_deref());
                 format!(
                     "{} requested a restart of {name}",
                     who.unwrap_or("an operator")
                 )
+            }),
+            Cause::Removed => (
+                Code::NotConfigured,
+                format!("{name} is no longer configured"),
+            ),
+            Cause::Unfinished => (
+                Code::OperationPending,
+                format!("an earlier operation of {name} has not completed"),
+            ),
+            Cause::Unknown => (
+                Code::StateUnknown,
+                match node {
+                    Some(node) => format!("the state of {name} on {} is unknown", self.node(node)),
+                    None => format!("the state of {name} is unknown"),
+                },
+            ),
+            Cause::Configured => (Code::Configured, "the configuration requires it".to_owned()),
+            Cause::Expired => (
+                Code::FailureExpired,
+                format!("the failure of {name} has expired"),
+            ),
+            Cause::Unreachable(node) => {
+                (Code::NodeOffline, format!("{} is offline", self.node(node)))
             }
-            Cause::Removed => format!("{name} is no longer configured"),
-            Cause::Unfinished => format!("an earlier operation of {name} has not completed"),
-            Cause::Unknown => match node {
-                Some(node) => format!("the state of {name} on {} is unknown", self.node(node)),
-                None => format!("the state of {name} is unknown"),
-            },
-            Cause::Configured => "the configuration requires it".to_owned(),
-            Cause::Expired => format!("the failure of {name} has expired"),
-            Cause::Unreachable(node) => format!("{} is offline", self.node(node)),
-            Cause::Unfencing(node) => format!("{} must be unfenced", self.node(node)),
-            Cause::Shutdown(node) => format!("{} is shutting down", self.node(node)),
+            Cause::Unfencing(node) => (
+                Code::UnfencingRequired,
+                format!("{} must be unfenced", self.node(node)),
+            ),
+            Cause::Shutdown(node) => (
+                Code::NodeShuttingDown,
+                format!("{} is shutting down", self.node(node)),
+            ),
         };
-        plain(text).into()
+        plain(code, text).into()
     }
 
     /// Why placement wants a unit in another place or role.
@@ -101,22 +144,34 @@ impl Reasons<'_> {
         let (name, target) = (self.unit(unit), self.decision.desired.unit(unit));
         let now = self.observed.unit(unit).node();
         let is_role_change = matches!(phase, Phase::Promote | Phase::Demote);
-        let (text, cause) = match (now, target.node) {
-            (_, None) => (format!("{name} cannot run"), target.cause),
-            (_, Some(_)) if is_role_change && target.role != Role::Promoted => {
-                (format!("{name} is not chosen for promotion"), target.cause)
-            }
-            (_, Some(_)) if phase == Phase::Promote => {
-                (format!("{name} is chosen for promotion"), None)
-            }
+        let (code, text, cause) = match (now, target.node) {
+            (_, None) => (Code::NotPlaced, format!("{name} cannot run"), target.cause),
+            (_, Some(_)) if is_role_change && target.role != Role::Promoted => (
+                Code::NotPromoted,
+                format!("{name} is not chosen for promotion"),
+                target.cause,
+            ),
+            (_, Some(_)) if phase == Phase::Promote => (
+                Code::Promoted,
+                format!("{name} is chosen for promotion"),
+                None,
+            ),
             (Some(from), Some(to)) if from != to => {
                 let (from, to) = (self.node(from), self.node(to));
-                (format!("{name} moves from {from} to {to}"), target.cause)
+                (
+                    Code::Moved,
+                    format!("{name} moves from {from} to {to}"),
+                    target.cause,
+                )
             }
-            (_, Some(to)) => (format!("{name} should run on {}", self.node(to)), None),
+            (_, Some(to)) => (
+                Code::Placed,
+                format!("{name} should run on {}", self.node(to)),
+                None,
+            ),
         };
         let Some(cause) = cause else {
-            return plain(text).into();
+            return plain(code, text).into();
         };
         let mut advice = match (cause, now) {
             (place::Cause::Unavailable, Some(node))
@@ -124,12 +179,10 @@ impl Reasons<'_> {
             {
                 self.unclean(node).into()
             }
+            (place::Cause::Unavailable, Some(node)) => self.unavailable(node, self.node(node)),
             _ => self.term(unit, now, cause),
         };
-        if let (place::Cause::Unavailable, Some(node)) = (cause, now) {
-            advice.reason.text = advice.reason.text.replacen("the node", self.node(node), 1);
-        }
-        advice.reason = plain(text).joined(": ", advice.reason);
+        advice.reason = advice.reason.after(&format!("{text}: "));
         advice
     }
 
@@ -139,7 +192,7 @@ impl Reasons<'_> {
         let (nearest, origin) = (fact(premise), fact(self.origins[premise.0 as usize]));
         let tie = self.relation(relation);
         let text = format!("{} ({})", self.claim(nearest), tie.text);
-        let reason = because(text, tie.because_of);
+        let reason = because(tie.code, text, tie.because_of);
         let unit = self.catalog.scope(origin.scope).units.first();
         match unit.filter(|_| !matches!(origin.cause, Cause::Follows(..))) {
             Some(unit) => {
@@ -171,22 +224,41 @@ impl Reasons<'_> {
 
     /// Why one thing waits for or depends on another.
     pub fn relation(&self, relation: Relation) -> Reason {
-        let named = |kind, id: &str| because(format!("{kind} {id}"), constraint(id));
-        plain(match relation {
-            Relation::Order(at) => return named("order", &self.catalog.orders[at].id),
+        let named = |code, kind, id: &str| because(code, format!("{kind} {id}"), constraint(id));
+        let (code, text) = match relation {
+            Relation::Order(at) => return named(Code::Order, "order", &self.catalog.orders[at].id),
             Relation::Colocation(at) => {
-                return named("colocation", &self.catalog.colocations[at].id);
+                return named(
+                    Code::Colocation,
+                    "colocation",
+                    &self.catalog.colocations[at].id,
+                );
             }
-            Relation::Within(scope) => return plain(format!("part of {}", self.scope(scope))),
-            Relation::Lifecycle => "the steps of one resource run in sequence",
-            Relation::Host => "one runs inside the other",
-            Relation::Probe => "the state of a resource must be known first",
-            Relation::Fencing => "the node must be fenced first",
-            Relation::Unfencing => "the node must be unfenced first",
-            Relation::Capacity => "capacity must be freed first",
-            Relation::Notification => "instances are notified before and after each change",
-            Relation::Shutdown => "a node shuts down after its resources have stopped",
-            Relation::Rename => "a removed resource with the same agent may be the same service",
-        })
+            Relation::Within(scope) => {
+                return plain(Code::Member, format!("part of {}", self.scope(scope)));
+            }
+            Relation::Lifecycle => (Code::Lifecycle, "the steps of one resource run in sequence"),
+            Relation::Host => (Code::Container, "one runs inside the other"),
+            Relation::Probe => (
+                Code::ProbeFirst,
+                "the state of a resource must be known first",
+            ),
+            Relation::Fencing => (Code::FencingFirst, "the node must be fenced first"),
+            Relation::Unfencing => (Code::UnfencingRequired, "the node must be unfenced first"),
+            Relation::Capacity => (Code::CapacityFirst, "capacity must be freed first"),
+            Relation::Notification => (
+                Code::Notification,
+                "instances are notified before and after each change",
+            ),
+            Relation::Shutdown => (
+                Code::NodeShuttingDown,
+                "a node shuts down after its resources have stopped",
+            ),
+            Relation::Rename => (
+                Code::Renamed,
+                "a removed resource with the same agent may be the same service",
+            ),
+        };
+        plain(code, text)
     }
 }

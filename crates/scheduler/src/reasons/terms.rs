@@ -1,6 +1,6 @@
 //! The terms of a score sheet.
 
-use super::{Advice, Reasons, because, constraint, plain};
+use super::{Advice, Code, Reasons, because, constraint, plain};
 use crate::observe::BanCause;
 use crate::place::Cause;
 use crate::plan::Reason;
@@ -12,18 +12,27 @@ impl Reasons<'_> {
     /// What a cause means for a unit on a node.
     pub fn term(&self, unit: UnitId, node: Option<NodeId>, cause: Cause) -> Advice {
         let (catalog, id) = (self.catalog, self.primitive(unit));
-        let option = |text: &str, name| because(text, self.lines().option(name));
+        let option = |code, text: &str, name| because(code, text, self.lines().option(name));
         let reason = match cause {
             Cause::Location(at) => {
                 let id = &catalog.locations[at].id;
-                because(format!("location constraint {id} applies"), constraint(id))
+                because(
+                    Code::Location,
+                    format!("location constraint {id} applies"),
+                    constraint(id),
+                )
             }
             Cause::NotEnabled => option(
+                Code::NodeNotEnabled,
                 "no location constraint enables the node (symmetric-cluster=false)",
                 "symmetric-cluster",
             ),
-            Cause::Exclusive => plain("resource-discovery=exclusive limits it to other nodes"),
+            Cause::Exclusive => plain(
+                Code::ExclusiveDiscovery,
+                "resource-discovery=exclusive limits it to other nodes",
+            ),
             Cause::Stickiness(sticky) => because(
+                Code::Stickiness,
                 format!(
                     "{} already runs there (resource-stickiness)",
                     self.unit(sticky)
@@ -31,52 +40,81 @@ impl Reasons<'_> {
                 self.meta_line(sticky, "resource-stickiness"),
             ),
             Cause::Failure(failed) => return self.ban(failed, node),
-            Cause::Health => option("the node's health attributes apply", "node-health-strategy"),
+            Cause::Health => option(
+                Code::NodeHealth,
+                "the node's health attributes apply",
+                "node-health-strategy",
+            ),
             Cause::Unavailable => match node {
-                Some(node) => return self.unavailable(node),
-                None => plain("no node is available"),
+                Some(node) => return self.unavailable(node, "the node"),
+                None => plain(Code::NoNodeAvailable, "no node is available"),
             },
-            Cause::NodeKind => plain("this kind of resource cannot run on this kind of node"),
+            Cause::NodeKind => plain(
+                Code::NodeKind,
+                "this kind of resource cannot run on this kind of node",
+            ),
             Cause::Primary { colocation, scope } => self.primary(colocation, scope),
             Cause::Dependent { colocation, scope } => {
                 let text = format!(
                     "the preferences of its dependent {} count",
                     self.scope(scope)
                 );
-                self.colocated(text, colocation, scope)
+                self.colocated(Code::DependentPreference, text, colocation, scope)
             }
             Cause::Order(at) => {
                 let id = &catalog.orders[at].id;
                 let text = format!("the instance that it needs does not run there (order {id})");
-                because(text, constraint(id))
+                because(Code::InstanceMissing, text, constraint(id))
             }
             Cause::Capacity(at) => {
                 let name = &catalog.capacities[at];
-                plain(format!("the node does not have enough {name} left"))
+                plain(
+                    Code::Capacity,
+                    format!("the node does not have enough {name} left"),
+                )
             }
-            Cause::NodeLimit => plain("the node already has its maximum number of instances"),
-            Cause::Limit => plain("the maximum number of instances is reached"),
+            Cause::NodeLimit => plain(
+                Code::NodeInstanceLimit,
+                "the node already has its maximum number of instances",
+            ),
+            Cause::Limit => plain(
+                Code::InstanceLimit,
+                "the maximum number of instances is reached",
+            ),
             Cause::TargetRole => return self.target_role(unit),
             Cause::StopAll => {
-                return option("stop-all-resources is set", "stop-all-resources")
-                    .with_fix("quorate property stop-all-resources=false");
+                return option(
+                    Code::StopAllResources,
+                    "stop-all-resources is set",
+                    "stop-all-resources",
+                )
+                .with_fix("quorate property stop-all-resources=false");
             }
             Cause::Ticket(at) => {
                 let (id, ticket) = (&catalog.tickets[at].id, &catalog.tickets[at].ticket);
-                return because(format!("ticket {ticket} is not granted"), constraint(id))
-                    .with_fix(format!("crm_ticket --ticket {ticket} --grant"));
+                return because(
+                    Code::TicketNotGranted,
+                    format!("ticket {ticket} is not granted"),
+                    constraint(id),
+                )
+                .with_fix(format!("crm_ticket --ticket {ticket} --grant"));
             }
             Cause::Lock => {
                 let lock = self.observed.unit(unit).lock;
                 let home = lock.map_or("its node", |it| self.node(it.0));
                 let text = format!("it is locked to {home}, which was shut down (shutdown-lock)");
-                option(&text, "shutdown-lock")
+                option(Code::ShutdownLock, &text, "shutdown-lock")
             }
-            Cause::Orphan => plain(format!("{id} is no longer configured")),
+            Cause::Orphan => plain(Code::NotConfigured, format!("{id} is no longer configured")),
             Cause::Unmanaged => return self.unmanaged(unit),
             Cause::Quorum => self.no_quorum(),
-            Cause::PromotionScore => plain("promotion score set by the agent"),
-            Cause::Balance => plain("another node with the same score has less load"),
+            Cause::PromotionScore => {
+                plain(Code::PromotionScore, "promotion score set by the agent")
+            }
+            Cause::Balance => plain(
+                Code::Balance,
+                "another node with the same score has less load",
+            ),
         };
         reason.into()
     }
@@ -106,14 +144,20 @@ impl Reasons<'_> {
             "it is {relation} {}, which {verb} {place}",
             self.scope(scope)
         );
-        self.colocated(text, colocation, scope)
+        self.colocated(Code::Colocation, text, colocation, scope)
     }
 
     /// Adds the constraint to a text, unless a group or bundle implies the colocation.
-    fn colocated(&self, text: String, colocation: Option<usize>, other: ScopeId) -> Reason {
+    fn colocated(
+        &self,
+        code: Code,
+        text: String,
+        colocation: Option<usize>,
+        other: ScopeId,
+    ) -> Reason {
         match colocation.map(|at| &self.catalog.colocations[at].id) {
-            Some(id) => because(format!("{text} (colocation {id})"), constraint(id)),
-            None => because(text, [Source::Object(self.scope(other).to_owned())]),
+            Some(id) => because(code, format!("{text} (colocation {id})"), constraint(id)),
+            None => because(code, text, [Source::Object(self.scope(other).to_owned())]),
         }
     }
 
@@ -127,7 +171,12 @@ impl Reasons<'_> {
             "promote"
         };
         let fix = format!("quorate {verb} {owner}");
-        because(format!("its target-role is {}", role.name()), line).with_fix(fix)
+        because(
+            Code::TargetRole,
+            format!("its target-role is {}", role.name()),
+            line,
+        )
+        .with_fix(fix)
     }
 
     pub(super) fn no_quorum(&self) -> Reason {
@@ -137,7 +186,11 @@ impl Reasons<'_> {
             .get("no-quorum-policy")
             .unwrap_or("stop");
         let text = format!("the cluster has no quorum (no-quorum-policy={policy})");
-        because(text, self.lines().option("no-quorum-policy"))
+        because(
+            Code::NoQuorum,
+            text,
+            self.lines().option("no-quorum-policy"),
+        )
     }
 
     /// Why the cluster does not change the state of a unit.
@@ -147,37 +200,59 @@ impl Reasons<'_> {
         let mut nodes = state.active.iter().map(|it| it.0);
         if state.blocked && state.is_multiple {
             let text = format!("{name} is active on several nodes (multiple-active=block)");
-            because(text, self.meta_line(unit, "multiple-active")).with_fix(format!(
+            because(
+                Code::MultiplyActiveBlocked,
+                text,
+                self.meta_line(unit, "multiple-active"),
+            )
+            .with_fix(format!(
                 "stop it on all nodes but one, then run: quorate cleanup {id}"
             ))
         } else if state.blocked {
             (self.failure(unit, None))
-                .joined(", ", plain("and the cluster may not recover it"))
+                .joined(
+                    ", ",
+                    plain(Code::FailureBlocks, "and the cluster may not recover it"),
+                )
                 .with_fix(format!("fix the cause, then run: quorate cleanup {id}"))
         } else if cluster.maintenance {
             let line = self.lines().option("maintenance-mode");
-            because("the cluster is in maintenance", line).with_fix("quorate maintenance off")
+            because(
+                Code::ClusterMaintenance,
+                "the cluster is in maintenance",
+                line,
+            )
+            .with_fix("quorate maintenance off")
         } else if spec.maintenance {
             let line = self.meta_line(unit, "maintenance");
             let owner = owner_of(line.as_ref()).unwrap_or(id);
             let fix = format!("crm resource maintenance {owner} off");
-            because(format!("{name} is in maintenance"), line).with_fix(fix)
+            because(
+                Code::ResourceMaintenance,
+                format!("{name} is in maintenance"),
+                line,
+            )
+            .with_fix(fix)
         } else if !spec.managed {
             let line = self.meta_line(unit, "is-managed");
             let fix = format!(
                 "crm resource manage {}",
                 owner_of(line.as_ref()).unwrap_or(id)
             );
-            because(format!("{name} is unmanaged"), line).with_fix(fix)
+            because(Code::Unmanaged, format!("{name} is unmanaged"), line).with_fix(fix)
         } else if let Some(node) = nodes.find(|it| self.observed.node(*it).maintenance) {
             let node = self.node(node);
             let text = format!("{name} runs on {node}, which is in maintenance");
-            because(text, self.lines().node(node, "maintenance"))
-                .with_fix(format!("quorate maintenance off {node}"))
+            because(
+                Code::NodeMaintenance,
+                text,
+                self.lines().node(node, "maintenance"),
+            )
+            .with_fix(format!("quorate maintenance off {node}"))
         } else if cluster.fencing && !cluster.has_fence_device {
             self.no_fence_device()
         } else {
-            plain(format!("{name} is unmanaged")).into()
+            plain(Code::Unmanaged, format!("{name} is unmanaged")).into()
         }
     }
 
@@ -196,23 +271,37 @@ impl Reasons<'_> {
                 let threshold = score::text(self.catalog.unit(failed).spec.migration_threshold);
                 let name = self.unit(failed);
                 because(
+                    Code::MigrationThreshold,
                     format!(
                         "the fail count of {name} on {on} has reached migration-threshold={threshold}"
                     ),
                     self.meta_line(failed, "migration-threshold"),
                 )
             }
-            BanCause::Error(code) => plain(format!(
-                "{name} failed on {on} with exit code {code}, which a retry does not fix"
-            )),
-            BanCause::StopFailed => plain(format!("{name} failed to stop on {on}")),
-            BanCause::OnFailStop => plain(format!("{name} failed on {on} (on-fail=stop)")),
+            BanCause::Error(code) => plain(
+                Code::PermanentError,
+                format!("{name} failed on {on} with exit code {code}, which a retry does not fix"),
+            ),
+            BanCause::StopFailed => {
+                plain(Code::StopFailed, format!("{name} failed to stop on {on}"))
+            }
+            BanCause::OnFailStop => plain(
+                Code::OnFailStop,
+                format!("{name} failed on {on} (on-fail=stop)"),
+            ),
             BanCause::MultiplyActive => because(
+                Code::MultiplyActiveStopped,
                 format!("{name} was active on several nodes (multiple-active=stop_only)"),
                 self.meta_line(unit, "multiple-active"),
             ),
-            BanCause::Reconnect => plain(format!("{name} waits for its reconnect_interval")),
-            BanCause::Shutdown => plain(format!("the node behind {name} is shutting down")),
+            BanCause::Reconnect => plain(
+                Code::ReconnectInterval,
+                format!("{name} waits for its reconnect_interval"),
+            ),
+            BanCause::Shutdown => plain(
+                Code::NodeShuttingDown,
+                format!("the node behind {name} is shutting down"),
+            ),
         };
         let mut advice = reason.with_fix(fix);
         let fact = Source::Fact(format!("a failure of {name} on {on}"));
@@ -228,6 +317,7 @@ impl Reasons<'_> {
         let mut records = likely.chain(self.observed.records(unit));
         let name = self.unit(unit);
         plain(
+            Code::ResourceFailed,
             match records.find_map(|it| Some((it.node, it.failures.last()?))) {
                 Some((node, it)) => {
                     format!("{} of {name} failed on {}", it.operation, self.node(node))

@@ -3,7 +3,7 @@
 use quorate_model::cib::Cib;
 use quorate_model::xml::read::read;
 use quorate_scheduler::converge::all_up;
-use quorate_scheduler::plan::{ActionKind, Plan};
+use quorate_scheduler::plan::{ActionKind, Code, Plan, Warning};
 use quorate_scheduler::{Options, ToProbe, schedule};
 
 fn plan(configuration: &str, status: &str) -> Plan {
@@ -116,10 +116,7 @@ fn a_lost_node_is_fenced_before_its_resource_starts_elsewhere() {
         .position(|a| a.kind == ActionKind::Fence)
         .expect("a is fenced");
     assert_eq!(plan.actions[fence].node.as_deref(), Some("a"));
-    assert_eq!(
-        plan.actions[fence].reason.text,
-        "a left the cluster without shutting down"
-    );
+    assert_eq!(plan.actions[fence].reason.code, Code::NodeLost);
     let start = position(&plan, "p_start_0");
     assert_eq!(plan.actions[start].node.as_deref(), Some("b"));
     assert!(before(&plan, fence, start));
@@ -303,8 +300,11 @@ fn a_constraint_whose_pattern_cannot_be_read_applies_to_nothing() {
         let start = &plan.actions[position(&plan, "p_start_0")];
         let home = if has_warned { "a" } else { "b" };
         assert_eq!(start.node.as_deref(), Some(home), "{pattern}");
-        let about = |text: &String| text.contains("only") && text.contains("^p(");
-        assert_eq!(plan.warnings.iter().any(about), has_warned);
+        let warning = Warning::InvalidPattern {
+            constraint: "only".to_owned(),
+            pattern: pattern.to_owned(),
+        };
+        assert_eq!(plan.warnings, Vec::from_iter(has_warned.then_some(warning)));
     }
 }
 

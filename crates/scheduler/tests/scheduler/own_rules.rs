@@ -132,7 +132,7 @@ fn no_stop_waits_for_what_is_probed_after_an_unfencing() {
     assert!(
         plan.blocked
             .iter()
-            .all(|b| !b.reason.text.contains(quorate_scheduler::CYCLE)),
+            .all(|b| b.reason.code != quorate_scheduler::plan::Code::OrderCycle),
         "{:?}",
         plan.blocked
     );

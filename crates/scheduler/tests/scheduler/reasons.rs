@@ -4,7 +4,7 @@ use crate::common::{Made, config, made, options};
 use proptest::prelude::*;
 use quorate_model::cib::Cib;
 use quorate_scheduler::explain::{Explanation, Standing, explain};
-use quorate_scheduler::plan::Reason;
+use quorate_scheduler::plan::{Code, Reason};
 use quorate_scheduler::source::{Source, without};
 
 /// Everything about an explanation that is a number or a decision: no names of lines, no words.
@@ -184,6 +184,7 @@ fn a_threshold_names_its_line_and_the_way_out() {
         .find(|n| n.node == "a")
         .expect("a node");
     assert_eq!(a.standing, Standing::Forbidden);
+    assert_eq!(a.reason.code, Code::MigrationThreshold);
     assert!(
         a.reason.text.contains("migration-threshold=1"),
         "{}",
@@ -206,10 +207,33 @@ fn a_tie_is_explained_by_what_broke_it() {
     let told = explain(&made.fresh(), &options());
     let web = told.of("web").next().expect("configured");
     assert_eq!(web.nodes[0].node, "b", "the other has a resource already");
-    assert!(
-        web.nodes[1].reason.text.contains("has fewer resources"),
-        "{}",
-        web.nodes[1].reason.text
-    );
+    assert_eq!(web.nodes[1].reason.code, Code::TieLoad);
     assert_eq!(made.events.len(), 0);
+}
+
+/// The simulator relies on this: whatever waits behind a cycle has the code of the cycle.
+#[test]
+fn a_chain_of_causes_has_the_code_of_its_root() {
+    let mut made = settled(&TWO);
+    let more = [
+        "primitive web ocf:heartbeat:Dummy",
+        "primitive last ocf:heartbeat:Dummy",
+        "order one Mandatory: db web",
+        "order two Mandatory: web db",
+        "order three Mandatory: web last",
+    ];
+    made.statements.extend(more.map(str::to_owned));
+    let blocked = quorate_scheduler::schedule(&made.fresh(), &options()).blocked;
+    let last = blocked.iter().find(|it| it.what == "last");
+    assert_eq!(
+        last.map(|it| it.reason.code),
+        Some(Code::OrderCycle),
+        "{blocked:?}"
+    );
+}
+
+#[test]
+fn codes_are_unique() {
+    let names: std::collections::BTreeSet<_> = Code::ALL.iter().map(|it| it.as_str()).collect();
+    assert_eq!(names.len(), Code::ALL.len());
 }

@@ -40,7 +40,7 @@ pub(crate) fn circle(state: &[u8]) -> Option<String> {
     (1..count).try_for_each(|_| ledger.skip()).ok()?;
     let last: TransitionRecord = ledger.decode().ok().filter(|_| count > 0)?;
     let mut reasons = last.blocked.into_iter().map(|(_, reason, _)| reason);
-    reasons.find(|reason| reason.contains(quorate_scheduler::CYCLE))
+    reasons.find(|reason| reason.contains("order constraints form a cycle"))
 }
 
 /// What each machine may be running, and may have promoted.
@@ -112,7 +112,7 @@ mod tests {
                 [("n2".into(), Holder::default())].into(),
             )]
             .into(),
-            ledger: [plan("nothing"), plan(quorate_scheduler::CYCLE)].into(),
+            ledger: [plan("nothing"), plan("order constraints form a cycle")].into(),
             ..ClusterState::default()
         };
         assert_eq!(applied_index(&state.encode()), Some(9));
