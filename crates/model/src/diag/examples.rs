@@ -279,6 +279,10 @@ impl Code {
             Code::MemcachedMoves => File("nova.conf", "memcached_servers = controller:11211\n"),
             Code::MemcachedNotLocal => File("memcached.conf", "-l 10.0.0.7\n-U 0\n"),
             Code::MemcachedOpen => File("memcached.conf", "-l 0.0.0.0\n-U 0\n"),
+            Code::SingleBroker => File(
+                "nova.conf",
+                "transport_url = rabbit://controller01:5672/openstack\n",
+            ),
             Code::TwoBrokers => Statements(
                 "node n1\nnode n2\nprimitive mq ocf:heartbeat:rabbitmq-cluster\nclone mqs mq\n",
             ),

@@ -7,6 +7,7 @@ mod haproxy;
 mod lines;
 mod memcached;
 mod my_cnf;
+mod openstack;
 pub mod option_file;
 mod rabbitmq;
 #[cfg(test)]
@@ -165,6 +166,10 @@ pub struct Surroundings {
     pub arbitrator: Option<Arbitrator>,
     /// The database is a single one: Galera's rules are not for it.
     pub is_plain: bool,
+    /// The cluster's virtual addresses.
+    pub virtual_addresses: Vec<String>,
+    /// The vhost of the cluster's brokers, where it is known.
+    pub vhost: Option<String>,
 }
 
 /// What `garbd` is told.
@@ -218,6 +223,11 @@ impl Surroundings {
                 && !views(configuration)
                     .iter()
                     .any(|view| view.agent_type() == "galera"),
+            virtual_addresses: parameters(configuration, &["IPaddr2", "IPaddr"], "ip"),
+            vhost: parameters(configuration, &["rabbitmq-server-ha"], "default_vhost")
+                .into_iter()
+                .chain(site_vhost(configuration))
+                .next(),
         }
     }
 
@@ -226,6 +236,31 @@ impl Surroundings {
         let method = self.options.get("wsrep_sst_method");
         method.is_none_or(|method| matches!(method.as_str(), "rsync" | "rsync_wan"))
     }
+}
+
+/// The values of one parameter of all resources with one of these agents.
+fn parameters(configuration: &Configuration, agents: &[&str], name: &str) -> Vec<String> {
+    let views = views(configuration);
+    let matching = views
+        .iter()
+        .filter(|view| agents.contains(&view.agent_type()));
+    matching
+        .filter_map(|view| view.parameter(name)?.value.clone())
+        .collect()
+}
+
+/// A broker that runs as a systemd unit has no parameters, so `quorate up` records its vhost in the description.
+fn site_vhost(configuration: &Configuration) -> Option<String> {
+    let views = views(configuration);
+    let broker = views
+        .iter()
+        .find(|view| view.agent_type() == "rabbitmq-server")?;
+    let (_, description) = broker
+        .primitive
+        .extra
+        .iter()
+        .find(|(name, _)| name == "description")?;
+    description.strip_prefix("vhost=").map(str::to_owned)
 }
 
 /// What the servers' command line sets: it overrules their files.
@@ -395,7 +430,11 @@ pub fn check(file: File<'_>, surroundings: &Surroundings) -> Vec<Diagnostic> {
         Kind::Rabbitmq => rabbitmq::check(file.text),
         Kind::DatabaseLog => transfer::check(file.text, surroundings),
         Kind::Memcached => memcached::check_daemon(file.text),
-        Kind::OpenStack => memcached::check_client(file.text, file.readers),
+        Kind::OpenStack => [
+            memcached::check_client(file.text, file.readers),
+            openstack::check(file.text, surroundings),
+        ]
+        .concat(),
         Kind::Account => my_cnf::check_account(file.text, file.readers),
     };
     found.sort_by_key(|d| d.span.map_or(usize::MAX, |span| span.start));
