@@ -26,6 +26,7 @@ mod option_files;
 mod progress;
 mod promotion_scores;
 mod reader;
+mod site_files;
 mod ticker;
 mod tools;
 mod view;

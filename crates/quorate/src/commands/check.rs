@@ -12,12 +12,14 @@ use quorate_model::input::{Format, LineEnds};
 use quorate_model::lint::{self, Facts};
 use quorate_model::{crm, services, xml};
 use quorate_node::config::NodeConfig;
+use quorate_site::site::Site;
 use serde_json::{Value, json};
 
 use crate::configure::replace;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::inputs::Inputs;
+use crate::site_files::{NewSecrets, SiteFiles};
 use crate::ticker::Ticker;
 use crate::{facts, option_files, reader, view};
 use quorate_scheduler::faults::{Depth, matrix_with_progress};
@@ -27,8 +29,8 @@ use quorate_scheduler::faults::{Depth, matrix_with_progress};
 pub struct Args {
     /// Configuration in crm syntax or CIB XML (`-` for standard input), optionally followed by
     /// service files (my.cnf, haproxy.cfg, rabbitmq.conf). This host's files for the configured
-    /// services are read automatically. A node's settings (/etc/quorate/node.toml) can also be
-    /// checked.
+    /// services are read automatically. A site file or a node's settings (/etc/quorate/node.toml)
+    /// can also be checked.
     #[arg(value_name = "FILE", required_unless_present = "explain")]
     files: Vec<PathBuf>,
     /// Print suggested fixes as a diff; with --yes, write them to the file.
@@ -74,6 +76,9 @@ pub fn run(args: Args, context: &Context) -> Result {
         return faults(&args, context);
     }
     let first = reader::Source::read(&args.files[0])?;
+    if Site::is_one(&first.text) {
+        return site(&args, context);
+    }
     let has_toml_name = args.files[0].extension().is_some_and(|end| end == "toml");
     // The content decides. The name counts only where the content could be anything.
     let is_alone = match first.format {
@@ -105,7 +110,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     }
     let facts = gather(&args, &checked, context)?;
     let mut reports = Vec::new();
-    let (services, unknown) = service_files(&args, first_service, &checked)?;
+    let (services, unknown) = service_files(&args, first_service, &checked, context)?;
     if !is_alone {
         checked.lint(&facts);
         checked.find_conflict();
@@ -165,6 +170,17 @@ pub fn run(args: Args, context: &Context) -> Result {
     } else {
         Exit::Done
     })
+}
+
+/// A site file, with the files that it names.
+fn site(args: &Args, context: &Context) -> Result {
+    if args.files.len() > 1 {
+        let help = "run `quorate render`, and check the service files against its cluster.crm";
+        return Err(Error::new("a site file is checked alone", help).exit(Exit::Usage));
+    }
+    SiteFiles::read(&args.files[0], NewSecrets::Discard)?;
+    context.say("The site file is valid. `quorate up --plan` compares it with the hosts.");
+    Ok(Exit::Done)
 }
 
 /// A node's own settings: with what the daemon refuses it does not start, and its node is fenced.
@@ -428,6 +444,7 @@ fn starred(text: &str, found: &[Diagnostic]) -> String {
         }
         at += line.len();
     }
+    secrets.extend(url_passwords(text));
     let passwords = found.iter().filter(|d| d.code == Code::PasswordInClear);
     for span in passwords.filter_map(|d| d.span).chain(secrets) {
         // What begins within a line is the password alone, which may have any character.
@@ -446,12 +463,22 @@ fn starred(text: &str, found: &[Diagnostic]) -> String {
     String::from_utf8(bytes).unwrap_or_default()
 }
 
+/// Where `:PASSWORD@` stands in a line with a URL.
+fn url_passwords(text: &str) -> impl Iterator<Item = Span> + '_ {
+    text.match_indices('@').filter_map(|(end, _)| {
+        let line = text[..end].rsplit('\n').next()?;
+        let (_, password) = line.split_once("://")?.1.rsplit_once(':')?;
+        Some(Span::new(end - password.len(), end))
+    })
+}
+
 /// Files of the services that the configuration runs: those that were named (`first`, if the first file is one), and those of this host in
 /// which something was found. And the names of those of which nobody knows what they are for.
 fn service_files(
     args: &Args,
     first: Option<reader::Source>,
     configuration: &Checked,
+    context: &Context,
 ) -> Result<(Vec<Checked>, Vec<String>)> {
     let mut texts = Vec::new();
     let nodes = &configuration.configuration.nodes;
@@ -517,7 +544,21 @@ fn service_files(
             readers: *readers,
         })
         .collect();
-    let surroundings = services::Surroundings::gather(&configuration.configuration, &files);
+    // A service's file alone is compared with the cluster that runs here.
+    let is_client = |file: &services::File<'_>| file.kind == services::Kind::OpenStack;
+    let is_alone = configuration.text.is_empty() && !args.no_host && files.iter().any(is_client);
+    let live = is_alone.then(|| view::fetch(context).ok()).flatten();
+    let mut surroundings = match &live {
+        Some((state, _)) => services::Surroundings::gather(&state.configuration, &files),
+        None => services::Surroundings::gather(&configuration.configuration, &files),
+    };
+    if let Some((state, _)) = &live {
+        surroundings.nodes = state
+            .members
+            .keys()
+            .map(|name| name.0.to_lowercase())
+            .collect();
+    }
     let checked = files.iter().map(|file| Checked {
         name: file.name.to_owned(),
         text: file.text.to_owned(),

@@ -11,6 +11,7 @@ pub mod agent;
 pub mod apply;
 pub mod backup;
 pub mod ban;
+pub mod blueprint;
 pub mod certificate;
 pub mod check;
 pub mod cleanup;
@@ -25,6 +26,7 @@ pub mod edit;
 pub mod explain;
 pub mod fence;
 pub mod history;
+pub mod import;
 pub mod init;
 pub mod join;
 pub mod lab;
@@ -38,6 +40,7 @@ pub mod property;
 mod ready;
 pub mod recover;
 pub mod remove;
+pub mod render;
 pub mod reprobe;
 pub mod restart;
 pub mod restore;
@@ -51,6 +54,7 @@ pub mod stop;
 pub mod ticket;
 pub mod token;
 pub mod tool;
+pub mod up;
 pub mod version;
 
 use crate::context::Context;
@@ -131,6 +135,14 @@ verbs! {
     Restore => restore;
     /// Show what the scheduler would do for a CIB, like `crm_simulate`.
     Simulate => simulate;
+    /// Write a site file that describes hosts and services.
+    Blueprint => blueprint;
+    /// Write a site file for a cluster that Pacemaker runs.
+    Import => import;
+    /// Set up or update the hosts, the cluster and the services of a site file.
+    Up => up;
+    /// Write a site's files to a directory, for other deployment tools.
+    Render => render;
     /// Create a cluster with this host as its first node.
     Init => init;
     /// Create join tokens.

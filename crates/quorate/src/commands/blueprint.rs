@@ -1,0 +1,136 @@
+//! `quorate blueprint`: writes a site file to start from.
+
+use std::net::{IpAddr, Ipv4Addr, ToSocketAddrs};
+use std::path::PathBuf;
+
+use quorate_site::blueprint::{Host, OpenStack};
+use quorate_site::secrets::{self, Secrets};
+use quorate_site::site::Site;
+
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::reader::Source;
+use crate::site_files::create_all;
+
+/// Arguments.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// What the site runs.
+    kind: Kind,
+    /// The controllers, each as NAME or NAME=ADDRESS.
+    #[arg(long, required = true, value_delimiter = ',', value_name = "HOSTS")]
+    controllers: Vec<String>,
+    /// A third host for two controllers, as NAME or NAME=ADDRESS.
+    #[arg(long, value_name = "HOST")]
+    tiebreaker: Option<String>,
+    /// The virtual address of the database and the APIs.
+    #[arg(long, value_name = "ADDRESS")]
+    vip: Ipv4Addr,
+    /// One or two heartbeat networks, such as 10.0.1.0/24 [default: the hosts' own addresses].
+    #[arg(long, value_delimiter = ',', value_name = "NETWORKS")]
+    heartbeat: Vec<String>,
+    /// The address of each host's BMC; `{node}` is replaced with the host's name.
+    #[arg(long, default_value = "{node}-bmc", value_name = "PATTERN")]
+    bmc: String,
+    /// The user of the BMCs.
+    #[arg(long, default_value = "admin", value_name = "NAME")]
+    bmc_user: String,
+    /// A file whose first line is the password of the BMCs (`-` for standard input).
+    #[arg(long, value_name = "FILE")]
+    bmc_password_file: Option<PathBuf>,
+    /// The site file to create. The secrets file is created beside it.
+    #[arg(long, short, default_value = "site.toml", value_name = "FILE")]
+    output: PathBuf,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum Kind {
+    /// Galera, HAProxy, RabbitMQ, Memcached, Keystone and Nova.
+    Openstack,
+}
+
+/// Writes the two files.
+pub fn run(args: Args, context: &Context) -> Result {
+    let Kind::Openstack = args.kind;
+    let controllers = args.controllers.iter().map(|host| (host, false));
+    let all = controllers.chain(args.tiebreaker.iter().map(|host| (host, true)));
+    let mut unresolved = Vec::new();
+    let mut hosts = Vec::new();
+    for (number, (text, is_tiebreaker)) in (11..=u8::MAX).zip(all) {
+        let (name, address) = match text.split_once('=') {
+            Some((name, address)) => (name, Some(parse_address(address)?)),
+            None => (text.as_str(), resolve(text)),
+        };
+        unresolved.extend(address.is_none().then_some(name));
+        hosts.push(Host {
+            name: name.to_owned(),
+            is_tiebreaker,
+            address: address.unwrap_or(Ipv4Addr::new(192, 0, 2, number)),
+            bmc: args.bmc.replace("{node}", name),
+        });
+    }
+    let secrets_path = args.output.with_extension("secrets.toml");
+    let blueprint = OpenStack {
+        hosts,
+        address: args.vip,
+        networks: args.heartbeat,
+        bmc_user: args.bmc_user,
+        secrets: secrets_path
+            .file_name()
+            .unwrap_or_default()
+            .display()
+            .to_string(),
+    };
+    let (name, text) = (args.output.display().to_string(), blueprint.text());
+    let site =
+        Site::parse(&name, &text).map_err(|problem| Error::from(problem).exit(Exit::Usage))?;
+    let mut steps = Vec::new();
+    if !unresolved.is_empty() {
+        steps.push(format!(
+            "replace the example addresses of {} in {name}",
+            unresolved.join(", ")
+        ));
+    }
+    let mut secrets = secrets::HEADER.to_owned();
+    if let Some(file) = &args.bmc_password_file {
+        let source = Source::read(file)?;
+        secrets += &secrets::line(
+            secrets::FENCING,
+            source.exact_text()?.lines().next().unwrap_or_default(),
+        );
+    } else {
+        secrets += &format!("# \"{}\" = 'the password of the BMCs'\n", secrets::FENCING);
+        steps.push(format!(
+            "enter the password of the BMCs in {}",
+            secrets_path.display()
+        ));
+    }
+    secrets += &Secrets::default().generate_missing(&site);
+    create_all(&[(&args.output, &text), (&secrets_path, &secrets)])?;
+    context.say(&format!("Wrote {name} and {}.", secrets_path.display()));
+    steps.push(format!(
+        "review {name}, then run `quorate up --plan {name}`"
+    ));
+    context.note(&format!("Next:\n  {}", steps.join("\n  ")));
+    Ok(Exit::Done)
+}
+
+fn parse_address(text: &str) -> Result<Ipv4Addr> {
+    let invalid = || {
+        Error::new(
+            format!("`{text}` is not an IPv4 address"),
+            "write a host as NAME=10.0.0.1",
+        )
+    };
+    text.parse().map_err(|_| invalid().exit(Exit::Usage))
+}
+
+fn resolve(name: &str) -> Option<Ipv4Addr> {
+    (name, 0)
+        .to_socket_addrs()
+        .ok()?
+        .find_map(|address| match address.ip() {
+            IpAddr::V4(address) if !address.is_loopback() => Some(address),
+            _ => None,
+        })
+}

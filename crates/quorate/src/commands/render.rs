@@ -1,0 +1,68 @@
+//! `quorate render SITE DIRECTORY`: the files that `up` would write, for other deployment tools.
+
+use std::fs::{self, DirBuilder, Permissions};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+
+use quorate_site::render;
+
+use crate::configure::write_new_private;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::site_files::{NewSecrets, SiteFiles, unwritable};
+
+/// Arguments.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// The site file.
+    site: PathBuf,
+    /// A new or empty directory. It gets a tree for each host, `cluster.crm`, and `owners.txt` with each file's owner and mode.
+    directory: PathBuf,
+}
+
+/// Writes the files.
+pub fn run(args: Args, context: &Context) -> Result {
+    let root = &args.directory;
+    if fs::read_dir(root).is_ok_and(|mut entries| entries.next().is_some()) {
+        return Err(Error::new(
+            format!("{} is not empty", root.display()),
+            "give a new or empty directory",
+        ));
+    }
+    let SiteFiles {
+        site,
+        secrets,
+        configuration,
+    } = SiteFiles::read(&args.site, NewSecrets::Save)?;
+    let created = DirBuilder::new().recursive(true).mode(0o700).create(root);
+    created.map_err(|error| unwritable(root, &error))?;
+    let mut owners = String::new();
+    for host in site.hosts.keys() {
+        for file in render::files(&site, &secrets, host) {
+            let name = format!("{host}{}", file.path);
+            write(&root.join(&name), &file.text, file.mode)?;
+            owners += &format!("{:04o} {}:{} {name}\n", file.mode, file.user, file.group);
+        }
+    }
+    let parts = render::parts(&site, &secrets, configuration.as_deref());
+    let nodes = site.hosts.keys().map(|host| format!("node {host}\n"));
+    let is_listed = |line: &String| parts.iter().any(|part| part.text.contains(line.trim_end()));
+    let mut text: String = nodes.filter(|line| !is_listed(line)).collect();
+    text.extend(parts.iter().map(|part| part.text.as_str()));
+    write(&root.join("cluster.crm"), &text, 0o600)?;
+    write(&root.join("owners.txt"), &owners, 0o644)?;
+    context.say(&format!(
+        "Wrote {} files to {}. Some contain secrets.",
+        owners.lines().count() + 2,
+        root.display()
+    ));
+    Ok(Exit::Done)
+}
+
+fn write(path: &Path, text: &str, mode: u32) -> Result<()> {
+    path.parent()
+        .map_or(Ok(()), fs::create_dir_all)
+        .and_then(|()| write_new_private(path, text))
+        .and_then(|()| fs::set_permissions(path, Permissions::from_mode(mode)))
+        .map_err(|error| unwritable(path, &error))
+}

@@ -1,0 +1,136 @@
+//! `quorate up SITE`: makes the hosts match a site file.
+
+use std::io::IsTerminal;
+use std::path::PathBuf;
+use std::sync::Mutex;
+use std::time::Instant;
+
+use quorate_site::up::{Change, Operator, Options, Progress, up};
+use serde_json::json;
+
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::site_files::{AccessArgs, NewSecrets, SiteFiles};
+
+/// Arguments.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// The site file, as written by `quorate blueprint` or `quorate import`.
+    site: PathBuf,
+    /// Show the differences and the restarts, and change nothing.
+    #[arg(long)]
+    plan: bool,
+    /// Take over from a running Pacemaker cluster without restarting its resources.
+    #[arg(long)]
+    adopt: bool,
+    #[command(flatten)]
+    access: AccessArgs,
+}
+
+/// Runs the steps.
+pub fn run(args: Args, context: &Context) -> Result {
+    let new_secrets = if args.plan {
+        NewSecrets::Discard
+    } else {
+        NewSecrets::Save
+    };
+    let files = SiteFiles::read(&args.site, new_secrets)?;
+    let program = std::env::current_exe()
+        .map_err(|error| Error::new(format!("cannot find this executable: {error}"), ""))?;
+    let options = Options {
+        access: args.access.into(),
+        is_plan: args.plan,
+        adopts: args.adopt,
+        program,
+    };
+    let terminal = Terminal {
+        context,
+        begun: Instant::now(),
+        host_width: files.site.hosts.keys().map(String::len).max().unwrap_or(0),
+        turn: Mutex::new(()),
+    };
+    let changes = up(
+        &files.site,
+        &files.secrets,
+        files.configuration.as_deref(),
+        &options,
+        &terminal,
+    )?;
+    let seconds = terminal.begun.elapsed().as_secs_f64();
+    if context.json {
+        println!(
+            "{}",
+            json!({"changes": changes, "is_plan": args.plan, "seconds": seconds})
+        );
+        return Ok(Exit::Done);
+    }
+    let count = match changes.len() {
+        0 => "No changes".to_owned(),
+        1 => "1 change".to_owned(),
+        count => format!("{count} changes"),
+    };
+    match args.plan {
+        true => println!("{count} to make. Nothing was changed."),
+        false => println!("{count} in {seconds:.0} s. The site is up."),
+    }
+    Ok(Exit::Done)
+}
+
+struct Terminal<'a> {
+    context: &'a Context,
+    begun: Instant,
+    host_width: usize,
+    /// Hosts are worked on in parallel, and a question must not be interrupted by progress.
+    turn: Mutex<()>,
+}
+
+impl Operator for Terminal<'_> {
+    fn show(&self, progress: Progress, change: &Change) {
+        let _turn = self.turn.lock();
+        let Change {
+            host,
+            step,
+            summary,
+            seconds,
+            ..
+        } = change;
+        if self.context.json {
+            eprintln!(
+                "{}",
+                json!({"host": host, "step": step, "state": progress, "seconds": seconds})
+            );
+            return;
+        }
+        let state = match progress {
+            Progress::Ok => format!("ok ({seconds:.1} s)"),
+            Progress::Changing => format!("{summary} ..."),
+            Progress::Changed => format!("changed ({seconds:.1} s)"),
+            Progress::Planned => format!("PLANNED: {summary}"),
+            Progress::Waiting => "waiting ...".to_owned(),
+        };
+        let (elapsed, width) = (self.begun.elapsed().as_secs(), self.host_width);
+        println!(
+            "{:2}:{:02}  {host:width$}  {step:28} {state}",
+            elapsed / 60,
+            elapsed % 60
+        );
+        if progress == Progress::Planned {
+            let question = change
+                .question
+                .iter()
+                .map(|text| format!("needs confirmation: {text}"));
+            for line in change.diff.lines().map(str::to_owned).chain(question) {
+                println!("         {line}");
+            }
+        }
+    }
+
+    fn agrees(&self, question: &str) -> bool {
+        let _turn = self.turn.lock();
+        if self.context.yes {
+            eprintln!("{question}");
+        }
+        (self.context.yes || std::io::stdin().is_terminal())
+            && self.context.confirm(question).is_ok()
+    }
+}

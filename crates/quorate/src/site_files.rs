@@ -1,0 +1,188 @@
+//! Reads a site file together with the files that it names.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use quorate_model::crm;
+use quorate_model::diag::{Code, Severity};
+use quorate_site::secrets::{Entry, Secrets};
+use quorate_site::site::Site;
+use quorate_site::up::Access;
+use quorate_site::{Problem, ProblemKind};
+
+use crate::configure::{read_file, replace, write_new_private};
+use crate::error::{Error, Exit, Result};
+use crate::reader::Source;
+
+impl From<Problem> for Error {
+    fn from(problem: Problem) -> Self {
+        Self::new(problem.message, problem.help).exit(match problem.kind {
+            ProblemKind::Input => Exit::Configuration,
+            ProblemKind::Failed => Exit::Failed,
+            ProblemKind::NotConfirmed => Exit::NotConfirmed,
+        })
+    }
+}
+
+/// How to reach other hosts.
+#[derive(Debug, clap::Args)]
+pub struct AccessArgs {
+    /// Command prefix for running commands on a host, in place of ssh; `{node}` is replaced with its name.
+    #[arg(long, value_name = "COMMAND")]
+    via: Option<String>,
+    /// Configuration file for ssh.
+    #[arg(long, value_name = "FILE", conflicts_with = "via")]
+    ssh_config: Option<PathBuf>,
+    /// Run commands on the hosts with `sudo -n`.
+    #[arg(long)]
+    sudo: bool,
+}
+
+impl From<AccessArgs> for Access {
+    fn from(args: AccessArgs) -> Self {
+        Self {
+            via: args.via,
+            ssh_config: args.ssh_config,
+            uses_sudo: args.sudo,
+        }
+    }
+}
+
+/// Whether secrets that had to be generated are saved.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NewSecrets {
+    /// They are appended to the secrets file.
+    Save,
+    /// They last for this command only.
+    Discard,
+}
+
+/// A site with everything that it refers to.
+pub struct SiteFiles {
+    /// The site file.
+    pub site: Site,
+    /// Its secrets.
+    pub secrets: Secrets,
+    /// The text of its `configuration` file.
+    pub configuration: Option<String>,
+}
+
+impl SiteFiles {
+    /// Reads and validates all files.
+    pub fn read(path: &Path, new_secrets: NewSecrets) -> Result<Self> {
+        let source = Source::read(path)?;
+        let site = Site::parse(&source.name, source.exact_text()?)?;
+        if let Some(warning) = site.warning() {
+            eprintln!("warning: {warning}");
+        }
+        let configuration = site.configuration.as_ref();
+        let configuration = configuration.map(|name| own_configuration(&beside(path, name)));
+        let configuration = configuration.transpose()?;
+        let secrets = match &site.secrets {
+            Some(name) => secrets(&site, &beside(path, name), new_secrets)?,
+            None => {
+                let mut none = Secrets::default();
+                let is_needed = !none.generate_missing(&site).is_empty();
+                if is_needed || none.require_given(&site, "").is_err() {
+                    let help = "add secrets = \"FILE\" above the first table";
+                    let message = format!("{} names no secrets file", source.name);
+                    return Err(Error::new(message, help).exit(Exit::Configuration));
+                }
+                none
+            }
+        };
+        Ok(Self {
+            site,
+            secrets,
+            configuration,
+        })
+    }
+}
+
+/// A path that is relative to the directory of `file`.
+pub fn beside(file: &Path, name: &str) -> PathBuf {
+    file.parent().unwrap_or(Path::new("")).join(name)
+}
+
+/// Creates files with mode 0600, unless one of them exists.
+pub fn create_all(files: &[(&Path, &str)]) -> Result<()> {
+    if let Some((path, _)) = files
+        .iter()
+        .find(|(path, _)| path.symlink_metadata().is_ok())
+    {
+        let help = "move it away, or choose another name with --output";
+        return Err(Error::new(
+            format!("{} already exists", path.display()),
+            help,
+        ));
+    }
+    let create = |(path, text): &(&Path, &str)| {
+        write_new_private(path, text).map_err(|e| unwritable(path, &e))
+    };
+    files.iter().try_for_each(create)
+}
+
+/// The error for a file that cannot be written.
+pub fn unwritable(path: &Path, error: &std::io::Error) -> Error {
+    let help = "check that its directory exists and is writable";
+    Error::new(format!("cannot write {}: {error}", path.display()), help)
+}
+
+/// The merge works on statements, so a statement that cannot be parsed would be dropped silently.
+fn own_configuration(path: &Path) -> Result<String> {
+    let text = read_file(path, "", false)?;
+    let (_, findings) = crm::parse(&text);
+    // A constraint may refer to a generated resource.
+    let is_syntax = |code| code != Code::UndefinedReference;
+    match findings
+        .iter()
+        .find(|f| f.severity == Severity::Error && is_syntax(f.code))
+    {
+        None => Ok(text),
+        Some(finding) => {
+            let line = 1 + text[..finding.span.map_or(0, |span| span.start)]
+                .matches('\n')
+                .count();
+            let message = format!("{}:{line}: {}", path.display(), finding.message);
+            let help = format!("`quorate check {}` shows all errors", path.display());
+            Err(Error::new(message, help).exit(Exit::Configuration))
+        }
+    }
+}
+
+fn secrets(site: &Site, path: &Path, new_secrets: NewSecrets) -> Result<Secrets> {
+    // Generating a lost file again would replace every password of a running site.
+    let source = Source::read(path).map_err(|error| {
+        let help = "restore it from your copy; for a new site, create it empty with mode 0600";
+        Error::new(error.reason, help).exit(Exit::Configuration)
+    })?;
+    if path
+        .metadata()
+        .is_ok_and(|file| file.permissions().mode() & 0o077 != 0)
+    {
+        let message = format!("other users can read {}", source.name);
+        return Err(
+            Error::new(message, format!("run `chmod 600 {}`", source.name))
+                .exit(Exit::Configuration),
+        );
+    }
+    let text = source.exact_text()?;
+    let mut secrets = Secrets::parse(&source.name, text, |entry| match entry {
+        Entry::Value(value) => Ok(value),
+        Entry::File { file } => {
+            let source = Source::read(&beside(path, &file)).map_err(|error| error.reason)?;
+            let text = source.exact_text().map_err(|error| error.reason)?;
+            Ok(text.lines().next().unwrap_or_default().to_owned())
+        }
+        Entry::Environment { env } => {
+            std::env::var(&env).map_err(|_| format!("the environment variable {env} is not set"))
+        }
+    })?;
+    secrets.require_given(site, &source.name)?;
+    let added = secrets.generate_missing(site);
+    if !added.is_empty() && new_secrets == NewSecrets::Save {
+        replace(path, &format!("{}\n{added}", text.trim_end()))
+            .map_err(|e| unwritable(path, &e))?;
+    }
+    Ok(secrets)
+}

@@ -1,0 +1,143 @@
+//! `quorate blueprint`, `render`, `import` and `up`, as an operator runs them.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use serde_json::Value;
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
+
+fn quorate(directory: &Path, line: &str) -> Output {
+    let mut command = Command::new(PROGRAM);
+    command.args(line.split(' ')).current_dir(directory);
+    command.output().unwrap()
+}
+
+fn blueprint() -> tempfile::TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("bmc"), "it's \"$ecret\"\r\n").unwrap();
+    let line = "blueprint openstack --controllers c1=10.0.0.1,c2=10.0.0.2 --tiebreaker t1=10.0.0.3 --vip 10.0.0.100 --bmc-password-file bmc";
+    assert!(quorate(directory.path(), line).status.success());
+    assert_eq!(
+        quorate(directory.path(), line).status.code(),
+        Some(1),
+        "it overwrote the files"
+    );
+    directory
+}
+
+#[test]
+fn rendered_files_keep_secrets_private_and_check_finds_mistakes_in_them() {
+    let directory = blueprint();
+    let here = directory.path();
+    assert!(quorate(here, "render site.toml out").status.success());
+    let password = "out/c2/etc/quorate/bmc/c1";
+    assert_eq!(
+        fs::read_to_string(here.join(password)).unwrap(),
+        "it's \"$ecret\""
+    );
+    for file in ["site.secrets.toml", password] {
+        let mode = here.join(file).metadata().unwrap().permissions().mode();
+        assert_eq!(mode & 0o777, 0o600);
+    }
+    let good =
+        fs::read_to_string(here.join("out/c1/etc/nova/nova.conf.d/50-quorate.conf")).unwrap();
+    let bad = good
+        .replace("5672/openstack", "5672/other")
+        .replace("@10.0.0.100/nova?", "@10.0.0.1/nova?");
+    fs::write(here.join("nova.conf"), bad).unwrap();
+    let output = quorate(here, "--json check --no-host out/cluster.crm nova.conf");
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let findings = report["files"][1]["diagnostics"].as_array().unwrap();
+    for code in ["wrong-vhost", "database-not-at-address"] {
+        assert!(
+            findings.iter().any(|finding| finding["code"] == code),
+            "{report}"
+        );
+    }
+}
+
+#[test]
+fn a_wrong_site_file_is_refused_before_any_host_is_contacted() {
+    let directory = blueprint();
+    let here = directory.path();
+    let contact = here.join("contact");
+    fs::write(&contact, "#!/bin/sh\ntouch contacted\nexit 1\n").unwrap();
+    fs::set_permissions(&contact, fs::Permissions::from_mode(0o755)).unwrap();
+    let good = fs::read_to_string(here.join("site.toml")).unwrap();
+    let saved_on_windows = format!("\u{feff}{}", good.replace('\n', "\r\n"));
+    for (text, code) in [(good.replace("vhost", "vhots"), 3), (saved_on_windows, 1)] {
+        fs::write(here.join("site.toml"), text).unwrap();
+        assert_eq!(
+            quorate(here, "up site.toml --via ./contact").status.code(),
+            Some(code)
+        );
+        assert_eq!(here.join("contacted").exists(), code == 1);
+    }
+}
+
+mod slow {
+    use quorate_lab::demo::{Fencing, Peer, SERVERS, Scenario, configuration};
+    use quorate_lab::{Lab, LabOptions, Workstation, database};
+
+    use super::*;
+
+    #[test]
+    fn a_running_pacemaker_cluster_is_adopted_without_a_restart() {
+        if !Path::new("/usr/sbin/pacemakerd").exists() {
+            eprintln!("SKIPPED: the peer is not installed");
+            return;
+        }
+        let lab = match Lab::up(&LabOptions::new("test-adopt", &SERVERS)) {
+            Err(error) if error.is_about_the_machine() => return eprintln!("SKIPPED: {error}"),
+            other => other.unwrap(),
+        };
+        let servers = SERVERS.map(|name| lab.host(name).unwrap());
+        database::prepare(&servers).unwrap();
+        let text = configuration(&servers, Fencing::FenceIpmilan);
+        let pacemaker = Peer::form(&lab, &SERVERS, 5000, &text).unwrap();
+        let scenario = Scenario::start(&lab, &pacemaker).unwrap();
+        scenario.settle().unwrap();
+        let processes = || servers.map(|host| host.process("mariadbd mysqld"));
+        let (before, rows_before) = (processes(), scenario.acknowledged());
+        let active = before.iter().position(Option::is_some).unwrap();
+
+        let workstation = Workstation::open(&lab, Path::new(PROGRAM)).unwrap();
+        let import = [
+            "import",
+            "--from",
+            SERVERS[0],
+            "--ssh-config",
+            Workstation::SSH_CONFIG,
+        ];
+        assert!(workstation.quorate(&import).status().unwrap().success());
+        assert!(
+            workstation.changes(&["--yes"]).is_err(),
+            "it ran beside Pacemaker"
+        );
+        assert!(
+            workstation
+                .up(&["--adopt", "--yes"])
+                .status()
+                .unwrap()
+                .success()
+        );
+        assert_eq!(workstation.changes(&[]).unwrap(), Vec::<Value>::new());
+        assert_eq!(processes(), before, "the database was restarted");
+        let written = scenario.acknowledged() - rows_before;
+        eprintln!("{written} rows were written during the adoption");
+        assert!(written > 0);
+
+        let standby = format!(
+            "quorate standby --yes {} && quorate tool crm_resource --wait",
+            SERVERS[active]
+        );
+        servers[0].shell(&standby).unwrap();
+        assert_eq!(
+            processes().map(|id| id.is_some()),
+            [active == 1, active == 0]
+        );
+    }
+}

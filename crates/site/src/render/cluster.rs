@@ -1,0 +1,167 @@
+//! The cluster configuration.
+
+use std::fmt::Write as _;
+
+use super::names::{ARBITRATOR, BROKER, CACHE, GALERA, HEALTH_CHECK, PROXY};
+use super::{BMC_PASSWORDS, DATA_DIRECTORY, ERROR_LOG, database, units_of};
+use crate::quote;
+use crate::secrets::{BROKER_COOKIE, Secrets};
+use crate::site::{Queues, Site, setting_text};
+
+/// A part of the configuration. Each is applied when what it needs is ready.
+pub struct Part {
+    /// `cluster`, or the name of an OpenStack service.
+    pub name: &'static str,
+    /// Its statements.
+    pub text: String,
+}
+
+/// The whole configuration, in the order in which it is applied. `own` is the text of the site's `configuration` file.
+pub fn parts(site: &Site, secrets: &Secrets, own: Option<&str>) -> Vec<Part> {
+    let mut text = fencing(site);
+    if !site.controllers().is_empty() {
+        text += &format!(
+            "property site-options: detection-time={}ms\n",
+            site.detection_ms
+        );
+        text += &(galera(site) + &entry(site) + &brokers(site, secrets));
+    }
+    text += own.unwrap_or_default();
+    let name = "cluster";
+    let mut parts = vec![Part { name, text }];
+    for recipe in site.running_services() {
+        let clone = |unit: &String| unit_clone(unit, site.controllers().len());
+        parts.push(Part {
+            name: recipe.name,
+            text: units_of(site, recipe).iter().map(clone).collect(),
+        });
+    }
+    parts
+}
+
+/// The hosts that get a fence device.
+pub fn fenced_hosts(site: &Site) -> Vec<&str> {
+    let has_device = |name: &&str| site.fencing.is_some() && site.hosts[*name].bmc.is_some();
+    site.all_hosts().into_iter().filter(has_device).collect()
+}
+
+fn fencing(site: &Site) -> String {
+    let mut text = String::new();
+    let Some(fencing) = &site.fencing else {
+        return text;
+    };
+    let parameter = |(name, value): (&String, &toml::Value)| {
+        format!(
+            " {name}={}",
+            quote::double(&setting_text(value).unwrap_or_default())
+        )
+    };
+    let parameters: String = fencing.parameters.iter().map(parameter).collect();
+    for host in fenced_hosts(site) {
+        let _ = write!(
+            text,
+            r#"primitive fence-{host} stonith:{agent} \
+    params pcmk_host_list={host} ip={bmc} username={user} password_script="/bin/cat {BMC_PASSWORDS}/{host}"{parameters} \
+    op start timeout=60s op stop timeout=60s op monitor interval=60s timeout=60s \
+    meta failure-timeout=5min
+location fence-{host}-elsewhere fence-{host} -inf: {host}
+"#,
+            agent = fencing.agent,
+            bmc = quote::double(site.hosts[host].bmc.as_deref().unwrap_or_default()),
+            user = quote::double(&fencing.user),
+        );
+    }
+    text
+}
+
+fn unit(name: &str, start_timeout_s: u32) -> String {
+    format!(
+        "primitive {name} systemd:{name} \\
+    op start timeout={start_timeout_s}s op stop timeout=120s op monitor interval=10s timeout=100s \\
+    meta failure-timeout=30s\n"
+    )
+}
+
+fn unit_clone(name: &str, copies: usize) -> String {
+    format!(
+        "{}clone cl-{name} {name} meta clone-max={copies} interleave=true\n",
+        unit(name, 100)
+    )
+}
+
+fn galera(site: &Site) -> String {
+    let (table, count) = (site.distribution(), site.controllers().len());
+    let mut text = format!(
+        r#"primitive {GALERA} ocf:heartbeat:galera \
+    params wsrep_cluster_address="{group}" config="{config}" datadir="{DATA_DIRECTORY}" \
+    log="{ERROR_LOG}" socket="{socket}" \
+    op start timeout=120s op stop timeout=120s op promote timeout=1800s op demote timeout=600s \
+    op monitor interval=11s timeout=60s op monitor interval=10s role=Promoted timeout=60s \
+    meta failure-timeout=60s
+clone cl-{GALERA} {GALERA} meta promotable=true clone-max={count} promoted-max={count} notify=true
+{check}"#,
+        group = database::group_address(site, ""),
+        config = table.option_file,
+        socket = table.database_socket,
+        check = unit_clone(HEALTH_CHECK, count),
+    );
+    for host in site.tiebreakers() {
+        text += &unit(ARBITRATOR, 100);
+        let _ = writeln!(
+            text,
+            "location arbitrator-on-tiebreaker {ARBITRATOR} inf: {host}"
+        );
+        let _ = writeln!(
+            text,
+            "location arbitrator-nowhere-else {ARBITRATOR} resource-discovery=never rule -inf: #uname ne {host}"
+        );
+    }
+    text
+}
+
+fn entry(site: &Site) -> String {
+    let count = site.controllers().len();
+    format!(
+        "{cache}{proxy}primitive address ocf:heartbeat:IPaddr2 params ip={address} \\
+    op start timeout=20s op stop timeout=20s op monitor interval=5s timeout=20s \\
+    meta resource-stickiness=100 failure-timeout=30s
+colocation address-with-{PROXY} inf: address cl-{PROXY}
+",
+        cache = unit_clone(CACHE, count),
+        proxy = unit_clone(PROXY, count),
+        address = site.virtual_address(),
+    )
+}
+
+fn brokers(site: &Site, secrets: &Secrets) -> String {
+    let count = site.brokers().len();
+    // For `quorate check nova.conf`.
+    let vhost = quote::double(&format!("vhost={}", site.rabbitmq.vhost));
+    let mut text = match site.rabbitmq.queues {
+        // After a full outage a broker waits for the others, so all start at once and with a long timeout.
+        Queues::Quorum => format!(
+            "{}clone cl-{BROKER} {BROKER} meta clone-max={count} interleave=true\n",
+            unit(BROKER, 600).replacen(" \\", &format!(" description={vhost} \\"), 1)
+        ),
+        Queues::Mirrored => format!(
+            r#"primitive {BROKER} ocf:rabbitmq:rabbitmq-server-ha \
+    params default_vhost={vhost} erlang_cookie={cookie} pid_file="/var/run/rabbitmq/pid" \
+    ctl="/usr/local/sbin/ocf-rabbitmqctl" policy_file="/etc/rabbitmq/ocf-promote" \
+    rmq_feature_health_check=true rmq_feature_local_list_queues=true \
+    op start timeout=360s op stop timeout=120s op promote timeout=360s op demote timeout=120s op notify timeout=180s \
+    op monitor interval=30s start-delay=60s timeout=180s op monitor interval=27s role=Promoted timeout=180s \
+    meta failure-timeout=30s resource-stickiness=1000
+clone cl-{BROKER} {BROKER} meta promotable=true clone-max={count} notify=true
+"#,
+            vhost = site.rabbitmq.vhost,
+            cookie = secrets.get(BROKER_COOKIE),
+        ),
+    };
+    for host in site.tiebreakers() {
+        let _ = writeln!(
+            text,
+            "location broker-on-tiebreaker cl-{BROKER} 100: {host}"
+        );
+    }
+    text
+}

@@ -1,0 +1,227 @@
+//! The secrets file: a value for each name, or a reference to a file or an environment variable.
+
+use std::collections::BTreeMap;
+
+use ring::rand::{SecureRandom, SystemRandom};
+use serde::Deserialize;
+
+use crate::site::Site;
+use crate::{Problem, Result, line_number, quote};
+
+/// The password of the BMCs. `fencing.HOST` overrides it for one host.
+pub const FENCING: &str = "fencing";
+pub(crate) const DATABASE_ROOT: &str = "mariadb.root";
+pub(crate) const BROKER_COOKIE: &str = "rabbitmq.cookie";
+pub(crate) const BROKER_PASSWORD: &str = "rabbitmq.password";
+
+/// The first lines of a new secrets file.
+pub const HEADER: &str = "# Secrets of the site. Keep a copy in a safe place. To rotate one, change it or delete its line, and run `quorate up`.\n\
+                          # In place of a value, write { file = \"PATH\" } or { env = \"NAME\" }.\n";
+
+/// Where a secret comes from.
+#[derive(Deserialize)]
+#[serde(untagged)]
+pub enum Entry {
+    /// It is in the secrets file.
+    Value(String),
+    /// It is the first line of another file.
+    File {
+        /// The path, relative to the secrets file.
+        file: String,
+    },
+    /// It is in the environment.
+    Environment {
+        /// The variable's name.
+        env: String,
+    },
+}
+
+/// The values by name. It has no `Debug`, so that it cannot be logged.
+#[derive(Default)]
+pub struct Secrets(BTreeMap<String, String>);
+
+impl Secrets {
+    /// Reads the text of the file `name`; `resolve` gives the value of each entry. Errors never quote the text.
+    pub fn parse(
+        name: &str,
+        text: &str,
+        resolve: impl Fn(Entry) -> std::result::Result<String, String>,
+    ) -> Result<Self> {
+        let help = "write each secret as \"NAME\" = 'VALUE', { file = \"PATH\" } or { env = \"VARIABLE\" }";
+        let problem = |offset, what: &str| {
+            let line = line_number(text, offset);
+            Problem::input(format!("{name}:{line}: {what}"), help)
+        };
+        let entries: BTreeMap<String, toml::Spanned<Entry>> = toml::from_str(text)
+            .map_err(|error| problem(error.span().map_or(0, |s| s.start), "invalid entry"))?;
+        let mut values = BTreeMap::new();
+        for (key, entry) in entries {
+            let offset = entry.span().start;
+            let value = resolve(entry.into_inner()).map_err(|why| problem(offset, &why))?;
+            // RabbitMQ's agent passes the cookie to a shell unquoted.
+            let (is_valid, rule) = match key.as_str() {
+                BROKER_COOKIE => (
+                    value.chars().all(|c| c.is_ascii_alphanumeric()),
+                    "must consist of letters and digits",
+                ),
+                _ => (
+                    !value.contains(char::is_control),
+                    "must not contain a control character",
+                ),
+            };
+            if value.is_empty() {
+                return Err(problem(offset, &format!("the secret `{key}` is empty")));
+            }
+            if !is_valid {
+                return Err(problem(offset, &format!("the secret `{key}` {rule}")));
+            }
+            values.insert(key, value);
+        }
+        Ok(Self(values))
+    }
+
+    /// Generates the secrets that the site needs and that are missing. Returns the lines to append to the file.
+    pub fn generate_missing(&mut self, site: &Site) -> String {
+        let mut lines = String::new();
+        for name in generated_names(site) {
+            self.0.entry(name).or_insert_with_key(|name| {
+                let value = data_encoding::HEXLOWER.encode(&random::<20>());
+                lines += &line(name, &value);
+                value
+            });
+        }
+        lines
+    }
+
+    /// Fails if a secret that only the operator knows is missing.
+    pub fn require_given(&self, site: &Site, file: &str) -> Result<()> {
+        let mut hosts = site.hosts.iter().filter(|(_, host)| host.bmc.is_some());
+        if site.fencing.is_some() && hosts.any(|(name, _)| self.fencing(name).is_empty()) {
+            return Err(Problem::input(
+                format!("{file} does not contain the password of the BMCs"),
+                format!("add the line \"{FENCING}\" = 'PASSWORD'"),
+            ));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn get(&self, name: &str) -> &str {
+        self.0.get(name).map_or("", String::as_str)
+    }
+
+    pub(crate) fn database(&self, service: &str) -> &str {
+        self.get(&format!("mariadb.{service}"))
+    }
+
+    pub(crate) fn identity(&self, user: &str) -> &str {
+        self.get(&format!("keystone.{user}"))
+    }
+
+    pub(crate) fn fencing(&self, host: &str) -> &str {
+        match self.get(&format!("{FENCING}.{host}")) {
+            "" => self.get(FENCING),
+            own => own,
+        }
+    }
+
+    /// The text without secrets: neither the current ones, nor earlier ones in the places where `up` writes them.
+    pub(crate) fn mask(&self, text: &str) -> String {
+        let mut values: Vec<&String> = self.0.values().collect();
+        values.sort_by_key(|value| std::cmp::Reverse(value.len()));
+        let mut text = text.to_owned();
+        for value in values {
+            text = text.replace(value, MASK).replace(&quote::url(value), MASK);
+        }
+        text.split_inclusive('\n').map(mask_line).collect()
+    }
+}
+
+const MASK: &str = "******";
+
+fn mask_line(line: &str) -> String {
+    if let Some((name, _)) = line.split_once('=')
+        && name.trim_end().to_lowercase().ends_with("password")
+    {
+        return format!("{name}= {MASK}\n");
+    }
+    if !line.contains("://") {
+        return line.to_owned();
+    }
+    let mask_credentials = |part: &str| match part.rsplit_once(':') {
+        Some((before, after)) if part.ends_with('@') && !after.starts_with("//") => {
+            format!("{before}:{MASK}@")
+        }
+        _ => part.to_owned(),
+    };
+    line.split_inclusive('@').map(mask_credentials).collect()
+}
+
+/// One line of a secrets file.
+pub fn line(name: &str, value: &str) -> String {
+    format!("{} = {}\n", quote::toml(name), quote::toml(value))
+}
+
+fn generated_names(site: &Site) -> Vec<String> {
+    if site.controllers().is_empty() {
+        return Vec::new();
+    }
+    let fixed = [DATABASE_ROOT, BROKER_COOKIE, BROKER_PASSWORD].map(String::from);
+    let databases = site.services.keys().map(|name| format!("mariadb.{name}"));
+    let users = site.running_services().into_iter();
+    let users = users.map(|recipe| format!("keystone.{}", crate::render::identity_user(recipe)));
+    fixed.into_iter().chain(databases).chain(users).collect()
+}
+
+pub(crate) fn random<const N: usize>() -> [u8; N] {
+    let mut bytes = [0; N];
+    let filled = SystemRandom::new().fill(&mut bytes);
+    filled.expect("the kernel provides random numbers");
+    bytes
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    pub fn parse(text: &str) -> Result<Secrets> {
+        Secrets::parse("secrets.toml", text, |entry| match entry {
+            Entry::Value(value) => Ok(value),
+            Entry::File { file: name } | Entry::Environment { env: name } => {
+                Ok(format!("of{name}"))
+            }
+        })
+    }
+
+    #[test]
+    fn generated_secrets_are_kept_and_not_generated_again() {
+        let site = Site::parse("site.toml", &crate::blueprint::tests::example()).unwrap();
+        let given = "\"mariadb.nova\" = { env = \"X\" }\n";
+        let mut first = parse(given).unwrap();
+        let added = first.generate_missing(&site);
+        let mut second = parse(&format!("{given}{added}")).unwrap();
+        assert_eq!(second.generate_missing(&site), "");
+        assert_eq!(second.database("nova"), "ofX");
+        assert_eq!(second.database("keystone").len(), 40);
+        assert!(first.0 == second.0);
+    }
+
+    #[test]
+    fn an_error_names_the_line_without_quoting_it() {
+        let problem = parse("a = 'x'\nb = hunter2\n").err().unwrap();
+        assert!(problem.message.starts_with("secrets.toml:2:"));
+        assert!(!format!("{problem:?}").contains("hunter2"));
+    }
+
+    #[test]
+    fn current_and_earlier_secrets_are_masked() {
+        let secrets = parse("a = 'new/one'").unwrap();
+        let masked = secrets.mask(
+            "-url = rabbit://u:old1@h:1,u:old1@i:1/v\n+c = x://u:new%2Fone@h\n-password = \"old2\"\nlog new/one\n",
+        );
+        assert!(
+            !masked.contains("old") && !masked.contains("new"),
+            "{masked}"
+        );
+        assert!(masked.contains("@i:1/v"), "{masked}");
+    }
+}

@@ -1,0 +1,610 @@
+//! The site file: its keys, and what makes one valid.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr};
+
+use serde::Deserialize;
+
+use crate::catalog::{KEYSTONE, RECIPES, Recipe};
+use crate::distribution::{self, Distribution};
+use crate::{Problem, Result, line_number};
+
+/// The most hosts that a site can have; every host votes.
+const HOSTS_MAX: usize = 32;
+
+/// A validated site file.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Site {
+    /// The cluster's name.
+    pub name: String,
+    #[serde(default = "default_distribution")]
+    distribution: String,
+    /// The virtual address of the database and the APIs.
+    pub address: Option<Ipv4Addr>,
+    /// Heartbeat networks, for hosts that do not list their own addresses.
+    #[serde(default)]
+    pub heartbeat_networks: Vec<Network>,
+    /// Milliseconds of silence after which a host is lost.
+    #[serde(default = "default_detection_ms")]
+    pub detection_ms: u64,
+    /// The secrets file, relative to the site file.
+    pub secrets: Option<String>,
+    /// A file with more cluster configuration, relative to the site file.
+    pub configuration: Option<String>,
+    /// The hosts by name.
+    pub hosts: BTreeMap<String, Host>,
+    pub(crate) fencing: Option<Fencing>,
+    #[serde(default)]
+    pub(crate) mariadb: BTreeMap<String, toml::Value>,
+    #[serde(default)]
+    pub(crate) rabbitmq: Rabbitmq,
+    #[serde(default)]
+    pub(crate) services: BTreeMap<String, Service>,
+}
+
+fn default_distribution() -> String {
+    distribution::ALL[0].name.to_owned()
+}
+
+fn default_detection_ms() -> u64 {
+    1000
+}
+
+/// One machine.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Host {
+    /// What it runs.
+    pub role: Role,
+    /// The address at which its services listen.
+    pub address: Option<Ipv4Addr>,
+    /// Its heartbeat addresses, in place of the site's networks.
+    #[serde(default)]
+    pub heartbeat: Vec<String>,
+    /// The address or name of its BMC.
+    pub bmc: Option<String>,
+    /// Where ssh connects, if not to the host's name.
+    pub ssh: Option<String>,
+}
+
+/// What a host runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Role {
+    /// Everything of the control plane.
+    Controller,
+    /// A vote, Galera's arbitrator and a broker.
+    Tiebreaker,
+    /// What the `configuration` file places on it.
+    Server,
+    /// A vote.
+    Witness,
+}
+
+impl Role {
+    pub(crate) fn is_witness(self) -> bool {
+        matches!(self, Self::Tiebreaker | Self::Witness)
+    }
+
+    pub(crate) fn has_broker(self) -> bool {
+        matches!(self, Self::Controller | Self::Tiebreaker)
+    }
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Fencing {
+    pub agent: String,
+    pub user: String,
+    #[serde(default)]
+    pub parameters: BTreeMap<String, toml::Value>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct Rabbitmq {
+    pub cluster_name: Option<String>,
+    pub vhost: String,
+    pub user: String,
+    pub queues: Queues,
+    /// The prefix of an installation that replaces the distribution's package.
+    pub installed_in: Option<String>,
+}
+
+impl Default for Rabbitmq {
+    fn default() -> Self {
+        Self {
+            cluster_name: None,
+            vhost: "openstack".into(),
+            user: "openstack".into(),
+            queues: Queues::Quorum,
+            installed_in: None,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Queues {
+    Quorum,
+    Mirrored,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Service {
+    databases: Option<Vec<String>>,
+    /// Whether `up` also installs and runs it.
+    #[serde(default)]
+    pub run: bool,
+    pub workers: Option<std::num::NonZeroU16>,
+}
+
+/// An IPv4 network, such as `10.0.1.0/24`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub struct Network {
+    address: Ipv4Addr,
+    prefix: Option<u32>,
+}
+
+impl TryFrom<String> for Network {
+    type Error = String;
+
+    fn try_from(text: String) -> std::result::Result<Self, String> {
+        let invalid = || format!("`{text}` is not a network such as 10.0.1.0/24");
+        let (address, prefix) = match text.split_once('/') {
+            Some((address, prefix)) => {
+                let prefix = prefix.parse().ok().filter(|bits| (1..=32).contains(bits));
+                (address, Some(prefix.ok_or_else(invalid)?))
+            }
+            None => (text.as_str(), None),
+        };
+        let address = address.parse().map_err(|_| invalid())?;
+        Ok(Self { address, prefix })
+    }
+}
+
+impl std::fmt::Display for Network {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.prefix {
+            Some(prefix) => write!(formatter, "{}/{prefix}", self.address),
+            None => self.address.fmt(formatter),
+        }
+    }
+}
+
+impl Network {
+    /// Whether an interface is on this network. Without a prefix length, the interface's own applies, as for Corosync's `bindnetaddr`.
+    pub(crate) fn contains(self, interface: Self) -> bool {
+        let host_bits = 32 - self.prefix.or(interface.prefix).unwrap_or(32);
+        (self.address.to_bits() ^ interface.address.to_bits()) >> host_bits == 0
+    }
+
+    pub(crate) fn address(self) -> Ipv4Addr {
+        self.address
+    }
+}
+
+impl Site {
+    /// Reads and validates the text of the file `name`.
+    pub fn parse(name: &str, text: &str) -> Result<Self> {
+        let source = Source { name, text };
+        let site: Self = toml::from_str(text).map_err(|error| {
+            let offset = error.span().map_or(0, |span| span.start);
+            let help = "the keys are described in docs/reference/site-file.md; `quorate blueprint` writes an example";
+            source.problem_at(offset, error.message(), help)
+        })?;
+        site.validate_cluster(&source)?;
+        site.validate_hosts(&source)?;
+        site.validate_control_plane(&source)?;
+        site.validate_services(&source)?;
+        Ok(site)
+    }
+
+    /// Whether a text looks like a site file.
+    pub fn is_one(text: &str) -> bool {
+        text.lines()
+            .any(|line| line.trim_start().starts_with("[hosts"))
+    }
+
+    /// A warning if the distribution has not been tested.
+    pub fn warning(&self) -> Option<String> {
+        let table = self.distribution();
+        (!table.is_tested).then(|| {
+            format!(
+                "the package names and paths for {} are untested; try them on spare hosts first",
+                table.name
+            )
+        })
+    }
+
+    pub(crate) fn distribution(&self) -> &'static Distribution {
+        let mut tables = distribution::ALL.iter();
+        let table = tables.find(|table| table.name == self.distribution);
+        table.unwrap_or(&distribution::ALL[0])
+    }
+
+    pub(crate) fn names(&self, is_wanted: impl Fn(Role) -> bool) -> Vec<&str> {
+        let hosts = self.hosts.iter().filter(|(_, host)| is_wanted(host.role));
+        hosts.map(|(name, _)| name.as_str()).collect()
+    }
+
+    pub(crate) fn all_hosts(&self) -> Vec<&str> {
+        self.names(|_| true)
+    }
+
+    pub(crate) fn controllers(&self) -> Vec<&str> {
+        self.names(|role| role == Role::Controller)
+    }
+
+    pub(crate) fn tiebreakers(&self) -> Vec<&str> {
+        self.names(|role| role == Role::Tiebreaker)
+    }
+
+    pub(crate) fn brokers(&self) -> Vec<&str> {
+        self.names(Role::has_broker)
+    }
+
+    /// The service address of a controller or tiebreaker; validation ensures that it has one.
+    pub(crate) fn address_of(&self, host: &str) -> Ipv4Addr {
+        self.hosts[host].address.unwrap_or(Ipv4Addr::UNSPECIFIED)
+    }
+
+    /// The virtual address; validation ensures that a site with controllers has one.
+    pub(crate) fn virtual_address(&self) -> Ipv4Addr {
+        self.address.unwrap_or(Ipv4Addr::UNSPECIFIED)
+    }
+
+    pub(crate) fn databases_of<'a>(&'a self, service: &'a str) -> Vec<&'a str> {
+        match (&self.services[service].databases, recipe(service)) {
+            (Some(listed), _) => listed.iter().map(String::as_str).collect(),
+            (None, Some(recipe)) => recipe.databases.to_vec(),
+            (None, None) => vec![service],
+        }
+    }
+
+    /// The services that `up` runs, in the order in which it sets them up.
+    pub(crate) fn running_services(&self) -> Vec<&'static Recipe> {
+        let runs = |recipe: &&Recipe| self.services.get(recipe.name).is_some_and(|s| s.run);
+        RECIPES.iter().filter(runs).collect()
+    }
+
+    fn validate_cluster(&self, source: &Source<'_>) -> Result<()> {
+        source.check_name(&["name"], &self.name, "-_.")?;
+        let known = distribution::ALL.each_ref().map(|table| table.name);
+        source.require(
+            known.contains(&self.distribution.as_str()),
+            &["distribution"],
+            &format!("unknown distribution `{}`", self.distribution),
+            &format!("use one of: {}", known.join(", ")),
+        )?;
+        source.require(
+            (100..=60_000).contains(&self.detection_ms),
+            &["detection_ms"],
+            "`detection_ms` must be between 100 and 60000",
+            "1000 suits dedicated machines, and 3000 busy or virtual ones",
+        )?;
+        source.require(
+            self.heartbeat_networks.len() <= 2,
+            &["heartbeat_networks"],
+            "a cluster has at most two heartbeat networks",
+            "list the two that are most independent of each other",
+        )?;
+        source.require(
+            self.hosts.len() <= HOSTS_MAX && !self.names(|role| !role.is_witness()).is_empty(),
+            &["hosts"],
+            &format!("a site needs a controller or server, and has at most {HOSTS_MAX} hosts"),
+            "add a host with role = \"controller\" or role = \"server\"",
+        )
+    }
+
+    fn validate_hosts(&self, source: &Source<'_>) -> Result<()> {
+        let mut addresses = Vec::from_iter(self.address);
+        for (name, host) in &self.hosts {
+            let at = |key| ["hosts", name.as_str(), key];
+            // RabbitMQ's short node names and the resources' IDs cannot contain a dot.
+            source.check_name(
+                &at(""),
+                name,
+                if host.role.has_broker() { "-" } else { "-_." },
+            )?;
+            let has_links = !host.heartbeat.is_empty() || !self.heartbeat_networks.is_empty();
+            source.require(
+                host.address.is_some() || has_links && !host.role.has_broker(),
+                &at("address"),
+                &format!("host `{name}` has no address"),
+                "add address = \"…\" with the host's own IPv4 address",
+            )?;
+            if let Some(address) = host.address {
+                source.require(
+                    !addresses.contains(&address),
+                    &at("address"),
+                    &format!("the address {address} is used twice"),
+                    "each host needs its own address, which differs from the virtual address",
+                )?;
+                addresses.push(address);
+            }
+            source.require(
+                host.heartbeat.len() <= 2,
+                &at("heartbeat"),
+                &format!("host `{name}` has more than two heartbeat addresses"),
+                "list one address for each heartbeat network",
+            )?;
+            for link in host
+                .heartbeat
+                .iter()
+                .filter(|l| l.parse::<IpAddr>().is_err())
+            {
+                source.check_name(&at("heartbeat"), link, "-_.")?;
+            }
+            if let Some(ssh) = &host.ssh {
+                source.check_name(&at("ssh"), ssh, "-_.@:/[]")?;
+            }
+            let needs_bmc = self.fencing.is_some() && host.role != Role::Witness;
+            source.require(
+                !needs_bmc || host.bmc.as_ref().is_some_and(|bmc| !bmc.is_empty()),
+                &at("bmc"),
+                &format!("host `{name}` has no BMC address, so it could not be fenced"),
+                "set bmc = \"…\" to the address or name of its management controller",
+            )?;
+            source.check_text(&at("bmc"), host.bmc.as_deref().unwrap_or("-"))?;
+        }
+        let Some(fencing) = &self.fencing else {
+            return Ok(());
+        };
+        source.check_name(&["fencing", "agent"], &fencing.agent, "-_")?;
+        source.check_text(&["fencing", "user"], &fencing.user)?;
+        source.check_settings(&["fencing", "parameters"], &fencing.parameters)
+    }
+
+    fn validate_control_plane(&self, source: &Source<'_>) -> Result<()> {
+        if self.brokers().is_empty() && self.services.is_empty() {
+            return Ok(());
+        }
+        let tiebreakers = self.tiebreakers().len();
+        source.require(
+            self.controllers().len() >= 2 && self.brokers().len() >= 3 && tiebreakers <= 1,
+            &["hosts"],
+            "a control plane needs at least three controllers, or two controllers and one tiebreaker",
+            "Galera and RabbitMQ need a majority after the loss of one host",
+        )?;
+        for host in self.names(|role| role == Role::Server) {
+            source.require(
+                false,
+                &["hosts", host, "role"],
+                "a site with controllers cannot have a host with the role `server`",
+                "make it a controller; a `configuration` file can add resources to controllers too",
+            )?;
+        }
+        source.require(
+            self.address.is_some(),
+            &["address"],
+            "the site has no virtual address",
+            "add address = \"…\" above the first table, with an unused address on the controllers' network",
+        )?;
+        source.require(
+            self.fencing.is_some() || self.configuration.is_some(),
+            &["fencing"],
+            "the site has no fencing",
+            "add a [fencing] table, or define fence devices in a `configuration` file",
+        )?;
+        source.check_settings(&["mariadb"], &self.mariadb)?;
+        for key in self.mariadb.keys() {
+            source.require(
+                !crate::render::is_reserved_option(key),
+                &["mariadb", key],
+                &format!("`{key}` cannot be changed: the cluster depends on its value"),
+                "remove the line",
+            )?;
+        }
+        let rabbitmq = &self.rabbitmq;
+        source.check_text(&["rabbitmq", "vhost"], &rabbitmq.vhost)?;
+        source.check_text(&["rabbitmq", "user"], &rabbitmq.user)?;
+        if let Some(name) = &rabbitmq.cluster_name {
+            source.check_text(&["rabbitmq", "cluster_name"], name)?;
+        }
+        if rabbitmq.queues == Queues::Mirrored {
+            // The agent passes it to a shell unquoted.
+            source.check_name(&["rabbitmq", "vhost"], &rabbitmq.vhost, "-_./")?;
+        }
+        let Some(prefix) = &rabbitmq.installed_in else {
+            return Ok(());
+        };
+        source.check_name(&["rabbitmq", "installed_in"], prefix, "-_./")?;
+        source.require(
+            prefix.starts_with('/') && rabbitmq.queues == Queues::Quorum,
+            &["rabbitmq", "installed_in"],
+            "`installed_in` must be an absolute path, and requires quorum queues",
+            "mirrored queues work only with the distribution's RabbitMQ 3",
+        )
+    }
+
+    fn validate_services(&self, source: &Source<'_>) -> Result<()> {
+        let mut taken = vec!["mysql", "sys", "information_schema", "performance_schema"];
+        for (name, service) in &self.services {
+            let at = |key| ["services", name.as_str(), key];
+            source.check_name(&at(""), name, "_")?;
+            source.require(
+                !["root", "mysql", crate::render::CHECK_USER].contains(&name.as_str()),
+                &at(""),
+                &format!("`{name}` is the name of an internal database account"),
+                "choose another name for the service",
+            )?;
+            let databases = self.databases_of(name);
+            for database in &databases {
+                source.check_name(&at("databases"), database, "_")?;
+                source.require(
+                    !taken.contains(database),
+                    &at("databases"),
+                    &format!("the database `{database}` belongs to MariaDB or to another service"),
+                    "give each database to one service",
+                )?;
+                taken.push(database);
+            }
+            if !service.run {
+                continue;
+            }
+            let required = recipe(name).map(|recipe| recipe.databases);
+            source.require(
+                required.is_some(),
+                &at("run"),
+                &format!("`up` can run only keystone and nova, not `{name}`"),
+                "remove `run`; the service still gets its databases and its settings file",
+            )?;
+            let required = required.unwrap_or_default();
+            source.require(
+                databases.starts_with(required),
+                &at("databases"),
+                &format!("the list must begin with {}", required.join(", ")),
+                "remove `databases`, or add your own after these",
+            )?;
+            source.require(
+                self.services.get(KEYSTONE).is_some_and(|s| s.run),
+                &at("run"),
+                &format!("`{name}` needs Keystone"),
+                "add [services.keystone] with run = true",
+            )?;
+        }
+        Ok(())
+    }
+}
+
+fn recipe(service: &str) -> Option<&'static Recipe> {
+    RECIPES.iter().find(|recipe| recipe.name == service)
+}
+
+/// A setting's value as the service reads it; `None` for a list, table or date.
+pub(crate) fn setting_text(value: &toml::Value) -> Option<String> {
+    match value {
+        toml::Value::String(text) => Some(text.clone()),
+        toml::Value::Integer(_) | toml::Value::Float(_) | toml::Value::Boolean(_) => {
+            Some(value.to_string())
+        }
+        _ => None,
+    }
+}
+
+/// The file's text, for errors that name a line.
+struct Source<'a> {
+    name: &'a str,
+    text: &'a str,
+}
+
+impl Source<'_> {
+    fn problem_at(&self, offset: usize, message: &str, help: &str) -> Problem {
+        let number = line_number(self.text, offset);
+        let line = self.text.lines().nth(number - 1).unwrap_or_default();
+        let line: String = line.chars().take(160).collect();
+        let message = format!("{}:{number}: {message}\n  {number} | {line}", self.name);
+        Problem::input(message, help)
+    }
+
+    /// Where the key is, or else the nearest table that would contain it.
+    fn offset(&self, path: &[&str]) -> usize {
+        let Ok(root) = toml::de::DeTable::parse(self.text) else {
+            return 0;
+        };
+        let (mut table, mut offset) = (Some(root.get_ref()), 0);
+        for part in path {
+            let mut entries = table.into_iter().flatten();
+            let Some((key, value)) = entries.find(|(key, _)| key.get_ref() == part) else {
+                break;
+            };
+            (table, offset) = (value.get_ref().as_table(), key.span().start);
+        }
+        offset
+    }
+
+    fn require(&self, holds: bool, path: &[&str], message: &str, help: &str) -> Result<()> {
+        match holds {
+            true => Ok(()),
+            false => Err(self.problem_at(self.offset(path), message, help)),
+        }
+    }
+
+    /// Names become IDs, paths and SQL identifiers, so they are limited to letters, digits and `extra`.
+    fn check_name(&self, path: &[&str], name: &str, extra: &str) -> Result<()> {
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || extra.contains(c);
+        self.require(
+            (1..=64).contains(&name.len())
+                && name.chars().all(is_allowed)
+                && !name.starts_with(['-', '.']),
+            path,
+            &format!("invalid name {name:?}"),
+            &format!("use 1 to 64 letters, digits and the characters {extra}, and begin with a letter or digit"),
+        )
+    }
+
+    fn check_text(&self, path: &[&str], text: &str) -> Result<()> {
+        self.require(
+            !text.is_empty() && !text.contains(char::is_control),
+            path,
+            "the value is empty or contains a control character",
+            "write it on one line, without tabs",
+        )
+    }
+
+    fn check_settings(&self, path: &[&str], table: &BTreeMap<String, toml::Value>) -> Result<()> {
+        for (key, value) in table {
+            let path = [path, &[key]].concat();
+            self.check_name(&path, key, "-_")?;
+            let text = setting_text(value).filter(|text| !text.contains(char::is_control));
+            self.require(
+                text.is_some(),
+                &path,
+                &format!("`{key}` must be a number, a boolean or one line of text"),
+                "put the value in quotes",
+            )?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::blueprint::tests::example;
+
+    #[test]
+    fn each_mistake_is_reported_at_its_line() {
+        let good = example();
+        for (right, wrong) in [
+            ("detection_ms = 1000", "detection_ms = 5"),
+            ("detection_ms = 1000", "detektion_ms = 1000"),
+            ("detection_ms = 1000", "detection_ms = \"fast\""),
+            ("\"debian-12\"", "\"plan9\""),
+            ("\"tiebreaker\"", "\"arbiter\""),
+            ("\"10.0.0.2\"", "\"10.0.0.1\""),
+            ("\"10.0.0.2\"", "\"10.0.0.256\""),
+            ("\"10.0.9.2\"", "\"\""),
+            ("c2 =", "\"c 2;\" ="),
+            ("10.0.1.0/24", "10.0.1.0/33"),
+            ("max_connections = 2048", "datadir = \"/srv\""),
+            ("max_connections = 2048", "max_connections = [1]"),
+            ("vhost = \"openstack\"", "vhost = \"a\\nb\""),
+            ("\"nova_api\"", "\"nova`api\""),
+            ("\"nova_api\"", "\"keystone\""),
+        ] {
+            let line = line_number(&good, good.find(right).expect(right));
+            let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
+            let place = format!("site.toml:{line}: ");
+            assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");
+        }
+    }
+
+    #[test]
+    fn two_hosts_are_too_few_for_a_control_plane() {
+        let text = example().replace("\"tiebreaker\"", "\"witness\"");
+        assert!(Site::parse("site.toml", &text).is_err());
+    }
+
+    #[test]
+    fn a_network_without_a_prefix_takes_that_of_the_interface() {
+        let network = |text: &str| Network::try_from(text.to_owned()).unwrap();
+        assert!(network("10.1.0.0").contains(network("10.1.2.3/16")));
+        assert!(!network("10.1.0.0").contains(network("10.1.2.3/24")));
+        assert!(!network("10.1.0.0/24").contains(network("10.1.2.3/16")));
+    }
+}

@@ -1,0 +1,117 @@
+//! `quorate up`: makes the hosts match the site.
+//!
+//! Every step derives what to do from the hosts, never from an earlier step of the same run. An interrupted run therefore needs no recovery.
+
+mod adopt;
+mod broker;
+mod configuration;
+mod database;
+mod files;
+mod hosts;
+mod members;
+mod remote;
+mod restart;
+mod services;
+mod step;
+
+use std::path::PathBuf;
+use std::sync::Mutex;
+
+pub use remote::{Access, Remote};
+pub use step::{Change, Operator, Progress};
+
+use crate::render::{self, names};
+use crate::secrets::Secrets;
+use crate::site::Site;
+use crate::{Problem, Result};
+use step::{Run, Step};
+
+/// How to run.
+#[derive(Debug)]
+pub struct Options {
+    /// How to reach the hosts.
+    pub access: Access,
+    /// Change nothing.
+    pub is_plan: bool,
+    /// Take over from a running Pacemaker.
+    pub adopts: bool,
+    /// The executable to copy to hosts that do not have Quorate.
+    pub program: PathBuf,
+}
+
+/// Runs all steps, and returns the changes. `own_configuration` is the text of the site's `configuration` file.
+pub fn up(
+    site: &Site,
+    secrets: &Secrets,
+    own_configuration: Option<&str>,
+    options: &Options,
+    operator: &dyn Operator,
+) -> Result<Vec<Change>> {
+    if options.adopts && !site.controllers().is_empty() {
+        let help = "create the site file with `quorate import`";
+        return Err(Problem::input(
+            "--adopt needs a site of servers, not of controllers",
+            help,
+        ));
+    }
+    let run = Run {
+        site,
+        secrets,
+        remote: Remote::new(options.access.clone())?,
+        is_plan: options.is_plan,
+        operator,
+        changes: Mutex::default(),
+        planned_restarts: Mutex::default(),
+    };
+    let all = site.all_hosts();
+    let parts = render::parts(site, secrets, own_configuration);
+    let facts = run.each(&all, |host| hosts::inspect(&run, host, options.adopts))?;
+    let lead = members::lead(&run, &facts)?;
+    run.each(&all, |host| {
+        hosts::packages(&run, host)?;
+        hosts::program(&run, host, &options.program)?;
+        hosts::autostart(&run, host)?;
+        files::write(&run, host)
+    })?;
+    if options.adopts {
+        adopt::release_resources(&run, &parts[0].text)?;
+    }
+    members::form(&run, lead, &facts)?;
+    if site.controllers().is_empty() {
+        configuration::apply(&run, lead, &parts[0])?;
+    } else {
+        control_plane(&run, lead, &parts)?;
+    }
+    configuration::remove_unused(&run, lead, &parts)?;
+    members::verify(&run, lead)?;
+    // A service may not have synchronized what it was just told: RabbitMQ's file for a new vhost is empty after a power cut.
+    run.each(&all, |host| {
+        run.wait(&Step::new(host, "flush to disk"), || {
+            run.execute(host, "sync -f /var/lib")
+        })
+    })?;
+    Ok(run.changes.into_inner().unwrap_or_default())
+}
+
+fn control_plane(run: &Run<'_>, lead: &str, parts: &[render::Part]) -> Result<()> {
+    database::prepare_data(run)?;
+    broker::prepare_data(run)?;
+    configuration::apply(run, lead, &parts[0])?;
+    restart::in_turn(run, lead, names::PROXY, &|_| Ok(()))?;
+    for unit in [names::ARBITRATOR, names::HEALTH_CHECK, names::CACHE] {
+        restart::in_turn(run, lead, unit, &|_| Ok(()))?;
+    }
+    // Before the waits: a changed file may be what a service needs in order to start.
+    restart::retry_failed(run, lead)?;
+    database::wait_for_all(run)?;
+    database::accounts(run, lead, database::Passwords::AlsoOld)?;
+    restart::in_turn(run, lead, names::GALERA, &|_| database::wait_for_all(run))?;
+    broker::wait_for_all(run)?;
+    broker::definitions(run, lead)?;
+    restart::in_turn(run, lead, names::BROKER, &|_| broker::wait_for_all(run))?;
+    broker::replicate_queues(run, lead)?;
+    for (recipe, part) in run.site.running_services().into_iter().zip(&parts[1..]) {
+        services::set_up(run, lead, recipe, part)?;
+    }
+    database::accounts(run, lead, database::Passwords::OnlyCurrent)
+}

@@ -1,0 +1,201 @@
+//! Restarts services whose files have changed, one host at a time.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::members::status;
+use super::step::{Change, Run, STATE, Step, items, mark, poll, require};
+use crate::Result;
+use crate::render::{ADMIN_SOCKET, names, units_of};
+
+/// How long clients get to finish with a server before it restarts. Connection pools never close their idle connections.
+const DRAIN: Duration = Duration::from_secs(5);
+
+fn is_running(unit: &str) -> String {
+    match unit {
+        names::GALERA => "pidof mariadbd mysqld >/dev/null".into(),
+        names::BROKER => "pidof beam.smp >/dev/null".into(),
+        unit => format!("systemctl -q is-active {unit}"),
+    }
+}
+
+/// Shell text that marks a service for a restart, if it runs.
+pub fn request(unit: &str) -> String {
+    format!(
+        "if {}; then {}; fi\n",
+        is_running(unit),
+        mark(&format!("restart.{unit}"))
+    )
+}
+
+/// With `--plan`, nothing is marked on the hosts.
+pub fn note_planned(run: &Run<'_>, host: &str, units: BTreeSet<&String>) -> Result<()> {
+    for unit in units {
+        if run.holds(host, &is_running(unit))?
+            && let Ok(mut planned) = run.planned_restarts.lock()
+        {
+            planned.push((host.to_owned(), unit.clone()));
+        }
+    }
+    Ok(())
+}
+
+/// Restarts a service on each host where it is marked. `wait_ready` follows each restart.
+pub fn in_turn(
+    run: &Run<'_>,
+    lead: &str,
+    unit: &str,
+    wait_ready: &dyn Fn(&str) -> Result<()>,
+) -> Result<()> {
+    let name = format!("restart.{unit}");
+    let is_needed = |host: &str| {
+        let planned = run.planned_restarts.lock();
+        let is_planned = planned.is_ok_and(|all| all.iter().any(|(h, u)| h == host && u == unit));
+        Ok(is_planned || run.is_marked(host, &name)?)
+    };
+    let all = run.site.brokers();
+    let needed = run.each(&all, is_needed)?;
+    for (host, _) in all
+        .into_iter()
+        .zip(needed)
+        .filter(|(_, is_needed)| *is_needed)
+    {
+        let verb = if unit == names::PROXY {
+            "reload"
+        } else {
+            "restart"
+        };
+        let step = Step::new(host, format!("{verb} {unit}"))
+            .log(format!("quorate explain {unit}"))
+            .hint("correct the setting in the site file");
+        let check = || Ok(Change::unless(!is_needed(host)?, "its files have changed"));
+        run.ensure(&step, check, || {
+            if unit == names::PROXY {
+                run.execute(
+                    host,
+                    &format!("if {}; then systemctl reload {unit}; fi", is_running(unit)),
+                )?;
+            } else {
+                drain(run, host, unit)?;
+                let restart = format!("quorate --yes restart {unit} --node {host}");
+                let restarted = match run.holds(host, &is_running(unit))? {
+                    true => run.execute(lead, &restart),
+                    false => Ok(()),
+                };
+                let restarted = restarted.and_then(|()| wait_ready(host));
+                undrain(run, host, unit)?;
+                restarted?;
+            }
+            run.execute(host, &format!("rm {STATE}/{name}"))
+        })?;
+    }
+    Ok(())
+}
+
+/// HAProxy's name for the servers of a unit, if clients reach it through HAProxy.
+fn backend(run: &Run<'_>, unit: &str) -> Option<&'static str> {
+    let mut recipes = run.site.running_services().into_iter();
+    match unit {
+        names::GALERA => Some(names::GALERA),
+        _ => recipes
+            .find(|recipe| units_of(run.site, recipe)[0] == unit)
+            .map(|recipe| recipe.api_unit),
+    }
+}
+
+/// Sends commands to every running HAProxy, and returns their answers.
+fn tell_proxies(run: &Run<'_>, commands: &str) -> Result<Vec<String>> {
+    let script = format!(
+        "if {}; then echo '{commands}' | socat - {ADMIN_SOCKET}; fi",
+        is_running(names::PROXY)
+    );
+    run.each(&run.site.controllers(), |host| run.sh(host, &script))
+}
+
+/// One column of a server's line in each answer to `show stat`.
+fn statistics(answers: &[String], backend: &str, host: &str, column: usize) -> Vec<String> {
+    let start = format!("{backend},{host},");
+    let lines = answers
+        .iter()
+        .flat_map(|answer| answer.lines())
+        .filter(|line| line.starts_with(&start));
+    lines
+        .filter_map(|line| line.split(',').nth(column))
+        .map(str::to_owned)
+        .collect()
+}
+
+const SESSIONS_COLUMN: usize = 4;
+const STATUS_COLUMN: usize = 17;
+
+/// Waits until every HAProxy sends clients to the host.
+pub fn is_served(run: &Run<'_>, backend: &str, host: &str) -> Result<()> {
+    let states = statistics(
+        &tell_proxies(run, "show stat")?,
+        backend,
+        host,
+        STATUS_COLUMN,
+    );
+    let is_up = !states.is_empty() && states.iter().all(|state| state == "UP");
+    require(
+        is_up,
+        format!(
+            "HAProxy reports {backend} on {host} as {}",
+            states.join(", ")
+        ),
+    )
+}
+
+fn drain(run: &Run<'_>, host: &str, unit: &str) -> Result<()> {
+    let Some(backend) = backend(run, unit) else {
+        return Ok(());
+    };
+    // The stick table would keep sending clients to a draining server.
+    let commands = format!(
+        "set server {backend}/{host} state drain; clear table {}; show stat",
+        names::GALERA
+    );
+    tell_proxies(run, &commands)?;
+    let is_idle = || {
+        let sessions = statistics(
+            &tell_proxies(run, &commands)?,
+            backend,
+            host,
+            SESSIONS_COLUMN,
+        );
+        require(sessions.iter().all(|count| count == "0"), "")
+    };
+    let _ = poll(DRAIN, is_idle);
+    Ok(())
+}
+
+fn undrain(run: &Run<'_>, host: &str, unit: &str) -> Result<()> {
+    let Some(backend) = backend(run, unit) else {
+        return Ok(());
+    };
+    tell_proxies(run, &format!("set server {backend}/{host} state ready"))?;
+    poll(Duration::from_secs(30), || is_served(run, backend, host))
+}
+
+/// Lets the cluster try again at once where a start has failed, instead of after the failure timeout.
+pub fn retry_failed(run: &Run<'_>, lead: &str) -> Result<()> {
+    let step = Step::new(lead, "failed starts");
+    run.wait(&step, || {
+        let status = status(run, lead)?;
+        let is_start = |failure: &&serde_json::Value| {
+            failure["operation"] == "start" || failure["operation"] == "promote"
+        };
+        for failure in items(&status["failures"]).iter().filter(is_start) {
+            let word = |key: &str| crate::quote::shell(failure[key].as_str().unwrap_or_default());
+            run.execute(
+                lead,
+                &format!(
+                    "quorate cleanup {} --node {}",
+                    word("resource"),
+                    word("node")
+                ),
+            )?;
+        }
+        Ok(())
+    })
+}

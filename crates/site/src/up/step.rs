@@ -1,0 +1,364 @@
+//! What every step does: check, change, verify.
+
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use serde::Serialize;
+use serde_json::Value;
+
+use super::remote::Remote;
+use crate::secrets::Secrets;
+use crate::site::Site;
+use crate::{Problem, ProblemKind, Result};
+
+/// Where a host keeps what `up` has written and done.
+pub const STATE: &str = "/var/lib/quorate-site";
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// A change that was made or, with `--plan`, would be.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Change {
+    /// The host.
+    pub host: String,
+    /// The step's name.
+    pub step: String,
+    /// What changes.
+    pub summary: String,
+    /// The differences in files or configuration, without secrets.
+    pub diff: String,
+    /// What would be lost, if the operator must agree first.
+    pub question: Option<String>,
+    /// How long it took.
+    pub seconds: f64,
+}
+
+impl Change {
+    pub(super) fn to(summary: impl Into<String>) -> Self {
+        Self {
+            summary: summary.into(),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn unless(is_done: bool, summary: &str) -> Option<Self> {
+        (!is_done).then(|| Self::to(summary))
+    }
+
+    pub(super) fn asking(self, question: impl Into<Option<String>>) -> Self {
+        Self {
+            question: question.into(),
+            ..self
+        }
+    }
+}
+
+/// The state of a step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Progress {
+    /// Nothing had to be done.
+    Ok,
+    /// The change is being made.
+    Changing,
+    /// The change was made and verified.
+    Changed,
+    /// The change would be made.
+    Planned,
+    /// A service is not ready yet.
+    Waiting,
+}
+
+/// Whoever runs `up`.
+pub trait Operator: Sync {
+    /// Shows the state of a step.
+    fn show(&self, progress: Progress, change: &Change);
+    /// Asks whether something may be overwritten or stopped.
+    fn agrees(&self, question: &str) -> bool;
+}
+
+/// One step on one host.
+pub struct Step<'a> {
+    pub host: &'a str,
+    name: String,
+    /// A command that prints the service's own log.
+    log: String,
+    hint: &'static str,
+    patience: Duration,
+}
+
+impl<'a> Step<'a> {
+    pub fn new(host: &'a str, name: impl Into<String>) -> Self {
+        Self {
+            host,
+            name: name.into(),
+            log: String::new(),
+            hint: "correct the cause",
+            patience: Duration::from_secs(30),
+        }
+    }
+
+    pub fn log(mut self, command: impl Into<String>) -> Self {
+        self.log = command.into();
+        self
+    }
+
+    pub fn journal(self, unit: &str) -> Self {
+        self.log(format!("journalctl --no-pager -q -o cat -n 15 -u {unit}"))
+    }
+
+    pub fn hint(mut self, hint: &'static str) -> Self {
+        self.hint = hint;
+        self
+    }
+
+    /// How long the verification may take.
+    pub fn patience_s(mut self, seconds: u64) -> Self {
+        self.patience = Duration::from_secs(seconds);
+        self
+    }
+}
+
+/// One run of `up`.
+pub struct Run<'a> {
+    pub site: &'a Site,
+    pub secrets: &'a Secrets,
+    pub remote: Remote,
+    pub is_plan: bool,
+    pub operator: &'a dyn Operator,
+    pub changes: Mutex<Vec<Change>>,
+    /// With `--plan`: hosts and units that the planned file changes would restart.
+    pub planned_restarts: Mutex<Vec<(String, String)>>,
+}
+
+impl Run<'_> {
+    pub fn destination<'a>(&'a self, host: &'a str) -> &'a str {
+        self.site.hosts[host].ssh.as_deref().unwrap_or(host)
+    }
+
+    pub fn sh(&self, host: &str, script: &str) -> Result<String> {
+        self.remote.run(host, self.destination(host), script)
+    }
+
+    pub fn execute(&self, host: &str, script: &str) -> Result<()> {
+        self.sh(host, script).map(drop)
+    }
+
+    /// Whether a shell condition holds.
+    pub fn holds(&self, host: &str, condition: &str) -> Result<bool> {
+        let script = format!("if {{ {condition}\n}} >/dev/null 2>&1; then echo yes; fi");
+        Ok(!self.sh(host, &script)?.is_empty())
+    }
+
+    pub fn json(&self, host: &str, script: &str) -> Result<Value> {
+        let text = self.sh(host, script)?;
+        serde_json::from_str(&text)
+            .map_err(|error| Problem::failed(format!("unexpected output ({error})"), ""))
+    }
+
+    pub fn is_marked(&self, host: &str, mark: &str) -> Result<bool> {
+        self.holds(host, &format!("[ -e {STATE}/{mark} ]"))
+    }
+
+    /// The first of the hosts that has a mark.
+    pub fn marked<'h>(&self, hosts: &[&'h str], mark: &str) -> Result<Option<&'h str>> {
+        let marks = self.each(hosts, |host| self.is_marked(host, mark))?;
+        Ok(marks.iter().position(|has| *has).map(|index| hosts[index]))
+    }
+
+    /// Works on all hosts at once. All finish, even if one fails.
+    pub fn each<T: Send>(
+        &self,
+        hosts: &[&str],
+        work: impl Fn(&str) -> Result<T> + Sync,
+    ) -> Result<Vec<T>> {
+        std::thread::scope(|scope| {
+            let threads = Vec::from_iter(hosts.iter().map(|host| scope.spawn(|| work(host))));
+            let results = threads.into_iter().map(std::thread::ScopedJoinHandle::join);
+            results
+                .map(|result| result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+                .collect()
+        })
+    }
+
+    /// `check` returns the change that is needed, if any. After `change`, it must return none within the step's patience.
+    pub fn ensure(
+        &self,
+        step: &Step<'_>,
+        check: impl Fn() -> Result<Option<Change>>,
+        change: impl FnOnce() -> Result<()>,
+    ) -> Result<()> {
+        let begun = Instant::now();
+        let needed = match check() {
+            Ok(needed) => needed,
+            // What the check needs may be installed or started by an earlier step.
+            Err(_) if self.is_plan && self.has_changes() => {
+                Some(Change::to("to be checked after the steps above"))
+            }
+            Err(problem) => return Err(self.explain(step, problem)),
+        };
+        let Some(needed) = needed else {
+            self.report(step, Progress::Ok, Change::default(), begun);
+            return Ok(());
+        };
+        if self.is_plan {
+            self.report(step, Progress::Planned, needed, begun);
+            return Ok(());
+        }
+        if let Some(question) = &needed.question {
+            let diff = self.secrets.mask(&needed.diff);
+            if !self
+                .operator
+                .agrees(&format!("{diff}{}: {question}", step.host))
+            {
+                return Err(Problem {
+                    kind: ProblemKind::NotConfirmed,
+                    message: format!("not confirmed: {}: {question}", step.host),
+                    help: "answer `yes`, or pass --yes; --plan shows every question first".into(),
+                });
+            }
+        }
+        self.report(step, Progress::Changing, needed.clone(), begun);
+        let verify = || match check()? {
+            None => Ok(()),
+            Some(left) => Err(Problem::failed(
+                format!("still to do: {}", left.summary),
+                "",
+            )),
+        };
+        change()
+            .and_then(|()| poll(step.patience, verify))
+            .map_err(|problem| self.explain(step, problem))?;
+        self.report(step, Progress::Changed, needed, begun);
+        Ok(())
+    }
+
+    /// A step whose check and change are both shell text.
+    pub fn ensure_that(
+        &self,
+        step: &Step<'_>,
+        done: &str,
+        summary: &str,
+        script: &str,
+    ) -> Result<()> {
+        self.ensure(
+            step,
+            || Ok(Change::unless(self.holds(step.host, done)?, summary)),
+            || self.execute(step.host, script),
+        )
+    }
+
+    /// Waits for something that the cluster does. `is_ready` fails with the reason why it is not.
+    pub fn wait(&self, step: &Step<'_>, is_ready: impl Fn() -> Result<()>) -> Result<()> {
+        if self.is_plan {
+            return Ok(());
+        }
+        let begun = Instant::now();
+        if is_ready().is_err() {
+            self.report(step, Progress::Waiting, Change::default(), begun);
+            poll(step.patience, is_ready).map_err(|problem| self.explain(step, problem))?;
+        }
+        self.report(step, Progress::Ok, Change::default(), begun);
+        Ok(())
+    }
+
+    fn has_changes(&self) -> bool {
+        self.changes.lock().is_ok_and(|changes| !changes.is_empty())
+    }
+
+    fn report(&self, step: &Step<'_>, progress: Progress, change: Change, begun: Instant) {
+        let change = Change {
+            host: step.host.to_owned(),
+            step: step.name.clone(),
+            diff: self.secrets.mask(&change.diff),
+            seconds: begun.elapsed().as_secs_f64(),
+            ..change
+        };
+        self.operator.show(progress, &change);
+        if let (Progress::Changed | Progress::Planned, Ok(mut changes)) =
+            (progress, self.changes.lock())
+        {
+            changes.push(change);
+        }
+    }
+
+    /// Adds the host, the step, the service's log and what to try.
+    pub fn explain(&self, step: &Step<'_>, problem: Problem) -> Problem {
+        let mut message = format!(
+            "{}: step `{}` failed: {}",
+            step.host, step.name, problem.message
+        );
+        if !step.log.is_empty()
+            && let Ok(log) = self.sh(step.host, &format!("{{ {}\n}} 2>&1 || true", step.log))
+            && !log.trim().is_empty()
+        {
+            message += &format!("\nfrom the log on {}:", step.host);
+            for line in log.lines() {
+                message += &format!("\n  | {}", String::from_iter(line.chars().take(300)));
+            }
+        }
+        let hint = match problem.help.as_str() {
+            "" => step.hint,
+            own => own,
+        };
+        Problem {
+            kind: problem.kind,
+            message: self.secrets.mask(&message),
+            help: format!("{hint}, then run `quorate up` again; it continues where it stopped"),
+        }
+    }
+}
+
+/// Repeats an attempt until it succeeds or the time is over.
+pub fn poll(patience: Duration, attempt: impl Fn() -> Result<()>) -> Result<()> {
+    let deadline = Instant::now() + patience;
+    loop {
+        match attempt() {
+            Err(_) if Instant::now() < deadline => std::thread::sleep(POLL_INTERVAL),
+            result => return result,
+        }
+    }
+}
+
+/// Fails with `message` unless the condition holds.
+pub fn require(holds: bool, message: impl Into<String>) -> Result<()> {
+    match holds {
+        true => Ok(()),
+        false => Err(Problem::failed(message, "")),
+    }
+}
+
+/// Shell text that records a fact durably.
+pub fn mark(name: &str) -> String {
+    format!("install -d -m 700 {STATE}; : >{STATE}/{name}; sync {STATE}/{name} {STATE}")
+}
+
+/// Shell text that runs a command and prints its output only if it fails. The command survives the loss of the connection.
+pub fn quietly(command: &str) -> String {
+    format!("output=$({{ {command}\n}} 2>&1) || {{ printf '%s\\n' \"$output\"; exit 1; }}")
+}
+
+/// Shell text that moves a directory's content into a new directory beside it.
+pub fn set_aside(directory: &str) -> String {
+    format!(
+        "if [ -d {directory} ] && [ -n \"$(ls -A {directory})\" ]; then
+    aside=$(mktemp -d {directory}.before-quorate.XXXX)
+    find {directory} -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t \"$aside\" {{}} +
+fi"
+    )
+}
+
+/// A unified diff.
+pub fn diff(name: &str, before: &str, after: &str) -> String {
+    let lines = similar::TextDiff::from_lines(before, after);
+    lines
+        .unified_diff()
+        .context_radius(1)
+        .header(name, name)
+        .to_string()
+}
+
+/// The elements of a JSON array; none for anything else.
+pub fn items(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
