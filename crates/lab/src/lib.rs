@@ -35,9 +35,11 @@ mod interrupt;
 mod lab;
 mod layout;
 mod net;
+pub mod openstack;
 pub mod publisher;
 pub mod rabbitmq;
 mod run;
+mod workstation;
 
 pub use bmc::BmcMode;
 pub use cable::Wear;
@@ -51,3 +53,4 @@ pub use layout::{
     BMC_PASSWORD, BMC_USER, HOSTS_MAX, LAB_ADDRESS, Link, STATE_DEFAULT, VIRTUAL_ADDRESS,
 };
 pub use net::inside;
+pub use workstation::Workstation;

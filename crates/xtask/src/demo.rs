@@ -9,10 +9,12 @@ use quorate_lab::demo::{
     Peer, Quorate, SERVERS, Scenario, WITNESS,
 };
 use quorate_lab::galera::{Entry, Setup, Sst, Timers};
+use quorate_lab::openstack;
 use quorate_lab::rabbitmq::Agent;
 use quorate_lab::{Host, Lab, LabError, LabOptions, database, down_on_interrupt, state_dir};
 
 use crate::demo_galera::GaleraDemo;
+use crate::demo_openstack::{Extras, OpenStackDemo};
 use crate::demo_rabbitmq::RabbitmqDemo;
 use crate::install;
 
@@ -34,6 +36,12 @@ pub struct Demo {
     /// RabbitMQ on three controllers under a publisher with confirms.
     #[arg(long, conflicts_with_all = ["two_node", "galera"])]
     rabbitmq: bool,
+    /// Keystone and Nova on hosts that `quorate up` sets up, under real OpenStack clients.
+    #[arg(long, conflicts_with_all = ["two_node", "galera", "rabbitmq", "peer"])]
+    openstack: bool,
+    /// Use the RabbitMQ installed under this prefix, which must be below /usr or /var/lib.
+    #[arg(long, requires = "openstack", value_name = "DIRECTORY")]
+    rabbitmq_in: Option<String>,
     /// The brokers under `ocf:heartbeat:rabbitmq-cluster` in place of `rabbitmq-server-ha`.
     #[arg(long, requires = "rabbitmq")]
     cluster_agent: bool,
@@ -52,8 +60,12 @@ pub struct Demo {
     /// Only these faults.
     #[arg(long = "fault", value_name = "NAME", value_parser = fault_names())]
     faults: Vec<String>,
-    /// Milliseconds without an answer after which a node counts as lost.
-    #[arg(long, default_value_t = 1000)]
+    /// Milliseconds without an answer after which a node counts as lost; 3000 with --openstack, whose hosts are busy.
+    #[arg(
+        long,
+        default_value_t = 1000,
+        default_value_if("openstack", "true", "3000")
+    )]
     detection_ms: u64,
     /// Run the peer (Pacemaker) instead, with its own idea of the same faults.
     #[arg(long, hide = true)]
@@ -95,6 +107,8 @@ impl Demo {
     fn refuse_others(&self) -> Result<(), String> {
         if self.rabbitmq {
             chosen(&self.faults, &BrokerFault::ALL, BrokerFault::name).map(|_| ())
+        } else if self.openstack {
+            self.openstack_faults().map(|_| ())
         } else if self.galera {
             chosen(&self.faults, &GaleraFault::ALL, GaleraFault::name).map(|_| ())
         } else {
@@ -102,6 +116,10 @@ impl Demo {
             let all: Vec<Mishap> = Mishap::all().filter(is_possible).collect();
             chosen(&self.faults, &all, Mishap::name).map(|_| ())
         }
+    }
+
+    fn openstack_faults(&self) -> Result<Vec<openstack::Fault>, String> {
+        chosen(&self.faults, &openstack::Fault::ALL, openstack::Fault::name)
     }
 
     fn has_witness(&self) -> bool {
@@ -118,8 +136,12 @@ impl Demo {
 
     fn play(&self) -> Result<Vec<FaultResult>, String> {
         let mut packages = install::PACKAGES.to_vec();
-        if self.galera {
+        if self.galera || self.openstack {
             packages.extend(install::GALERA_PACKAGES);
+        }
+        if self.openstack {
+            packages.extend(install::SITE_PACKAGES);
+            packages.extend(install::OPENSTACK_PACKAGES);
         }
         if self.peer {
             packages.extend(install::PEER_PACKAGES);
@@ -140,9 +162,22 @@ impl Demo {
         self.say("booting the hosts");
         down_on_interrupt(state_dir(), self.name.clone());
         let lab = self.lab(&program, next).map_err(describe)?;
-        let result = match self.galera {
-            true => self.galera().on_lab(&lab),
-            false => self.on_lab(&lab),
+        let mut extras = Extras::default();
+        let result = if self.openstack {
+            let demo = OpenStackDemo {
+                faults: self.openstack_faults()?,
+                detection_ms: self.detection_ms,
+                rabbitmq_in: self.rabbitmq_in.as_deref(),
+                say: &|text| self.say(text),
+            };
+            demo.on_lab(&lab, &program).map(|(played, measured)| {
+                extras = measured;
+                played
+            })
+        } else if self.galera {
+            self.galera().on_lab(&lab)
+        } else {
+            self.on_lab(&lab)
         };
         let result = result.map_err(describe);
         if self.keep {
@@ -161,12 +196,19 @@ impl Demo {
         } = result?;
         let title = if self.peer { "Pacemaker" } else { "Quorate" };
         let hosts = match (self.galera, self.two_node || self.peer) {
+            _ if self.openstack => "OpenStack on two controllers with a tiebreaker",
             (true, _) => "Galera on two controllers with a tiebreaker",
             (_, true) => "two servers",
             (_, false) => "two servers and a witness",
         };
         let count = results.len();
-        let page = demo::html(&format!("{title}: {hosts}, {count} faults"), &results, rows);
+        let noun = if self.openstack {
+            "keypairs and messages"
+        } else {
+            "rows"
+        };
+        let title = format!("{title}: {hosts}, {count} faults");
+        let page = demo::html_of(&title, &results, rows, noun, &extras.remarks);
         if let Some(directory) = self.report.parent() {
             std::fs::create_dir_all(directory)
                 .map_err(|error| format!("cannot create {}: {error}", directory.display()))?;
@@ -174,7 +216,9 @@ impl Demo {
         std::fs::write(&self.report, page)
             .map_err(|error| format!("cannot write {}: {error}", self.report.display()))?;
         if self.json {
-            println!("{}", demo::json(&results));
+            let mut report = demo::json(&results);
+            extras.extend(&mut report);
+            println!("{report}");
         } else {
             summary(&results, rows);
         }
@@ -298,6 +342,9 @@ impl Demo {
     }
 
     fn lab(&self, program: &Path, next: Option<PathBuf>) -> Result<Lab, LabError> {
+        if self.openstack {
+            return Lab::up(&LabOptions::new(&self.name, &openstack::HOSTS));
+        }
         if self.galera {
             return GaleraDemo::lab(&self.name, program);
         }
@@ -414,6 +461,12 @@ pub fn fault_names() -> Vec<&'static str> {
             .filter(|name| Mishap::parse(name).is_none()),
     );
     names.extend(BrokerFault::ALL.map(BrokerFault::name));
+    let more = openstack::Fault::ALL.map(openstack::Fault::name);
+    let more: Vec<&str> = more
+        .into_iter()
+        .filter(|name| !names.contains(name))
+        .collect();
+    names.extend(more);
     names
 }
 

@@ -51,6 +51,19 @@ pub const GALERA_PACKAGES: [&str; 7] = [
     "socat",
 ];
 
+/// Packages for `quorate up` on lab hosts.
+pub const SITE_PACKAGES: [&str; 3] = ["openssh-client", "openssh-server", "psmisc"];
+
+/// Keystone, Nova and their clients.
+pub const OPENSTACK_PACKAGES: [&str; 6] = [
+    "keystone",
+    "nova-api",
+    "nova-conductor",
+    "python3-memcache",
+    "python3-novaclient",
+    "python3-pymysql",
+];
+
 /// Packages for the test of a watchdog in a virtual machine.
 pub const GUEST_PACKAGES: [&str; 2] = ["qemu-system-x86", "xz-utils"];
 

@@ -6,6 +6,7 @@ mod compare;
 mod conformance;
 mod demo;
 mod demo_galera;
+mod demo_openstack;
 mod demo_rabbitmq;
 mod dice;
 mod fuzz;

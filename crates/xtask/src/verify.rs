@@ -51,8 +51,9 @@ pub struct Test {
 pub fn test(arguments: &Test) -> ExitCode {
     let started = Instant::now();
     let mut before = Told::default();
-    let mut packages = [&install::PACKAGES[..], &install::GALERA_PACKAGES].concat();
+    let mut packages = [&install::PACKAGES[..], &install::GALERA_PACKAGES, &["mypy"]].concat();
     if arguments.all {
+        packages.extend(install::SITE_PACKAGES);
         packages.extend(install::PEER_PACKAGES);
         packages.extend(install::POSTGRESQL_PACKAGES);
     }
@@ -69,6 +70,15 @@ pub fn test(arguments: &Test) -> ExitCode {
     let mut clippy = cargo(&["clippy", "--workspace", "--all-targets"]);
     clippy.args(["--", "-D", "warnings"]);
     before.count(step("clippy", clippy));
+    let mut mypy = Command::new("/usr/bin/mypy");
+    mypy.args([
+        "--strict",
+        "--ignore-missing-imports",
+        "--no-site-packages",
+        "--cache-dir=target/mypy",
+    ]);
+    mypy.arg("crates/lab/assets/openstack_client.py");
+    before.count(step("Python types", mypy));
     // This also builds the program that the lab's tests put onto hosts.
     let is_built = step("build", cargo(&["test", "--workspace", "--no-run"]));
     before.count(is_built);
