@@ -64,7 +64,7 @@ impl Load {
                         .or_default()
                         .push(Instant::now()),
                     ["error", probe, error] => {
-                        drop(record.last_errors.insert(probe.into(), error.into()))
+                        record.last_errors.insert(probe.into(), error.into());
                     }
                     ["audit", keypairs, messages] => {
                         let count =

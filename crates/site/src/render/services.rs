@@ -174,10 +174,13 @@ TimeoutStopSec=15
     let path = format!("/etc/systemd/system/{}.service", units[0]);
     let mut files = vec![File::new(path, &api).restarting(&units[0])];
     // A daemon reports readiness only after it reaches the database, which can take long after a full outage.
-    let daemon = format!(
-        "[Service]\nType=simple\nRuntimeDirectoryPreserve=yes\nLogsDirectory={}\n",
-        recipe.name
-    );
-    files.extend(units[1..].iter().map(|unit| File::drop_in(unit, &daemon)));
+    // The package's `--config-file` would make the main file override the settings directory.
+    for (unit, program) in units[1..].iter().zip(recipe.daemons) {
+        let text = format!(
+            "[Service]\nType=simple\nRuntimeDirectoryPreserve=yes\nLogsDirectory={}\nExecStart=\nExecStart=/usr/bin/{program}\n",
+            recipe.name
+        );
+        files.push(File::drop_in(unit, &text));
+    }
     files
 }

@@ -297,9 +297,9 @@ impl Run<'_> {
                 message += &format!("\n  | {}", String::from_iter(line.chars().take(300)));
             }
         }
-        let hint = match problem.help.as_str() {
-            "" => step.hint,
-            own => own,
+        let hint = match problem.help.is_empty() {
+            true => step.hint.to_owned(),
+            false => problem.help,
         };
         Problem {
             kind: problem.kind,
