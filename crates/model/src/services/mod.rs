@@ -255,11 +255,7 @@ fn site_vhost(configuration: &Configuration) -> Option<String> {
     let broker = views
         .iter()
         .find(|view| view.agent_type() == "rabbitmq-server")?;
-    let (_, description) = broker
-        .primitive
-        .extra
-        .iter()
-        .find(|(name, _)| name == "description")?;
+    let description = broker.primitive.description.as_ref()?;
     description.strip_prefix("vhost=").map(str::to_owned)
 }
 

@@ -21,7 +21,7 @@ pub fn parts(site: &Site, secrets: &Secrets, own: Option<&str>) -> Vec<Part> {
     let mut text = fencing(site);
     if !site.controllers().is_empty() {
         text += &format!(
-            "property site-options: detection-time={}ms\n",
+            "property site-options: stonith-enabled=true detection-time={}ms\n",
             site.detection_ms
         );
         text += &(galera(site) + &entry(site) + &brokers(site, secrets));
