@@ -97,8 +97,12 @@ fn control_plane(run: &Run<'_>, lead: &str, parts: &[render::Part]) -> Result<()
     database::prepare_data(run)?;
     broker::prepare_data(run)?;
     configuration::apply(run, lead, &parts[0])?;
-    restart::in_turn(run, lead, names::PROXY, &|_| Ok(()))?;
-    for unit in [names::ARBITRATOR, names::HEALTH_CHECK, names::CACHE] {
+    for unit in [
+        names::PROXY,
+        names::ARBITRATOR,
+        names::HEALTH_CHECK,
+        names::CACHE,
+    ] {
         restart::in_turn(run, lead, unit, &|_| Ok(()))?;
     }
     // Before the waits: a changed file may be what a service needs in order to start.

@@ -69,7 +69,7 @@ pub enum Progress {
     Waiting,
 }
 
-/// Whoever runs `up`.
+/// Shows progress to the operator, and asks for confirmation.
 pub trait Operator: Sync {
     /// Shows the state of a step.
     fn show(&self, progress: Progress, change: &Change);
