@@ -169,6 +169,13 @@ impl Workstation {
         )
     }
 
+    /// Adapts `site.toml` to a machine with few cores.
+    pub fn fit_to_lab(&self, detection_ms: u64) -> Result<(), LabError> {
+        let detection = format!("detection_ms = {detection_ms}");
+        self.edit("site.toml", "detection_ms = 1000", &detection)?;
+        self.edit("site.toml", "\nrun = true", "\nrun = true\nworkers = 1")
+    }
+
     /// A value from the site's secrets file, as `quorate` generated it.
     pub fn secret(&self, name: &str) -> Result<String, LabError> {
         let text = self.read("site.secrets.toml")?;

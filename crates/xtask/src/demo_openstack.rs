@@ -41,17 +41,10 @@ impl OpenStackDemo<'_> {
         let hosts: Vec<&Host> = lab.hosts().iter().collect();
         say("quorate blueprint openstack");
         workstation.blueprint(&hosts[..2], Some(hosts[2]))?;
-        let edit = |old: &str, new: &str| workstation.edit("site.toml", old, new);
-        edit(
-            "detection_ms = 1000",
-            &format!("detection_ms = {}", self.detection_ms),
-        )?;
-        edit("\nrun = true", "\nrun = true\nworkers = 1")?;
+        workstation.fit_to_lab(self.detection_ms)?;
         if let Some(prefix) = self.rabbitmq_in {
-            edit(
-                "[rabbitmq]",
-                &format!("[rabbitmq]\ninstalled_in = {prefix:?}"),
-            )?;
+            let table = format!("[rabbitmq]\ninstalled_in = {prefix:?}");
+            workstation.edit("site.toml", "[rabbitmq]", &table)?;
         }
         say("quorate up site.toml");
         let begun = Instant::now();

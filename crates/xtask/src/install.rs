@@ -54,6 +54,12 @@ pub const GALERA_PACKAGES: [&str; 7] = [
 /// Packages for `quorate up` on lab hosts.
 pub const SITE_PACKAGES: [&str; 3] = ["openssh-client", "openssh-server", "psmisc"];
 
+/// Packages for the tests of `contrib/`.
+pub const CONTRIB_PACKAGES: [&str; 3] = ["ansible-core", "python3-venv", "sudo"];
+
+/// Salt is not in Debian 12.
+const SALT: &str = "salt==3008.4";
+
 /// Keystone, Nova and their clients.
 pub const OPENSTACK_PACKAGES: [&str; 6] = [
     "keystone",
@@ -201,6 +207,21 @@ fn token_client() -> Result<(), String> {
         ));
     }
     fs::write(&note, wanted).map_err(|error| format!("cannot write {}: {error}", note.display()))
+}
+
+/// Makes sure that `salt` of the target directory is a Python environment with Salt, for a test that is skipped without it.
+pub fn ensure_salt() {
+    let script = r#"[ -x "$1/bin/salt-call" ] || { /usr/bin/python3 -m venv "$1" && "$1/bin/pip" install --quiet "$2"; }"#;
+    let mut install = Command::new("sh");
+    install
+        .args(["-c", script, "sh"])
+        .arg(target().join("salt"))
+        .arg(SALT);
+    if !install.status().is_ok_and(|status| status.success()) {
+        eprintln!(
+            "WARNING: the test of the Salt state will be skipped: `pip install {SALT}` failed"
+        );
+    }
 }
 
 /// Adds rustfmt and clippy to a toolchain that rustup installed without them. If that fails, the steps that need them fail.

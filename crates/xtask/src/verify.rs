@@ -54,6 +54,8 @@ pub fn test(arguments: &Test) -> ExitCode {
     let mut packages = [&install::PACKAGES[..], &install::GALERA_PACKAGES, &["mypy"]].concat();
     if arguments.all {
         packages.extend(install::SITE_PACKAGES);
+        packages.extend(install::OPENSTACK_PACKAGES);
+        packages.extend(install::CONTRIB_PACKAGES);
         packages.extend(install::PEER_PACKAGES);
         packages.extend(install::POSTGRESQL_PACKAGES);
     }
@@ -64,6 +66,7 @@ pub fn test(arguments: &Test) -> ExitCode {
     install::ensure_token_client();
     if arguments.all {
         install::ensure_guest_kernel();
+        install::ensure_salt();
     }
     install::ensure_lint_tools();
     before.count(step("format", cargo(&["fmt", "--all", "--check"])));
@@ -77,7 +80,10 @@ pub fn test(arguments: &Test) -> ExitCode {
         "--no-site-packages",
         "--cache-dir=target/mypy",
     ]);
-    mypy.arg("crates/lab/assets/openstack_client.py");
+    mypy.args([
+        "crates/lab/assets/openstack_client.py",
+        "contrib/salt/_states/quorate.py",
+    ]);
     before.count(step("Python types", mypy));
     // This also builds the program that the lab's tests put onto hosts.
     let is_built = step("build", cargo(&["test", "--workspace", "--no-run"]));

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::names::{ARBITRATOR, BROKER, CACHE, GALERA, HEALTH_CHECK, PROXY};
+use super::names::{ADDRESS, ARBITRATOR, BROKER, CACHE, GALERA, HEALTH_CHECK, PROXY};
 use super::{BMC_PASSWORDS, DATA_DIRECTORY, ERROR_LOG, database, units_of};
 use crate::quote;
 use crate::secrets::{BROKER_COOKIE, Secrets};
@@ -122,10 +122,10 @@ clone cl-{GALERA} {GALERA} meta promotable=true clone-max={count} promoted-max={
 fn entry(site: &Site) -> String {
     let count = site.controllers().len();
     format!(
-        "{cache}{proxy}primitive address ocf:heartbeat:IPaddr2 params ip={address} \\
+        "{cache}{proxy}primitive {ADDRESS} ocf:heartbeat:IPaddr2 params ip={address} \\
     op start timeout=20s op stop timeout=20s op monitor interval=5s timeout=20s \\
     meta resource-stickiness=100 failure-timeout=30s
-colocation address-with-{PROXY} inf: address cl-{PROXY}
+colocation {ADDRESS}-with-{PROXY} inf: {ADDRESS} cl-{PROXY}
 ",
         cache = unit_clone(CACHE, count),
         proxy = unit_clone(PROXY, count),

@@ -116,6 +116,16 @@ pub(crate) mod names {
     pub const PROXY: &str = "haproxy";
     pub const CACHE: &str = "memcached";
     pub const BROKER: &str = "rabbitmq-server";
+    pub const ADDRESS: &str = "address";
+    pub const ALL: [&str; 7] = [
+        GALERA,
+        ARBITRATOR,
+        HEALTH_CHECK,
+        PROXY,
+        CACHE,
+        BROKER,
+        ADDRESS,
+    ];
 }
 
 #[cfg(test)]

@@ -143,21 +143,13 @@ pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
     let controllers = run.site.controllers();
     let size = (controllers.len() + run.site.tiebreakers().len()).to_string();
     let wait = |host: &str| {
-        // As long as the agent's promote timeout, unless the server is not even running.
-        let begun = std::time::Instant::now();
-        let outcome = std::cell::Cell::new(None);
-        run.wait(&step(host, "database ready").patience_s(1800), || {
-            if begun.elapsed().as_secs() > 180 && !run.holds(host, "pidof mariadbd mysqld")? {
-                outcome.set(require(false, "the server is not running").err());
-                return Ok(());
-            }
+        let step = step(host, "database ready").patience_s(180);
+        run.wait(&step.longer_while("pidof mariadbd mysqld"), || {
             let query = "SHOW STATUS LIKE 'wsrep_cluster_size'; SHOW STATUS LIKE 'wsrep_local_state_comment'";
             let answer = sql(run, host, query)?;
             let values: Vec<&str> = answer.split_whitespace().skip(1).step_by(2).collect();
-            require(values == [size.as_str(), "Synced"], format!("expected {size} synced members, found: {}", values.join(", ")))
-        })?;
-        outcome.take().map_or(Ok(()), |problem| {
-            Err(run.explain(&step(host, "database ready"), problem))
+            let found = values.join(", ");
+            require(values == [size.as_str(), "Synced"], format!("expected {size} synced members, found: {found}"))
         })
     };
     run.each(&controllers, wait).map(drop)

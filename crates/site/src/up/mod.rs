@@ -76,6 +76,12 @@ pub fn up(
     if options.adopts {
         adopt::release_resources(&run, &parts[0].text)?;
     }
+    // Before a new host joins: the cluster starts services on it at once.
+    if !site.controllers().is_empty() {
+        database::prepare_data(&run)?;
+        broker::prepare_data(&run)?;
+        services::share_keys(&run, lead)?;
+    }
     members::form(&run, lead, &facts)?;
     if site.controllers().is_empty() {
         configuration::apply(&run, lead, &parts[0])?;
@@ -94,8 +100,6 @@ pub fn up(
 }
 
 fn control_plane(run: &Run<'_>, lead: &str, parts: &[render::Part]) -> Result<()> {
-    database::prepare_data(run)?;
-    broker::prepare_data(run)?;
     configuration::apply(run, lead, &parts[0])?;
     for unit in [
         names::PROXY,

@@ -177,25 +177,48 @@ fn undrain(run: &Run<'_>, host: &str, unit: &str) -> Result<()> {
     poll(Duration::from_secs(30), || is_served(run, backend, host))
 }
 
-/// Lets the cluster try again at once where a start has failed, instead of after the failure timeout.
+/// Lets the cluster try again at once where a start of one of the site's services has failed, instead of after the failure timeout.
 pub fn retry_failed(run: &Run<'_>, lead: &str) -> Result<()> {
-    let step = Step::new(lead, "failed starts");
-    run.wait(&step, || {
+    let services = run.site.running_services().into_iter();
+    let mut own: Vec<String> = services
+        .flat_map(|recipe| units_of(run.site, recipe))
+        .collect();
+    own.extend(names::ALL.map(String::from));
+    let failed = || -> Result<Vec<(String, String)>> {
         let status = status(run, lead)?;
-        let is_start = |failure: &&serde_json::Value| {
-            failure["operation"] == "start" || failure["operation"] == "promote"
+        let failed_start = |failure: &serde_json::Value| {
+            let text = |key: &str| failure[key].as_str().unwrap_or_default().to_owned();
+            let is_start = ["start", "promote"].contains(&text("operation").as_str());
+            (is_start && own.contains(&text("resource"))).then(|| (text("resource"), text("node")))
         };
-        for failure in items(&status["failures"]).iter().filter(is_start) {
-            let word = |key: &str| crate::quote::shell(failure[key].as_str().unwrap_or_default());
-            run.execute(
-                lead,
-                &format!(
-                    "quorate cleanup {} --node {}",
-                    word("resource"),
-                    word("node")
-                ),
-            )?;
-        }
-        Ok(())
-    })
+        Ok(items(&status["failures"])
+            .iter()
+            .filter_map(failed_start)
+            .collect())
+    };
+    run.ensure(
+        &Step::new(lead, "failed starts").log("quorate status"),
+        || {
+            let names = Vec::from_iter(
+                failed()?
+                    .iter()
+                    .map(|(name, node)| format!("{name} on {node}")),
+            );
+            Ok(Change::unless(
+                names.is_empty(),
+                &format!("retry {}", names.join(", ")),
+            ))
+        },
+        || {
+            failed()?.iter().try_for_each(|(name, node)| {
+                run.execute(
+                    lead,
+                    &format!(
+                        "quorate cleanup {name} --node {}",
+                        crate::quote::shell(node)
+                    ),
+                )
+            })
+        },
+    )
 }

@@ -25,6 +25,15 @@ fn as_user(user: &str, commands: &str) -> String {
     )
 }
 
+/// Shell text that fails unless a process of the unit is connected to a broker. A daemon that exits and restarts in a loop is "active" too.
+fn reaches_a_broker(unit: &str) -> String {
+    format!(
+        r#"for pid in $(ss -Htnp state established 'dport = :5672' | grep -o 'pid=[0-9]*' | cut -c5-); do cat /proc/$pid/cgroup || true; done |
+    grep -q '/{unit}.service$' || {{ echo '{unit} is not connected to a broker'; exit 1; }}
+"#
+    )
+}
+
 pub fn set_up(run: &Run<'_>, lead: &str, recipe: &Recipe, part: &Part) -> Result<()> {
     let (name, controllers) = (recipe.name, run.site.controllers());
     let schema = format!("{name}.tables");
@@ -47,9 +56,7 @@ pub fn set_up(run: &Run<'_>, lead: &str, recipe: &Recipe, part: &Part) -> Result
             )
         },
     )?;
-    if name == KEYSTONE {
-        share_keys(run, lead)?;
-    } else {
+    if name != KEYSTONE {
         // Its daemons exit if Keystone rejects their user.
         user(run, lead, recipe)?;
         catalog(run, lead, recipe)?;
@@ -61,16 +68,12 @@ pub fn set_up(run: &Run<'_>, lead: &str, recipe: &Recipe, part: &Part) -> Result
             .journal(&units.join(" -u "))
             .patience_s(300);
         let url = format!("http://{}:{}/", run.site.address_of(host), recipe.port);
-        let active: String = units
+        let daemons: String = units[1..]
             .iter()
-            .map(|unit| format!("systemctl is-active {unit}\n"))
+            .map(|unit| reaches_a_broker(unit))
             .collect();
-        run.wait(&step, || {
-            run.execute(
-                host,
-                &format!("{active}curl -fsS --noproxy '*' -m 30 -o /dev/null {url}"),
-            )
-        })
+        let script = format!("{daemons}curl -fsS --noproxy '*' -m 30 -o /dev/null {url}");
+        run.wait(&step, || run.execute(host, &script))
     };
     for unit in &units {
         restart::in_turn(run, lead, unit, &wait_ready)?;
@@ -89,7 +92,10 @@ pub fn set_up(run: &Run<'_>, lead: &str, recipe: &Recipe, part: &Part) -> Result
 }
 
 /// A token from one controller is valid on the others only if all have the same keys.
-fn share_keys(run: &Run<'_>, lead: &str) -> Result<()> {
+pub fn share_keys(run: &Run<'_>, lead: &str) -> Result<()> {
+    if run.site.running_services().is_empty() {
+        return Ok(());
+    }
     let controllers = run.site.controllers();
     let source = run.marked(&controllers, KEYS)?.unwrap_or(lead);
     let set_up = "for keys in fernet credential; do keystone-manage --log-file /dev/null ${keys}_setup --keystone-user keystone --keystone-group keystone || exit; done";

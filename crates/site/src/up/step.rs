@@ -15,6 +15,8 @@ use crate::{Problem, ProblemKind, Result};
 pub const STATE: &str = "/var/lib/quorate-site";
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The timeout of Galera's promote operation, which includes a state transfer.
+const LONGEST_WAIT: Duration = Duration::from_mins(30);
 
 /// A change that was made or, with `--plan`, would be.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -85,6 +87,8 @@ pub struct Step<'a> {
     log: String,
     hint: &'static str,
     patience: Duration,
+    /// A shell condition under which a wait continues beyond its patience.
+    is_working: Option<&'static str>,
 }
 
 impl<'a> Step<'a> {
@@ -95,6 +99,7 @@ impl<'a> Step<'a> {
             log: String::new(),
             hint: "correct the cause",
             patience: Duration::from_secs(30),
+            is_working: None,
         }
     }
 
@@ -115,6 +120,12 @@ impl<'a> Step<'a> {
     /// How long the verification may take.
     pub fn patience_s(mut self, seconds: u64) -> Self {
         self.patience = Duration::from_secs(seconds);
+        self
+    }
+
+    /// Lets a wait continue while a shell condition holds, up to [`LONGEST_WAIT`].
+    pub fn longer_while(mut self, condition: &'static str) -> Self {
+        self.is_working = Some(condition);
         self
     }
 }
@@ -256,7 +267,12 @@ impl Run<'_> {
         let begun = Instant::now();
         if is_ready().is_err() {
             self.report(step, Progress::Waiting, Change::default(), begun);
-            poll(step.patience, is_ready).map_err(|problem| self.explain(step, problem))?;
+            let is_working = |condition| self.holds(step.host, condition).unwrap_or(false);
+            while let Err(problem) = poll(step.patience, &is_ready) {
+                if begun.elapsed() > LONGEST_WAIT || !step.is_working.is_some_and(is_working) {
+                    return Err(self.explain(step, problem));
+                }
+            }
         }
         self.report(step, Progress::Ok, Change::default(), begun);
         Ok(())
