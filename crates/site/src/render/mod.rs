@@ -7,7 +7,9 @@ mod proxy;
 mod services;
 
 pub use cluster::{Part, parts};
-pub(crate) use database::{CHECK_USER, DATA_DIRECTORY, ERROR_LOG, is_reserved_option};
+pub(crate) use database::{
+    CHECK_USER, DATA_DIRECTORY, ERROR_LOG, group_address, is_reserved_option,
+};
 pub(crate) use proxy::ADMIN_SOCKET;
 pub(crate) use services::{REGION, identity_user, units_of};
 

@@ -4,15 +4,17 @@ use std::time::Duration;
 
 use quorate_model::crm::{self, OnExisting};
 
-use super::members::status;
-use super::step::{Change, Run, STATE, Step, diff, items, mark, poll, require};
+use super::step::{Change, Run, STATE, Step, diff, items, poll};
 use crate::catalog::RECIPES;
 use crate::merge::{Merged, merge};
-use crate::render::{Part, names};
+use crate::render::Part;
 use crate::{Problem, Result, quote};
 
 /// The mark that `up` has put, or is about to put, the cluster in maintenance, and must end it.
 pub const OWN_MAINTENANCE: &str = "maintenance";
+
+/// Waits until the cluster has nothing left to do.
+pub const SETTLE: &str = "quorate tool crm_resource --wait --timeout 300s";
 
 fn record(part: &str) -> String {
     format!("{STATE}/{part}.crm")
@@ -71,12 +73,7 @@ pub fn apply(run: &Run<'_>, lead: &str, part: &Part) -> Result<()> {
         .hint("follow the advice above, or that of `quorate status`");
     run.ensure(&step, check, || {
         let (live, merged) = merged()?;
-        if is_unfinished()? || changes_galera_members(&merged) {
-            if !is_unfinished()? {
-                let is_operators = status(run, lead)?["is_maintenance"] == true;
-                require(!is_operators, "the cluster is in maintenance mode")?;
-                run.execute(lead, &mark(OWN_MAINTENANCE))?;
-            }
+        if is_unfinished()? {
             apply_without_restarts(run, lead, &merged.text)?;
             run.each(&all, |host| run.execute(host, &format!("rm -f {STATE}/{OWN_MAINTENANCE}")))?;
         } else if merged.text != live {
@@ -94,14 +91,9 @@ fn piped(text: &str, command: &str) -> String {
     format!("printf %s {} | {command}", quote::shell(text))
 }
 
-/// The agent's list of servers is a parameter, and a changed parameter would restart all servers at once.
-fn changes_galera_members(merged: &Merged) -> bool {
-    merged.replaced.iter().any(|id| id == names::GALERA)
-}
-
 /// With `--plan`: what the change would do to running services.
 fn effects(run: &Run<'_>, lead: &str, merged: &Merged) -> String {
-    if !run.is_plan || merged.replaced.is_empty() || changes_galera_members(merged) {
+    if !run.is_plan || merged.replaced.is_empty() {
         return String::new();
     }
     let plan = run.json(
@@ -127,17 +119,16 @@ fn with_maintenance(text: &str, is_on: bool) -> Result<String> {
         .map_err(|error| Problem::failed(error.to_string(), ""))
 }
 
-/// Applies in maintenance mode and probes, so that the cluster accepts running resources with their new parameters. Maintenance ends only
+/// Applies in maintenance mode and probes, so that the cluster finds the running resources. Maintenance ends only
 /// if that interrupts nothing.
 fn apply_without_restarts(run: &Run<'_>, lead: &str, text: &str) -> Result<()> {
-    let settle = "quorate tool crm_resource --wait --timeout 300s";
     let apply = piped(
         &with_maintenance(text, true)?,
         "quorate --yes apply --wait -",
     );
     run.execute(
         lead,
-        &format!("{apply} || [ $? = 6 ]\nquorate --yes reprobe\n{settle}"),
+        &format!("{apply} || [ $? = 6 ]\nquorate --yes reprobe\n{SETTLE}"),
     )?;
     let preview = piped(&with_maintenance(text, false)?, "quorate --json plan -");
     let is_harmless = || {

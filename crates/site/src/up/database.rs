@@ -20,6 +20,10 @@ fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
         .hint("check [mariadb] in the site file, and that TCP ports 4444, 4567 and 4568 are open between the hosts")
 }
 
+fn mark_prepared(run: &Run<'_>) -> String {
+    format!("{}\n{}", super::group::record(run), mark(PREPARED))
+}
+
 fn sql(run: &Run<'_>, host: &str, statements: &str) -> Result<String> {
     let socket = run.site.distribution().database_socket;
     let client =
@@ -104,7 +108,7 @@ sync -f {DATA_DIRECTORY}
         begin = mark(BOOTSTRAPPING),
         install = install_system_tables(),
         socket = run.site.distribution().database_socket,
-        end = mark(PREPARED),
+        end = mark_prepared(run),
     );
     run.ensure(&step(host, "database files"), check, || {
         run.execute(host, &script)
@@ -133,7 +137,7 @@ fn prepare_joiner(run: &Run<'_>, host: &str) -> Result<()> {
         };
         run.execute(
             host,
-            &[aside, install_system_tables(), mark(PREPARED)].join("\n"),
+            &[aside, install_system_tables(), mark_prepared(run)].join("\n"),
         )
     })
 }

@@ -7,6 +7,7 @@ mod broker;
 mod configuration;
 mod database;
 mod files;
+mod group;
 mod hosts;
 mod members;
 mod remote;
@@ -100,7 +101,7 @@ pub fn up(
 }
 
 fn control_plane(run: &Run<'_>, lead: &str, parts: &[render::Part]) -> Result<()> {
-    configuration::apply(run, lead, &parts[0])?;
+    configuration::apply(run, lead, &group::with_earlier_lists(run, &parts[0])?)?;
     for unit in [
         names::PROXY,
         names::ARBITRATOR,
@@ -113,7 +114,7 @@ fn control_plane(run: &Run<'_>, lead: &str, parts: &[render::Part]) -> Result<()
     restart::retry_failed(run, lead)?;
     database::wait_for_all(run)?;
     database::accounts(run, lead, database::Passwords::AlsoOld)?;
-    restart::in_turn(run, lead, names::GALERA, &|_| database::wait_for_all(run))?;
+    group::restart_in_turn(run, lead, &parts[0])?;
     broker::wait_for_all(run)?;
     broker::definitions(run, lead)?;
     restart::in_turn(run, lead, names::BROKER, &|_| broker::wait_for_all(run))?;

@@ -47,6 +47,22 @@ pub fn in_turn(
     unit: &str,
     wait_ready: &dyn Fn(&str) -> Result<()>,
 ) -> Result<()> {
+    in_turn_by(run, unit, &|host| {
+        by_cluster(run, lead, unit, host)?;
+        wait_ready(host)
+    })
+}
+
+/// Has the cluster restart a service on one host, if it runs there.
+pub fn by_cluster(run: &Run<'_>, lead: &str, unit: &str, host: &str) -> Result<()> {
+    match run.holds(host, &is_running(unit))? {
+        true => run.execute(lead, &format!("quorate --yes restart {unit} --node {host}")),
+        false => Ok(()),
+    }
+}
+
+/// Calls `restart` for each host where a service is marked, while HAProxy sends no clients there.
+pub fn in_turn_by(run: &Run<'_>, unit: &str, restart: &dyn Fn(&str) -> Result<()>) -> Result<()> {
     let name = format!("restart.{unit}");
     let is_needed = |host: &str| {
         let planned = run.planned_restarts.lock();
@@ -77,12 +93,7 @@ pub fn in_turn(
                 )?;
             } else {
                 drain(run, host, unit)?;
-                let restart = format!("quorate --yes restart {unit} --node {host}");
-                let restarted = match run.holds(host, &is_running(unit))? {
-                    true => run.execute(lead, &restart),
-                    false => Ok(()),
-                };
-                let restarted = restarted.and_then(|()| wait_ready(host));
+                let restarted = restart(host);
                 undrain(run, host, unit)?;
                 restarted?;
             }

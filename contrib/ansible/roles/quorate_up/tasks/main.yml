@@ -9,5 +9,5 @@
   register: quorate_up_result
   # A run that fails may have changed something first.
   changed_when: >-
-    (quorate_up_result.stdout | from_json).changes | length > 0
-    if quorate_up_result.rc == 0 else '"state":"changed"' in quorate_up_result.stderr
+    (((quorate_up_result.stdout | from_json).changes | length > 0)
+    if quorate_up_result.rc == 0 else ('"state":"changed"' in quorate_up_result.stderr))

@@ -291,7 +291,7 @@ fn mirrored_queues_get_their_agent_and_policy() {
         .edit("site.toml", "\"quorum\"", "\"mirrored\"")
         .unwrap();
     up(&workstation, &[]);
-    let list = "rabbitmqctl -q --formatter json list_queues -p openstack name policy mirror_pids";
+    let list = "rabbitmqctl -q --formatter json list_queues -p openstack name policy slave_pids";
     let queues: Value = serde_json::from_str(&lab.hosts()[0].shell(list).unwrap()).unwrap();
     let conductor = queues
         .as_array()
@@ -301,7 +301,7 @@ fn mirrored_queues_get_their_agent_and_policy() {
         .unwrap();
     assert_eq!(conductor["policy"], "ha-queues");
     assert_eq!(
-        conductor["mirror_pids"].as_array().unwrap().len(),
+        conductor["slave_pids"].as_array().unwrap().len(),
         1,
         "{conductor}"
     );
