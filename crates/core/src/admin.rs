@@ -509,6 +509,13 @@ pub struct LocalView {
     #[n(13)]
     #[cbor(default)]
     pub wait_codes: Vec<String>,
+    /// What it has measured.
+    #[n(14)]
+    #[cbor(default)]
+    pub timings: crate::timing::Timings,
+    /// When its certificate expires, in Unix seconds. The daemon adds this.
+    #[n(15)]
+    pub certificate_ends_s: Option<i64>,
 }
 
 /// A peer as one node sees it.

@@ -11,6 +11,7 @@ use crate::event::{Link, Peer};
 use crate::ids::{Incarnation, Millis, NodeName};
 use crate::level::Level;
 use crate::rng::Rng;
+use crate::timing::Timing;
 
 /// Links to a peer, at most.
 pub const LINKS_MAX: usize = 2;
@@ -70,6 +71,7 @@ struct LinkContact {
     owes: bool,
     last_answer: Option<Millis>,
     is_up: bool,
+    round_trips: Timing,
 }
 
 impl PeerContact {
@@ -254,6 +256,7 @@ impl Contacts {
         let contact = self.peers.get_mut(peer)?;
         let link = &mut contact.links[number];
         link.last_answer = Some(now);
+        link.round_trips.add(now.since(sent));
         if !link.is_up {
             link.is_up = true;
             outputs.push(EngineOutput::LinkState {
@@ -284,6 +287,17 @@ impl Contacts {
             });
         }
         Some(sent)
+    }
+
+    /// The round trips to each peer, by link.
+    #[must_use]
+    pub fn round_trips(&self) -> Vec<(NodeName, Vec<Timing>)> {
+        let of =
+            |contact: &PeerContact| contact.links.iter().map(|link| link.round_trips).collect();
+        self.peers
+            .iter()
+            .map(|(name, contact)| (name.clone(), of(contact)))
+            .collect()
     }
 
     /// The peer had applied the log up to there, and its disk had been at one write for so long, said an answer.

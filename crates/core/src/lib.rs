@@ -43,6 +43,7 @@ pub mod shared;
 pub mod start;
 pub mod state;
 pub mod store;
+pub mod timing;
 mod told;
 pub mod transfer;
 pub mod view;

@@ -74,7 +74,8 @@ pub struct Node {
     controller: Option<Controller>,
     scheduler: Scheduler,
     requests: Requests,
-    tags: BTreeMap<Tag, Purpose>,
+    tags: BTreeMap<Tag, (Purpose, Millis)>,
+    commits: crate::timing::Timing,
     /// The leader's reports that wait until fewer proposals are on their way.
     gathered: BTreeMap<(NodeName, Incarnation), Vec<Report>>,
     next_tag: u64,
@@ -184,6 +185,7 @@ impl Node {
             scheduler,
             requests: Requests::of(start.incarnation.session),
             tags: BTreeMap::new(),
+            commits: crate::timing::Timing::default(),
             gathered: BTreeMap::new(),
             next_tag: 1,
             member_tags: BTreeMap::new(),
@@ -375,7 +377,9 @@ impl Node {
     }
 
     fn world(&self) -> World<'_> {
-        let counts = |purpose: &Purpose| !matches!(purpose, Purpose::Ledger | Purpose::Intents);
+        let counts = |(purpose, _): &(Purpose, Millis)| {
+            !matches!(purpose, Purpose::Ledger | Purpose::Intents)
+        };
         let is_outstanding = !self.gathered.is_empty() || self.tags.values().any(counts);
         World {
             name: &self.name,
@@ -563,7 +567,7 @@ impl Node {
         {
             self.unlogged.proposed(tag, record.clone());
         }
-        self.tags.insert(tag, purpose);
+        self.tags.insert(tag, (purpose, self.now.mono));
         let level = self.state.level;
         let payload = level.write(entry.encode());
         self.engine_step(EngineInput::Propose {

@@ -9,10 +9,13 @@ mod moves;
 mod names;
 mod placement;
 mod power;
+mod preview;
 mod rights;
 mod room;
 mod running;
 mod standby;
+
+pub use preview::preview;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

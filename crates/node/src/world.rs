@@ -132,6 +132,7 @@ impl World for Shell {
                 mut response,
             } => {
                 if let Response::State { local, .. } = &mut response {
+                    local.certificate_ends_s = Some(self.hub.tls().get().own.not_after_s);
                     local.waits.extend(self.notice.get());
                     local.waits.extend(refused(self.hub.refusals()));
                     local.waits.extend(left_behind(&self.hub));

@@ -209,7 +209,8 @@ impl Client {
     }
 }
 
-fn accepted(response: Response) -> Result<Response, Error> {
+/// Turns a refusal into an error.
+pub fn accepted(response: Response) -> Result<Response, Error> {
     let known = response.refusal().map(|code| code.as_str().to_owned());
     match response {
         Response::Refused { reason, help, code } => Err(Error {

@@ -47,6 +47,11 @@ impl Current {
     /// Asks the daemon of this host.
     pub fn fetch(context: &Context) -> Result<Self> {
         let (state, local) = view::fetch(context)?;
+        Self::of(state, local)
+    }
+
+    /// From a daemon's answer.
+    pub fn of(state: ClusterState, local: LocalView) -> Result<Self> {
         let text = to_crm("the cluster's configuration", &state.document.text)?;
         Ok(Self { state, local, text })
     }

@@ -9,7 +9,9 @@ mod output;
 mod cib_file;
 mod client;
 mod commands;
+mod completion;
 mod configure;
+mod console;
 mod context;
 mod error;
 mod facts;
@@ -22,6 +24,7 @@ mod lines;
 mod live_cib;
 #[cfg(test)]
 mod manual;
+mod metrics;
 mod option_files;
 mod progress;
 mod promotion_scores;
@@ -29,7 +32,9 @@ mod reader;
 mod site_files;
 mod ticker;
 mod tools;
+mod top;
 mod view;
+mod web;
 
 use std::process::ExitCode;
 
@@ -75,6 +80,7 @@ fn run() -> ExitCode {
     {
         return tool(&arguments[3..]);
     }
+    completion::answer_shell();
     let cli = Cli::parse_from(arguments);
     let context = Context::new(cli.global);
     match cli.command.run(&context) {

@@ -16,6 +16,7 @@ use quorate_lab::{Host, Lab, LabError, LabOptions, database, down_on_interrupt, 
 use crate::demo_galera::GaleraDemo;
 use crate::demo_openstack::{Extras, OpenStackDemo};
 use crate::demo_rabbitmq::RabbitmqDemo;
+use crate::demo_web::WebPage;
 use crate::install;
 
 /// A database that survives its machine: ten faults, one after the other.
@@ -70,6 +71,9 @@ pub struct Demo {
     /// Run the peer (Pacemaker) instead, with its own idea of the same faults.
     #[arg(long, hide = true)]
     peer: bool,
+    /// Serve the cluster's web page on this machine's loopback, and print its address.
+    #[arg(long, conflicts_with_all = ["peer", "rabbitmq"])]
+    web: bool,
     /// Leave the lab up afterwards, to look at it.
     #[arg(long)]
     keep: bool,
@@ -162,6 +166,13 @@ impl Demo {
         self.say("booting the hosts");
         down_on_interrupt(state_dir(), self.name.clone());
         let lab = self.lab(&program, next).map_err(describe)?;
+        let web = self
+            .web
+            .then(|| WebPage::start(&lab, &program))
+            .transpose()?;
+        if let Some(web) = &web {
+            self.say(&format!("watch the cluster at {}", web.url));
+        }
         let mut extras = Extras::default();
         let result = if self.openstack {
             let demo = OpenStackDemo {
@@ -180,6 +191,7 @@ impl Demo {
             self.on_lab(&lab)
         };
         let result = result.map_err(describe);
+        drop(web);
         if self.keep {
             self.say(&format!(
                 "the lab stays up: `quorate lab --name {0} status` shows it, `quorate lab --name {0} down` ends it",

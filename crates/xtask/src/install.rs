@@ -57,6 +57,19 @@ pub const SITE_PACKAGES: [&str; 3] = ["openssh-client", "openssh-server", "psmis
 /// Packages for the tests of `contrib/`.
 pub const CONTRIB_PACKAGES: [&str; 3] = ["ansible-core", "python3-venv", "sudo"];
 
+/// Packages for the tests of the web page, the terminal view, the metrics and the packages.
+pub const CONSOLE_PACKAGES: [&str; 9] = [
+    "bash-completion",
+    "chromium",
+    "fish",
+    "fonts-dejavu-core",
+    "lintian",
+    "prometheus",
+    "rpm",
+    "tmux",
+    "zsh",
+];
+
 /// Salt is not in Debian 12.
 const SALT: &str = "salt==3008.4";
 
@@ -209,18 +222,26 @@ fn token_client() -> Result<(), String> {
     fs::write(&note, wanted).map_err(|error| format!("cannot write {}: {error}", note.display()))
 }
 
-/// Makes sure that `salt` of the target directory is a Python environment with Salt, for a test that is skipped without it.
-pub fn ensure_salt() {
-    let script = r#"[ -x "$1/bin/salt-call" ] || { /usr/bin/python3 -m venv "$1" && "$1/bin/pip" install --quiet "$2"; }"#;
+/// Makes sure that the target directory has a Python environment with packages from PyPI, which provide `program`. Returns its `bin`.
+pub fn python_environment(name: &str, packages: &[&str], program: &str) -> Result<PathBuf, String> {
+    let directory = std::path::absolute(target().join(name)).map_err(|error| error.to_string())?;
+    let script = r#"directory=$1; shift; /usr/bin/python3 -m venv "$directory" && "$directory/bin/pip" install --quiet "$@" >&2"#;
     let mut install = Command::new("sh");
     install
         .args(["-c", script, "sh"])
-        .arg(target().join("salt"))
-        .arg(SALT);
-    if !install.status().is_ok_and(|status| status.success()) {
-        eprintln!(
-            "WARNING: the test of the Salt state will be skipped: `pip install {SALT}` failed"
-        );
+        .arg(&directory)
+        .args(packages);
+    let is_there = directory.join("bin").join(program).exists()
+        || install.status().is_ok_and(|status| status.success());
+    is_there
+        .then(|| directory.join("bin"))
+        .ok_or_else(|| format!("`pip install {}` failed", packages.join(" ")))
+}
+
+/// Installs Salt for a test that is skipped without it.
+pub fn ensure_salt() {
+    if let Err(problem) = python_environment("salt", &[SALT], "salt-call") {
+        eprintln!("WARNING: the test of the Salt state will be skipped: {problem}");
     }
 }
 

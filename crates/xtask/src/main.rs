@@ -8,6 +8,7 @@ mod demo;
 mod demo_galera;
 mod demo_openstack;
 mod demo_rabbitmq;
+mod demo_web;
 mod dice;
 mod fuzz;
 mod install;
@@ -49,15 +50,8 @@ enum Task {
         #[arg(long)]
         peer: bool,
     },
-    /// Builds Debian packages.
-    Package {
-        /// Package this program instead of building one.
-        #[arg(long, value_name = "FILE")]
-        program: Option<std::path::PathBuf>,
-        /// Version of the packages [default: the workspace's].
-        #[arg(long)]
-        version: Option<String>,
-    },
+    /// Builds Debian packages, an RPM and a tarball.
+    Package(package::Package),
     /// Whole clusters under deterministic simulation.
     Sim(sim::Sim),
     /// Decoders of what comes from outside against inputs that nobody thought of; takes a C++ compiler.
@@ -82,7 +76,7 @@ fn main() -> ExitCode {
         Task::Test(test) => verify::test(&test),
         Task::Verify => verify::verify(),
         Task::Install { peer } => install(peer),
-        Task::Package { program, version } => package::package(program, version),
+        Task::Package(package) => package.run(),
         Task::Sim(sim) => sim.run(),
         Task::Fuzz(fuzz) => fuzz.run(),
     }

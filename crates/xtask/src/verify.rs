@@ -56,6 +56,7 @@ pub fn test(arguments: &Test) -> ExitCode {
         packages.extend(install::SITE_PACKAGES);
         packages.extend(install::OPENSTACK_PACKAGES);
         packages.extend(install::CONTRIB_PACKAGES);
+        packages.extend(install::CONSOLE_PACKAGES);
         packages.extend(install::PEER_PACKAGES);
         packages.extend(install::POSTGRESQL_PACKAGES);
     }

@@ -36,7 +36,7 @@ fn package(version: &str) -> Option<PathBuf> {
         .status();
     assert!(strip.unwrap().success());
     let output = Command::new(env!("CARGO_BIN_EXE_xtask"))
-        .args(["package", "--version", version, "--program"])
+        .args(["package", "--deb-only", "--version", version, "--program"])
         .arg(&small)
         .env("DPKG_DEB_COMPRESSOR_TYPE", "gzip")
         .env("DPKG_DEB_COMPRESSOR_LEVEL", "1")

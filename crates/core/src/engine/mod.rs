@@ -323,6 +323,12 @@ impl Engine {
         self.contacts.applied_by(peer).map(LogIndex)
     }
 
+    /// The round trips to each peer, by link.
+    #[must_use]
+    pub fn round_trips(&self) -> Vec<(NodeName, Vec<crate::timing::Timing>)> {
+        self.contacts.round_trips()
+    }
+
     /// When any peer last answered.
     #[must_use]
     pub fn heard(&self) -> Millis {

@@ -232,7 +232,10 @@ impl Node {
                 format!("{}: {}.", change.who, ChangeEvent::read(&change.what)),
             );
         }
-        let purpose = tag.and_then(|tag| self.tags.remove(&tag));
+        let (purpose, proposed) = tag.and_then(|tag| self.tags.remove(&tag)).unzip();
+        if let Some(proposed) = proposed {
+            self.commits.add(self.now.mono.since(proposed));
+        }
         if let Some(tag) = tag {
             self.unlogged.logged(tag, out);
         }
@@ -582,7 +585,7 @@ impl Node {
 
     fn dropped(&mut self, tag: Tag, reason: Refusal, maybe_committed: bool, out: &mut Outbox) {
         self.unlogged.dropped(tag);
-        let request = match self.tags.remove(&tag) {
+        let request = match self.tags.remove(&tag).map(|(purpose, _)| purpose) {
             Some(Purpose::Answer { request, .. }) => Some(request),
             Some(Purpose::Reports) => {
                 // Those that wait come after it.

@@ -136,6 +136,15 @@ impl Node {
                 .as_ref()
                 .map(Engine::last_entry)
                 .unwrap_or_default(),
+            timings: crate::timing::Timings {
+                commits: self.commits,
+                round_trips: self
+                    .engine
+                    .as_ref()
+                    .map(Engine::round_trips)
+                    .unwrap_or_default(),
+            },
+            certificate_ends_s: None,
         }
     }
 

@@ -433,6 +433,12 @@ pub fn mask_both(before: &str, after: &str) -> (String, String) {
     (finish(mask(before)), finish(masked))
 }
 
+/// The secrets in a configuration, without their quotes.
+#[must_use]
+pub fn secret_values(text: &str) -> Vec<&str> {
+    secrets(text).iter().map(Secret::bare).collect()
+}
+
 /// Whether a mask stands in the place of a secret.
 #[must_use]
 pub fn is_masked(text: &str) -> bool {

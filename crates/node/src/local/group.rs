@@ -19,6 +19,19 @@ pub fn may_ask(uid: u32, gid: u32, own: u32) -> bool {
     is_allowed(uid, gid, own, &read(GROUPS), &read(USERS))
 }
 
+/// The name of a user who may use the socket, judged by the user's primary group and the group's members.
+#[must_use]
+pub fn permitted_user(uid: u32) -> Option<String> {
+    let users = std::fs::read_to_string(USERS).unwrap_or_default();
+    let wanted = uid.to_string();
+    let mut entries = users.lines().map(|line| Vec::from_iter(line.split(':')));
+    let entry = entries.find(|fields| fields.len() > 3 && fields[2] == wanted);
+    let gid = entry.as_ref().and_then(|fields| fields[3].parse().ok());
+    let name = entry.map_or(wanted.as_str(), |fields| fields[0]);
+    let own = rustix::process::geteuid().as_raw();
+    may_ask(uid, gid.unwrap_or(u32::MAX), own).then(|| name.to_owned())
+}
+
 fn is_allowed(uid: u32, gid: u32, own: u32, groups: &str, users: &str) -> bool {
     // The daemon of a test runs as an ordinary user.
     if uid == 0 || uid == own {

@@ -71,7 +71,8 @@ pub fn run(args: Args, context: &Context) -> Result {
     }
 }
 
-fn check_name(name: &str) -> Result<()> {
+/// Refuses a name that cannot be an operator's.
+pub fn check_name(name: &str) -> Result<()> {
     let is_good = !name.is_empty()
         && name.len() <= 64
         && name

@@ -57,6 +57,19 @@ pub fn run(args: Args, context: &Context) -> Result {
     })
 }
 
+/// The explanation for a resource of the running cluster, without the slow analysis of configuration lines.
+pub fn live_text(context: &Context, resource: &str) -> Result<String> {
+    let args = Args {
+        resource: resource.to_owned(),
+        cib: None,
+        events: Vec::new(),
+        quick: true,
+    };
+    let inputs = Inputs::live(context)?;
+    let parts = known(&inputs, resource)?;
+    Ok(report(&args, &inputs, &parts, &Ticker::silent())?.text())
+}
+
 /// The primitives of a resource.
 fn known(inputs: &Inputs, resource: &str) -> Result<Vec<String>> {
     let configuration = &inputs.cib.configuration;

@@ -18,6 +18,7 @@ pub mod cleanup;
 pub mod clear;
 pub mod client;
 pub mod clustercheck;
+pub mod completions;
 pub mod configure;
 pub mod directories;
 pub mod drill;
@@ -32,6 +33,8 @@ pub mod join;
 pub mod lab;
 pub mod leave;
 pub mod maintenance;
+pub mod man_pages;
+pub mod metrics;
 pub mod move_;
 pub mod online;
 pub mod plan;
@@ -41,6 +44,7 @@ mod ready;
 pub mod recover;
 pub mod remove;
 pub mod render;
+pub mod report;
 pub mod reprobe;
 pub mod restart;
 pub mod restore;
@@ -54,8 +58,10 @@ pub mod stop;
 pub mod ticket;
 pub mod token;
 pub mod tool;
+pub mod top;
 pub mod up;
 pub mod version;
+pub mod web;
 
 use crate::context::Context;
 use crate::error::Result;
@@ -87,6 +93,14 @@ verbs! {
     Explain => explain;
     /// Show recent changes, failures, fencing and transitions.
     History => history;
+    /// Watch and operate the cluster in a full-screen terminal view.
+    Top => top;
+    /// Serve the cluster's web page and its Prometheus metrics.
+    Web => web;
+    /// Print the cluster's metrics in Prometheus' format.
+    Metrics => metrics;
+    /// Collect the logs, states and decisions of all nodes into an archive, without secrets.
+    Report => report;
     /// Put a node in standby, which moves its resources to other nodes.
     Standby => standby;
     /// Take a node out of standby.
@@ -169,6 +183,11 @@ verbs! {
     Clustercheck => clustercheck;
     /// Run one of Pacemaker's tools by name: crm, crm_mon, crm_resource, cibadmin and others.
     Tool => tool;
+    /// Print the completion script for a shell.
+    Completions => completions;
+    /// Write the man pages.
+    #[command(hide = true)]
+    ManPages => man_pages;
     /// Show the versions of this program, the daemon and the cluster protocol.
     Version => version;
 }

@@ -112,7 +112,8 @@ fn nodes(out: &mut String, picture: &Picture) {
     }
 }
 
-fn remarks(node: &NodeLine, picture: &Picture) -> String {
+/// What there is to say about a node besides its state.
+pub fn remarks(node: &NodeLine, picture: &Picture) -> String {
     let mut remarks = node.mode_remarks();
     if picture.leader.as_ref() == Some(&node.name) {
         remarks.push("leader".to_owned());
@@ -186,7 +187,7 @@ fn resources(out: &mut String, picture: &Picture) {
 }
 
 /// How the cluster treats a resource, where that is not the usual way.
-fn words(resource: &ResourceLine, management: Management) -> Vec<String> {
+pub fn words(resource: &ResourceLine, management: Management) -> Vec<String> {
     let flags = resource.flags(management).into_iter().map(str::to_owned);
     flags.chain(resource.remarks(management)).collect()
 }

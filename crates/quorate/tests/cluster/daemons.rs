@@ -364,25 +364,30 @@ pub fn three_with_resource(root: &Path) -> Option<(Vec<Node>, String)> {
     Some((nodes, home))
 }
 
+/// Makes a running cluster of the nodes. The first is n1.
+pub fn form(nodes: &mut [Node], start: impl Fn(&mut Node)) {
+    nodes[0].init();
+    start(&mut nodes[0]);
+    nodes[0].until("itself leading", |s| s["leader"] == "n1");
+    for n in 1..nodes.len() {
+        join_by(&nodes[0], &nodes[n]);
+        start(&mut nodes[n]);
+        nodes[0].sees_online(n + 1);
+    }
+    for node in &*nodes {
+        node.sees_online(nodes.len());
+        // Before that one of them is no majority with another.
+        node.until("all votes", |s| voters(s) == nodes.len());
+    }
+}
+
 /// A running cluster of three.
 pub fn three(root: &Path) -> Vec<Node> {
     let mut nodes: Vec<Node> = ["n1", "n2", "n3"]
         .iter()
         .map(|n| Node::new(root, n))
         .collect();
-    nodes[0].init();
-    nodes[0].start();
-    nodes[0].until("itself leading", |s| s["leader"] == "n1");
-    for n in 1..3 {
-        join_by(&nodes[0], &nodes[n]);
-        nodes[n].start();
-        nodes[0].sees_online(n + 1);
-    }
-    for node in &nodes {
-        node.sees_online(3);
-        // Before that one of them is no majority with another.
-        node.until("three votes", |s| voters(s) == 3);
-    }
+    form(&mut nodes, Node::start);
     nodes
 }
 

@@ -6,6 +6,7 @@ mod capacity;
 mod changes;
 mod cib_tools;
 mod command_line;
+mod console;
 mod crm_shell;
 mod daemons;
 mod daily;

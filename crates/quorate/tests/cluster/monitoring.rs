@@ -1,5 +1,6 @@
 //! Monitoring and fencing through Pacemaker's and Corosync's tool names, against real daemons.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::process::{Child, Command};
@@ -9,7 +10,7 @@ use crate::daemons::{LIMIT, Node, alone, state_of, three, where_is};
 
 const EXPORTER: &str = "/usr/bin/ha_cluster_exporter";
 
-fn is_installed(programs: &[&str]) -> bool {
+pub fn is_installed(programs: &[&str]) -> bool {
     let missing = programs.iter().find(|path| !Path::new(path).exists());
     missing
         .inspect(|path| eprintln!("SKIPPED: this test needs {path}"))
@@ -65,17 +66,46 @@ impl Exporter {
         Self { process, url }
     }
 
+    /// Waits until `quorate metrics` has the same Pacemaker series with the same values.
+    fn agrees_with_own_metrics(&self, node: &Node) {
+        let series = |text: &str| {
+            let samples = text
+                .lines()
+                .filter(|line| line.starts_with("ha_cluster_pacemaker_"));
+            let samples = samples.filter_map(|line| line.rsplit_once(' '));
+            BTreeSet::from_iter(
+                samples.map(|(name, value)| format!("{name} {}", value.parse::<f64>().unwrap())),
+            )
+        };
+        let begun = Instant::now();
+        loop {
+            let (theirs, ours) = (series(&self.scrape()), series(&node.good(&["metrics"])));
+            if theirs == ours && !ours.is_empty() {
+                return;
+            }
+            assert!(
+                begun.elapsed() < LIMIT,
+                "{:#?}",
+                theirs.symmetric_difference(&ours).collect::<Vec<_>>()
+            );
+            std::thread::sleep(Duration::from_millis(500));
+        }
+    }
+
+    fn scrape(&self) -> String {
+        let scrape = Command::new("curl")
+            .args(["-s", "--noproxy", "*", &self.url])
+            .output();
+        String::from_utf8_lossy(&scrape.unwrap().stdout).into_owned()
+    }
+
     /// Waits for a scrape in which both collectors succeed and these samples appear.
     fn reports(&self, samples: &[&str]) {
         let succeeded = ["pacemaker", "corosync"]
             .map(|name| format!("ha_cluster_scrape_success{{collector=\"{name}\"}} 1"));
         let begun = Instant::now();
         loop {
-            let scrape = Command::new("curl")
-                .args(["-s", "--noproxy", "*", &self.url])
-                .output()
-                .unwrap();
-            let metrics = String::from_utf8_lossy(&scrape.stdout);
+            let metrics = self.scrape();
             let has = |sample: &str| metrics.lines().any(|line| line.ends_with(sample));
             let wanted = samples
                 .iter()
@@ -141,6 +171,7 @@ fn the_prometheus_exporter_scrapes_a_cluster() {
         r#"corosync_quorum_votes{type="total_votes"} 3"#,
         r#"corosync_member_votes{local="true",node="n1",node_id="1"} 1"#,
     ]);
+    exporter.agrees_with_own_metrics(&nodes[0]);
     let (links, _) = tool(&nodes[0], "corosync-cfgtool -s");
     assert!(
         links.contains("LINK ID 0 ") && links.contains("LINK ID 1 "),

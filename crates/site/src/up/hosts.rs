@@ -16,8 +16,9 @@ macro_rules! units {
 }
 
 /// The units of Quorate's package.
-const UNITS: [(&str, &str); 4] = units![
+const UNITS: [(&str, &str); 5] = units![
     "quorate.service",
+    "quorate-web.service",
     "quorate-sessions.target",
     "session-.scope.d/quorate.conf",
     "galera-python-clustercheck.service"

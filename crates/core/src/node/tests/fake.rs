@@ -64,6 +64,10 @@ impl Engine {
         self.applied.get(peer).copied()
     }
 
+    pub fn round_trips(&self) -> Vec<(NodeName, Vec<crate::timing::Timing>)> {
+        Vec::new()
+    }
+
     pub fn last_entry(&self) -> (Term, LogIndex) {
         (Term(0), LogIndex(0))
     }

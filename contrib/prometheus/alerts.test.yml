@@ -1,0 +1,126 @@
+# promtool test rules alerts.test.yml
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_up{instance="n1"}', values: 1 0x40}
+    alert_rule_test:
+      - {alertname: QuorateDaemonDown, eval_time: 0m}
+      - alertname: QuorateDaemonDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: "n1", severity: "critical"}
+            exp_annotations: {summary: "The daemon or the web server on n1 does not answer."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_quorum{instance="n1"}', values: 1 0x40}
+    alert_rule_test:
+      - {alertname: QuorateNoQuorum, eval_time: 0m}
+      - alertname: QuorateNoQuorum
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: "n1", severity: "critical"}
+            exp_annotations: {summary: "n1 has no quorum. `quorate status` shows how to restore it."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_blocked{what="db",code="no-eligible-node",instance="n1"}', values: _ 1x40}
+    alert_rule_test:
+      - {alertname: QuorateBlocked, eval_time: 0m}
+      - alertname: QuorateBlocked
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {what: "db", code: "no-eligible-node", severity: "critical"}
+            exp_annotations: {summary: "db waits for an operator (no-eligible-node). `quorate status` shows the fix."}
+  - interval: 1m
+    input_series:
+      - {series: 'ha_cluster_pacemaker_nodes{node="n2",status="online",type="member",instance="n1"}', values: 1 0x40}
+    alert_rule_test:
+      - {alertname: QuorateNodeOffline, eval_time: 0m}
+      - alertname: QuorateNodeOffline
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {node: "n2", severity: "warning"}
+            exp_annotations: {summary: "Node n2 is offline."}
+  - interval: 1m
+    input_series:
+      - {series: 'ha_cluster_pacemaker_stonith_enabled{instance="n1"}', values: 1 0x40}
+    alert_rule_test:
+      - {alertname: QuorateFencingDisabled, eval_time: 0m}
+      - alertname: QuorateFencingDisabled
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: "warning"}
+            exp_annotations: {summary: "Fencing is disabled, so a resource can run on two nodes."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_fence_device_healthy{device="ipmi",instance="n1"}', values: 1 0x40}
+    alert_rule_test:
+      - {alertname: QuorateFenceDeviceUnhealthy, eval_time: 0m}
+      - alertname: QuorateFenceDeviceUnhealthy
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {device: "ipmi", severity: "warning"}
+            exp_annotations: {summary: "Fence device ipmi is failed or stopped. Run `quorate fence check`."}
+  - interval: 1m
+    input_series:
+      - {series: 'ha_cluster_pacemaker_fail_count{node="n1",resource="db",instance="n1"}', values: 0 1x40}
+    alert_rule_test:
+      - {alertname: QuorateResourceFailed, eval_time: 0m}
+      - alertname: QuorateResourceFailed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {node: "n1", resource: "db", severity: "warning"}
+            exp_annotations: {summary: "db has failed on n1. Correct the cause, then run `quorate cleanup`."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_link_up{link="1",peer="n2",instance="n1"}', values: 1 0x40}
+      - {series: 'quorate_link_up{link="2",peer="n2",instance="n1"}', values: 1x41}
+      - {series: 'quorate_link_up{link="1",peer="n3",instance="n1"}', values: 0x41}
+    alert_rule_test:
+      - {alertname: QuorateLinkDown, eval_time: 0m}
+      - alertname: QuorateLinkDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {link: "1", peer: "n2", instance: "n1", severity: "warning"}
+            exp_annotations: {summary: "Heartbeat link 1 from n1 to n2 is down."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_commit_seconds_sum{instance="n1"}', values: 0+5x40}
+      - {series: 'quorate_commit_seconds_count{instance="n1"}', values: 0+10x40}
+    alert_rule_test:
+      - {alertname: QuorateSlowCommits, eval_time: 0m}
+      - alertname: QuorateSlowCommits
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: "n1", severity: "warning"}
+            exp_annotations: {summary: "Commits are slow on n1. Check the disks and the heartbeat networks."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{instance="n1"}', values: 2592600x41}
+    alert_rule_test:
+      - {alertname: QuorateCertificateExpires, eval_time: 0m}
+      - alertname: QuorateCertificateExpires
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: "n1", severity: "warning"}
+            exp_annotations: {summary: "The certificate of n1 expires within 30 days. See `quorate certificate`."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_maintenance{instance="n1"}', values: 0 1x40}
+    alert_rule_test:
+      - {alertname: QuorateMaintenance, eval_time: 0m}
+      - alertname: QuorateMaintenance
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: "info"}
+            exp_annotations: {summary: "The cluster is in maintenance mode, so nothing is recovered."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_failover_timestamp_seconds{node="n1",instance="n1"}', values: _ -5000x10 1000x30}
+    alert_rule_test:
+      - {alertname: QuorateFailover, eval_time: 0m}
+      - alertname: QuorateFailover
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {node: "n1", severity: "info"}
+            exp_annotations: {summary: "There was a failover from n1. `quorate history` has the details."}

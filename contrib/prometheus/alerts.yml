@@ -1,0 +1,73 @@
+# Alert rules for Quorate. Scrape `quorate web` on every node, in a job named "quorate". With several clusters, add a label for each.
+groups:
+  - name: quorate
+    rules:
+      - alert: QuorateDaemonDown
+        expr: quorate_up == 0 or up{job="quorate"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The daemon or the web server on {{ $labels.instance }} does not answer."
+      - alert: QuorateNoQuorum
+        expr: quorate_quorum == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no quorum. `quorate status` shows how to restore it."
+      - alert: QuorateBlocked
+        expr: max without (instance) (quorate_blocked)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.what }} waits for an operator ({{ $labels.code }}). `quorate status` shows the fix."
+      - alert: QuorateNodeOffline
+        expr: min without (instance, status, type) (ha_cluster_pacemaker_nodes{status="online"}) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} is offline."
+      - alert: QuorateFencingDisabled
+        expr: min without (instance) (ha_cluster_pacemaker_stonith_enabled) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Fencing is disabled, so a resource can run on two nodes."
+      - alert: QuorateFenceDeviceUnhealthy
+        expr: min without (instance) (quorate_fence_device_healthy) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Fence device {{ $labels.device }} is failed or stopped. Run `quorate fence check`."
+      - alert: QuorateResourceFailed
+        expr: max without (instance) (ha_cluster_pacemaker_fail_count) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.resource }} has failed on {{ $labels.node }}. Correct the cause, then run `quorate cleanup`."
+      - alert: QuorateLinkDown
+        expr: quorate_link_up == 0 and ignoring (link) max without (link) (quorate_link_up) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Heartbeat link {{ $labels.link }} from {{ $labels.instance }} to {{ $labels.peer }} is down."
+      - alert: QuorateSlowCommits
+        expr: rate(quorate_commit_seconds_sum[10m]) / rate(quorate_commit_seconds_count[10m]) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Commits are slow on {{ $labels.instance }}. Check the disks and the heartbeat networks."
+      - alert: QuorateCertificateExpires
+        expr: quorate_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires within 30 days. See `quorate certificate`."
+      - alert: QuorateMaintenance
+        expr: max without (instance) (quorate_maintenance) == 1
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "The cluster is in maintenance mode, so nothing is recovered."
+      - alert: QuorateFailover
+        expr: time() - max without (instance) (quorate_failover_timestamp_seconds) < 900
+        labels: {severity: info}
+        annotations:
+          summary: "There was a failover from {{ $labels.node }}. `quorate history` has the details."

@@ -1,0 +1,22 @@
+//! `quorate metrics`.
+
+use crate::context::Context;
+use crate::error::{Exit, Result};
+use crate::{console, metrics};
+
+/// Arguments.
+#[derive(Debug, clap::Args)]
+pub struct Args {}
+
+/// Prints what `quorate web` serves at `/metrics`.
+pub fn run(Args {}: Args, context: &Context) -> Result {
+    let current = console::fetch(context);
+    print!("{}", metrics::text(current.as_ref().ok()));
+    Ok(match current {
+        Ok(_) => Exit::Done,
+        Err(error) => {
+            eprint!("{}", error.lines());
+            error.exit
+        }
+    })
+}

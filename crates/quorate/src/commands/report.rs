@@ -1,0 +1,275 @@
+//! `quorate report`: logs, states and decisions of all nodes in one archive.
+
+use std::io::Write as _;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use quorate_model::crm::{self, MASK};
+use quorate_site::up::Remote;
+use serde_json::json;
+
+use super::duration;
+use crate::configure::Current;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::site_files::AccessArgs;
+use crate::view::{history, when};
+
+/// The most lines that are taken from one journal; the newest are kept.
+const JOURNAL_LINES_MAX: usize = 200_000;
+
+/// Arguments.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// How long ago the period begins (`1h`, `2d`).
+    #[arg(long, value_name = "TIME", value_parser = duration::parse, default_value = "1h")]
+    since: u64,
+    /// How long ago the period ends [default: now].
+    #[arg(long, value_name = "TIME", value_parser = duration::parse)]
+    until: Option<u64>,
+    /// The archive to create [default: quorate-report-TIME.tar.gz].
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    access: AccessArgs,
+}
+
+/// A path in the archive, and its text.
+type Entry = (String, String);
+
+/// Collects it. Exits with 6 if something is missing.
+pub fn run(args: Args, context: &Context) -> Result {
+    let usage = |reason, help| Err(Error::new(reason, help).exit(Exit::Usage));
+    if context.remote.is_some() {
+        return usage(
+            "a report cannot be made with --remote",
+            "run it on a node, which knows the secrets to remove",
+        );
+    }
+    if args.until.is_some_and(|until| until >= args.since) {
+        return usage(
+            "the period is empty",
+            "--since must be longer ago than --until",
+        );
+    }
+    let current = crate::console::fetch(context)?;
+    let ago = |ms: u64| current.local.wall_ms.saturating_sub_unsigned(ms).max(0);
+    let (from_ms, to_ms) = (ago(args.since), ago(args.until.unwrap_or(0)));
+    let name = format!(
+        "quorate-report-{}",
+        when::date(current.local.wall_ms)
+            .replace(' ', "-")
+            .replace(':', "")
+    );
+    let path = args.out.unwrap_or_else(|| format!("{name}.tar.gz").into());
+    if path.exists() {
+        return Err(Error::new(
+            format!("{} exists", path.display()),
+            "choose another file with --out",
+        ));
+    }
+    let remote = Remote::new(args.access.into())?;
+    let mut events = history::all(&current.state);
+    events.retain(|event| (from_ms..=to_ms).contains(&event.at_ms));
+    let mut entries = vec![
+        ("configuration.crm".to_owned(), crm::mask(&current.text)),
+        ("history.txt".to_owned(), history::text(&events)),
+        (
+            "history.json".to_owned(),
+            format!("{:#}\n", json!({ "history": events })),
+        ),
+    ];
+    let commands = commands(from_ms / 1000, to_ms / 1000 + 1);
+    let mut missing = Vec::new();
+    std::thread::scope(|scope| {
+        let members = current.state.members.keys();
+        let threads = Vec::from_iter(
+            members.map(|node| scope.spawn(|| collect(&current, &remote, &node.0, &commands))),
+        );
+        for (found, problem) in threads.into_iter().filter_map(|thread| thread.join().ok()) {
+            entries.extend(found);
+            missing.extend(problem);
+        }
+    });
+    if !missing.is_empty() {
+        entries.push(("MISSING.txt".to_owned(), missing.join("\n") + "\n"));
+    }
+    let secrets = crm::secret_values(&current.text);
+    for (_, text) in &mut entries {
+        *text = without_secrets(text, &secrets);
+    }
+    write_archive(&path, &name, &entries, to_ms / 1000)
+        .map_err(|error| Error::new(format!("cannot write {}: {error}", path.display()), ""))?;
+    if context.json {
+        println!("{}", json!({"file": path, "missing": missing}));
+    } else {
+        missing
+            .iter()
+            .for_each(|problem| eprintln!("warning: {problem}"));
+        println!(
+            "Wrote {}. Known secrets are masked; read the logs before you share it.",
+            path.display()
+        );
+    }
+    Ok(if missing.is_empty() {
+        Exit::Done
+    } else {
+        Exit::Attention
+    })
+}
+
+/// The files of one node, each with the shell command that prints it.
+fn commands(from_s: i64, to_s: i64) -> [(&'static str, String); 8] {
+    let journal = format!(
+        "journalctl -q --no-pager -o short-iso-precise -n {JOURNAL_LINES_MAX} --since @{from_s} --until @{to_s}"
+    );
+    let quorate = |words: &str| format!("timeout 20 quorate {words} 2>&1 || true");
+    [
+        ("journal.log", journal.clone()),
+        ("quorate.log", format!("{journal} -u quorate")),
+        ("status.txt", quorate("status")),
+        ("status.json", quorate("status --json")),
+        ("operations.txt", quorate("history --operations -n 100000")),
+        ("metrics.txt", quorate("metrics")),
+        ("node.toml", "cat /etc/quorate/node.toml".to_owned()),
+        (
+            "host.txt",
+            format!(
+                "date; uname -a; uptime; ip -br address; {}",
+                quorate("version")
+            ),
+        ),
+    ]
+}
+
+/// A node's files, up to the first that cannot be read, and why it cannot.
+fn collect(
+    current: &Current,
+    remote: &Remote,
+    node: &str,
+    commands: &[(&str, String)],
+) -> (Vec<Entry>, Option<String>) {
+    let run = |script: &str| -> std::result::Result<String, String> {
+        if node != current.local.name {
+            return remote
+                .run(node, node, script)
+                .map_err(|problem| problem.message);
+        }
+        let output = Command::new("sh")
+            .args(["-c", script])
+            .output()
+            .map_err(|error| error.to_string())?;
+        let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
+        output
+            .status
+            .success()
+            .then(|| text(&output.stdout))
+            .ok_or_else(|| text(&output.stderr))
+    };
+    let mut entries = Vec::new();
+    for (file, script) in commands {
+        match run(script) {
+            Ok(text) => entries.push((format!("{node}/{file}"), text)),
+            Err(why) => {
+                return (
+                    entries,
+                    Some(format!(
+                        "{node}: cannot collect {file} and the files after it: {}",
+                        why.trim()
+                    )),
+                );
+            }
+        }
+    }
+    (entries, None)
+}
+
+/// Masks the configuration's secrets, and in any text the value of `password=…` and the like, and the password in a URL.
+fn without_secrets(text: &str, known: &[&str]) -> String {
+    let mut clean = String::with_capacity(text.len());
+    let text = crm::mask_values(text, known.to_vec());
+    let mut rest = text.as_str();
+    while let Some(at) = rest.find(['=', ':']) {
+        let (before, after) = rest.split_at(at + 1);
+        clean += before;
+        let name = before[..at]
+            .rsplit(|c: char| !c.is_alphanumeric() && !"_-".contains(c))
+            .next()
+            .unwrap_or_default();
+        let word_end = after.find(char::is_whitespace).unwrap_or(after.len());
+        let secret = match before.ends_with('=') {
+            true if !crm::is_secret(name) => None,
+            true => Some(
+                match after.chars().next().filter(|first| "\"'".contains(*first)) {
+                    Some(quote) => {
+                        1..after[1..]
+                            .find([quote, '\n'])
+                            .map_or(after.len(), |end| end + 1)
+                    }
+                    None => 0..word_end,
+                },
+            ),
+            false => after
+                .starts_with("//")
+                .then(|| after[..word_end].rfind('@'))
+                .flatten()
+                .and_then(|end| Some(after[..end].find(':')? + 1..end)),
+        };
+        rest = after;
+        if let Some(secret) = secret.filter(|range| !range.is_empty()) {
+            clean += &after[..secret.start];
+            clean += MASK;
+            rest = &after[secret.end..];
+        }
+    }
+    clean + rest
+}
+
+fn write_archive(
+    path: &Path,
+    directory: &str,
+    entries: &[Entry],
+    time_s: i64,
+) -> std::io::Result<()> {
+    let file = std::fs::File::options()
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(path)?;
+    let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::default()));
+    for (name, text) in entries {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(text.len() as u64);
+        header.set_mode(0o600);
+        header.set_mtime(time_s.unsigned_abs());
+        archive.append_data(&mut header, format!("{directory}/{name}"), text.as_bytes())?;
+    }
+    archive.into_inner()?.finish()?.flush()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_are_masked_in_free_text() {
+        for (text, masked) in [
+            ("login with tiger9 failed", "login with # failed"),
+            ("mysql --password=s3 -e x=1", "mysql --password=# -e x=1"),
+            ("passwd=\"two words\" user=ann", "passwd=\"#\" user=ann"),
+            (
+                "to rabbit://a:pw@h1,a:pw@h2/v at 10:00",
+                "to rabbit://a:#@h2/v at 10:00",
+            ),
+            ("http://host:80/é passwd=", "http://host:80/é passwd="),
+        ] {
+            assert_eq!(
+                without_secrets(text, &["tiger9"]),
+                masked.replace('#', MASK)
+            );
+        }
+    }
+}

@@ -1,0 +1,6 @@
+//! With a real browser, terminal, Prometheus and shells.
+
+mod browser;
+mod page;
+mod prometheus;
+mod terminal;
