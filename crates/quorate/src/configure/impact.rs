@@ -250,7 +250,13 @@ impl Impact {
                 .find(|reason| !reason.is_empty());
             let (code, what) = effect.code_and_text();
             let what = match reason {
-                Some(reason) => format!("{what} ({reason})"),
+                Some(reason) => {
+                    let repeated = format!("{} {what}: ", base(resource));
+                    format!(
+                        "{what} ({})",
+                        reason.strip_prefix(&repeated).unwrap_or(reason)
+                    )
+                }
                 None => what,
             };
             let primitive = base(resource);

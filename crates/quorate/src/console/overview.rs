@@ -174,7 +174,7 @@ fn attention(picture: &Picture) -> Vec<Attention> {
                 Health::Warning,
                 node.code,
                 &what,
-                &format!("offline: {}", node.reason),
+                &node.reason,
                 "power it on, and run `systemctl start quorate` there",
             );
         } else if !node.links_down.is_empty() {
@@ -252,7 +252,15 @@ fn node(picture: &Picture, line: &NodeLine) -> Node {
             (true, false) => Health::Good,
         },
         state: line.state.clone(),
-        remarks: text::remarks(line, picture),
+        // The reason for being offline is among the things that need attention.
+        remarks: text::remarks(
+            &NodeLine {
+                reason: String::new(),
+                since_ms: 0,
+                ..line.clone()
+            },
+            picture,
+        ),
         is_standby: line.modes.is_standby,
         is_maintenance: line.modes.is_maintenance,
         instances: instances.filter(|active| active.node == line.name).count(),
@@ -305,8 +313,14 @@ fn resource(picture: &Picture, line: &ResourceLine) -> Resource {
             .blocked
             .iter()
             .any(|blocked| blocked.what == line.id);
-    let is_unusual =
-        !management.is_managed || line.active.iter().any(|active| active.pending.is_some());
+    let start = format!("{}_start_0 on ", line.id);
+    let starting = picture
+        .running
+        .iter()
+        .find_map(|action| action.strip_prefix(&start));
+    let is_unusual = starting.is_some()
+        || !management.is_managed
+        || line.active.iter().any(|active| active.pending.is_some());
     Resource {
         id: line.id.clone(),
         health: match (is_bad, is_unusual, line.active.is_empty()) {
@@ -322,7 +336,7 @@ fn resource(picture: &Picture, line: &ResourceLine) -> Resource {
             line.kind.to_owned()
         },
         state: match is_primitive && line.active.is_empty() {
-            true => "Stopped".to_owned(),
+            true => starting.map_or("Stopped".to_owned(), |node| format!("Starting on {node}")),
             false => Vec::from_iter(states).join(", "),
         },
         remarks: remarks.join(", "),

@@ -6,7 +6,7 @@ mod pacemaker;
 use std::fmt::{Display, Write as _};
 
 use crate::configure::Current;
-use crate::view::report::{Report, Selection};
+use crate::view::report::{Report, Section, Selection};
 
 /// All metrics. Without an answer from the daemon there is only `quorate_up`.
 pub fn text(current: Option<&Current>) -> String {
@@ -14,7 +14,10 @@ pub fn text(current: Option<&Current>) -> String {
     page.gauge("quorate_up", "Whether the daemon answered.")
         .add(&[], u8::from(current.is_some()));
     if let Some(Current { state, local, .. }) = current {
-        let selection = Selection::default();
+        let selection = Selection {
+            sections: [Section::Operations, Section::FailCounts].into(),
+            ..Selection::default()
+        };
         let report = Report::new(state, local, &selection);
         own::write(&mut page, &report, local);
         pacemaker::write(&mut page, &report);

@@ -159,6 +159,7 @@ fn the_prometheus_exporter_scrapes_a_cluster() {
     nodes[0].until("d1 started", |s| where_is(s, "d1").is_some());
     exporter
         .reports(&[r#"managed="true",node="n1",resource="d1",role="started",status="active"} 1"#]);
+    exporter.agrees_with_own_metrics(&nodes[0]);
     nodes[0].good(&["ban", "d1", "n2"]);
     nodes[0].good(&["standby", "n3"]);
     fs::remove_file(&state).unwrap();

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, digest};
 
-use super::step::{Change, Run, Step, mark, quietly, require, set_aside};
-use crate::render::{CHECK_USER, DATA_DIRECTORY, ERROR_LOG};
+use super::restart;
+use super::step::{Change, Run, Step, mark, poll, quietly, require, set_aside};
+use crate::render::{CHECK_USER, DATA_DIRECTORY, ERROR_LOG, names};
 use crate::secrets::DATABASE_ROOT;
 use crate::{Result, quote};
 
@@ -13,6 +14,8 @@ use crate::{Result, quote};
 const PREPARED: &str = "database";
 /// The mark of the controller from which the database is being bootstrapped.
 const BOOTSTRAPPING: &str = "database.bootstrap";
+
+const ARBITRATOR_JOINS_WITHIN: std::time::Duration = std::time::Duration::from_secs(60);
 
 fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
     Step::new(host, name)
@@ -142,21 +145,50 @@ fn prepare_joiner(run: &Run<'_>, host: &str) -> Result<()> {
     })
 }
 
+/// The value of one of a server's status variables.
+fn variable(run: &Run<'_>, host: &str, name: &str) -> Result<String> {
+    let line = sql(run, host, &format!("SHOW STATUS LIKE '{name}'"))?;
+    Ok(line
+        .split_once('\t')
+        .map_or("", |(_, value)| value.trim())
+        .to_owned())
+}
+
 /// Waits until every server is synced, and the arbitrator is a member.
 pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
     let controllers = run.site.controllers();
     let size = (controllers.len() + run.site.tiebreakers().len()).to_string();
-    let wait = |host: &str| {
+    run.each(&controllers, |host| {
         let step = step(host, "database ready").patience_s(180);
         run.wait(&step.longer_while("pidof mariadbd mysqld"), || {
-            let query = "SHOW STATUS LIKE 'wsrep_cluster_size'; SHOW STATUS LIKE 'wsrep_local_state_comment'";
-            let answer = sql(run, host, query)?;
-            let values: Vec<&str> = answer.split_whitespace().skip(1).step_by(2).collect();
-            let found = values.join(", ");
-            require(values == [size.as_str(), "Synced"], format!("expected {size} synced members, found: {found}"))
+            let state = variable(run, host, "wsrep_local_state_comment")?;
+            require(state == "Synced", format!("the server's state is {state}"))
         })
+    })?;
+    let is_complete = || {
+        let found = variable(run, controllers[0], "wsrep_cluster_size")?;
+        require(
+            found == size,
+            format!("Galera has {found} members, not {size}"),
+        )
     };
-    run.each(&controllers, wait).map(drop)
+    for host in run.site.tiebreakers().into_iter().filter(|_| !run.is_plan) {
+        // Its unit is active also while it is outside the group, so the cluster does not notice that.
+        run.ensure(
+            &step(host, "arbitrator").journal(names::ARBITRATOR),
+            || {
+                Ok(Change::unless(
+                    poll(ARBITRATOR_JOINS_WITHIN, is_complete).is_ok(),
+                    "restart it, because it has not joined",
+                ))
+            },
+            || restart::by_cluster(run, controllers[0], names::ARBITRATOR, host),
+        )?;
+    }
+    run.wait(
+        &step(controllers[0], "database members").patience_s(60),
+        is_complete,
+    )
 }
 
 /// Which passwords an account accepts.

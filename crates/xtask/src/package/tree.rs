@@ -54,6 +54,8 @@ pub fn lay_out(root: &Path, program: &Path, places: &Places) -> io::Result<()> {
             &root.join("usr/share/doc/quorate").join(path),
         )?;
     }
+    let link = root.join("usr/share/doc/quorate/contrib");
+    std::os::unix::fs::symlink("../../quorate/contrib", link)?;
     for (shell, path) in [
         ("bash", "usr/share/bash-completion/completions/quorate"),
         ("fish", "usr/share/fish/vendor_completions.d/quorate.fish"),

@@ -253,7 +253,7 @@ c.queue_declare('kept', durable=True, arguments={{'x-queue-type': 'quorum'}}); c
         .shell("systemctl -q disable quorate; sync -f /etc")
         .unwrap();
     host("c2").power_off().unwrap();
-    edit(&host_line(host("c2")), &host_line(host("c4")));
+    edit("c2 = {", &format!("{}# c2 = {{", host_line(host("c4"))));
     up_with_interruptions(&workstation, &["--yes"]);
     let newest = host("c4");
     let count = newest

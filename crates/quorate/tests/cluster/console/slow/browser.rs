@@ -133,7 +133,7 @@ impl Browser {
     #[track_caller]
     fn focus(&mut self, selector: &str) {
         let script = format!(
-            "((it) => (it?.focus(), it == document.activeElement || document.body.innerText))(document.querySelector({}))",
+            "((it) => (it?.focus(), it && it == document.activeElement || document.body.innerText))(document.querySelector({}))",
             json!(selector)
         );
         eventually(|| self.evaluate(&script), |has_focus| *has_focus == true);

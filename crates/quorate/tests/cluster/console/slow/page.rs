@@ -21,7 +21,7 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
     let mut nodes = cluster(root.path(), &["n1", "n2", "n3"]);
     let (server, url) = web(&nodes[2], &[]);
     let mut browser = Browser::start(&root.path().join("profile"));
-    browser.display(1100, 720, "light");
+    browser.display(1100, 760, "light");
     browser.send("Page.navigate", &json!({ "url": url }));
     browser.sees("#resources", "Started on n1");
     browser.sees("#liveness.good", "n3");
@@ -64,6 +64,24 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
         "n1"
     );
 
+    nodes[0].kill();
+    browser.sees("#transition", "mysql_start_0");
+    browser.sees("#resources", "Starting on n");
+    browser.screenshot("failover");
+    browser.activate("[href='#history']");
+    browser.sees("#failovers .failover:first-child .legend .good", "");
+    browser.sees("#failovers .failover:first-child .legend .bad", "");
+    browser.display(1100, 420, "dark");
+    browser.screenshot("history");
+    browser.display(390, 760, "dark");
+    for view in ["configuration", "faults", "history", "overview"] {
+        browser.activate(&format!("[href='#{view}']"));
+        browser.sees(&format!("#view-{view}"), "");
+        assert_eq!(browser.evaluate(FITS), true, "{view}");
+    }
+    browser.screenshot("phone");
+
+    browser.display(1100, 720, "light");
     fs::write(root.path().join("backups.fail"), "").unwrap();
     browser.sees("#attention", MARKUP);
     browser.activate("[data-key=backups]");
@@ -81,29 +99,15 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
     browser.screenshot("explain");
     browser.activate("[data-key='cleanup undefined']");
     browser.activate("#confirm");
-    browser.sees("#attention .good", "");
+    eventually(
+        || nodes[2].status().unwrap()["failures"].clone(),
+        |failures| *failures == json!([]),
+    );
 
-    nodes[0].kill();
-    browser.sees("#transition", "mysql_start_0");
-    browser.screenshot("failover");
-    browser.activate("[href='#history']");
-    browser.sees("#failovers .failover:first-child .legend .good", "");
-    browser.sees("#failovers .failover:first-child .legend .bad", "");
-    browser.display(1100, 560, "dark");
-    browser.screenshot("history");
-    browser.display(390, 760, "dark");
-    for view in ["configuration", "faults", "history", "overview"] {
-        browser.activate(&format!("[href='#{view}']"));
-        browser.sees(&format!("#view-{view}"), "");
-        assert_eq!(browser.evaluate(FITS), true, "{view}");
-    }
-    browser.screenshot("phone");
-
-    browser.display(1100, 720, "light");
-    nodes[2].signal("STOP");
+    nodes[2].signal("-STOP");
     browser.sees(".lost #alarm", "");
     browser.screenshot("lost");
-    nodes[2].signal("CONT");
+    nodes[2].signal("-CONT");
     browser.sees("#liveness.good", "");
     nodes[1].kill();
     browser.sees(".stale:not(.lost) #alarm", "");

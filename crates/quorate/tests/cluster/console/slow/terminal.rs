@@ -81,7 +81,7 @@ fn top_explains_acts_and_follows_a_failover_without_colour() {
     terminal.sees("Started on n1");
     terminal.press(&["Down", "e"]);
     terminal.sees("prefer-n1");
-    terminal.press(&["q", "Home", "m", "2"]);
+    terminal.press(&["q", "m", "2"]);
     terminal.sees("mysql moves from n1 to n2");
     terminal.press(&["n"]);
     terminal.sees("e explain");
@@ -111,11 +111,11 @@ fn top_explains_acts_and_follows_a_failover_without_colour() {
     );
     nodes[0].kill();
     terminal.sees("NO QUORUM");
-    nodes[2].signal("STOP");
+    nodes[2].signal("-STOP");
     terminal.sees("NOT LIVE");
     terminal.press(&["q"]);
     terminal.sees("exit=0");
-    nodes[2].signal("CONT");
+    nodes[2].signal("-CONT");
 }
 
 #[test]
