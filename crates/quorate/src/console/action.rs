@@ -159,7 +159,7 @@ impl Action {
         let mut warning = String::new();
         match self {
             Self::Fence { node } => {
-                hand_over_lead(context, node, &super::fetch(context)?.local.name, HANDOVER)?
+                hand_over_lead(context, node, &super::fetch(context)?.local.name, HANDOVER)?;
             }
             Self::Maintenance { node: None, .. } if context.remote.is_none() => {
                 if let Err(reason) = backups::keep(&super::fetch(context)?) {

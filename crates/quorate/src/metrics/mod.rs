@@ -74,7 +74,7 @@ mod tests {
     #[test]
     fn a_label_stays_text_and_a_series_appears_once() {
         let mut page = Page::default();
-        page.name = "m";
+        page.gauge("m", "").text.clear();
         page.add(&[("a", "x\"} 2\n\\")], 1);
         page.add(&[("a", "x\"} 2\n\\")], 1);
         assert_eq!(page.text, "m{a=\"x\\\"} 2\\n\\\\\"} 1\n");

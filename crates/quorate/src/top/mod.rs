@@ -29,7 +29,7 @@ fn show(terminal: &mut ratatui::DefaultTerminal, context: &Context) -> io::Resul
     std::thread::spawn(move || {
         console::follow(&own, |update| {
             updates.send(Input::Update(update.map(Box::new))).is_ok()
-        })
+        });
     });
     let keys = sender.clone();
     std::thread::spawn(move || read_keys(&keys));

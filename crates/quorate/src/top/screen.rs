@@ -117,7 +117,7 @@ impl Screen {
             Input::Update(Ok(overview)) => (self.overview, self.lost) = (Some(overview), None),
             Input::Update(Err(error)) => self.lost = Some(error.reason),
             Input::Answer(number, dialog) if number == self.job_number && self.dialog.is_some() => {
-                self.dialog = Some(dialog)
+                self.dialog = Some(dialog);
             }
             Input::Answer(..) | Input::Resized => {}
             Input::TerminalClosed => return Some(Job::Quit),

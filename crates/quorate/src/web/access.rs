@@ -15,7 +15,7 @@ use super::users::{self, Account};
 
 /// With this prefix, browsers accept the cookie only from this host and over TLS.
 const COOKIE: &str = "__Host-quorate";
-const SESSION_LIFETIME: Duration = Duration::from_hours(12);
+const SESSION_LIFETIME: Duration = Duration::from_secs(12 * 3600);
 const WRONG_PASSWORD_DELAY: Duration = Duration::from_secs(1);
 
 pub fn header<'a>(headers: &'a HeaderMap, name: &str) -> &'a str {

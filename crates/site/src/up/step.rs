@@ -16,7 +16,7 @@ pub const STATE: &str = "/var/lib/quorate-site";
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The timeout of Galera's promote operation, which includes a state transfer.
-const LONGEST_WAIT: Duration = Duration::from_mins(30);
+const LONGEST_WAIT: Duration = Duration::from_secs(30 * 60);
 
 /// A change that was made or, with `--plan`, would be.
 #[derive(Debug, Clone, Default, Serialize)]
