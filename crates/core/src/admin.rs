@@ -386,7 +386,10 @@ pub enum FenceAction {
 
 /// A response.
 #[derive(Debug, Clone, PartialEq, minicbor::Encode, minicbor::Decode)]
-#[allow(clippy::large_enum_variant, reason = "the large variant is the usual one")]
+#[allow(
+    clippy::large_enum_variant,
+    reason = "the large variant is the usual one"
+)]
 pub enum Response {
     /// It was refused: what, why, and what to do.
     #[n(0)]
