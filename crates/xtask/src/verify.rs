@@ -22,8 +22,11 @@ const QUICK_BUGS: [&str; 6] = [
 
 /// Tests whose names contain one of these run only with `--all`. A new slow test goes into a module named `slow`. One real failover of each
 /// service stays among the default tests.
-const SLOW: [&str; 10] = [
+const SLOW: [&str; 13] = [
     "slow::",
+    "shrink::tests::what_is_left_is_what_the_violation_needs",
+    "a_machine_that_should_be_off_and_is_not_told_of",
+    "the_installed_crm_simulate_says_the_same",
     "search::from_three_voters_to_a_survivor_that_leads_alone_nothing_is_lost",
     "search::the_witness_may_leave_while_a_daemon_is_restarted",
     "search::what_one_of_three_runs_has_one_owner",
