@@ -11,6 +11,7 @@ pub mod fence_device;
 mod fencing;
 pub mod installed;
 pub mod journal;
+mod listener;
 pub mod lsb;
 pub mod metadata;
 pub mod ocf;

@@ -9,8 +9,8 @@ use zbus::proxy::CacheProperties;
 use zbus::zvariant::OwnedObjectPath;
 use zbus::{Connection, DBusError as _, Proxy};
 
-use crate::outcome;
 use crate::processes::{self, ProcessId};
+use crate::{listener, outcome};
 
 const SERVICE: &str = "org.freedesktop.systemd1";
 const MANAGER_PATH: &str = "/org/freedesktop/systemd1";
@@ -25,6 +25,9 @@ const LOOK_FOR_JOB_EVERY: Duration = Duration::from_secs(1);
 
 /// Before an action is repeated that the bus did not carry through.
 const REPEAT_AFTER: Duration = Duration::from_millis(200);
+
+/// How often a monitor checks a port that is closed.
+const CHECK_PORT_EVERY: Duration = Duration::from_millis(500);
 
 /// The result of a job whose end was not told.
 const UNTOLD: &str = "untold";
@@ -410,7 +413,29 @@ impl Systemd {
         Ok((result, self.settled(unit).await?))
     }
 
-    async fn monitor(&self, unit: &str) -> Result<AgentResult, UnitError> {
+    /// Checks the unit and its port. A service may close its port for a while, so that fails only after half of the timeout.
+    async fn monitor(&self, unit: &str, call: &AgentCall) -> Result<AgentResult, UnitError> {
+        let port = match listener::required_port(call) {
+            Ok(port) => port,
+            Err(why) => return Ok(outcome::exited(6, why, 0)),
+        };
+        let (began, patience) = (Instant::now(), Duration::from_millis(call.timeout_ms / 2));
+        loop {
+            let result = self.check_state(unit).await?;
+            let is_active = result.outcome == Outcome::Exited(0);
+            let Some(port) = port.filter(|port| is_active && !listener::is_open(*port)) else {
+                return Ok(result);
+            };
+            if began.elapsed() >= patience {
+                let seconds = patience.as_secs();
+                let why = format!("unit {unit} is active, but TCP port {port} has been closed for {seconds} s");
+                return Ok(outcome::exited(1, why, 0));
+            }
+            tokio::time::sleep(CHECK_PORT_EVERY).await;
+        }
+    }
+
+    async fn check_state(&self, unit: &str) -> Result<AgentResult, UnitError> {
         let state = self.state(unit).await?;
         if state.active == "inactive" {
             usable(unit, &state)?;
@@ -477,7 +502,7 @@ impl Systemd {
         match call.action.as_str() {
             "start" => self.start(unit, call).await,
             "stop" => self.stop(unit, call).await,
-            "monitor" | "status" => self.monitor(unit).await,
+            "monitor" | "status" => self.monitor(unit, call).await,
             "reload" | "reload-agent" => {
                 let result = self.job("ReloadUnit", unit).await?;
                 Ok(outcome::exited(

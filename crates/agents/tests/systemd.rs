@@ -49,6 +49,7 @@ async fn cases() {
     a_unit_that_does_not_exist(&bench).await;
     one_that_lives(&bench).await;
     one_that_fails(&bench).await;
+    an_active_unit_with_a_closed_port_fails_its_monitor(&bench).await;
     the_jobs_end_is_awaited(&bench).await;
     one_that_will_not_be_stopped_stays_the_clusters(&bench).await;
     one_that_systemd_is_about_to_restart(&bench).await;
@@ -158,6 +159,28 @@ async fn one_that_lives(bench: &Bench) {
     assert_eq!(drop_in(sleeper), None);
     gives(bench, sleeper, "monitor", 7).await;
     gives(bench, sleeper, "stop", 0).await;
+}
+
+async fn an_active_unit_with_a_closed_port_fails_its_monitor(bench: &Bench) {
+    let paused = &unit("paused", "[Service]\nExecStart=/bin/sleep 100000\n");
+    let monitor = async |port: &str, interval_ms, timeout_ms| {
+        let mut monitor = call(paused, "monitor", timeout_ms);
+        monitor.interval_ms = interval_ms;
+        monitor.parameters = vec![("tcp_port".into(), port.into())];
+        bench.run_call(monitor).await.outcome
+    };
+    assert_eq!(monitor("5672", 1_000, 4_000).await, Outcome::Exited(7));
+    gives(bench, paused, "start", 0).await;
+    assert_eq!(monitor("5672", 1_000, 4_000).await, Outcome::Exited(1));
+    assert_eq!(monitor("5672", 0, 4_000).await, Outcome::Exited(0));
+    assert_eq!(monitor("amqp", 1_000, 4_000).await, Outcome::Exited(6));
+    let open_late = async {
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        std::net::TcpListener::bind("127.0.0.1:5672").unwrap()
+    };
+    let (outcome, _listener) = tokio::join!(monitor("5672", 1_000, 60_000), open_late);
+    assert_eq!(outcome, Outcome::Exited(0));
+    gives(bench, paused, "stop", 0).await;
 }
 
 async fn one_that_fails(bench: &Bench) {

@@ -21,6 +21,11 @@ const RECOVERY: Duration = Duration::from_secs(420);
 /// Longer than the brokers need to notice a partition.
 const BROKER_PARTITION: Duration = Duration::from_secs(25);
 
+/// Stops the broker's application and leaves its process running. The tools are those next to the running broker.
+const PAUSE_BROKER: &str = "setpriv --reuid rabbitmq --regid rabbitmq --init-groups sh -ec '\
+    export HOME=/var/lib/rabbitmq $(tr \"\\0\" \"\\n\" </proc/$(pidof beam.smp)/environ | grep ^PATH=); cd; \
+    rabbitmqctl -q -n rabbit@$(hostname -s) stop_app'";
+
 /// What can go wrong.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
@@ -34,13 +39,15 @@ pub enum Fault {
     Partition,
     /// One broker cannot reach the others, while the cluster is unaffected.
     BrokersSplit,
+    /// A broker pauses and does not resume, as RabbitMQ 3.10 sometimes does after a partition.
+    BrokerStuck,
     /// All hosts lose power at once.
     AllReset,
 }
 
 impl Fault {
     /// In the order of the demo.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::PowerLoss(0),
         Self::PowerLoss(1),
         Self::PowerLoss(2),
@@ -48,6 +55,7 @@ impl Fault {
         Self::BrokerKilled,
         Self::Partition,
         Self::BrokersSplit,
+        Self::BrokerStuck,
         Self::AllReset,
     ];
 
@@ -60,6 +68,7 @@ impl Fault {
             Self::BrokerKilled => ("broker-killed", "A broker is killed"),
             Self::Partition => ("partition", "The host with the address loses all networks"),
             Self::BrokersSplit => ("brokers-split", "One broker is cut off from the others"),
+            Self::BrokerStuck => ("broker-stuck", "A broker pauses and does not resume"),
             Self::AllReset => ("all-reset", "All hosts lose power at once"),
         }
     }
@@ -198,6 +207,7 @@ impl<'a> Scenario<'a> {
                 std::thread::sleep(BROKER_PARTITION);
                 rules("-D").map(drop)
             }
+            Fault::BrokerStuck => hosts[0].shell(PAUSE_BROKER).map(drop),
             Fault::AllReset => {
                 hosts.iter().try_for_each(Host::power_off)?;
                 self.lab.boot()

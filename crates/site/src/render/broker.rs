@@ -42,6 +42,9 @@ pub fn files(site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
             ..File::verbatim("/usr/local/sbin/ocf-rabbitmqctl", CONTROL_WRAPPER.into())
         });
     } else {
+        // A hung broker must be killed before the cluster's stop times out, or its host is fenced. systemd waits this long for the stop
+        // command, for SIGTERM and for SIGKILL. Quorum queues lose nothing by it.
+        files.push(File::drop_in(BROKER, "[Service]\nTimeoutStopSec=30\n"));
         settings += "cluster_formation.peer_discovery_backend = classic_config\n";
         for (number, broker) in (1..).zip(site.brokers()) {
             let _ = writeln!(
@@ -73,7 +76,6 @@ Environment=RABBITMQ_CONF_ENV_FILE=/etc/rabbitmq/rabbitmq-env.conf RABBITMQ_CONF
 Environment=RABBITMQ_ENABLED_PLUGINS_FILE=/etc/rabbitmq/enabled_plugins
 Environment=RABBITMQ_MNESIA_BASE=/var/lib/rabbitmq/mnesia RABBITMQ_LOG_BASE=/var/log/rabbitmq
 ExecStart=/usr/bin/env rabbitmq-server
-TimeoutStopSec=100
 "
     );
     File::new(format!("/etc/systemd/system/{BROKER}.service"), &text).restarting(BROKER)

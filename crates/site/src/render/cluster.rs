@@ -74,10 +74,10 @@ location fence-{host}-elsewhere fence-{host} -inf: {host}
     text
 }
 
-fn unit(name: &str, start_timeout_s: u32) -> String {
+fn unit(name: &str) -> String {
     format!(
         "primitive {name} systemd:{name} \\
-    op start timeout={start_timeout_s}s op stop timeout=120s op monitor interval=10s timeout=100s \\
+    op start timeout=100s op stop timeout=120s op monitor interval=10s timeout=100s \\
     meta failure-timeout=30s\n"
     )
 }
@@ -85,7 +85,7 @@ fn unit(name: &str, start_timeout_s: u32) -> String {
 fn unit_clone(name: &str, copies: usize) -> String {
     format!(
         "{}clone cl-{name} {name} meta clone-max={copies} interleave=true\n",
-        unit(name, 100)
+        unit(name)
     )
 }
 
@@ -106,7 +106,7 @@ clone cl-{GALERA} {GALERA} meta promotable=true clone-max={count} promoted-max={
         check = unit_clone(HEALTH_CHECK, count),
     );
     for host in site.tiebreakers() {
-        text += &unit(ARBITRATOR, 100);
+        text += &unit(ARBITRATOR);
         let _ = writeln!(
             text,
             "location arbitrator-on-tiebreaker {ARBITRATOR} inf: {host}"
@@ -139,9 +139,13 @@ fn brokers(site: &Site, secrets: &Secrets) -> String {
     let vhost = quote::double(&format!("vhost={}", site.rabbitmq.vhost));
     let mut text = match site.rabbitmq.queues {
         // After a full outage a broker waits for the others, so all start at once and with a long timeout.
+        // A broker that does not resume after a partition keeps its unit active, so the monitor also checks its port.
         Queues::Quorum => format!(
-            "{}clone cl-{BROKER} {BROKER} meta clone-max={count} interleave=true\n",
-            unit(BROKER, 600).replacen(" \\", &format!(" description={vhost} \\"), 1)
+            "primitive {BROKER} systemd:{BROKER} description={vhost} \\
+    op start timeout=600s op stop timeout=120s op monitor interval=10s timeout=120s tcp_port=5672 \\
+    meta failure-timeout=30s
+clone cl-{BROKER} {BROKER} meta clone-max={count} interleave=true
+"
         ),
         Queues::Mirrored => format!(
             r#"primitive {BROKER} ocf:rabbitmq:rabbitmq-server-ha \
