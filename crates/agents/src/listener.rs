@@ -24,7 +24,8 @@ pub(crate) fn is_open(port: NonZeroU16) -> bool {
     let suffix = format!(":{port:04X}");
     let is_listener = |line: &str| {
         let mut columns = line.split_whitespace().skip(1).step_by(2);
-        columns.next().is_some_and(|local| local.ends_with(&suffix)) && columns.next() == Some(LISTEN)
+        columns.next().is_some_and(|local| local.ends_with(&suffix))
+            && columns.next() == Some(LISTEN)
     };
     tables.any(|table| table.lines().any(is_listener))
 }

@@ -428,7 +428,9 @@ impl Systemd {
             };
             if began.elapsed() >= patience {
                 let seconds = patience.as_secs();
-                let why = format!("unit {unit} is active, but TCP port {port} has been closed for {seconds} s");
+                let why = format!(
+                    "unit {unit} is active, but TCP port {port} has been closed for {seconds} s"
+                );
                 return Ok(outcome::exited(1, why, 0));
             }
             tokio::time::sleep(CHECK_PORT_EVERY).await;

@@ -34,7 +34,7 @@ use crate::message::{Message, Order};
 use crate::orders;
 use crate::outbox::{Outbox, Purpose, To};
 use crate::planner::{PlanId, Planner, Scheduler, Use};
-use crate::reason::{FenceCause, NodeEvent, Trigger, Wait};
+use crate::reason::{FenceCause, LogLine, NodeEvent, Trigger, Wait};
 use crate::runner::Runner;
 use crate::state::{ClusterState, NodeStatus, OwedNotice, Presence, TransitionRecord};
 use crate::world::World;
@@ -470,6 +470,23 @@ impl Controller {
         let logged = world.state.ledger.back().map(|record| &record.blocked);
         let is_stale = self.numbered == 0 && logged.is_some_and(|logged| *logged != blocked);
         let is_news = is_stale || blocked != self.blocked;
+        let known: BTreeSet<(&String, &String)> = self
+            .blocked
+            .iter()
+            .map(|(what, why, _)| (what, why))
+            .collect();
+        for new in plan
+            .blocked
+            .iter()
+            .filter(|it| !known.contains(&(&it.what, &it.reason.text)))
+        {
+            let line = LogLine::Blocked {
+                what: new.what.clone(),
+                code: new.reason.code.as_str().to_owned(),
+                why: new.reason.text.clone(),
+            };
+            out.log(LogLevel::Warn, line.to_string());
+        }
         self.blocked.clone_from(&blocked);
         let warnings = plan.warnings.iter();
         for warning in warnings.filter(|it| !self.warnings.contains(it)) {
@@ -490,9 +507,10 @@ impl Controller {
         if self.streak > STREAK_MAX {
             out.log(
                 LogLevel::Warn,
-                format!(
-                    "{STREAK_MAX} consecutive transitions made no progress; delaying the next one."
-                ),
+                LogLine::NoProgress {
+                    count: STREAK_MAX.into(),
+                }
+                .to_string(),
             );
             self.not_before = world.now.mono.plus(STREAK_PAUSE_MS);
             self.streak = STREAK_MAX - 2;

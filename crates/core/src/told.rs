@@ -43,8 +43,8 @@ pub(crate) fn decision(trigger: &str, actions: &[Action]) -> Option<String> {
             format!("{verb} {}{more} on {node}", named.join(", "))
         })
         .collect();
-    let trigger = Trigger::read(trigger);
-    (!deeds.is_empty()).then(|| format!("Planned ({trigger}): {}.", deeds.join("; ")))
+    let (trigger, steps) = (Trigger::read(trigger).to_string(), deeds.join("; "));
+    (!deeds.is_empty()).then(|| LogLine::Planned { trigger, steps }.to_string())
 }
 
 /// What is worth a word, in the order in which it usually happens.
@@ -92,11 +92,13 @@ pub(crate) fn call(order: &Order, result: &AgentResult) -> Option<(LogLevel, Str
         Outcome::NotRun => "the agent could not be run".to_owned(),
         Outcome::Lost => "the result is unknown".to_owned(),
     };
-    let text = format!(
-        "{action} of {resource} FAILED after {} ms: {reason}.",
-        result.took_ms
-    );
-    Some((LogLevel::Warn, text))
+    let line = LogLine::Failed {
+        action: action.clone(),
+        resource: resource.clone(),
+        took_ms: result.took_ms,
+        why: reason,
+    };
+    Some((LogLevel::Warn, line.to_string()))
 }
 
 #[cfg(test)]

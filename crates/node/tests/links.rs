@@ -8,6 +8,7 @@ use quorate_core::engine::FRAME_BYTES_MAX;
 use quorate_core::event::{Link, Part, Peer};
 use quorate_core::ids::NodeName;
 use quorate_core::level::Level;
+use quorate_core::reason::LogLine;
 use quorate_node::clock;
 use quorate_node::files::Paths;
 use quorate_node::link::tls::{Identity, TlsConfigs, TlsHolder};
@@ -119,17 +120,44 @@ impl TestNode {
         }
     }
 
-    /// Waits until the log has a sentence with that part.
+    async fn link_up(&mut self) {
+        self.logs(|text| matches!(LogLine::read(text), LogLine::LinkUp { .. }))
+            .await;
+    }
+
+    async fn first_link_up(&mut self, to: &str) {
+        let up = LogLine::LinkUp {
+            link: 1,
+            node: to.into(),
+        };
+        self.logs(|text| LogLine::read(text) == up).await;
+    }
+
+    async fn link_down(&mut self) {
+        self.logs(|text| matches!(LogLine::read(text), LogLine::LinkDown { .. }))
+            .await;
+    }
+
+    /// Waits until the log explains a rejection with these words.
     async fn says(&mut self, part: &str) -> String {
+        self.logs(|text| text.contains(part)).await
+    }
+
+    async fn logs(&mut self, is_awaited: impl Fn(&str) -> bool) -> String {
         // Others may go on saying something else.
         let limit = tokio::time::Instant::now() + Duration::from_secs(60);
         loop {
             let text = tokio::time::timeout_at(limit, self.log.recv())
                 .await
-                .unwrap_or_else(|_| panic!("{} never said `{part}`: {:?}", self.name, self.seen))
+                .unwrap_or_else(|_| {
+                    panic!(
+                        "{} did not log the awaited line: {:?}",
+                        self.name, self.seen
+                    )
+                })
                 .unwrap();
             self.seen.lock().unwrap().push(text.clone());
-            if text.contains(part) {
+            if is_awaited(&text) {
                 return text;
             }
         }
@@ -161,8 +189,8 @@ async fn messages_pass_both_ways_over_both_links() {
     let mut b = TestNode::start(&authority, "b", NODE_DAYS).await;
     acquaint(&[&a, &b]);
     for node in [&mut a, &mut b] {
-        node.says("is up").await;
-        node.says("is up").await;
+        node.link_up().await;
+        node.link_up().await;
     }
     for link in [Link(0), Link(1)] {
         a.hub.send(&b.name, Some(link), vec![link.0; 5]);
@@ -282,7 +310,7 @@ impl RealLine {
             // Nobody listens on that port: `b` shall not call by itself.
             b.hub.set_peers(&[over(&a, "127.0.0.1:9".to_owned())]);
             a.hub.set_peers(&[over(&b, relay.address.to_string())]);
-            a.says("is up").await;
+            a.link_up().await;
             (relay, a, b)
         });
         Self {
@@ -339,8 +367,8 @@ impl Line for RealLine {
             // What the kernel does when nothing was acknowledged for too long.
             self.relay.hang_up.notify_one();
             self.runtime.block_on(async {
-                self.a.says("is down").await;
-                self.a.says("is up").await;
+                self.a.link_down().await;
+                self.a.link_up().await;
             });
         }
     }
@@ -349,7 +377,7 @@ impl Line for RealLine {
         self.relay.returning.send_replace(false);
         if outage == Outage::Long {
             self.relay.hang_up.notify_one();
-            self.runtime.block_on(self.a.says("is down"));
+            self.runtime.block_on(self.a.link_down());
             self.is_down = true;
         }
     }
@@ -357,7 +385,7 @@ impl Line for RealLine {
     fn mend_back(&mut self) {
         self.relay.returning.send_replace(true);
         if std::mem::take(&mut self.is_down) {
-            self.runtime.block_on(self.a.says("is up"));
+            self.runtime.block_on(self.a.link_up());
         }
     }
 }
@@ -386,7 +414,7 @@ async fn neighbour_versions_understand_each_other() {
     for versions in [[this, next], [next, this], [next, next]] {
         let mut nodes = of_versions(versions).await;
         for node in &mut nodes {
-            node.says("is up").await;
+            node.link_up().await;
         }
         let [mut a, mut b] = nodes;
         let long = vec![7; 100_000];
@@ -415,10 +443,10 @@ async fn a_probe_overtakes_a_snapshot() {
     let mut a = TestNode::start(&authority, "a", NODE_DAYS).await;
     let mut b = TestNode::start(&authority, "b", NODE_DAYS).await;
     acquaint(&[&a, &b]);
-    a.says("is up").await;
-    a.says("is up").await;
-    b.says("is up").await;
-    b.says("is up").await;
+    a.link_up().await;
+    a.link_up().await;
+    b.link_up().await;
+    b.link_up().await;
     let link = a.hub.status().first().unwrap().link;
     a.hub.send(&b.name, None, vec![1; 8 << 20]);
     a.hub.send(&b.name, Some(link), b"probe".to_vec());
@@ -474,8 +502,8 @@ async fn the_certificate_of_an_earlier_membership_is_refused() {
     assert!(why.contains("leave --wipe"), "{why}");
     // A renewed certificate is another one as well, and younger.
     a.hub.set_peers(&[a.peer(), admitted(&b, -5_000)]);
-    a.says("is up").await;
-    b.says("is up").await;
+    a.link_up().await;
+    b.link_up().await;
 }
 
 /// Its certificate and its membership are of next month: the clocks were ahead then, or this host's is behind. It shows a certificate for
@@ -512,7 +540,7 @@ async fn a_member_that_was_admitted_by_a_clock_ahead_is_let_in() {
             admitted("00".repeat(32), ahead_s - 60),
         ] {
             other.hub.set_peers(&[known, other.peer()]);
-            other.says("is up").await;
+            other.link_up().await;
             let seen = other.seen.lock().unwrap().join("\n");
             assert!(!seen.contains("older than its membership"), "{seen}");
         }
@@ -530,9 +558,9 @@ async fn of_two_machines_with_one_name_the_second_is_refused() {
     let mut a = TestNode::start(&authority, "a", NODE_DAYS).await;
     let mut first = TestNode::start(&authority, "z", NODE_DAYS).await;
     acquaint(&[&a, &first]);
-    a.says("is up").await;
-    a.says("is up").await;
-    first.says("is up").await;
+    a.link_up().await;
+    a.link_up().await;
+    first.link_up().await;
     // The impostor calls itself `Z` where the order of names makes it the dialer.
     let (certificate_pem, key_pem) = authority.issue("z", clock::wall_s(), NODE_DAYS).unwrap();
     let identity = Identity {
@@ -590,7 +618,7 @@ async fn strangers_are_turned_away_and_do_no_harm() {
     let mut rest = Vec::new();
     let _ = stranger.read_to_end(&mut rest).await;
     acquaint(&[&a, &b]);
-    a.says("Link 1 to b is up").await;
+    a.first_link_up("b").await;
     // A client without a certificate learns nothing.
     let mut roots = rustls::RootCertStore::empty();
     use rustls::pki_types::pem::PemObject;
@@ -632,7 +660,7 @@ async fn silent_strangers_keep_no_member_out() {
     }
     b.says("too many unauthenticated connections").await;
     a.hub.set_peers(&[a.peer(), b.peer()]);
-    a.says("Link 1 to b is up").await;
+    a.first_link_up("b").await;
     let seen = a.seen.lock().unwrap();
     assert!(!seen.iter().any(|said| said.contains("timed out")));
 }
@@ -643,17 +671,17 @@ async fn a_peer_that_comes_back_is_connected_again_soon() {
     let mut a = TestNode::start(&authority, "a", NODE_DAYS).await;
     let mut b = TestNode::start(&authority, "b", NODE_DAYS).await;
     acquaint(&[&a, &b]);
-    b.says("is up").await;
-    b.says("is up").await;
-    a.says("is up").await;
-    a.says("is up").await;
+    b.link_up().await;
+    b.link_up().await;
+    a.link_up().await;
+    a.link_up().await;
     let peers = [a.peer(), b.peer()];
     // The listener's side forgets the peer (its connections end), then knows it again.
     b.hub.set_peers(&[]);
-    a.says("is down").await;
+    a.link_down().await;
     let gone = Instant::now();
     b.hub.set_peers(&peers);
-    a.says("is up").await;
+    a.link_up().await;
     assert!(gone.elapsed() < Duration::from_secs(20));
 }
 
@@ -671,12 +699,12 @@ async fn the_only_one_that_can_call_does_so_at_once_after_a_cut() {
     // `a` is the one to call, and nobody listens where it does.
     a.hub.set_peers(&[over(&b, "127.0.0.1:9".to_owned())]);
     b.hub.set_peers(&[over(&a, relay.address.to_string())]);
-    b.says("is up").await;
+    b.link_up().await;
     let cuts = async {
         for _ in 0..20 {
             relay.hang_up.notify_one();
-            b.says("is down").await;
-            b.says("is up").await;
+            b.link_down().await;
+            b.link_up().await;
         }
     };
     let limit = tokio::time::timeout(Duration::from_secs(60), cuts);
@@ -691,7 +719,7 @@ async fn a_link_ends_when_its_authority_is_replaced() {
         let mut b = TestNode::start(&old, "b", NODE_DAYS).await;
         let other = TestNode::start(&old, thief, NODE_DAYS).await;
         acquaint(&[&b, &other]);
-        b.says(&format!("Link 1 to {thief} is up")).await;
+        b.first_link_up(thief).await;
         let renewed = TestNode::identity(&new, "b", NODE_DAYS);
         b.hub.tls().replace(TlsConfigs::new(&renewed).unwrap());
         b.says("CA that has been replaced").await;

@@ -15,7 +15,7 @@ use quorate_node::link::{Hub, LinkEvents};
 use quorate_node::pki::authority::{Authority, NODE_DAYS, split};
 use quorate_node::pki::certificate::Facts;
 use quorate_node::renewal;
-use quorate_node::rotation::client::{Participant, Plan, rotate, trusted};
+use quorate_node::rotation::client::{Participant, Plan, RotationError, rotate, trusted};
 use quorate_node::rotation::message::Round;
 use quorate_node::rotation::server::{serve, take};
 use tokio::net::TcpStream;
@@ -162,11 +162,11 @@ async fn nodes_of(made_s: i64, rounds: &[usize]) -> Vec<Node> {
     nodes
 }
 
-fn attempt(leader: &Node, members: &[Node]) -> Result<(), String> {
+fn attempt(leader: &Node, members: &[Node]) -> Result<(), RotationError> {
     let members: Vec<Participant> = members.iter().map(Node::participant).collect();
     let mut members = || Ok(members.clone());
     let rotated = rotate(&leader.paths, &Plan::default(), &mut members, &mut |_| {});
-    rotated.map(drop).map_err(|e| e.to_string())
+    rotated.map(drop)
 }
 
 /// The way out that the error names: remove the member that does not answer, and say the same again.
@@ -177,7 +177,7 @@ async fn who_was_removed_after_it_got_the_new_key_does_not_have_that_in_force() 
     let old = nodes[0].key();
     let stopped = attempt(&nodes[0], &nodes).unwrap_err();
     assert!(
-        stopped.starts_with("CA rotation step `retire` failed: n3"),
+        matches!(&stopped, RotationError::Member { round: "retire", name, .. } if name == "n3"),
         "{stopped}"
     );
     let stolen = nodes[2].key();
@@ -242,9 +242,9 @@ async fn members_that_were_admitted_by_a_clock_ahead_are_led_to_a_new_authority(
     // A witness could not make such a certificate.
     let mut with_witness = members.clone();
     with_witness[1].is_witness = true;
-    let refused = lead(&with_witness).unwrap_err().to_string();
+    let refused = lead(&with_witness).unwrap_err();
     assert!(
-        refused.contains("n2 joined in the future, on 2"),
+        matches!(&refused, RotationError::Ahead { name, .. } if name == "n2"),
         "{refused}"
     );
     assert_eq!(trusted(&nodes[0].paths).unwrap(), 1);
@@ -265,7 +265,7 @@ async fn attempts_that_reach_nobody_else_do_not_add_up() {
         for leader in &nodes[..2] {
             let stopped = attempt(leader, &nodes).unwrap_err();
             assert!(
-                stopped.starts_with("CA rotation step `trust` failed: n3"),
+                matches!(&stopped, RotationError::Member { round: "trust", name, .. } if name == "n3"),
                 "{stopped}"
             );
         }
@@ -286,9 +286,8 @@ async fn while_a_member_is_down_nobody_hears_of_a_new_authority() {
     });
     let mut members = || Ok(all.clone());
     let stopped = rotate(&nodes[0].paths, &Plan::default(), &mut members, &mut |_| {}).unwrap_err();
-    let stopped = stopped.to_string();
     assert!(
-        stopped.starts_with("CA rotation step `trust` failed: n3 is unreachable"),
+        matches!(&stopped, RotationError::Member { round: "trust", name, .. } if name == "n3"),
         "{stopped}"
     );
     for node in &nodes {
@@ -431,12 +430,12 @@ async fn nobody_is_left_out_who_is_up() {
         all[1].is_online = is_online;
         let mut members = || Ok(all.clone());
         let stopped = rotate(&nodes[0].paths, &without(name), &mut members, &mut |_| {});
-        stopped.unwrap_err().to_string()
+        stopped.unwrap_err()
     };
-    assert!(says("n2", true).contains("cannot exclude n2: it is online"));
+    assert!(matches!(says("n2", true), RotationError::Up(name) if name == "n2"));
     // The cluster does not see it, but this node reaches it.
-    assert!(says("n2", false).contains("cannot exclude n2: it is online"));
-    assert!(says("n7", true).contains("cannot exclude n7: it is not a member"));
+    assert!(matches!(says("n2", false), RotationError::Up(name) if name == "n2"));
+    assert!(matches!(says("n7", true), RotationError::Unknown(name) if name == "n7"));
     assert_eq!(trusted(&nodes[0].paths).unwrap(), 1);
 }
 

@@ -14,7 +14,7 @@ use quorate_node::remote::client::RemoteStream;
 
 use crate::cib_file::{self, CibFile};
 use crate::context::Context;
-use crate::error::{Error, Exit};
+use crate::error::{Error, ErrorCode, Exit};
 
 /// Longest response that a client accepts.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
@@ -84,7 +84,7 @@ impl Client {
                 _ => "start the daemon with `systemctl start quorate` (or `quorate run`); `journalctl -u quorate` shows why it exited"
                     .to_owned(),
             };
-            Error::new(format!("cannot connect to the local daemon at {socket}: {e}"), help)
+            Error::new(ErrorCode::DaemonUnreachable, format!("cannot connect to the local daemon at {socket}: {e}"), help)
                 .exit(Exit::NoDaemon)
         })?;
         Ok(Self {
@@ -95,6 +95,7 @@ impl Client {
     fn connect_remote(address: &str, file: &std::path::Path) -> Result<Self, Error> {
         let credentials = std::fs::read_to_string(file).map_err(|e| {
             Error::new(
+                ErrorCode::Io,
                 format!("cannot read {}: {e}", file.display()),
                 "give --credentials the file that `quorate client add` created",
             )
@@ -111,7 +112,7 @@ impl Client {
                 Err(why) => refusals.push(format!("cannot connect to the node at {found}: {why}")),
             }
         }
-        Err(Error::new(
+        Err(Error::new(ErrorCode::DaemonUnreachable,
             refusals.join("; "),
             "try another node of the cluster; to create new credentials, run `quorate client add` on a server",
         )
@@ -162,7 +163,7 @@ impl Client {
             _ => minicbor::to_vec(request).expect("writing to memory cannot fail"),
         };
         let length = u32::try_from(bytes.len())
-            .map_err(|_| Error::new("the request is larger than 4 GiB", ""))?;
+            .map_err(|_| Error::new(ErrorCode::Protocol, "the request is larger than 4 GiB", ""))?;
         let mut frame = length.to_be_bytes().to_vec();
         frame.extend_from_slice(&bytes);
         let sent = self.stream.write_all(&frame);
@@ -193,6 +194,7 @@ impl Client {
         let length = u32::from_be_bytes(length) as usize;
         if length > RESPONSE_BYTES_MAX {
             return Err(Error::new(
+                ErrorCode::Protocol,
                 format!("the daemon's response is too large ({length} bytes)"),
                 "",
             ));
@@ -201,6 +203,7 @@ impl Client {
         self.stream.read_exact(&mut bytes).map_err(gone)?;
         minicbor::decode(&bytes).map_err(|e| {
             Error::new(
+                ErrorCode::Protocol,
                 format!("cannot decode the daemon's response: {e}"),
                 "check with `quorate version` whether the daemon runs another version; \
                  `systemctl reload quorate` restarts it without affecting resources",
@@ -214,8 +217,10 @@ pub fn accepted(response: Response) -> Result<Response, Error> {
     let known = response.refusal().map(|code| code.as_str().to_owned());
     match response {
         Response::Refused { reason, help, code } => Err(Error {
-            code: code.or(known),
-            ..Error::new(reason, help)
+            code: code
+                .or(known)
+                .unwrap_or_else(|| ErrorCode::Refused.as_str().to_owned()),
+            ..Error::new(ErrorCode::Refused, reason, help)
         }),
         response => Ok(response),
     }
@@ -233,10 +238,14 @@ fn addresses(text: &str) -> Result<Vec<String>, Error> {
     };
     let help = "use NAME:PORT or ADDRESS:PORT of any node of the cluster";
     let Some(port) = port else {
-        return Err(Error::new(format!("invalid port in `{text}`"), help).exit(Exit::Usage));
+        return Err(
+            Error::new(ErrorCode::Usage, format!("invalid port in `{text}`"), help)
+                .exit(Exit::Usage),
+        );
     };
     let found = (name, port).to_socket_addrs().map_err(|why| {
         Error::new(
+            ErrorCode::UnknownHost,
             format!("cannot resolve the host name `{name}`: {why}"),
             help,
         )
@@ -268,6 +277,7 @@ pub fn node_or_own(context: &Context, named: Option<String>) -> Result<NodeName,
 pub fn unexpected(response: &Response) -> Error {
     let text: String = format!("{response:?}").chars().take(200).collect();
     Error::new(
+        ErrorCode::Protocol,
         format!("unexpected response from the daemon: {text}"),
         "check with `quorate version` whether the daemon runs another version; `systemctl reload \
          quorate` restarts it without affecting resources",
@@ -282,6 +292,7 @@ pub fn must_be_member(context: &Context, node: &str) -> Result<NodeName, Error> 
     }
     let names: Vec<&str> = state.members.keys().map(|name| name.0.as_str()).collect();
     Err(Error::new(
+        ErrorCode::UnknownNode,
         format!("unknown node `{node}`"),
         format!("the nodes are: {}", names.join(", ")),
     ))
@@ -309,6 +320,7 @@ fn gone(e: std::io::Error) -> Error {
         std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut
     ) {
         return Error::new(
+            ErrorCode::OutcomeUnknown,
             "timed out waiting for the daemon",
             "A change may still have been applied. Check `quorate status` and `journalctl -u \
              quorate` before you retry.",
@@ -316,6 +328,7 @@ fn gone(e: std::io::Error) -> Error {
         .exit(Exit::NoDaemon);
     }
     Error::new(
+        ErrorCode::OutcomeUnknown,
         format!("lost the connection to the daemon: {e}"),
         "A change may still have been applied. Check `quorate status` and `journalctl -u \
          quorate` before you retry.",

@@ -29,7 +29,7 @@ pub use running::{Wait, restart, switch};
 
 use crate::client::{Client, unexpected, who};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::inputs::unmarked;
 use crate::{facts, reader, view};
 
@@ -69,8 +69,12 @@ pub fn to_crm(name: &str, text: &str) -> Result<String> {
         return Ok(text.to_owned());
     }
     let (cib, notes) = xml::import(text).map_err(|e| {
-        Error::new(format!("{name}: {e}"), "check it with `xmllint --noout`")
-            .exit(Exit::Configuration)
+        Error::new(
+            ErrorCode::InvalidFile,
+            format!("{name}: {e}"),
+            "check it with `xmllint --noout`",
+        )
+        .exit(Exit::Configuration)
     })?;
     for note in notes {
         let line = note
@@ -218,6 +222,7 @@ pub fn vet(context: &Context, current: &Current, change: &Change) -> Result<Impa
             "fix the errors and retry".to_owned()
         };
         return Err(Error::new(
+            ErrorCode::InvalidConfiguration,
             format!("nothing was loaded: the configuration has {count}{list}"),
             help,
         )
@@ -226,6 +231,7 @@ pub fn vet(context: &Context, current: &Current, change: &Change) -> Result<Impa
     let impact = Impact::of(current, &change.text);
     if let (Some(first), false) = (impact.abandoned.first(), change.force) {
         return Err(Error::new(
+            ErrorCode::StillRunning,
             format!(
                 "cannot remove {} while running: the cluster would no longer stop it",
                 impact.abandoned.join(", ")
@@ -296,6 +302,7 @@ pub fn apply(context: &Context, current: &Current, change: &Change) -> Result {
             text,
             who,
         } => Err(Error::new(
+            ErrorCode::Conflict,
             format!(
                 "{who} changed the configuration in the meantime (revision {revision}):\n{}",
                 masked_diff(&current.text, &text)
@@ -317,6 +324,7 @@ pub fn masked_diff(before: &str, after: &str) -> String {
 pub fn unmasked(text: &str, current: &Current) -> Result<String> {
     crm::unmask(text, &current.text).map_err(|e| {
         Error::new(
+            ErrorCode::InvalidConfiguration,
             e.to_string(),
             "replace the mask with the real value, or have the agent read the value from a file",
         )
@@ -336,7 +344,12 @@ pub fn unreadable(name: &str, text: &str, why: &EditError, context: &Context) ->
     } else {
         format!("nothing was loaded: {name}: {why}")
     };
-    Error::new(reason, "fix the errors and retry").exit(Exit::Configuration)
+    Error::new(
+        ErrorCode::InvalidConfiguration,
+        reason,
+        "fix the errors and retry",
+    )
+    .exit(Exit::Configuration)
 }
 
 /// Prints findings; notes only where nothing is worse.

@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 use std::path::PathBuf;
 
-use crate::error::{Error, Exit};
+use crate::error::{Error, ErrorCode, Exit};
 
 /// Where the daemon of the shipped unit listens.
 pub const SOCKET: &str = "/run/quorate/socket";
@@ -70,6 +70,7 @@ impl Context {
         }
         let refused = |why: &str| {
             Error::new(
+                ErrorCode::NotConfirmed,
                 format!("not confirmed: {why}"),
                 "answer `yes`, or pass --yes",
             )

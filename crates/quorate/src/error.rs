@@ -1,8 +1,11 @@
 //! What a verb may end with: exit codes and errors that name the reason and the next step.
 
+mod code;
+
 use std::process::ExitCode;
 
 use crate::context::Context;
+pub use code::ErrorCode;
 use quorate_core::reason::Refusal;
 
 /// The exit codes, for the help text.
@@ -43,18 +46,18 @@ pub struct Error {
     pub help: String,
     /// With which code the process ends.
     pub exit: Exit,
-    /// The stable code, if the cluster refused a request.
-    pub code: Option<String>,
+    /// An [`ErrorCode`], or the code with which the cluster refused a request.
+    pub code: String,
 }
 
 impl Error {
     /// A failure with a reason and a next step.
-    pub fn new(reason: impl Into<String>, help: impl Into<String>) -> Self {
+    pub fn new(code: ErrorCode, reason: impl Into<String>, help: impl Into<String>) -> Self {
         Self {
             reason: reason.into(),
             help: help.into(),
             exit: Exit::Failed,
-            code: None,
+            code: code.as_str().to_owned(),
         }
     }
 
@@ -92,8 +95,8 @@ impl Error {
 impl From<Refusal> for Error {
     fn from(refusal: Refusal) -> Self {
         Self {
-            code: Some(refusal.code().as_str().to_owned()),
-            ..Self::new(refusal.to_string(), refusal.help())
+            code: refusal.code().as_str().to_owned(),
+            ..Self::new(ErrorCode::Refused, refusal.to_string(), refusal.help())
         }
     }
 }

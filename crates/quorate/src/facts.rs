@@ -11,7 +11,7 @@ use quorate_model::lint::{
 use serde_json::{Value, json};
 
 use crate::commands::directories::host_name;
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorCode, Result};
 
 /// Where programs are looked for, as the daemon's agents do.
 const PROGRAM_FOLDERS: &[&str] = &[
@@ -363,8 +363,13 @@ pub fn from_json(path: &Path) -> Result<HostFacts> {
 
 /// The same from its text.
 fn of_text(text: &str, name: &str, help: &str) -> Result<HostFacts> {
-    let value: Value = serde_json::from_str(text)
-        .map_err(|e| Error::new(format!("{name} is not valid JSON: {e}"), help))?;
+    let value: Value = serde_json::from_str(text).map_err(|e| {
+        Error::new(
+            ErrorCode::InvalidFile,
+            format!("{name} is not valid JSON: {e}"),
+            help,
+        )
+    })?;
     let texts = |key: &str| -> BTreeSet<String> {
         let list = value[key].as_array().cloned().unwrap_or_default();
         list.iter()
@@ -382,7 +387,11 @@ fn of_text(text: &str, name: &str, help: &str) -> Result<HostFacts> {
     let text_of = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let apparmor = value["apparmor"].as_array().into_iter().flatten();
     let Some(node) = value["node"].as_str() else {
-        return Err(Error::new(format!("{name} has no `node` key"), help));
+        return Err(Error::new(
+            ErrorCode::InvalidFile,
+            format!("{name} has no `node` key"),
+            help,
+        ));
     };
     Ok(HostFacts {
         node: node.to_owned(),

@@ -15,7 +15,7 @@ use quorate_scheduler::faults::Surroundings;
 use quorate_scheduler::pacemaker::decision_time;
 
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::reader::Source;
 use crate::view;
 
@@ -89,8 +89,12 @@ impl Inputs {
         let Source { name, text, .. } = source;
         let mut cib = if text.trim_start().starts_with('<') {
             xml::read::read(&text).map_err(|e| {
-                Error::new(format!("{name}: {e}"), "check it with `xmllint --noout`")
-                    .exit(Exit::Configuration)
+                Error::new(
+                    ErrorCode::InvalidFile,
+                    format!("{name}: {e}"),
+                    "check it with `xmllint --noout`",
+                )
+                .exit(Exit::Configuration)
             })?
         } else {
             Cib {
@@ -104,6 +108,7 @@ impl Inputs {
         if cib.status.nodes.is_empty() {
             if cib.configuration.nodes.is_empty() {
                 return Err(Error::new(
+                    ErrorCode::InvalidFile,
                     format!("{name} defines no nodes"),
                     "add a `node NAME` statement for each node, so that resources can be placed",
                 )

@@ -10,7 +10,7 @@ use quorate_model::input::{self, Encoding, Format, LineEnds};
 use quorate_model::services::Kind;
 use quorate_model::{crm, xml};
 
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Largest XML file in bytes, both before and after decompression.
 const XML_BYTES_MAX: usize = xml::read::TEXT_BYTES_MAX;
@@ -44,7 +44,8 @@ impl Source {
         let name = path.display().to_string();
         let unreadable = |error: io::Error| {
             let help = "give the path of a readable file, or `-` for standard input";
-            Error::new(format!("cannot read {name}: {error}"), help).exit(Exit::Usage)
+            Error::new(ErrorCode::Io, format!("cannot read {name}: {error}"), help)
+                .exit(Exit::Usage)
         };
         let mut stream: Box<dyn Read> = match name.as_str() {
             "-" => Box::new(io::stdin()),
@@ -195,7 +196,12 @@ impl Source {
         }
         let cib = xml::read::read(&source.text).map_err(|error| {
             let help = "check it with `xmllint --noout`";
-            Error::new(format!("{}: {error}", source.name), help).exit(Exit::Configuration)
+            Error::new(
+                ErrorCode::InvalidFile,
+                format!("{}: {error}", source.name),
+                help,
+            )
+            .exit(Exit::Configuration)
         })?;
         source.refuse_damage()?;
         Ok(cib)
@@ -237,13 +243,14 @@ impl Source {
         for (span, label) in &diagnostic.related {
             reason += &format!("; {}:{}: {label}", self.name, line(*span));
         }
-        Error::new(reason, diagnostic.help.join("\n")).exit(Exit::Configuration)
+        Error::new(ErrorCode::InvalidFile, reason, diagnostic.help.join("\n"))
+            .exit(Exit::Configuration)
     }
 }
 
 fn refusal(name: &str, problem: &str, help: &str) -> Error {
     let name = if name == "-" { "standard input" } else { name };
-    Error::new(format!("{name} {problem}"), help).exit(Exit::Configuration)
+    Error::new(ErrorCode::InvalidFile, format!("{name} {problem}"), help).exit(Exit::Configuration)
 }
 
 /// Reads at most one byte more than the limit, and returns the limit that applies.

@@ -11,16 +11,17 @@ use quorate_site::up::Access;
 use quorate_site::{Problem, ProblemKind};
 
 use crate::configure::{read_file, replace, write_new_private};
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::reader::Source;
 
 impl From<Problem> for Error {
     fn from(problem: Problem) -> Self {
-        Self::new(problem.message, problem.help).exit(match problem.kind {
-            ProblemKind::Input => Exit::Configuration,
-            ProblemKind::Failed => Exit::Failed,
-            ProblemKind::NotConfirmed => Exit::NotConfirmed,
-        })
+        let (code, exit) = match problem.kind {
+            ProblemKind::Input => (ErrorCode::InvalidFile, Exit::Configuration),
+            ProblemKind::Failed => (ErrorCode::SetUpFailed, Exit::Failed),
+            ProblemKind::NotConfirmed => (ErrorCode::NotConfirmed, Exit::NotConfirmed),
+        };
+        Self::new(code, problem.message, problem.help).exit(exit)
     }
 }
 
@@ -86,7 +87,9 @@ impl SiteFiles {
                 if is_needed || none.require_given(&site, "").is_err() {
                     let help = "add secrets = \"FILE\" above the first table";
                     let message = format!("{} names no secrets file", source.name);
-                    return Err(Error::new(message, help).exit(Exit::Configuration));
+                    return Err(
+                        Error::new(ErrorCode::InvalidFile, message, help).exit(Exit::Configuration)
+                    );
                 }
                 none
             }
@@ -112,6 +115,7 @@ pub fn create_all(files: &[(&Path, &str)]) -> Result<()> {
     {
         let help = "move it away, or choose another name with --output";
         return Err(Error::new(
+            ErrorCode::FileExists,
             format!("{} already exists", path.display()),
             help,
         ));
@@ -125,7 +129,11 @@ pub fn create_all(files: &[(&Path, &str)]) -> Result<()> {
 /// The error for a file that cannot be written.
 pub fn unwritable(path: &Path, error: &std::io::Error) -> Error {
     let help = "check that its directory exists and is writable";
-    Error::new(format!("cannot write {}: {error}", path.display()), help)
+    Error::new(
+        ErrorCode::Io,
+        format!("cannot write {}: {error}", path.display()),
+        help,
+    )
 }
 
 /// The merge works on statements, so a statement that cannot be parsed would be dropped silently.
@@ -145,7 +153,7 @@ fn own_configuration(path: &Path) -> Result<String> {
                 .count();
             let message = format!("{}:{line}: {}", path.display(), finding.message);
             let help = format!("`quorate check {}` shows all errors", path.display());
-            Err(Error::new(message, help).exit(Exit::Configuration))
+            Err(Error::new(ErrorCode::InvalidFile, message, help).exit(Exit::Configuration))
         }
     }
 }
@@ -154,17 +162,19 @@ fn secrets(site: &Site, path: &Path, new_secrets: NewSecrets) -> Result<Secrets>
     // Generating a lost file again would replace every password of a running site.
     let source = Source::read(path).map_err(|error| {
         let help = "restore it from your copy; for a new site, create it empty with mode 0600";
-        Error::new(error.reason, help).exit(Exit::Configuration)
+        Error::new(ErrorCode::InvalidFile, error.reason, help).exit(Exit::Configuration)
     })?;
     if path
         .metadata()
         .is_ok_and(|file| file.permissions().mode() & 0o077 != 0)
     {
         let message = format!("other users can read {}", source.name);
-        return Err(
-            Error::new(message, format!("run `chmod 600 {}`", source.name))
-                .exit(Exit::Configuration),
-        );
+        return Err(Error::new(
+            ErrorCode::InvalidFile,
+            message,
+            format!("run `chmod 600 {}`", source.name),
+        )
+        .exit(Exit::Configuration));
     }
     let text = source.exact_text()?;
     let mut secrets = Secrets::parse(&source.name, text, |entry| match entry {

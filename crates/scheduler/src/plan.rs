@@ -125,6 +125,16 @@ pub struct Reason {
     pub text: String,
     /// What it rests on: lines of the configuration, objects, facts.
     pub because_of: Vec<Source>,
+    /// How many bytes at the start of `text` name the effect.
+    pub(crate) effect_length: usize,
+}
+
+impl Reason {
+    /// The text without its opening words about the effect, for output that names the effect itself.
+    #[must_use]
+    pub fn cause(&self) -> &str {
+        self.text.get(self.effect_length..).unwrap_or(&self.text)
+    }
 }
 
 /// Something that should run and may not.
@@ -136,6 +146,14 @@ pub struct Blocked {
     pub reason: Reason,
     /// What the operator can do (a command).
     pub way_out: String,
+}
+
+impl Blocked {
+    /// The next step where no specific fix is known.
+    #[must_use]
+    pub fn default_fix(what: &str) -> String {
+        format!("quorate explain {what}")
+    }
 }
 
 /// Where an instance is and will be.

@@ -89,6 +89,7 @@ pub(crate) fn because(
         code,
         text: text.into(),
         because_of: sources.into_iter().collect(),
+        effect_length: 0,
     }
 }
 
@@ -118,6 +119,7 @@ impl Reason {
     /// This reason with some words before it.
     pub(crate) fn after(mut self, words: &str) -> Reason {
         self.text.insert_str(0, words);
+        self.effect_length = words.len();
         self
     }
 

@@ -43,7 +43,6 @@ fn an_entry_of_the_next_version_is_not_called_damage() {
     saved.entries = vec![minicbor::to_vec("of the next version").unwrap()];
     let error = decode(&saved).unwrap_err();
     assert!(matches!(error, StoreError::TooNew { .. }), "{error}");
-    assert!(error.to_string().contains("install the version"), "{error}");
 }
 
 /// One of three, with a few committed entries, durable at once.

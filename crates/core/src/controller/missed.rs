@@ -47,7 +47,12 @@ pub(super) fn hold(action: &Action, world: &World<'_>) -> Option<Hold> {
     (left > 0).then(|| Hold {
         until: world.now.mono.plus(left),
         death_wall_ms: death.changed_wall_ms,
-        text: format!("Restarting {id} on {node} in {left} ms, after the other instances have detected its failure."),
+        text: crate::reason::LogLine::RestartHeld {
+            resource: id.to_string(),
+            node: node.clone(),
+            left_ms: left,
+        }
+        .to_string(),
     })
 }
 

@@ -244,11 +244,7 @@ impl Engine {
 
     /// R2: why this node may not fence its peer for quorum; `None`: it may.
     pub(super) fn ineligibility(&self) -> Option<String> {
-        if self
-            .refusals
-            .values()
-            .any(|(refusal, _)| *refusal == crate::wire::Refusal::Ghost)
-        {
+        if self.is_fenced_but_running() {
             // Fencing back would kill the one that serves.
             return Some(
                 "the other node fenced this node and continues alone, but this node is still running; reboot it".to_owned(),
@@ -265,6 +261,13 @@ impl Engine {
             && (crate::seeded::has(crate::seeded::Bug::AlwaysEligible)
                 || is_unmet && crate::seeded::has(crate::seeded::Bug::StartsAlone));
         (!is_dropped).then_some(reason)
+    }
+
+    /// The peer has fenced this node and continues alone.
+    pub(super) fn is_fenced_but_running(&self) -> bool {
+        self.refusals
+            .values()
+            .any(|(refusal, _)| *refusal == crate::wire::Refusal::Ghost)
     }
 
     /// What the members do not agree on, or cannot do.

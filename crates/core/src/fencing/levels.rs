@@ -197,21 +197,32 @@ impl FencingCoordinator {
         if job.request.action == FenceAction::Reboot {
             self.power_on(&job, context, executor, out);
         }
-        let (level, is_done) = match (job.request.action, evidence) {
-            (FenceAction::On, _) if job.is_unfencing => (LogLevel::Info, "was unfenced"),
-            (FenceAction::On, _) => (LogLevel::Info, "was powered on"),
-            (_, Evidence::PowerOff) => (LogLevel::Warn, "was fenced (power state confirmed off)"),
-            _ if !has_switched_power => (
-                LogLevel::Warn,
-                "was fenced (it may still be running, and stays isolated until it reboots)",
-            ),
-            _ => (
-                LogLevel::Warn,
-                "was fenced (the device reported success but cannot read the power state)",
-            ),
-        };
         let took_ms = context.now.mono.since(job.began);
-        out.log(level, format!("{target} {is_done} after {took_ms} ms."));
+        if job.request.action == FenceAction::On {
+            let done = if job.is_unfencing {
+                "unfenced"
+            } else {
+                "powered on"
+            };
+            out.log(
+                LogLevel::Info,
+                format!("{target} was {done} after {took_ms} ms."),
+            );
+        } else {
+            let evidence = match evidence {
+                Evidence::PowerOff => "power state confirmed off",
+                _ if !has_switched_power => {
+                    "it may still be running, and stays isolated until it reboots"
+                }
+                _ => "the device reported success but cannot read the power state",
+            };
+            let line = crate::reason::LogLine::Fenced {
+                node: target.clone(),
+                evidence: evidence.to_owned(),
+                took_ms,
+            };
+            out.log(LogLevel::Warn, line.to_string());
+        }
         let finished = finish(&job, FenceOutcome::Confirmed(evidence), context);
         if job.request.action == FenceAction::Reboot {
             let devices = finished.record.devices.iter().cloned();

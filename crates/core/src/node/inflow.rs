@@ -558,10 +558,10 @@ impl Node {
     }
 
     fn disproved(&mut self, target: &NodeName, boot: Boot, out: &mut Outbox) {
-        let text = format!(
-            "{target} is responding although its power-off was confirmed: its fence device cannot be trusted. Its resources stay \
-             blocked until another device fences it, or you power it off and run `quorate fence confirm {target}`."
-        );
+        let text = LogLine::FencingRefuted {
+            node: target.clone(),
+        }
+        .to_string();
         self.alarm(ALERT_FENCING_REFUTED, text, target, out);
         if self.controller.is_none() {
             return;
@@ -614,7 +614,10 @@ impl Node {
                     // Nobody waits for an answer.
                     out.log(
                         LogLevel::Warn,
-                        format!("The membership was not changed: {reason}."),
+                        LogLine::MembersUnchanged {
+                            why: reason.to_string(),
+                        }
+                        .to_string(),
                     );
                 }
                 asked.flatten()

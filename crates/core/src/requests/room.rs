@@ -255,8 +255,12 @@ mod tests {
             panic!("they are too many");
         };
         let told = format!("{refused:?}");
+        assert_eq!(
+            refused.refusal(),
+            Some(crate::reason::RefusalCode::TooManyHistories)
+        );
         assert!(
-            told.contains("299001 operation histories") && told.contains("exclusive"),
+            told.contains("299001") && told.contains("resource-discovery=exclusive"),
             "{told}"
         );
         // Ten on each node, and each is at home there.

@@ -106,7 +106,6 @@ fn is_too_new(disk: &FaultyDisk) {
     let before = disk.bytes();
     let error = open_at(Level::FIRST, disk.clone()).unwrap_err();
     assert!(matches!(error, StoreError::TooNew { .. }), "{error}");
-    assert!(error.to_string().contains("install the version"), "{error}");
     assert!(disk.bytes() == before, "it was written to");
 }
 

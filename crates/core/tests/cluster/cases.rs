@@ -107,8 +107,9 @@ fn who_was_fenced_once_is_as_soon_forgiven_as_others() {
     cluster.run(15_000);
     assert_eq!(cluster.count("st1 off"), 1, "{}", cluster.text());
     let losses = |cluster: &Cluster| {
-        let is_one = |line: &&String| line.contains("] n1 was lost");
-        cluster.trace.iter().filter(is_one).count()
+        let is_n1 =
+            |line: &LogLine| matches!(line, LogLine::PeerLost { node, .. } if node.0 == "n1");
+        cluster.logged().filter(is_n1).count()
     };
     let before = losses(&cluster);
     // It speaks again before its loss is in the log.

@@ -1,5 +1,7 @@
 //! Disks that hang, and devices that guard disks alone.
 
+use quorate_core::reason::WaitCode;
+
 use super::*;
 
 /// A pair whose only fence device keeps a node from the shared disk, and leaves it on.
@@ -30,7 +32,17 @@ fn a_hung_disk_ends_no_service_that_the_other_one_cannot_take_over() {
     cluster.ask("n1", request);
     cluster.run(200_000);
     let told = cluster.text();
-    assert!(told.contains("disk write has been pending"), "{told}");
+    let view = cluster.hosts["n1"]
+        .node
+        .as_ref()
+        .expect("n1 runs")
+        .local_view();
+    assert!(
+        view.wait_codes
+            .iter()
+            .any(|code| code == WaitCode::DiskHung.as_str()),
+        "{told}"
+    );
     assert!(cluster.hosts["n1"].node.is_some(), "{told}");
     assert_eq!(cluster.count("san off"), 0, "{told}");
     assert_eq!(cluster.active_on("n1"), ["db"], "{told}");

@@ -1,5 +1,7 @@
 //! The limit on operations that run on a node at once.
 
+use quorate_core::reason::Trigger;
+
 use std::fmt::Write as _;
 
 use super::*;
@@ -82,8 +84,13 @@ fn time_in_the_queue_counts_against_no_timeout() {
     assert_eq!(peak(&mut cluster, 105_000), 1);
     assert_eq!(cluster.active_on("n1"), ["late", "slow"]);
     assert_eq!(cluster.count("late monitor"), 1, "{}", cluster.text());
+    let state = cluster.state("n1");
+    let mut triggers = state
+        .ledger
+        .iter()
+        .map(|record| Trigger::read(&record.trigger));
     assert!(
-        !cluster.text().contains("no result was received"),
+        !triggers.any(|trigger| matches!(trigger, Trigger::Overdue { .. })),
         "{}",
         cluster.text()
     );
@@ -119,11 +126,8 @@ fn long_starts_do_not_end_the_monitoring() {
     cluster.run(1_000);
     cluster.hosts.get_mut("n1").unwrap().active.clear();
     cluster.run(30_000);
-    assert!(
-        cluster.text().contains("monitor of db FAILED"),
-        "{}",
-        cluster.text()
-    );
+    let is_db = |line| matches!(line, LogLine::Failed { action, resource, .. } if action == "monitor" && resource == "db");
+    assert!(cluster.logged().any(is_db), "{}", cluster.text());
 }
 
 #[test]

@@ -18,6 +18,7 @@ use quorate_core::ids::{
 };
 use quorate_core::level::Level;
 use quorate_core::node::Node;
+use quorate_core::reason::LogLine;
 use quorate_core::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
 use quorate_core::state::ClusterState;
 use quorate_core::store::{Batch, Saved, StoreOp};
@@ -204,6 +205,12 @@ impl Cluster {
     fn cut_off(&mut self, name: &str) {
         self.say(&format!("{name} is cut off"));
         self.hosts.get_mut(name).expect("known host").is_cut_off = true;
+    }
+
+    /// The nodes' log lines, as data.
+    fn logged(&self) -> impl Iterator<Item = LogLine> {
+        let lines = self.trace.iter().filter_map(|line| line.split_once("] "));
+        lines.map(|(_, text)| LogLine::read(text))
     }
 
     fn say(&mut self, text: &str) {

@@ -340,8 +340,10 @@ fn an_equal_that_died_comes_back_when_the_others_have_missed_it() {
             "{}",
             cluster.text()
         );
-        let is_said = |line: &&String| line.contains("after the other instances have detected");
-        let said = cluster.trace.iter().filter(is_said).count();
+        let said = cluster
+            .logged()
+            .filter(|line| matches!(line, LogLine::RestartHeld { .. }))
+            .count();
         (at("start") - at("stop"), said)
     };
     let (held, said) = pause(2, "", &[]);

@@ -249,8 +249,8 @@ mod tests {
             assert!(!paths.unfinished_store().exists());
             let (_, saved) = storage::open(&paths.store()).unwrap();
             drop(saved);
-            let again = init(&paths, &plan()).unwrap_err().to_string();
-            assert!(again.contains("already in a cluster"), "{again}");
+            let again = init(&paths, &plan()).unwrap_err();
+            assert!(matches!(again, InitError::InUse(_)), "{again}");
         }
     }
 

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use quorate_core::event::{Link, Part, Peer};
 use quorate_core::ids::NodeName;
 use quorate_core::level::Level;
+use quorate_core::reason::LogLine;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
@@ -480,8 +481,9 @@ impl Hub {
         let was = peer.is_connected.swap(true, Ordering::Relaxed);
         peer.lock().trouble = None;
         if !was {
+            let (link, node) = (u64::from(peer.link.0) + 1, peer.name.clone());
             self.events
-                .log_info(format!("Link {} to {} is up.", peer.link, peer.name));
+                .log_info(LogLine::LinkUp { link, node }.to_string());
         }
         epoch
     }
@@ -495,10 +497,9 @@ impl Hub {
             std::io::ErrorKind::UnexpectedEof => "closed by the remote node".to_owned(),
             _ => super::tls::explain(end),
         };
-        self.events.log_warn(format!(
-            "Link {} to {} is down: {why}.",
-            peer.link, peer.name
-        ));
+        let (link, node) = (u64::from(peer.link.0) + 1, peer.name.clone());
+        self.events
+            .log_warn(LogLine::LinkDown { link, node, why }.to_string());
     }
 
     pub(super) fn trouble(&self, peer: &PeerLink, problem: &DialError) {

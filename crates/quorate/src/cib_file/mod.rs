@@ -14,7 +14,7 @@ use std::sync::OnceLock;
 use quorate_model::xml::Element;
 
 use crate::configure::replace;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::reader::Source;
 
 /// Where Pacemaker keeps the shadow copies of root.
@@ -41,7 +41,7 @@ pub fn selected() -> Result<Option<&'static CibFile>> {
         Some(Some(Ok(file))) => Ok(Some(file)),
         Some(Some(Err(reason))) => {
             let help = "unset the variable to use the local cluster; `quorate --remote` manages another one";
-            Err(Error::new(*reason, help).exit(Exit::NoDaemon))
+            Err(Error::new(ErrorCode::InvalidFile, *reason, help).exit(Exit::NoDaemon))
         }
         _ => Ok(None),
     }
@@ -124,7 +124,11 @@ impl CibFile {
         }
         let failed = |why: &dyn std::fmt::Display| {
             let reason = format!("cannot write {}: {why}", self.path.display());
-            Error::new(reason, format!("{} names that file", self.variable))
+            Error::new(
+                ErrorCode::InvalidFile,
+                reason,
+                format!("{} names that file", self.variable),
+            )
         };
         if !self.path.is_file() {
             return Err(failed(&"it is not a regular file"));
@@ -144,7 +148,7 @@ impl CibFile {
             "{} names that file: create it with `cibadmin -Q > FILE`, or unset the variable to use the cluster",
             self.variable
         );
-        Error::new(reason, help).exit(Exit::NoDaemon)
+        Error::new(ErrorCode::InvalidFile, reason, help).exit(Exit::NoDaemon)
     }
 }
 

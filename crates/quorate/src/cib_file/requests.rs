@@ -17,7 +17,7 @@ use quorate_model::xml::{self, Element};
 
 use super::{CibFile, state};
 use crate::commands::directories::host_name;
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorCode, Result};
 use crate::inputs::clock;
 use crate::live_cib;
 
@@ -48,6 +48,7 @@ impl CibFile {
     /// The refusal of something that only a running cluster can do.
     pub fn needs_cluster(&self) -> Error {
         Error::new(
+            ErrorCode::Unsupported,
             format!(
                 "this command requires a running cluster, but {} selects the file {}",
                 self.variable,

@@ -12,7 +12,7 @@ use quorate_model::crm::{MASK, is_secret, mask_said};
 
 use super::directories::Directories;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::reader::Source;
 use crate::{inputs, view};
 
@@ -67,8 +67,13 @@ pub fn run(args: Args, context: &Context) -> Result {
         watched: scratch.join("watched"),
         ..Surroundings::default()
     };
-    let programs = quorate_agents::programs(&surroundings, &call)
-        .map_err(|reason| Error::new(reason, "`quorate check FILE` reports missing agents"))?;
+    let programs = quorate_agents::programs(&surroundings, &call).map_err(|reason| {
+        Error::new(
+            ErrorCode::AgentUnavailable,
+            reason,
+            "`quorate check FILE` reports missing agents",
+        )
+    })?;
     let described = describe(&call, &programs);
     if args.show && context.json {
         println!(
@@ -134,7 +139,7 @@ fn read(path: &Path) -> Result<Cib> {
 }
 
 fn execute(surroundings: Surroundings, call: AgentCall) -> Result<AgentResult> {
-    let failed = |what: String| Error::new(what, "run the command as root");
+    let failed = |what: String| Error::new(ErrorCode::System, what, "run the command as root");
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -174,6 +179,7 @@ fn call(cib: &Cib, now: i64, node: Option<&str>, args: &Args) -> Result<AgentCal
     let mut call = call.ok_or_else(|| {
         let names = cib.configuration.primitives().map(|one| one.id.as_str());
         Error::new(
+            ErrorCode::UnknownResource,
             format!("no primitive is named `{}`", args.resource),
             format!(
                 "the primitives are: {}",
@@ -184,6 +190,7 @@ fn call(cib: &Cib, now: i64, node: Option<&str>, args: &Args) -> Result<AgentCal
     for given in &args.parameters {
         let (name, value) = given.split_once('=').ok_or_else(|| {
             Error::new(
+                ErrorCode::Usage,
                 format!("invalid parameter `{given}`: expected NAME=VALUE"),
                 "",
             )
@@ -194,6 +201,7 @@ fn call(cib: &Cib, now: i64, node: Option<&str>, args: &Args) -> Result<AgentCal
     if let Some(text) = &args.timeout {
         call.timeout_ms = document::milliseconds(text).ok_or_else(|| {
             Error::new(
+                ErrorCode::Usage,
                 format!("invalid timeout `{text}`"),
                 "use a value such as 20s or 2min",
             )

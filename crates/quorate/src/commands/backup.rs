@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::configure::{Current, backups, write_private};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view::when;
 
 /// Arguments.
@@ -57,8 +57,13 @@ pub fn run(args: Args, context: &Context) -> Result {
         }
         None => print!("{text}"),
         Some(path) => {
-            write_private(&path, text)
-                .map_err(|e| Error::new(format!("cannot write {}: {e}", path.display()), ""))?;
+            write_private(&path, text).map_err(|e| {
+                Error::new(
+                    ErrorCode::Io,
+                    format!("cannot write {}: {e}", path.display()),
+                    "",
+                )
+            })?;
             context.say(&format!(
                 "Saved revision {} to {}.",
                 document.revision,
@@ -73,12 +78,14 @@ pub fn run(args: Args, context: &Context) -> Result {
 fn can_be_restored(state: &ClusterState, is_remote: bool) -> Result<()> {
     if state.members.is_empty() {
         return Err(Error::new(
+            ErrorCode::NotCaughtUp,
             "this node has not received the cluster's configuration yet",
             "make the backup on another node, or wait until `quorate status` shows that this node has caught up",
         ));
     }
     if is_remote && crm::is_masked(&state.document.text) {
         return Err(Error::new(
+            ErrorCode::SecretsProtected,
             "these credentials cannot read passwords, and a backup without passwords cannot be \
              restored",
             "use credentials with the role `configure`, or make the backup on a node; `quorate show` prints the configuration without passwords",
@@ -92,7 +99,7 @@ fn not_onto_a_screen(is_terminal: bool) -> Result<()> {
     if !is_terminal {
         return Ok(());
     }
-    Err(Error::new(
+    Err(Error::new(ErrorCode::SecretsProtected,
         "refusing to print a backup to a terminal: it contains passwords",
         "run `quorate backup FILE`, or redirect the output; `quorate show` prints the configuration without passwords",
     )

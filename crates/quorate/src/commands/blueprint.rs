@@ -8,7 +8,7 @@ use quorate_site::secrets::{self, Secrets};
 use quorate_site::site::Site;
 
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::reader::Source;
 use crate::site_files::create_all;
 
@@ -118,6 +118,7 @@ pub fn run(args: Args, context: &Context) -> Result {
 fn parse_address(text: &str) -> Result<Ipv4Addr> {
     let invalid = || {
         Error::new(
+            ErrorCode::Usage,
             format!("`{text}` is not an IPv4 address"),
             "write a host as NAME=10.0.0.1",
         )

@@ -14,7 +14,7 @@ use quorate_node::rotation::client::{self as rotation, Participant, Plan, Rotati
 use super::directories::Directories;
 use crate::client::{self, Client};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view;
 
 /// Arguments.
@@ -54,10 +54,11 @@ pub fn run(args: Args, context: &Context) -> Result {
     if let Some(What::Rotate { without }) = &args.what {
         return rotate(&paths, without, context);
     }
-    let identity = Identity::load(&paths).map_err(|e| Error::new(e.to_string(), ""))?;
+    let identity = Identity::load(&paths)
+        .map_err(|e| Error::new(ErrorCode::Credentials, e.to_string(), ""))?;
     let facts = identity
         .facts()
-        .map_err(|e| Error::new(e.to_string(), ""))?;
+        .map_err(|e| Error::new(ErrorCode::Credentials, e.to_string(), ""))?;
     let end = Timestamp::from_second(facts.not_after_s)
         .map_or_else(|_| "?".to_owned(), |t| t.to_string());
     let validity = facts.validity(clock::wall_s());
@@ -107,6 +108,7 @@ fn rotate(paths: &Paths, without: &[String], context: &Context) -> Result {
     let (state, local) = view::fetch(context)?;
     if !without.is_empty() && !local.has_quorum {
         return Err(Error::new(
+            ErrorCode::NoQuorum,
             "cannot rotate the CA without quorum: the offline nodes could form a majority that still trusts the old CA",
             "start a majority of the voting nodes, then retry",
         ));
@@ -137,7 +139,7 @@ fn rotate(paths: &Paths, without: &[String], context: &Context) -> Result {
     };
     let left_out = rotation::rotate(paths, &plan, &mut members, &mut tell).map_err(|e| {
         let help = way_on(&e, &plan);
-        Error::new(e.to_string(), help)
+        Error::new(ErrorCode::RotationFailed, e.to_string(), help)
     })?;
     if context.json {
         println!(

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use crate::configure::replace;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::inputs::Inputs;
 use crate::site_files::{NewSecrets, SiteFiles};
 use crate::ticker::Ticker;
@@ -93,7 +93,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     if is_alone && (args.fix || args.force || args.host_facts) {
         let what = format!("{} is not a cluster configuration", args.files[0].display());
         let help = "give the cluster configuration first, followed by the service files";
-        return Err(Error::new(what, help).exit(Exit::Usage));
+        return Err(Error::new(ErrorCode::Usage, what, help).exit(Exit::Usage));
     }
     let (mut checked, first_service) = match is_alone {
         true => (Checked::of_text(String::new(), String::new())?, Some(first)),
@@ -153,6 +153,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     }
     if !unknown.is_empty() {
         return Err(Error::new(
+            ErrorCode::InvalidFile,
             format!(
                 "not checked, because the file type is unknown: {}",
                 unknown.join(", ")
@@ -176,7 +177,9 @@ pub fn run(args: Args, context: &Context) -> Result {
 fn site(args: &Args, context: &Context) -> Result {
     if args.files.len() > 1 {
         let help = "run `quorate render`, and check the service files against its cluster.crm";
-        return Err(Error::new("a site file is checked alone", help).exit(Exit::Usage));
+        return Err(
+            Error::new(ErrorCode::Usage, "a site file is checked alone", help).exit(Exit::Usage),
+        );
     }
     SiteFiles::read(&args.files[0], NewSecrets::Discard)?;
     context.say("The site file is valid. `quorate up --plan` compares it with the hosts.");
@@ -191,11 +194,11 @@ fn node_settings(source: &reader::Source, context: &Context) -> Result {
             source.name
         );
         let help = "convert the file: the daemon does not start with it as it is";
-        return Err(Error::new(what, help).exit(Exit::Configuration));
+        return Err(Error::new(ErrorCode::InvalidFile, what, help).exit(Exit::Configuration));
     }
     NodeConfig::parse(&source.text, &source.name).map_err(|error| {
         let help = "the daemon would not start with this file; a running daemon is not affected until it restarts";
-        Error::new(error.to_string(), help).exit(Exit::Configuration)
+        Error::new(ErrorCode::InvalidFile, error.to_string(), help).exit(Exit::Configuration)
     })?;
     context.say("The settings are valid. To apply them, run `systemctl reload quorate`.");
     Ok(Exit::Done)
@@ -302,6 +305,7 @@ impl Checked {
         if text.trim_start().starts_with('<') {
             let (cib, found) = xml::import(&text).map_err(|error| {
                 Error::new(
+                    ErrorCode::InvalidFile,
                     format!("{name}: {error}"),
                     "check it with `xmllint --noout`",
                 )
@@ -426,6 +430,7 @@ impl Checked {
 
 fn unreadable(path: &Path, why: &std::io::Error) -> Error {
     Error::new(
+        ErrorCode::Io,
         format!("cannot read {}: {why}", path.display()),
         "give the path of a configuration file",
     )
@@ -633,13 +638,19 @@ fn write_fixed(checked: &Checked, fixed: &str, context: &Context) -> Result<bool
                     checked.name
                 );
                 return Err(Error::new(
+                    ErrorCode::InvalidFile,
                     what,
                     "save it as plain UTF-8, then run --fix again",
                 ));
             }
         };
-        replace(Path::new(&checked.name), &fixed)
-            .map_err(|e| Error::new(format!("cannot write {}: {e}", checked.name), ""))?;
+        replace(Path::new(&checked.name), &fixed).map_err(|e| {
+            Error::new(
+                ErrorCode::Io,
+                format!("cannot write {}: {e}", checked.name),
+                "",
+            )
+        })?;
     }
     Ok(is_wanted)
 }
@@ -670,9 +681,12 @@ fn explain(code: &str, context: &Context) -> Result {
             || "`quorate check --explain all` lists the codes".to_owned(),
             |near| format!("did you mean `{near}`?"),
         );
-        return Err(
-            Error::new(format!("unknown diagnostic code `{code}`"), help).exit(Exit::Usage),
-        );
+        return Err(Error::new(
+            ErrorCode::UnknownName,
+            format!("unknown diagnostic code `{code}`"),
+            help,
+        )
+        .exit(Exit::Usage));
     };
     if context.json {
         println!(

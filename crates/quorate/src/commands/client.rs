@@ -12,7 +12,7 @@ use super::directories::Directories;
 use crate::client::{change, who};
 use crate::configure::write_new_private;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view;
 
 /// Arguments.
@@ -82,6 +82,7 @@ pub fn check_name(name: &str) -> Result<()> {
         return Ok(());
     }
     Err(Error::new(
+        ErrorCode::Usage,
         format!("invalid operator name `{name}`"),
         "use 1 to 64 letters, digits, '-', '_', '.' or '@'",
     )
@@ -100,6 +101,7 @@ fn add(
     // Without a daemon nobody knows; then it is he who is told.
     if view::fetch(context).is_ok_and(|(state, _)| state.revoked.contains(name)) {
         return Err(Error::new(
+            ErrorCode::OperatorRevoked,
             format!(
                 "operator `{name}` is revoked: new credentials with that name would be rejected"
             ),
@@ -110,11 +112,12 @@ fn add(
     }
     let failed = |e: &dyn std::fmt::Display| {
         Error::new(
+            ErrorCode::Credentials,
             e.to_string(),
             "run the command as root on a server of the cluster",
         )
     };
-    let role = Role::parse(role).ok_or_else(|| Error::new("unknown role", ""))?;
+    let role = Role::parse(role).ok_or_else(|| Error::new(ErrorCode::Usage, "unknown role", ""))?;
     let paths = directories.paths();
     let need = |path: PathBuf| {
         files::read(&path)
@@ -129,6 +132,7 @@ fn add(
     let path = out.unwrap_or_else(|| PathBuf::from(format!("{name}.pem")));
     write_new_private(&path, &format!("{certificate}{key}{trusted}")).map_err(|e| {
         Error::new(
+            ErrorCode::Io,
             format!("{}: {e}", path.display()),
             "choose another file with --out",
         )

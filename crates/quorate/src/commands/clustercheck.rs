@@ -12,7 +12,7 @@ use quorate_proxy::verdict::Policy;
 use serde_json::json;
 
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::option_files;
 use crate::reader::Source;
 
@@ -78,7 +78,13 @@ pub fn run(args: Args, context: &Context) -> Result {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|error| Error::new(format!("cannot start the event loop: {error}"), ""))?;
+        .map_err(|error| {
+            Error::new(
+                ErrorCode::System,
+                format!("cannot start the event loop: {error}"),
+                "",
+            )
+        })?;
     let check = Arc::new(Check::new(settings));
     if args.once {
         let verdict = runtime.block_on(check.verdict());
@@ -105,11 +111,11 @@ pub fn run(args: Args, context: &Context) -> Result {
     runtime.block_on(async {
         let listener = server::bind(address).await.map_err(|error| {
             Error::new(
+                ErrorCode::CannotListen,
                 format!("cannot listen on {address}: {error}"),
                 "choose another port with -p, or stop the process that uses this one",
             )
         })?;
-        // `ocf:quorate:clustercheck` waits for "listens on" in this line.
         eprintln!("The database health check listens on {address}.");
         server::serve(listener, check).await;
         Ok(Exit::Done)
@@ -118,7 +124,7 @@ pub fn run(args: Args, context: &Context) -> Result {
 
 fn settings(args: &Args) -> Result<Settings> {
     let source = Source::read(&args.conf).map_err(|error| {
-        Error::new(
+        Error::new(ErrorCode::InvalidFile,
             error.reason,
             "create the file with a [client] group (user, password, socket or host), or choose another with -f",
         )
@@ -130,10 +136,15 @@ fn settings(args: &Args) -> Result<Settings> {
     files.extend(paths.iter().map(AsRef::as_ref).zip(texts));
     let client = my_cnf::parse_files(&files).map_err(|(index, error)| {
         let file = files[index].0;
-        Error::new(format!("{file}: {error}"), "fix the option file")
+        Error::new(
+            ErrorCode::InvalidFile,
+            format!("{file}: {error}"),
+            "fix the option file",
+        )
     })?;
     if !args.cache_time.is_finite() || !(0.0..=3600.0).contains(&args.cache_time) {
         return Err(Error::new(
+            ErrorCode::Usage,
             format!("invalid --cache-time {}", args.cache_time),
             "use 0 to 3600 seconds",
         )

@@ -4,7 +4,7 @@ use clap_complete::env::{Bash, EnvCompleter, Fish, Zsh};
 
 use crate::completion::VARIABLE;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -35,7 +35,7 @@ pub fn run(args: Args, _: &Context) -> Result {
     };
     let mut script = Vec::new();
     let written = shell.write_registration(VARIABLE, "quorate", "quorate", "quorate", &mut script);
-    written.map_err(|error| Error::new(error.to_string(), ""))?;
+    written.map_err(|error| Error::new(ErrorCode::Io, error.to_string(), ""))?;
     print!("{}{end}", String::from_utf8_lossy(&script).trim_start());
     Ok(Exit::Done)
 }

@@ -13,7 +13,7 @@ use self::external::Program;
 use super::show::shown;
 use crate::configure::{Change, Current, Impact, apply, read_file, unreadable, write_private};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::reader::Source;
 
 /// Arguments.
@@ -147,10 +147,12 @@ impl Pending {
                 ..,
             ] => {
                 let help = "`crm configure help` lists the commands; to try a change without applying it: quorate plan FILE";
-                return Err(
-                    Error::new(format!("`configure {word}` is not supported"), help)
-                        .exit(Exit::Usage),
-                );
+                return Err(Error::new(
+                    ErrorCode::Unsupported,
+                    format!("`configure {word}` is not supported"),
+                    help,
+                )
+                .exit(Exit::Usage));
             }
             _ => session.run(line, words)?,
         }
@@ -252,6 +254,7 @@ impl Session {
             "rename" => match rest.as_slice() {
                 [old, _] if !self.force && self.running.iter().any(|id| id == old) => {
                     Err(Error::new(
+                        ErrorCode::StillRunning,
                         format!(
                             "cannot rename `{old}` while it may be running: it would start under the new name before it has stopped"
                         ),
@@ -300,8 +303,9 @@ impl Session {
         &mut self,
         result: std::result::Result<(String, Vec<String>), crm::EditError>,
     ) -> Result<()> {
-        let (text, notes) =
-            result.map_err(|e| Error::new(e.to_string(), "").exit(Exit::Configuration))?;
+        let (text, notes) = result.map_err(|e| {
+            Error::new(ErrorCode::InvalidConfiguration, e.to_string(), "").exit(Exit::Configuration)
+        })?;
         self.text = text;
         self.notes.extend(notes);
         Ok(())
@@ -335,7 +339,7 @@ impl Session {
             return Ok(());
         }
         write_private(Path::new(file), text)
-            .map_err(|e| Error::new(format!("cannot write {file}: {e}"), ""))?;
+            .map_err(|e| Error::new(ErrorCode::Io, format!("cannot write {file}: {e}"), ""))?;
         if self.context.json {
             self.has_answered = true;
             self.context
@@ -414,7 +418,12 @@ fn is_name(word: &str) -> bool {
 }
 
 fn usage(text: &str) -> Error {
-    Error::new("missing or invalid arguments", format!("usage: {text}")).exit(Exit::Usage)
+    Error::new(
+        ErrorCode::Usage,
+        "missing or invalid arguments",
+        format!("usage: {text}"),
+    )
+    .exit(Exit::Usage)
 }
 
 /// Lines with their continuations, comments and blank lines left out.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use quorate_node::config;
 use quorate_node::files::Paths;
 
-use crate::error::Error;
+use crate::error::{Error, ErrorCode};
 
 /// The three directories.
 #[derive(Debug, Clone, clap::Args)]
@@ -63,6 +63,8 @@ pub fn host_name() -> String {
 pub fn complete(addresses: &[String]) -> Result<Vec<String>, Error> {
     addresses
         .iter()
-        .map(|a| config::complete_address(a).map_err(|e| Error::new(e.to_string(), "")))
+        .map(|a| {
+            config::complete_address(a).map_err(|e| Error::new(ErrorCode::Usage, e.to_string(), ""))
+        })
         .collect()
 }

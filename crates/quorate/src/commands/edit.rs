@@ -6,7 +6,7 @@ use std::process::Command;
 
 use crate::configure::{Change, Current, apply, kept};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::reader::Source;
 
 /// Arguments.
@@ -28,6 +28,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let path = std::env::temp_dir().join(name);
     let told = |e: std::io::Error| {
         Error::new(
+            ErrorCode::Io,
             format!("{}: {e}", path.display()),
             "set TMPDIR to a writable directory",
         )
@@ -59,7 +60,12 @@ pub fn run(args: Args, context: &Context) -> Result {
         let mut answer = String::new();
         let _ = std::io::stdin().read_line(&mut answer);
         if !matches!(answer.trim(), "yes" | "y" | "") {
-            return Err(Error::new("nothing was changed", advice(&path)).exit(Exit::NotConfirmed));
+            return Err(Error::new(
+                ErrorCode::NotConfirmed,
+                "nothing was changed",
+                advice(&path),
+            )
+            .exit(Exit::NotConfirmed));
         }
     }
 }
@@ -82,6 +88,7 @@ pub(super) fn run_editor(path: &Path) -> Result<()> {
     let kept = || format!("your edits are saved in {}", path.display());
     let ended = ended.map_err(|e| {
         Error::new(
+            ErrorCode::System,
             format!("cannot run the editor {program}: {e}"),
             format!("set EDITOR; {}", kept()),
         )
@@ -90,6 +97,7 @@ pub(super) fn run_editor(path: &Path) -> Result<()> {
         return Ok(());
     }
     Err(Error::new(
+        ErrorCode::ProgramFailed,
         format!("the editor failed ({ended}); nothing was changed"),
         kept(),
     ))

@@ -7,7 +7,7 @@ use quorate_scheduler::event::{self, Event, FORMS, judge_quorum};
 use quorate_scheduler::explain::{Explanation, explain_only, without_each};
 
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::inputs::Inputs;
 use crate::lines::Lines;
 use crate::ticker::Ticker;
@@ -86,7 +86,11 @@ fn known(inputs: &Inputs, resource: &str) -> Result<Vec<String>> {
         ),
         None => format!("the resources are: {}", known.join(", ")),
     };
-    Err(Error::new(format!("unknown resource `{resource}`"), help))
+    Err(Error::new(
+        ErrorCode::UnknownResource,
+        format!("unknown resource `{resource}`"),
+        help,
+    ))
 }
 
 fn report(args: &Args, inputs: &Inputs, parts: &[String], ticker: &Ticker) -> Result<Report> {
@@ -153,7 +157,8 @@ fn decisive(
 
 /// The inputs with the events applied.
 fn happened(args: &Args, inputs: &Inputs) -> Result<(quorate_model::cib::Cib, Vec<String>)> {
-    let told = |e: event::EventError| Error::new(e.what, e.help).exit(Exit::Usage);
+    let told =
+        |e: event::EventError| Error::new(ErrorCode::Usage, e.what, e.help).exit(Exit::Usage);
     let mut cib = inputs.cib.clone();
     let mut judged = false;
     for text in &args.events {

@@ -11,7 +11,7 @@ use quorate_core::state::{ClusterState, MemberRole};
 
 use crate::client::{self, Client, who};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view;
 
 use super::power;
@@ -58,6 +58,7 @@ pub struct Args {
 pub fn run(args: Args, context: &Context) -> Result {
     if args.force && args.what != "confirm" {
         return Err(Error::new(
+            ErrorCode::Usage,
             "--force applies only to `fence confirm`",
             "usage: quorate fence confirm NODE --force",
         )
@@ -72,11 +73,13 @@ pub fn run(args: Args, context: &Context) -> Result {
             Duration::from_secs(args.back_within),
         ),
         ("confirm", None) => Err(Error::new(
+            ErrorCode::Usage,
             "`fence confirm` requires a node",
             "usage: quorate fence confirm NODE",
         )
         .exit(Exit::Usage)),
         (_, Some(other)) => Err(Error::new(
+            ErrorCode::Usage,
             format!(
                 "unexpected argument `{other}`: `{}` is neither `confirm` nor `check`",
                 args.what
@@ -85,6 +88,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         )
         .exit(Exit::Usage)),
         (node, None) if args.reset => Err(Error::new(
+            ErrorCode::Usage,
             format!(
                 "--reset applies only to `fence check`; `fence {node}` resets the node by default"
             ),
@@ -176,6 +180,7 @@ pub fn hand_over_lead(context: &Context, node: &str, own: &str, patience: Durati
     others.sort_by_key(|name| name.0 != own);
     let Some(next) = others.first() else {
         return Err(Error::new(
+            ErrorCode::NotFenced,
             format!(
                 "cannot fence the leader `{node}`: no other voting node is available to take over"
             ),
@@ -195,6 +200,7 @@ pub fn hand_over_lead(context: &Context, node: &str, own: &str, patience: Durati
         }
         if Instant::now() >= end {
             return Err(Error::new(
+                ErrorCode::NotFenced,
                 format!("nothing was fenced: {node} is still the leader"),
                 format!("check `quorate status` for why {next} cannot take over, then retry"),
             ));

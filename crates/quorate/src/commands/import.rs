@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::configure::{read_file, to_crm};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::reader::Source;
 use crate::site_files::{AccessArgs, create_all};
 
@@ -49,6 +49,7 @@ pub fn run(args: Args, context: &Context) -> Result {
                         &problem.help
                     };
                     Error::new(
+                        ErrorCode::ProgramFailed,
                         format!("cannot run `{command}` on {host}: {}", problem.message),
                         help,
                     )

@@ -8,7 +8,7 @@ use quorate_node::join::{InitPlan, init};
 
 use super::directories::Directories;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::facts;
 use crate::reader::Source;
 
@@ -57,6 +57,7 @@ pub fn run(args: Args, context: &Context) -> Result {
             configuration.len()
         );
         return Err(Error::new(
+            ErrorCode::InvalidFile,
             what,
             format!("the limit is {TEXT_BYTES_MAX} bytes"),
         ));
@@ -80,7 +81,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         config: config.clone(),
         configuration,
     };
-    init(&paths, &plan).map_err(|e| Error::new(e.to_string(), ""))?;
+    init(&paths, &plan).map_err(|e| Error::new(ErrorCode::CannotJoin, e.to_string(), ""))?;
     if context.json {
         println!(
             "{}",

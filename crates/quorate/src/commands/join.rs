@@ -7,7 +7,7 @@ use quorate_node::pki::token::Token;
 
 use super::directories::{Directories, complete, host_name};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -38,17 +38,25 @@ pub fn run(args: Args, context: &Context) -> Result {
         "-" => {
             let mut line = String::new();
             let read = std::io::stdin().read_line(&mut line);
-            read.map_err(|e| Error::new(format!("cannot read standard input: {e}"), ""))?;
+            read.map_err(|e| {
+                Error::new(
+                    ErrorCode::Io,
+                    format!("cannot read standard input: {e}"),
+                    "",
+                )
+            })?;
             line
         }
         given => given.to_owned(),
     };
-    let token = Token::parse(text.trim()).map_err(|e| Error::new(e.to_string(), ""))?;
+    let token =
+        Token::parse(text.trim()).map_err(|e| Error::new(ErrorCode::Usage, e.to_string(), ""))?;
     let mut addresses = complete(&args.addresses)?;
     if addresses.is_empty() {
         let own = own_addresses(&token);
         if own.is_empty() {
             return Err(Error::new(
+                ErrorCode::CannotJoin,
                 "this host has no route to the cluster's addresses",
                 "give this host's address on the cluster's network with --address",
             ));
@@ -66,16 +74,25 @@ pub fn run(args: Args, context: &Context) -> Result {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|e| Error::new(format!("cannot start the event loop: {e}"), ""))?;
+        .map_err(|e| {
+            Error::new(
+                ErrorCode::System,
+                format!("cannot start the event loop: {e}"),
+                "",
+            )
+        })?;
     let joined = runtime.block_on(join(&paths, &plan)).map_err(|e| match e {
-        JoinError::Refused { reason, help } => {
-            Error::new(format!("the cluster rejected this node: {reason}"), help)
-        }
+        JoinError::Refused { reason, help } => Error::new(
+            ErrorCode::Refused,
+            format!("the cluster rejected this node: {reason}"),
+            help,
+        ),
         JoinError::Unreachable(problems) => Error::new(
+            ErrorCode::CannotJoin,
             format!("cannot connect to any node of the cluster: {problems}"),
             "check that the daemon is running there and that the firewall allows its port",
         ),
-        other => Error::new(other.to_string(), ""),
+        other => Error::new(ErrorCode::CannotJoin, other.to_string(), ""),
     })?;
     let config = joined.config;
     let warning = joined

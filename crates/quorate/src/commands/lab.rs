@@ -6,7 +6,7 @@ use clap::Subcommand;
 use quorate_lab::{BmcMode, Lab, LabError, LabOptions, Link, example};
 
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -141,16 +141,26 @@ fn on_lab(lab: &Lab, verb: Verb, context: &Context) -> Result {
                 .and_then(|host| host.wait_init().map(|()| host))
                 .and_then(|host| host.command(command))
                 .map_err(failed)?;
-            let status = command
-                .status()
-                .map_err(|error| Error::new(format!("cannot run nsenter: {error}"), ""))?;
+            let status = command.status().map_err(|error| {
+                Error::new(
+                    ErrorCode::System,
+                    format!("cannot run nsenter: {error}"),
+                    "",
+                )
+            })?;
             // The command's own exit code is the answer.
             std::process::exit(status.code().unwrap_or(1));
         }
         Verb::Drill { from, arguments } => {
             let status = drill_command(lab, from.as_deref(), &arguments, context)?
                 .status()
-                .map_err(|error| Error::new(format!("cannot run nsenter: {error}"), ""))?;
+                .map_err(|error| {
+                    Error::new(
+                        ErrorCode::System,
+                        format!("cannot run nsenter: {error}"),
+                        "",
+                    )
+                })?;
             std::process::exit(status.code().unwrap_or(1));
         }
         Verb::Power { switch, host: name } => {
@@ -195,18 +205,24 @@ fn drill_command(
     arguments: &[String],
     context: &Context,
 ) -> Result<std::process::Command> {
-    let own = std::env::current_exe()
-        .map_err(|e| Error::new(format!("cannot find the path of this executable: {e}"), ""))?;
+    let own = std::env::current_exe().map_err(|e| {
+        Error::new(
+            ErrorCode::System,
+            format!("cannot find the path of this executable: {e}"),
+            "",
+        )
+    })?;
     let host = match from {
         Some(name) => lab.host(name).map_err(failed)?,
         None => lab
             .hosts()
             .last()
-            .ok_or_else(|| Error::new("the lab has no hosts", ""))?,
+            .ok_or_else(|| Error::new(ErrorCode::Lab, "the lab has no hosts", ""))?,
     };
     let init = host.init().ok_or_else(|| {
         let name = host.name();
         Error::new(
+            ErrorCode::Lab,
             format!("{name} is off"),
             format!("run `quorate lab power on {name}`"),
         )
@@ -285,7 +301,7 @@ fn failed(error: LabError) -> Error {
         LabError::NoHost { .. } => "`quorate lab status` lists the hosts",
         _ => "",
     };
-    Error::new(chain(&error), help)
+    Error::new(ErrorCode::Lab, chain(&error), help)
 }
 
 /// An error with everything that caused it.

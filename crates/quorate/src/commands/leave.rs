@@ -12,7 +12,7 @@ use quorate_node::config::NodeConfig;
 use super::directories::Directories;
 use crate::client::{Client, who};
 use crate::context::{Context, SOCKET};
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -29,7 +29,8 @@ pub struct Args {
 pub fn run(args: Args, context: &Context) -> Result {
     let paths = args.directories.paths();
     if !args.wipe {
-        let config = NodeConfig::load(&paths).map_err(|e| Error::new(e.to_string(), ""))?;
+        let config = NodeConfig::load(&paths)
+            .map_err(|e| Error::new(ErrorCode::CannotLeave, e.to_string(), ""))?;
         context.confirm(&format!(
             "Node `{}` will leave cluster `{}`. Its daemon will be stopped and its state deleted.",
             config.name, config.cluster
@@ -41,6 +42,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         stop(context, Duration::from_secs(config.drain_s + 30))?;
     } else if is_running(&context.socket) || is_running(&paths.socket()) {
         return Err(Error::new(
+            ErrorCode::CannotLeave,
             "cannot wipe this host while its daemon is running",
             "run `systemctl disable --now quorate` first",
         ));
@@ -55,6 +57,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         match std::fs::remove_file(&path) {
             Err(e) if e.kind() != std::io::ErrorKind::NotFound => {
                 return Err(Error::new(
+                    ErrorCode::Io,
                     format!("cannot remove {}: {e}", path.display()),
                     "",
                 ));
@@ -64,7 +67,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     }
     boot::forget(&paths).map_err(|e| {
         let help = "fix the problem and run `quorate leave --wipe` again before this host joins another cluster";
-        Error::new(e.to_string(), help)
+        Error::new(ErrorCode::Io, e.to_string(), help)
     })?;
     context.say("This host is no longer in a cluster.");
     Ok(Exit::Done)
@@ -90,6 +93,7 @@ fn stop(context: &Context, limit: Duration) -> Result<()> {
             return Ok(());
         }
         return Err(Error::new(
+            ErrorCode::CannotLeave,
             "the node has left the cluster, but its daemon could not be stopped",
             "run `systemctl disable --now quorate`, then `quorate leave --wipe`",
         ));
@@ -107,6 +111,7 @@ fn wait_for_end(context: &Context, limit: Duration) -> Result<()> {
         std::thread::sleep(Duration::from_millis(200));
     }
     Err(Error::new(
+        ErrorCode::CannotLeave,
         "timed out waiting for the daemon to exit",
         "run `systemctl stop quorate`, then `quorate leave --wipe`",
     ))

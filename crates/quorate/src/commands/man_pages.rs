@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::CommandFactory;
 
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -23,6 +23,7 @@ pub fn run(args: Args, _: &Context) -> Result {
         std::fs::create_dir_all(&args.directory).and_then(|()| write(&command, &args.directory));
     written.map_err(|error| {
         Error::new(
+            ErrorCode::Io,
             format!("cannot write to {}: {error}", args.directory.display()),
             "",
         )

@@ -9,7 +9,7 @@ use quorate_core::state::ClusterState;
 
 use crate::client::{self, Client};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// For what comes on top of the devices' own time: their queue, the way to another node.
 const MARGIN: Duration = Duration::from_secs(60);
@@ -83,6 +83,7 @@ pub fn heard(
     };
     if let Some(device) = says_on(state, &readings) {
         return Err(Error::new(
+            ErrorCode::NotFenced,
             format!("{node} is not off: fence device {device} reports its power as on"),
             way_out(device),
         ));
@@ -129,7 +130,8 @@ primitive disk stonith:fence_scsi params pcmk_host_list=n1 meta provides=unfenci
             Ok(said) => said,
             Err(error) => format!("REFUSED: {error}"),
         };
-        let gone = Error::new("the daemon went away", "").exit(Exit::NoDaemon);
+        let gone = Error::new(ErrorCode::DaemonUnreachable, "the daemon went away", "")
+            .exit(Exit::NoDaemon);
         assert!(
             said(Err(gone)).starts_with("REFUSED"),
             "a device may read on"
@@ -140,7 +142,11 @@ primitive disk stonith:fence_scsi params pcmk_host_list=n1 meta provides=unfenci
             said(Ok(vec![reading("ipmi", "Connection timed out")])),
             // It lets the node write still; of the power it knows nothing.
             said(Ok(vec![reading("disk", "on")])),
-            said(Err(Error::new("n1 cannot be fenced: no device", "add one"))),
+            said(Err(Error::new(
+                ErrorCode::Refused,
+                "n1 cannot be fenced: no device",
+                "add one",
+            ))),
         ];
         insta::assert_snapshot!(all.join("\n"), @r"
         REFUSED: n1 is not off: fence device ipmi reports its power as on

@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 
 use crate::configure::{Change, Current, apply};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -36,7 +36,10 @@ pub fn run(args: Args, context: &Context) -> Result {
         let statement = format!("property {}", words.join(" "));
         let edited = document
             .define(&statement, OnExisting::Refuse)
-            .map_err(|e| Error::new(e.to_string(), "").exit(Exit::Configuration))?;
+            .map_err(|e| {
+                Error::new(ErrorCode::InvalidConfiguration, e.to_string(), "")
+                    .exit(Exit::Configuration)
+            })?;
         let change = Change {
             notes: edited.notes,
             no_host: true,
@@ -76,9 +79,12 @@ pub fn show<S: AsRef<str>>(document: &Document, asked: &[S], context: &Context) 
             let help = near
                 .map(|near| format!("did you mean `{near}`?"))
                 .unwrap_or_default();
-            return Err(
-                Error::new(format!("unknown cluster option `{name}`"), help).exit(Exit::Usage)
-            );
+            return Err(Error::new(
+                ErrorCode::UnknownName,
+                format!("unknown cluster option `{name}`"),
+                help,
+            )
+            .exit(Exit::Usage));
         };
         json_out.insert((*name).to_owned(), json!(option.default));
         lines.push(format!(

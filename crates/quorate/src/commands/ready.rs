@@ -7,7 +7,7 @@ use quorate_core::state::{ClusterState, MemberRole};
 use quorate_model::crm::MASK;
 use quorate_scheduler::plan::{Action, ActionKind};
 
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view::picture::{NodeLine, Picture};
 
 /// Refuses while anything is not as it should be: what breaks then may have nowhere to go.
@@ -165,7 +165,7 @@ pub(super) fn must_be_spared(state: &ClusterState, picture: &Picture, node: &str
 
 fn refuse(why: &str, way_out: &str) -> Result<()> {
     let why = format!("refusing to inject a fault: {why}");
-    Err(Error::new(why, way_out).exit(Exit::Attention))
+    Err(Error::new(ErrorCode::DrillImpossible, why, way_out).exit(Exit::Attention))
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use quorate_core::state::ClusterState;
 
 use crate::client::{self, who};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view;
 
 use super::power;
@@ -31,6 +31,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let (state, local) = view::fetch(context)?;
     if let Some(leader) = &local.leader {
         return Err(Error::new(
+            ErrorCode::HasQuorum,
             format!("recovery is not needed: the cluster has quorum (leader {leader})"),
             "to remove a node that is permanently gone, run `quorate remove NODE`",
         ));
@@ -131,6 +132,7 @@ fn names(nodes: &[NodeName]) -> Vec<&str> {
 fn confirm(warning: &str, lost: &[NodeName]) -> Result<()> {
     let refused = |why: &str| {
         Error::new(
+            ErrorCode::NotConfirmed,
             format!("not confirmed: {why}"),
             "type the node names, or pass --yes-they-are-off-for-good (--yes is not enough)",
         )

@@ -8,7 +8,7 @@ use quorate_site::render;
 
 use crate::configure::write_new_private;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::site_files::{NewSecrets, SiteFiles, unwritable};
 
 /// Arguments.
@@ -25,6 +25,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let root = &args.directory;
     if fs::read_dir(root).is_ok_and(|mut entries| entries.next().is_some()) {
         return Err(Error::new(
+            ErrorCode::FileExists,
             format!("{} is not empty", root.display()),
             "give a new or empty directory",
         ));

@@ -14,7 +14,7 @@ use serde_json::json;
 use super::duration;
 use crate::configure::Current;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::site_files::AccessArgs;
 use crate::view::{history, when};
 
@@ -42,7 +42,7 @@ type Entry = (String, String);
 
 /// Collects it. Exits with 6 if something is missing.
 pub fn run(args: Args, context: &Context) -> Result {
-    let usage = |reason, help| Err(Error::new(reason, help).exit(Exit::Usage));
+    let usage = |reason, help| Err(Error::new(ErrorCode::Usage, reason, help).exit(Exit::Usage));
     if context.remote.is_some() {
         return usage(
             "a report cannot be made with --remote",
@@ -67,6 +67,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let path = args.out.unwrap_or_else(|| format!("{name}.tar.gz").into());
     if path.exists() {
         return Err(Error::new(
+            ErrorCode::FileExists,
             format!("{} exists", path.display()),
             "choose another file with --out",
         ));
@@ -101,8 +102,13 @@ pub fn run(args: Args, context: &Context) -> Result {
     for (_, text) in &mut entries {
         *text = without_secrets(text, &secrets);
     }
-    write_archive(&path, &name, &entries, to_ms / 1000)
-        .map_err(|error| Error::new(format!("cannot write {}: {error}", path.display()), ""))?;
+    write_archive(&path, &name, &entries, to_ms / 1000).map_err(|error| {
+        Error::new(
+            ErrorCode::Io,
+            format!("cannot write {}: {error}", path.display()),
+            "",
+        )
+    })?;
     if context.json {
         println!("{}", json!({"file": path, "missing": missing}));
     } else {

@@ -9,7 +9,7 @@ use quorate_core::running::in_maintenance;
 
 use crate::configure::{Change, Current, apply, backups, read_backup, read_file};
 use crate::context::Context;
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorCode, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -60,7 +60,7 @@ fn with_present_maintenance(text: String, current: &Current, context: &Context) 
         ),
     };
     let text = in_maintenance(&text, switch).map_err(|why| {
-        Error::new(
+        Error::new(ErrorCode::InvalidConfiguration,
             format!("{otherwise}: {why}"),
             "copy the file, set maintenance-mode in the copy, and load it with `quorate apply FILE`",
         )
@@ -73,6 +73,7 @@ fn chosen(backup: Option<&str>, current: &Current) -> Result<(PathBuf, String)> 
     let Some(backup) = backup else {
         return backups::last_other(current)?.ok_or_else(|| {
             Error::new(
+                ErrorCode::NoBackup,
                 "this host has no backup that differs from the current configuration",
                 "backups are stored on the host where the change was made\n\
                  `quorate backup --list` also shows backups of clusters that this host has left; \
@@ -85,6 +86,7 @@ fn chosen(backup: Option<&str>, current: &Current) -> Result<(PathBuf, String)> 
             let path = backups::of_revision(&current.state, number);
             if !path.exists() {
                 return Err(Error::new(
+                    ErrorCode::NoBackup,
                     format!("this host has no backup of revision {number}"),
                     "`quorate backup --list` shows this host's backups; others are on the host where the change was made",
                 ));

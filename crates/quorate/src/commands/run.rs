@@ -6,7 +6,7 @@ use quorate_node::daemon::{self, DaemonOptions};
 
 use super::directories::Directories;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::{facts, tools};
 
 /// A daemon that ended so soon will do so again.
@@ -24,8 +24,13 @@ pub struct Args {
 
 /// Runs until it is told to stop.
 pub fn run(args: Args, context: &Context) -> Result {
-    quorate_node::log::begin()
-        .map_err(|e| Error::new(format!("cannot start the logging thread: {e}"), ""))?;
+    quorate_node::log::begin().map_err(|e| {
+        Error::new(
+            ErrorCode::System,
+            format!("cannot start the logging thread: {e}"),
+            "",
+        )
+    })?;
     match serve(args) {
         Err(error) if !context.json => {
             quorate_node::log::last_words(&error.lines());
@@ -39,8 +44,13 @@ pub fn run(args: Args, context: &Context) -> Result {
 }
 
 fn serve(args: Args) -> Result {
-    let program = std::env::current_exe()
-        .map_err(|e| Error::new(format!("cannot find the path of this executable: {e}"), ""))?;
+    let program = std::env::current_exe().map_err(|e| {
+        Error::new(
+            ErrorCode::System,
+            format!("cannot find the path of this executable: {e}"),
+            "",
+        )
+    })?;
     let (device_events, used_devices) = std::sync::mpsc::channel();
     let options = DaemonOptions {
         device_events,
@@ -64,10 +74,11 @@ fn serve(args: Args) -> Result {
     if !is_clean && begun.elapsed() < BRIEF {
         std::thread::sleep(PAUSE);
     }
-    let ending = ended.map_err(|e| Error::new(e.to_string(), ""))?;
+    let ending = ended.map_err(|e| Error::new(ErrorCode::DaemonFailed, e.to_string(), ""))?;
     match ending.is_clean {
         true => Ok(Exit::Done),
         false => Err(Error::new(
+            ErrorCode::DaemonFailed,
             format!("the daemon exited: {}", ending.reason),
             "this node's resources keep running; the service manager restarts the daemon",
         )),

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::configure::Current;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -75,7 +75,11 @@ pub fn shown(document: &Document, ids: &[String], as_xml: bool) -> Result<String
                 || "`quorate show` lists all objects".to_owned(),
                 |near| format!("did you mean `{near}`?"),
             );
-            return Err(Error::new(format!("unknown object `{id}`"), help));
+            return Err(Error::new(
+                ErrorCode::UnknownName,
+                format!("unknown object `{id}`"),
+                help,
+            ));
         }
         if as_xml {
             text.push_str(&object_xml(document.configuration(), id));

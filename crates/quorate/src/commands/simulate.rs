@@ -14,7 +14,7 @@ use quorate_scheduler::pacemaker::{
 
 use crate::configure::write_private;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::inputs::{Inputs, clock};
 use crate::reader::Source;
 use crate::view::xml::escape;
@@ -161,7 +161,8 @@ impl Events {
 
 fn outcomes(texts: &[String]) -> Result<Vec<Outcome>> {
     let read = |text: &String| {
-        Outcome::parse(text).map_err(|e| Error::new(e.what, e.help).exit(Exit::Usage))
+        Outcome::parse(text)
+            .map_err(|e| Error::new(ErrorCode::Usage, e.what, e.help).exit(Exit::Usage))
     };
     texts.iter().map(read).collect()
 }
@@ -174,6 +175,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let (cib, clock) = input(&args, context)?;
     let now = decision_time(&cib, args.time.as_deref(), clock).ok_or_else(|| {
         Error::new(
+            ErrorCode::Usage,
             "invalid value for --time",
             "use a time such as 2026-05-31T12:00:00Z",
         )
@@ -183,7 +185,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         true => None,
         false => {
             let told = |e: quorate_scheduler::event::EventError| {
-                Error::new(e.what, e.help).exit(Exit::Usage)
+                Error::new(ErrorCode::Usage, e.what, e.help).exit(Exit::Usage)
             };
             Some(inject(&cib, &injections, now).map_err(told)?)
         }
@@ -248,7 +250,12 @@ pub fn run(args: Args, context: &Context) -> Result {
 /// Prints how long the decision on each information base of a directory takes, in the peer's form.
 fn profile(directory: &Path, repeat: u32, output: &Output, context: &Context) -> Result {
     let unreadable = |e: std::io::Error| {
-        Error::new(format!("cannot read {}: {e}", directory.display()), "").exit(Exit::Usage)
+        Error::new(
+            ErrorCode::Io,
+            format!("cannot read {}: {e}", directory.display()),
+            "",
+        )
+        .exit(Exit::Usage)
     };
     let mut files = Vec::new();
     for entry in std::fs::read_dir(directory).map_err(unreadable)? {
@@ -313,8 +320,13 @@ fn input(args: &Args, context: &Context) -> Result<(Cib, i64)> {
 
 /// An information base has the passwords of its resources, and so has a graph.
 fn write(path: &Path, text: &str) -> Result<()> {
-    write_private(path, text)
-        .map_err(|e| Error::new(format!("cannot write {}: {e}", path.display()), ""))
+    write_private(path, text).map_err(|e| {
+        Error::new(
+            ErrorCode::Io,
+            format!("cannot write {}: {e}", path.display()),
+            "",
+        )
+    })
 }
 
 /// Show what the scheduler would do. This is Quorate's `crm_simulate`; the native command is

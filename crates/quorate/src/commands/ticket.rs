@@ -9,7 +9,7 @@ use quorate_model::diag::nearest;
 
 use crate::client::{self, who};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view;
 
 /// Arguments.
@@ -134,7 +134,11 @@ fn find<'t, 's>(tickets: &'t BTreeMap<&str, Ticket<'s>>, name: &str) -> Result<&
             None => "`quorate ticket list` shows the tickets that `rsc_ticket` constraints name"
                 .to_owned(),
         };
-        Error::new(format!("unknown ticket `{name}`"), help)
+        Error::new(
+            ErrorCode::UnknownName,
+            format!("unknown ticket `{name}`"),
+            help,
+        )
     })
 }
 

@@ -12,7 +12,7 @@ use quorate_node::pki::{authority, random};
 use super::directories::Directories;
 use crate::client::{Client, who};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -42,6 +42,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     } = args.what;
     let failed = |e: &dyn std::fmt::Display| {
         Error::new(
+            ErrorCode::Credentials,
             e.to_string(),
             "run the command as root on a server of the cluster",
         )
@@ -50,6 +51,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let config = NodeConfig::load(&paths).map_err(|e| failed(&e))?;
     if config.witness {
         return Err(Error::new(
+            ErrorCode::Credentials,
             "a witness cannot create tokens: it does not have the key of the certificate \
              authority (CA)",
             "create the token on a server",
@@ -57,7 +59,13 @@ pub fn run(args: Args, context: &Context) -> Result {
     }
     let certificate = files::read(&paths.ca_certificate())
         .map_err(|e| failed(&e))?
-        .ok_or_else(|| Error::new("the CA certificate is missing on this node", ""))?;
+        .ok_or_else(|| {
+            Error::new(
+                ErrorCode::Credentials,
+                "the CA certificate is missing on this node",
+                "",
+            )
+        })?;
     let own = Identity::load(&paths).map_err(|e| failed(&e))?;
     let own = Facts::of_pem(&own.certificate_pem).map_err(|e| failed(&e))?;
     let token = Token {

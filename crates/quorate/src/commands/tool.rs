@@ -1,7 +1,7 @@
 //! `quorate tool crm_mon -1` is the same as `crm_mon -1`, for hosts where the compatibility names are not installed.
 
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::tools;
 
 /// Arguments. `main` runs a known tool before they are parsed, so that the tool gets its options unchanged.
@@ -28,10 +28,12 @@ pub fn run(args: Args, _: &Context) -> Result {
     };
     let error = match tools::by_name(name) {
         Some(_) => Error::new(
+            ErrorCode::Usage,
             format!("Quorate's own options do not apply to `{name}`"),
             format!("put nothing before the tool's name: `quorate tool {name} ...`"),
         ),
         None => Error::new(
+            ErrorCode::UnknownCommand,
             format!("unknown tool `{name}`"),
             format!("the tools are: {}", tools::names()),
         ),

@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -14,10 +14,17 @@ pub struct Args {}
 pub fn run(Args {}: Args, context: &Context) -> Result {
     if context.json || !std::io::stdout().is_terminal() || !std::io::stdin().is_terminal() {
         let help = "use `quorate status --watch` in scripts; with ssh, pass -t";
-        return Err(Error::new("`quorate top` needs a terminal", help).exit(Exit::Usage));
+        return Err(
+            Error::new(ErrorCode::Usage, "`quorate top` needs a terminal", help).exit(Exit::Usage),
+        );
     }
     crate::console::fetch(context)?;
-    crate::top::run(context)
-        .map_err(|error| Error::new(format!("cannot use the terminal: {error}"), ""))?;
+    crate::top::run(context).map_err(|error| {
+        Error::new(
+            ErrorCode::Io,
+            format!("cannot use the terminal: {error}"),
+            "",
+        )
+    })?;
     Ok(Exit::Done)
 }

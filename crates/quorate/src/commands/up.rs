@@ -9,7 +9,7 @@ use quorate_site::up::{Change, Operator, Options, Progress, up};
 use serde_json::json;
 
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::site_files::{AccessArgs, NewSecrets, SiteFiles};
 
 /// Arguments.
@@ -35,8 +35,13 @@ pub fn run(args: Args, context: &Context) -> Result {
         NewSecrets::Save
     };
     let files = SiteFiles::read(&args.site, new_secrets)?;
-    let program = std::env::current_exe()
-        .map_err(|error| Error::new(format!("cannot find this executable: {error}"), ""))?;
+    let program = std::env::current_exe().map_err(|error| {
+        Error::new(
+            ErrorCode::System,
+            format!("cannot find this executable: {error}"),
+            "",
+        )
+    })?;
     let options = Options {
         access: args.access.into(),
         is_plan: args.plan,

@@ -8,7 +8,7 @@ use quorate_node::remote::role::Role;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::web::{self, users};
 
 /// Arguments.
@@ -116,7 +116,13 @@ fn read_password() -> Result<String> {
     if let Some(modes) = modes {
         let _ = tcsetattr(&input, OptionalActions::Now, &modes);
     }
-    read.map_err(|error| Error::new(format!("cannot read the password: {error}"), ""))?;
+    read.map_err(|error| {
+        Error::new(
+            ErrorCode::Io,
+            format!("cannot read the password: {error}"),
+            "",
+        )
+    })?;
     Ok(crate::inputs::unmarked(&line)
         .trim_end_matches(['\r', '\n'])
         .to_owned())

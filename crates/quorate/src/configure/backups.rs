@@ -12,7 +12,7 @@ use quorate_core::state::ClusterState;
 use quorate_node::files;
 
 use super::{Current, read_backup, write_private};
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorCode, Result};
 
 /// Backups that are kept of each cluster.
 const BACKUPS_MAX: usize = 100;
@@ -73,6 +73,7 @@ pub fn last_other(current: &Current) -> Result<Option<(PathBuf, String)>> {
         if resting(&text) != present {
             if revision + 1 < next {
                 return Err(Error::new(
+                    ErrorCode::BackupTooOld,
                     format!(
                         "this host has no backup of revision {}; restoring revision {revision}, \
                          the newest backup that differs, would undo more than the last change",

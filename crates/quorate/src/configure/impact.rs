@@ -199,7 +199,7 @@ impl Impact {
                 by_resource.entry(&resource.id).or_default().push((
                     action.kind,
                     node,
-                    &action.reason.text,
+                    action.reason.cause(),
                 ));
             }
         }
@@ -250,13 +250,7 @@ impl Impact {
                 .find(|reason| !reason.is_empty());
             let (code, what) = effect.code_and_text();
             let what = match reason {
-                Some(reason) => {
-                    let repeated = format!("{} {what}: ", base(resource));
-                    format!(
-                        "{what} ({})",
-                        reason.strip_prefix(&repeated).unwrap_or(reason)
-                    )
-                }
+                Some(reason) => format!("{what} ({reason})"),
                 None => what,
             };
             let primitive = base(resource);

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::merge::{self, Merged};
 use super::{Current, write_new_private, write_private};
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Where the text is that another one was made from.
 fn base(path: &Path) -> PathBuf {
@@ -35,6 +35,7 @@ pub fn remove(path: &Path) {
 pub fn on_top(path: &Path, text: String, current: &Current) -> Result<Merged> {
     if let Some(line) = merge::first_mark(&text) {
         return Err(Error::new(
+            ErrorCode::UnresolvedConflict,
             format!("{}:{line}: unresolved conflict", path.display()),
             "keep the correct version, delete the lines that start with `=======`, and retry",
         )
@@ -81,6 +82,7 @@ pub fn conflict(path: &Path, merged: &Merged, current: &Current, is_written: boo
         None => format!("`quorate apply {file}` writes both versions into the file"),
     };
     Error::new(
+        ErrorCode::Conflict,
         format!("conflict: in the meantime {who} changed {count} that you also changed"),
         help,
     )

@@ -12,7 +12,7 @@ use quorate_scheduler::plan::Plan;
 use super::{Current, Impact, backups};
 use crate::client::{Client, unexpected, who};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::progress;
 use crate::view::picture::{Picture, ResourceLine};
 
@@ -76,6 +76,7 @@ pub fn restart(context: &Context, resource: &str, node: Option<&str>, wait: Wait
     let impact = Impact::after(&current, state);
     if !what.iter().all(|(node, id)| impact.stops(node, id)) {
         return Err(Error::new(
+            ErrorCode::Unmanaged,
             format!(
                 "cannot restart all of {resource}: part of it is unmanaged, or something that it depends on is unavailable"
             ),
@@ -221,7 +222,7 @@ fn end(
             format!("{resource} is running on {places}, but only part of it was restarted")
         }
     };
-    Err(Error::new(
+    Err(Error::new(ErrorCode::NotSettled,
         reason,
         format!(
             "the request stays in effect; `quorate explain {resource}` and `quorate status` show the reason"

@@ -10,7 +10,7 @@ use crate::client::{Client, accepted, unexpected};
 use crate::commands::fence::{HANDOVER, hand_over_lead};
 use crate::configure::{Current, Impact, backups};
 use crate::context::Context;
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorCode, Result};
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(tag = "action", rename_all = "lowercase", deny_unknown_fields)]
@@ -119,6 +119,7 @@ impl Action {
     pub fn preview(&self, current: &Current) -> Result<Preview> {
         if !current.local.has_quorum {
             return Err(Error::new(
+                ErrorCode::NoQuorum,
                 "the cluster has no quorum",
                 "`quorate status` shows how to restore it",
             ));
@@ -129,7 +130,9 @@ impl Action {
                 let mut after = state.clone();
                 let status = after.nodes.get_mut(node.as_str());
                 status
-                    .ok_or_else(|| Error::new(format!("unknown node `{node}`"), ""))?
+                    .ok_or_else(|| {
+                        Error::new(ErrorCode::UnknownNode, format!("unknown node `{node}`"), "")
+                    })?
                     .presence = Presence::Lost;
                 after
             }

@@ -14,7 +14,7 @@ pub use overview::{Health, Overview, Resource};
 use crate::client::Client;
 use crate::configure::Current;
 use crate::context::Context;
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorCode, Result};
 use crate::view::{self, history};
 
 /// After this long without a change, the daemon is asked again. It must answer within the same time.
@@ -62,7 +62,9 @@ pub fn follow(context: &Context, mut show: impl FnMut(Result<Overview>) -> bool)
             }
             Err(Error { reason, exit, .. }) => {
                 let help = "check `systemctl status quorate` on this node, or use another node";
-                if !show(Err(Error::new(reason, help).exit(exit))) {
+                if !show(Err(
+                    Error::new(ErrorCode::DaemonUnreachable, reason, help).exit(exit)
+                )) {
                     return;
                 }
                 std::thread::sleep(RETRY_AFTER);

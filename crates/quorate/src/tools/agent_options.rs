@@ -1,6 +1,6 @@
 //! Every option that an installed agent gives a tool is known to it: `docs/reference/agent-tools.md` has them all.
 
-use super::options::{self, Opt};
+use super::options::Opt;
 use super::{attrd_updater, attribute, cibadmin, crm_failcount, crm_mon, crm_node, crm_resource};
 
 /// What a tool says to an option that it does not know; nothing if it knows it.
@@ -19,11 +19,11 @@ fn refusal(tool: &str, option: &str) -> Option<String> {
         "crm_simulate" => return crate::commands::simulate::refusal(option),
         other => return Some(format!("there is no {other}")),
     };
-    // With and without a value: whether it takes one is not asked here.
-    let words = [option.to_owned(), "x".to_owned()];
-    options::parse(&words, known)
-        .err()
-        .filter(|said| said.contains("unknown option"))
+    let is_named = |known: &Opt| match option.strip_prefix("--") {
+        Some(long) => known.long.contains(&long.split('=').next().unwrap_or(long)),
+        None => option.chars().nth(1) == Some(known.short),
+    };
+    (!known.iter().any(is_named)).then(|| format!("{tool} has no option {option}"))
 }
 
 #[test]

@@ -14,7 +14,7 @@ use clap::Parser;
 use super::options::{self, Opt, flag, value};
 use crate::Cli;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use shell::Shell;
 
 /// The options before the first command word.
@@ -79,7 +79,9 @@ fn start(arguments: &[String], context: &Context) -> Result {
             let reason = format!(
                 "-D {style} is not supported: the configuration is shown as it was written"
             );
-            return Err(Error::new(reason, "use `quorate show`").exit(Exit::Usage));
+            return Err(
+                Error::new(ErrorCode::Unsupported, reason, "use `quorate show`").exit(Exit::Usage),
+            );
         }
         // Version 0.1 accepted -D without a value.
         Some(word) => words.insert(0, word.to_owned()),
@@ -102,7 +104,7 @@ fn leading_options(
 }
 
 fn wrong_usage(reason: impl Into<String>, usage: &str) -> Error {
-    Error::new(reason, format!("usage: {usage}")).exit(Exit::Usage)
+    Error::new(ErrorCode::Usage, reason, format!("usage: {usage}")).exit(Exit::Usage)
 }
 
 impl Settings {
@@ -114,8 +116,9 @@ impl Settings {
     fn verb_in(&self, context: &Context, words: &[&str]) -> Result {
         self.debug("quorate", words);
         let arguments = std::iter::once("quorate").chain(words.iter().copied());
-        let cli = Cli::try_parse_from(arguments)
-            .map_err(|e| Error::new(e.to_string().trim().to_owned(), "").exit(Exit::Usage))?;
+        let cli = Cli::try_parse_from(arguments).map_err(|e| {
+            Error::new(ErrorCode::Usage, e.to_string().trim().to_owned(), "").exit(Exit::Usage)
+        })?;
         cli.command.run(context)
     }
 

@@ -225,16 +225,18 @@ impl Report {
                     text: b.why.clone(),
                     because_of: Vec::new(),
                 };
-                // This is the explanation that the way out speaks of.
-                let steps = b
-                    .way_out
-                    .split("; ")
-                    .filter(|s| !s.contains("quorate explain"));
+                // The default fix is to run this command.
+                let mut names = parts.iter().chain([&b.what]);
+                let is_default = names.any(|name| b.way_out == Blocked::default_fix(name));
                 self.blocked.push(Stuck {
                     what: b.what.clone(),
                     code: b.code,
                     why,
-                    way_out: steps.collect::<Vec<_>>().join("; "),
+                    way_out: if is_default {
+                        String::new()
+                    } else {
+                        b.way_out.clone()
+                    },
                 });
             }
         }

@@ -28,7 +28,7 @@ use quorate_core::state::ClusterState;
 
 use crate::client::{Client, unexpected};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Asks the daemon of this host for the state.
 pub fn fetch(context: &Context) -> Result<(ClusterState, LocalView)> {
@@ -45,6 +45,7 @@ pub fn fetch_applied(context: &Context, index: LogIndex) -> Result<(ClusterState
     let has_it = |state: &ClusterState, _: &LocalView| state.applied >= index;
     wait_for(context, APPLIED_WITHIN, &has_it)?.ok_or_else(|| {
         Error::new(
+            ErrorCode::NotCaughtUp,
             format!(
                 "this node did not catch up with the cluster within {} s",
                 APPLIED_WITHIN.as_secs()
@@ -88,7 +89,7 @@ pub fn decode(response: Response) -> Result<(ClusterState, LocalView)> {
     match response {
         Response::State { state, local } => ClusterState::decode(&state)
             .map(|state| (state, local))
-            .map_err(|e| Error::new(e.to_string(), "").exit(Exit::Failed)),
+            .map_err(|e| Error::new(ErrorCode::Protocol, e.to_string(), "").exit(Exit::Failed)),
         other => Err(unexpected(&other)),
     }
 }

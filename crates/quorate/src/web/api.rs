@@ -13,7 +13,7 @@ use crate::commands::explain;
 use crate::configure::{self, Change, Current, Impact};
 use crate::console::{self, Action};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::inputs::Inputs;
 use crate::view::matrix;
 
@@ -82,6 +82,7 @@ impl Call {
 fn conflict() -> Error {
     let help = "copy your edit, reload the configuration, and edit it again";
     Error::new(
+        ErrorCode::Conflict,
         "somebody else has changed the configuration in the meantime",
         help,
     )
@@ -129,6 +130,7 @@ fn plan(current: &Current, change: &Change) -> Value {
 fn apply(context: &Context, current: &Current, change: &Change, who: &str) -> Result<String> {
     if plan(current, change)["can_apply"] != true {
         return Err(Error::new(
+            ErrorCode::InvalidConfiguration,
             "nothing was loaded: the plan has errors or no changes",
             "review the plan",
         ));

@@ -27,7 +27,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::console;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 const CONNECTIONS_MAX: usize = 256;
 /// Threads for planning and for waiting on the daemon.
@@ -51,7 +51,8 @@ pub fn serve(
     tls: Option<(PathBuf, PathBuf)>,
     users: PathBuf,
 ) -> Result {
-    let usage = |reason: String, help| Err(Error::new(reason, help).exit(Exit::Usage));
+    let usage =
+        |reason: String, help| Err(Error::new(ErrorCode::Usage, reason, help).exit(Exit::Usage));
     if tls.is_none() && !address.ip().is_loopback() {
         let help = "pass --certificate and --key, or keep the default and use `ssh -L 5408:localhost:5408 NODE`";
         return usage(format!("listening on {} requires TLS", address.ip()), help);
@@ -79,6 +80,7 @@ pub fn serve(
     let served = runtime.and_then(|runtime| runtime.block_on(accept(address, acceptor, server)));
     served.map_err(|error| {
         Error::new(
+            ErrorCode::CannotListen,
             format!("cannot listen on {address}: {error}"),
             "choose another address or port with --listen",
         )
@@ -88,6 +90,7 @@ pub fn serve(
 fn acceptor(certificate: &Path, key: &Path) -> Result<TlsAcceptor> {
     let invalid = |path: &Path, error: &dyn std::fmt::Display| {
         Error::new(
+            ErrorCode::InvalidFile,
             format!("cannot use {}: {error}", path.display()),
             "give a certificate and its unencrypted key in PEM format",
         )

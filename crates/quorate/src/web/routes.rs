@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use super::api::Call;
 use super::{PATIENCE, Server, access};
-use crate::error::{Error, Exit};
+use crate::error::{Error, ErrorCode, Exit};
 
 type Response = hyper::Response<Either<Full<Bytes>, Channel<Bytes>>>;
 /// An error is an early response.
@@ -83,7 +83,7 @@ fn data(value: &Value) -> Response {
 }
 
 fn refusal(status: StatusCode, reason: &str, help: &str) -> Box<Response> {
-    failure(status, &Error::new(reason, help))
+    failure(status, &Error::new(ErrorCode::Web, reason, help))
 }
 
 fn failure(status: StatusCode, error: &Error) -> Box<Response> {

@@ -9,7 +9,7 @@ use quorate_node::remote::role::Role;
 use ring::pbkdf2::{self, PBKDF2_HMAC_SHA256};
 
 use crate::configure::write_private;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 const ROUNDS: NonZeroU32 = NonZeroU32::new(600_000).unwrap();
 const PASSWORD_CHARACTERS: std::ops::RangeInclusive<usize> = 10..=200;
@@ -53,14 +53,15 @@ impl Account {
 
 /// All accounts; none if the file does not exist.
 pub fn read(path: &Path) -> Result<Vec<Account>> {
-    let text =
-        quorate_node::files::read(path).map_err(|error| Error::new(error.to_string(), ""))?;
+    let text = quorate_node::files::read(path)
+        .map_err(|error| Error::new(ErrorCode::Io, error.to_string(), ""))?;
     let text = text.unwrap_or_default();
     let lines = (1..).zip(crate::inputs::unmarked(&text).lines().map(str::trim));
     let account = |(number, line): (usize, &str)| {
         let help = "remove the line, and add the user again with `quorate web add-user`";
         Account::parse(line).ok_or_else(|| {
             Error::new(
+                ErrorCode::InvalidFile,
                 format!("{}:{number}: expected NAME ROLE HASH", path.display()),
                 help,
             )
@@ -76,6 +77,7 @@ fn write(path: &Path, accounts: &[Account]) -> Result<()> {
     let text: String = accounts.iter().map(Account::line).collect();
     write_private(path, &text).map_err(|error| {
         Error::new(
+            ErrorCode::Io,
             format!("cannot write {}: {error}", path.display()),
             "run the command as root",
         )
@@ -85,10 +87,12 @@ fn write(path: &Path, accounts: &[Account]) -> Result<()> {
 pub fn add(path: &Path, name: &str, role: Role, password: &str) -> Result<()> {
     if !PASSWORD_CHARACTERS.contains(&password.chars().count()) {
         let (least, most) = PASSWORD_CHARACTERS.into_inner();
-        return Err(
-            Error::new(format!("a password needs {least} to {most} characters"), "")
-                .exit(Exit::Usage),
-        );
+        return Err(Error::new(
+            ErrorCode::Usage,
+            format!("a password needs {least} to {most} characters"),
+            "",
+        )
+        .exit(Exit::Usage));
     }
     let (salt, mut hash) = (random::<16>().to_vec(), vec![0; 32]);
     pbkdf2::derive(
@@ -117,6 +121,7 @@ pub fn remove(path: &Path, name: &str) -> Result<()> {
     if gone.is_empty() {
         let names = Vec::from_iter(kept.iter().map(|account| account.name.as_str()));
         return Err(Error::new(
+            ErrorCode::UnknownName,
             format!("unknown user `{name}`"),
             format!("the users are: {}", names.join(", ")),
         ));

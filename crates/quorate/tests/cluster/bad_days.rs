@@ -47,14 +47,17 @@ fn tokens_names_and_verbs_without_a_daemon_are_refused_in_words() {
 
     let mut first = Node::new(root.path(), "n1");
     first.init();
-    let error = first.bad(&["init", "--address", "127.0.0.1"]);
-    assert!(error.contains("already in a cluster"), "{error}");
+    assert_eq!(
+        first.error_code(&["init", "--address", "127.0.0.1"]),
+        "cannot-join"
+    );
     first.start();
     first.until("itself leading", |s| s["leader"] == "n1");
-    let error = first.bad(&["run"]);
-    assert!(error.contains("a daemon is already running"), "{error}");
-    let error = first.bad(&["version", "--hold", "0"]);
-    assert!(error.contains("lowest protocol version is 1"), "{error}");
+    assert_eq!(first.error_code(&["run"]), "daemon-failed");
+    assert_eq!(
+        first.error_code(&["version", "--hold", "0"]),
+        "version-too-low"
+    );
 
     let token = first.good(&["token", "create"]);
     let mut twin = Node::new(root.path(), "twin");
@@ -338,8 +341,10 @@ fn of_two_administrators_the_second_gets_a_conflict_with_the_difference() {
         both.contains("interval=7s") && both.contains("timeout=21s"),
         "{both}"
     );
-    let said = node.bad(&["apply", &kept, "--yes", "--force"]);
-    assert!(said.contains("unresolved conflict"), "{said}");
+    assert_eq!(
+        node.error_code(&["apply", &kept, "--yes", "--force"]),
+        "unresolved-conflict"
+    );
     let right = shown.replace("timeout=20s", "timeout=21s");
     fs::write(&kept, &right).unwrap();
     node.good(&["apply", &kept, "--yes"]);

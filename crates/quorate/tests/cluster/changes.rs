@@ -63,8 +63,10 @@ fn a_configuration_is_changed_in_every_way_and_keeps_its_comments() {
     assert!(said.contains("location l1 d2 50: n1"), "{said}");
     let said = node.good(&["explain", "d2", "--if", "monitor of d2 fails"]);
     assert!(said.contains("restarts in place"), "{said}");
-    let said = node.bad(&["explain", "d2", "--if", "the moon falls"]);
-    assert!(said.contains("unknown event"), "{said}");
+    assert_eq!(
+        node.error_code(&["explain", "d2", "--if", "the moon falls"]),
+        "usage"
+    );
 
     // Another name goes through all that refers to it.
     node.good(&["configure", "--yes", "rename", "l1", "l2"]);
@@ -296,8 +298,7 @@ fn a_backup_is_made_before_every_change_and_none_displaces_another_clusters() {
             fs::remove_file(path).unwrap();
         }
     }
-    let said = node.bad(&["restore", "--yes"]);
-    assert!(said.contains("more than the last change"), "{said}");
+    assert_eq!(node.error_code(&["restore", "--yes"]), "backup-too-old");
     assert_eq!(node.good(&["show"]), limited(9));
 
     // Another cluster on this host counts its revisions from one again.

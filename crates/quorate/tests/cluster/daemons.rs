@@ -101,7 +101,8 @@ impl Node {
             }
             let error = String::from_utf8_lossy(&output.stderr).into_owned();
             assert!(
-                is_passing(&error) && begun.elapsed() < LIMIT,
+                (is_passing(&error) || output.status.code() == Some(NO_ANSWER))
+                    && begun.elapsed() < LIMIT,
                 "{} {arguments:?}: {error}\n{}",
                 self.name,
                 self.log()
@@ -120,6 +121,18 @@ impl Node {
             self.name
         );
         error
+    }
+
+    /// Runs a command that must fail, and returns the code of its error.
+    pub fn error_code(&self, arguments: &[&str]) -> String {
+        let output = self.quorate(&[&["--json"], arguments].concat());
+        assert!(!output.status.success(), "{arguments:?} succeeded");
+        let answer: Value = serde_json::from_slice(&output.stdout)
+            .unwrap_or_else(|error| panic!("{error}: {output:?}"));
+        answer["error"]["code"]
+            .as_str()
+            .unwrap_or_else(|| panic!("{answer}"))
+            .to_owned()
     }
 
     pub fn init(&self) {
@@ -242,6 +255,9 @@ impl Node {
     }
 }
 
+/// The exit code when the daemon does not answer.
+const NO_ANSWER: i32 = 5;
+
 /// A refusal that says to try again.
 pub fn is_passing(error: &str) -> bool {
     use RefusalCode::*;
@@ -258,10 +274,7 @@ pub fn is_passing(error: &str) -> bool {
         Stale,
         NameTaken,
     ];
-    // Errors that arise outside the core have no code.
-    let uncoded = ["try again", "before you retry", "quorum", "in time"];
     codes.iter().any(|code| is_refusal(error, *code))
-        || uncoded.iter().any(|words| error.contains(words))
 }
 
 /// Whether a command's error output shows the refusal with this code.

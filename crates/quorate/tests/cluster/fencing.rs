@@ -140,10 +140,7 @@ fn without_starts(mut calls: Vec<String>) -> Vec<String> {
 
 fn is_unfenceable(status: &Value, node: &str) -> bool {
     let mut blocked = status["blocked"].as_array().into_iter().flatten();
-    blocked.any(|it| {
-        let why = it["why"].as_str().unwrap();
-        it["what"] == format!("node {node}") && why.contains("cannot be fenced")
-    })
+    blocked.any(|it| it["what"] == format!("node {node}") && it["code"] == "no-fence-device")
 }
 
 #[test]
@@ -215,9 +212,9 @@ fn a_ticket_is_granted_listed_and_revoked() {
     node.good(&["ticket", "grant", "site-a"]);
     site.wait_until_on("db", |_| true);
     assert_eq!(list(), "site-a  granted  db (loss-policy=stop)\n");
-    assert!(
-        node.bad(&["ticket", "revoke", "site-a"])
-            .contains("not confirmed")
+    assert_eq!(
+        node.error_code(&["ticket", "revoke", "site-a"]),
+        "not-confirmed"
     );
     node.good(&["ticket", "revoke", "site-a", "--yes"]);
     node.until("db stopped", |_| !node.root.join("run/db.state").exists());

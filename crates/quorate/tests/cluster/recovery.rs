@@ -11,8 +11,10 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
     let Some((mut nodes, home)) = three_with_resource(root.path()) else {
         return;
     };
-    let refused = nodes[0].bad(&["recover", "--lost", "n2", "--yes-they-are-off-for-good"]);
-    assert!(refused.contains("recovery is not needed"), "{refused}");
+    assert_eq!(
+        nodes[0].error_code(&["recover", "--lost", "n2", "--yes-they-are-off-for-good"]),
+        "has-quorum"
+    );
     let refused = nodes[0].quorate(&["--json", "standby", "n9"]);
     let refused: Value = serde_json::from_slice(&refused.stdout).unwrap();
     assert_eq!(refused["error"]["code"], "unknown-node", "{refused}");
@@ -46,10 +48,9 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
             && said.contains("last log entry "),
         "{said}"
     );
-    assert!(
-        survivor
-            .bad(&["recover", "--lost", "n9", vouch])
-            .contains("unknown node")
+    assert_eq!(
+        survivor.error_code(&["recover", "--lost", "n9", vouch]),
+        "unknown-node"
     );
     let said = survivor.good(&[&both[..], &[vouch]].concat());
     assert!(said.contains("are recorded as powered off"), "{said}");

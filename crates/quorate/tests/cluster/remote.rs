@@ -46,8 +46,10 @@ fn a_remote_member_runs_what_it_is_told_to_and_never_votes() {
     // One voter of one: its restart needs nobody, and the remote member alone is nothing.
     voter.kill();
     remote.until("no quorum", |s| s["has_quorum"] == false);
-    let refused = remote.bad(&["recover", "--lost", "n1", "--yes-they-are-off-for-good"]);
-    assert!(refused.contains("remote member"), "{refused}");
+    assert_eq!(
+        remote.error_code(&["recover", "--lost", "n1", "--yes-they-are-off-for-good"]),
+        "recover-on-remote"
+    );
     remote.until("still none", |s| s["has_quorum"] == false);
     voter.start();
     voter.sees_online(2);

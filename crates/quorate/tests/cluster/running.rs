@@ -38,8 +38,7 @@ fn a_resource_is_stopped_started_and_restarted_with_what_depends_on_it() {
     let since: [SystemTime; 2] = begun();
 
     // Without a word nothing that runs is interrupted.
-    let said = node.bad(&["stop", "d1"]);
-    assert!(said.contains("not confirmed"), "{said}");
+    assert_eq!(node.error_code(&["stop", "d1"]), "not-confirmed");
     assert_eq!(begun(), since);
 
     let said = node.good(&["stop", "d1", "--yes"]);
@@ -83,8 +82,7 @@ fn a_resource_is_stopped_started_and_restarted_with_what_depends_on_it() {
     node.until("d2 started", |s| where_is(s, "d2").is_some());
 
     node.good(&["maintenance", "on"]);
-    let said = node.bad(&["restart", "d2", "--yes"]);
-    assert!(said.contains("is unmanaged"), "{said}");
+    assert_eq!(node.error_code(&["restart", "d2", "--yes"]), "unmanaged");
     let said = node.good(&["standby", "n1"]);
     assert!(said.contains("stays until"), "{said}");
     assert!(first.exists() && second.exists());
@@ -142,14 +140,16 @@ fn who_may_operate_may_stop_and_start_from_elsewhere() {
     ann(&["start", "d1"]);
     ann(&["restart", "d1"]);
     assert_eq!(node.good(&["show", "--secrets"]), text);
-    let said = node.bad(&[
-        "--remote",
-        "no.such.name.invalid",
-        "--credentials",
-        credentials,
-        "status",
-    ]);
-    assert!(said.contains("cannot resolve the host name"), "{said}");
+    assert_eq!(
+        node.error_code(&[
+            "--remote",
+            "no.such.name.invalid",
+            "--credentials",
+            credentials,
+            "status",
+        ]),
+        "unknown-host"
+    );
 }
 
 /// The change was made: a script must not make it again because a disk is full.

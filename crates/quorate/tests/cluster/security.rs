@@ -275,8 +275,10 @@ fn the_authority_is_replaced_without_a_server_that_is_away() {
     let rotate = ["certificate", "rotate", "--yes", "--without", "n3"];
     let said = nodes[0].bad(&rotate);
     assert!(said.contains("cannot exclude n3: it is online"), "{said}");
-    let said = nodes[0].bad(&["certificate", "rotate", "--yes", "--without", "n7"]);
-    assert!(said.contains("unknown node `n7`"), "{said}");
+    assert_eq!(
+        nodes[0].error_code(&["certificate", "rotate", "--yes", "--without", "n7"]),
+        "unknown-node"
+    );
 
     nodes[2].kill();
     nodes[0].until("n3 lost", |s| state_of(s, "n3") == "UNCLEAN (offline)");

@@ -4,6 +4,8 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use quorate_core::reason::LogLine;
+
 use crate::daemons::{LIMIT, Node, alone, single, three};
 
 fn settings(node: &Node) -> PathBuf {
@@ -66,7 +68,13 @@ fn a_nodes_addresses_change_one_after_the_other_and_all_at_once_after_a_drain() 
     };
     let old = nodes[2].addresses.clone();
     for link in 0..2 {
-        let up = [link, 1 - link].map(|link| format!("Link {} to n3 is up.", link + 1));
+        let up = [link, 1 - link].map(|link| {
+            LogLine::LinkUp {
+                link: link as u64 + 1,
+                node: "n3".into(),
+            }
+            .to_string()
+        });
         let before = up.each_ref().map(|up| nodes[0].log().matches(up).count());
         change(&old[link], &fresh[link]);
         nodes[2].signal("-HUP");

@@ -12,7 +12,7 @@ impl Advice {
         Blocked {
             what: what.to_owned(),
             reason: self.reason,
-            way_out: (self.fix).unwrap_or_else(|| format!("quorate explain {what}")),
+            way_out: (self.fix).unwrap_or_else(|| Blocked::default_fix(what)),
         }
     }
 }
@@ -86,7 +86,7 @@ impl Reasons<'_> {
         let mut advice = self.cause(change.unit, node, phase, cause);
         let name = self.unit(change.unit);
         advice.reason = advice.reason.after(&format!("{name} cannot be {verb}: "));
-        let see = format!("quorate explain {}", self.primitive(change.unit));
+        let see = Blocked::default_fix(self.primitive(change.unit));
         advice.fix.get_or_insert(see);
         Some(advice.about(name))
     }

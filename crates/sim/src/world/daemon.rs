@@ -9,6 +9,7 @@ use quorate_core::engine::LOG_ENTRIES_MAX;
 use quorate_core::event::{Effect, Event, LogLevel};
 use quorate_core::ids::{BatchId, Incarnation, NodeName, RaftId, Session};
 use quorate_core::planner::ASIDE_FROM;
+use quorate_core::reason::LogLine;
 use quorate_core::reason::{Halt, HaltCode};
 use quorate_core::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
 use quorate_core::store::{Saved, StoreOp};
@@ -396,6 +397,9 @@ impl World<'_> {
                     if level >= LogLevel::Info {
                         self.say(host, || format!("[{level:?}] {text}"));
                     }
+                    if level == LogLevel::Warn && reports_order_cycle(&text) {
+                        self.violate("liveness", text);
+                    }
                 }
                 Effect::WatchdogUntil(until) => {
                     let until = self.racks[host.0].clock.when(until);
@@ -607,4 +611,10 @@ impl World<'_> {
         self.write_next(host);
         self.step(host, event);
     }
+}
+
+/// No generated configuration has an order cycle, so a plan that reports one has made it.
+fn reports_order_cycle(line: &str) -> bool {
+    let cycle = quorate_scheduler::plan::Code::OrderCycle.as_str();
+    matches!(LogLine::read(line), LogLine::Blocked { code, .. } if code == cycle)
 }

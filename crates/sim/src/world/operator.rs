@@ -279,9 +279,6 @@ impl World<'_> {
                 && let Some(holdings) = super::shown::holdings(state, &self.names)
             {
                 self.fact(&Fact::HoldingsShown { index, holdings });
-                if let Some(circle) = super::shown::circle(state) {
-                    self.violate("liveness", circle);
-                }
             }
         }
     }

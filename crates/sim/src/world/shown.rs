@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use quorate_core::ids::NodeName;
-use quorate_core::state::{FenceRecord, Holder, NodeStatus, ResourceRecord, TransitionRecord};
+use quorate_core::state::{FenceRecord, Holder, NodeStatus, ResourceRecord};
 
 use crate::truth::{Holdings, Host, Part};
 
@@ -12,7 +12,6 @@ use crate::truth::{Holdings, Host, Part};
 const APPLIED: usize = 0;
 const NODES: usize = 5;
 const FENCING: usize = 7;
-const LEDGER: usize = 8;
 
 /// A decoder at this field.
 fn field(state: &[u8], place: usize) -> Option<minicbor::Decoder<'_>> {
@@ -31,16 +30,6 @@ pub(crate) fn applied_index(state: &[u8]) -> Option<u64> {
 /// The history of fencings.
 pub(crate) fn fencing_history(state: &[u8]) -> Option<Vec<FenceRecord>> {
     field(state, FENCING)?.decode().ok()
-}
-
-/// What the last plan has said of orders that go round in a circle. No configuration that is drawn has one: the plan has made it.
-pub(crate) fn circle(state: &[u8]) -> Option<String> {
-    let mut ledger = field(state, LEDGER)?;
-    let count = ledger.array().ok()??;
-    (1..count).try_for_each(|_| ledger.skip()).ok()?;
-    let last: TransitionRecord = ledger.decode().ok().filter(|_| count > 0)?;
-    let mut reasons = last.blocked.into_iter().map(|(_, reason, _)| reason);
-    reasons.find(|reason| reason.contains("order constraints form a cycle"))
 }
 
 /// What each machine may be running, and may have promoted.
@@ -94,16 +83,6 @@ mod tests {
             took_ms: 0,
             is_ordered: false,
         };
-        let plan = |reason: &str| TransitionRecord {
-            number: 1,
-            leader: "n1".into(),
-            trigger: String::new(),
-            wall_ms: 0,
-            actions: Vec::new(),
-            blocked: vec![(String::new(), reason.to_owned(), String::new())],
-            end: String::new(),
-            end_wall_ms: 0,
-        };
         let state = ClusterState {
             applied: quorate_core::ids::LogIndex(9),
             fencing: [record.clone()].into(),
@@ -112,12 +91,10 @@ mod tests {
                 [("n2".into(), Holder::default())].into(),
             )]
             .into(),
-            ledger: [plan("nothing"), plan("order constraints form a cycle")].into(),
             ..ClusterState::default()
         };
         assert_eq!(applied_index(&state.encode()), Some(9));
         assert_eq!(fencing_history(&state.encode()), Some(vec![record]));
-        assert!(circle(&state.encode()).is_some());
         let held = holdings(&state.encode(), &[("n2".into(), Host(1))].into());
         assert!(held.is_some_and(|held| held.contains(&(Host(1), Part::of("web")))));
     }

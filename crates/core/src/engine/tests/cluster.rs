@@ -39,7 +39,7 @@ pub struct TestNode {
     pub restores: usize,
     /// How often its state was wanted for a snapshot.
     pub snapshots: usize,
-    pub halted: Option<String>,
+    pub halted: Option<crate::reason::HaltCode>,
     /// Errors that it told its host's log.
     pub errors: usize,
     /// The level that its version speaks.
@@ -550,7 +550,7 @@ impl Cluster {
                 node.peers = peers.into_iter().map(|peer| peer.name).collect();
             }
             Effect::Halt { reason, .. } => {
-                self.nodes.get_mut(name).expect("known node").halted = Some(reason.to_string());
+                self.nodes.get_mut(name).expect("known node").halted = Some(reason.code());
             }
             Effect::Log {
                 level: LogLevel::Error,

@@ -72,8 +72,10 @@ fn of_a_pair_who_cannot_write_leaves_the_field_to_the_other() {
         assert!(is_on(&cluster, &hung), "seed {seed}: it may end yet");
         assert_eq!(cluster.nodes[&left].fence_requests, 0, "seed {seed}");
         cluster.run_until("the takeover", 10_000, |c| c.is_alone(&left));
-        let reason = cluster.nodes[&hung].halted.as_deref();
-        assert!(reason.is_some_and(|why| why.contains("a disk write has been pending")));
+        assert_eq!(
+            cluster.nodes[&hung].halted,
+            Some(crate::reason::HaltCode::DiskHung)
+        );
         cluster.commit(&left, b"alone");
     }
 }
@@ -111,8 +113,10 @@ fn a_remote_member_that_cannot_write_leaves_the_field_too() {
         cluster.power_on(other);
     }
     cluster.run_until("its end", 10_000, |c| !is_on(c, &remote));
-    let reason = cluster.nodes[&remote].halted.as_deref();
-    assert!(reason.is_some_and(|why| why.contains("a disk write has been pending")));
+    assert_eq!(
+        cluster.nodes[&remote].halted,
+        Some(crate::reason::HaltCode::DiskHung)
+    );
 }
 
 #[test]

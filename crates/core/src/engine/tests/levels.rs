@@ -77,8 +77,10 @@ fn a_node_that_goes_back_alone_says_so_and_stops() {
     let mut cluster = upgraded(8);
     install(&mut cluster, &"n2".into(), Level::CURRENT);
     cluster.run_until("it stops", 20_000, |c| c.node("n2").halted.is_some());
-    let why = cluster.node("n2").halted.clone().expect("just seen");
-    assert!(why.contains("install the version"), "{why}");
+    assert_eq!(
+        cluster.node("n2").halted,
+        Some(crate::reason::HaltCode::VersionTooOld)
+    );
     // The others go on, and it comes back with the version that they have.
     cluster.commit(&"n1".into(), b"x");
     install(&mut cluster, &"n2".into(), Level::REHEARSED);
@@ -110,8 +112,10 @@ fn who_cannot_read_the_leaders_snapshot_says_so_and_stops() {
     }
     install(&mut cluster, &late, Level::CURRENT);
     cluster.run_until("it stops", 20_000, |c| c.node("n3").halted.is_some());
-    let why = cluster.node("n3").halted.clone().expect("just seen");
-    assert!(why.contains("install the version"), "{why}");
+    assert_eq!(
+        cluster.node("n3").halted,
+        Some(crate::reason::HaltCode::VersionTooOld)
+    );
 }
 
 #[test]

@@ -518,8 +518,11 @@ fn a_slow_fence_device_holds_up_nobody() {
     cluster.run(3_000);
     assert!(cluster.active_on("n1").contains(&"db"));
     let is_there = |device: &&str| {
-        let started = format!("[n2] start of {device} completed");
-        cluster.trace.iter().any(|line| line.contains(&started))
+        let on_n2 = cluster
+            .trace
+            .iter()
+            .filter_map(|line| line.split_once("[n2] "));
+        on_n2.map(|(_, text)| LogLine::read(text)).any(|line| matches!(line, LogLine::Completed { action, resource, .. } if action == "start" && resource == *device))
     };
     let device = ["st1", "st2", "stw"].into_iter().find(is_there);
     let device = device.expect("n2 has one");

@@ -101,8 +101,9 @@ fn the_last_quorum_is_not_removed() {
         .iter()
         .find(|name| !["n1", "n2"].contains(&name.0.as_str()));
     let reply = cluster.ask("n2", remove(&other.expect("a third").0));
-    assert!(
-        matches!(&reply, Some(Response::Refused { reason, .. }) if reason.contains("n1 is not responding")),
+    assert_eq!(
+        reply.as_ref().and_then(Response::refusal),
+        Some(RefusalCode::RemovalLosesQuorum),
         "{reply:?}"
     );
     let reply = cluster.ask("n2", remove("n1"));
@@ -127,8 +128,17 @@ fn whoever_is_fenced_for_a_daemon_that_stays_away_learns_it() {
     cluster.kill_daemon("n1");
     nobody_listens(&mut cluster, 5_000);
     let record = cluster.state().fencing.back().expect("a record");
+    let cause = FenceCause::read(&record.reason);
     assert!(
-        record.reason.contains("its daemon is gone and stays away"),
+        matches!(
+            cause,
+            FenceCause::Lost {
+                event: NodeEvent::Silent {
+                    detail: LossDetail::Daemon,
+                    ..
+                }
+            }
+        ),
         "{record:?}"
     );
 }
@@ -415,7 +425,12 @@ fn an_empty_cluster_is_left_at_once() {
     cluster.run(500);
     let told = cluster.trace.join("\n");
     assert!(cluster.hosts["n1"].node.is_none(), "{told}");
-    assert!(!told.contains("made no progress"), "{told}");
+    assert!(
+        !cluster
+            .logged()
+            .any(|line| matches!(line, LogLine::NoProgress { .. })),
+        "{told}"
+    );
 }
 
 #[test]
@@ -604,7 +619,9 @@ fn a_leader_that_counts_as_off_says_that_its_device_lied() {
     cluster.run(100);
     let told = cluster.trace.join("\n");
     assert!(
-        told.contains("its fence device cannot be trusted"),
+        cluster
+            .logged()
+            .any(|line| matches!(line, LogLine::FencingRefuted { .. })),
         "{told}"
     );
     // Another device ends it.

@@ -47,9 +47,11 @@ fn running_instances_keep_their_names() {
         who: String::new(),
     };
     let reply = cluster.ask("n1", request);
-    let says_why =
-        matches!(&reply, Some(Response::Refused { help, .. }) if help.contains("stop db"));
-    assert!(says_why, "{reply:?}");
+    assert_eq!(
+        reply.as_ref().and_then(Response::refusal),
+        Some(RefusalCode::InstancesRenamed),
+        "{reply:?}"
+    );
 }
 
 #[test]

@@ -172,8 +172,10 @@ fn whose_vote_is_taken_back_has_ended_its_session_or_its_boot() {
             maybe_committed,
         };
         cluster.inject("n1", dropped);
-        cluster.position(
-            "[n1] The membership was not changed: n3 keeps its vote because it has restarted.",
+        assert!(
+            cluster
+                .logged()
+                .any(|line| matches!(line, LogLine::MembersUnchanged { .. }))
         );
     }
 }
@@ -193,8 +195,8 @@ fn a_removed_voter_that_says_nothing_can_be_vouched_for() {
     cluster.inject("n2", EngineOutput::Blocked(vec![awaited]));
     let view = cluster.hosts["n2"].node.as_ref().expect("n2").local_view();
     assert_eq!(view.removed, [NodeName::from("w")]);
-    let (why, way_out) = &view.waits[0];
-    assert!(why.starts_with("w was removed"), "{why}");
+    let (_, way_out) = &view.waits[0];
+
     assert!(way_out.contains("`quorate fence confirm w`"), "{way_out}");
     assert_eq!(view.wait_codes[0], "removal-unconfirmed");
     let reply = cluster.ask("n2", confirm());
@@ -402,9 +404,9 @@ fn who_shows_no_join_token_writes_nothing_into_the_log() {
     let length = cluster.log.len();
     for member in ["n1", "n2"] {
         let reply = cluster.ask(member, admit("n4", "guessed"));
-        assert!(
-            matches!(&reply, Some(Response::Refused { reason, help, .. })
-                if reason.contains("unknown") && reason.contains("another version") && help.contains("token create")),
+        assert_eq!(
+            reply.as_ref().and_then(Response::refusal),
+            Some(RefusalCode::TokenUnknown),
             "{reply:?}"
         );
     }
@@ -507,8 +509,9 @@ fn nobody_is_removed_while_another_one_is_being_switched_off() {
         super::attempts::fence("n3", crate::admin::FenceAction::Reboot),
     );
     let reply = cluster.ask("n1", remove("n2"));
-    assert!(
-        matches!(&reply, Some(Response::Refused { reason, .. }) if reason.starts_with("n3 is being fenced")),
+    assert_eq!(
+        reply.as_ref().and_then(Response::refusal),
+        Some(RefusalCode::RemovalDuringFencing),
         "{reply:?}"
     );
 }

@@ -56,6 +56,7 @@ use crate::level::Level;
 use crate::message::{Message, Order};
 use crate::node::Node;
 use crate::planner::PlanRequest;
+use crate::reason::{FenceCause, LogLine, LossDetail, NodeEvent, RefusalCode};
 use crate::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
 use crate::state::ClusterState;
 use crate::store::Saved;
@@ -462,6 +463,12 @@ impl Cluster {
             }
         }
         self.drain(name);
+    }
+
+    /// The nodes' log lines, as data.
+    fn logged(&self) -> impl Iterator<Item = LogLine> {
+        let lines = self.trace.iter().filter_map(|line| line.split_once("] "));
+        lines.map(|(_, text)| LogLine::read(text))
     }
 
     fn say(&mut self, text: &str) {

@@ -69,7 +69,8 @@ fn nothing_is_planned_without_a_result_that_the_log_has_refused() {
     cluster.cut_off.insert("n1".to_owned());
     cluster.run(600);
     let told = cluster.trace.join("\n");
-    assert!(!told.contains("): stop fs on n1;"), "{told}");
+    let plans_stop = |line| matches!(line, LogLine::Planned { steps, .. } if steps.starts_with("stop fs on n1;"));
+    assert!(!cluster.logged().any(plans_stop), "{told}");
     cluster.cut_off.clear();
     cluster.catch_up("n1");
     cluster.run(3_000);
@@ -87,10 +88,17 @@ fn who_is_fenced_for_being_slow_is_told_for_how_long_and_whether_by_its_disk() {
         cluster.inject("n2", contact("n1", ContactState::Lost { since }));
         cluster.run(1_000);
         let reason = &cluster.state().fencing.back().expect("a record").reason;
-        let silence = reason.strip_prefix("it was lost: no answer for ");
-        let ms = silence.and_then(|words| words.split(' ').next()?.parse().ok());
-        assert!(matches!(ms, Some(1_250..=2_250)), "{reason}");
-        let names_the_disk = reason.contains("its disk had not ended a write for 7 s");
-        assert_eq!(names_the_disk, writing_ms > 0, "{reason}");
+        let FenceCause::Lost {
+            event: NodeEvent::Silent { silent_ms, detail },
+        } = FenceCause::read(reason)
+        else {
+            panic!("{reason}")
+        };
+        assert!((1_250..=2_250).contains(&silent_ms), "{reason}");
+        assert_eq!(
+            detail == LossDetail::Disk { seconds: 7 },
+            writing_ms > 0,
+            "{reason}"
+        );
     }
 }

@@ -179,9 +179,9 @@ fn a_machine_that_reads_off_is_not_powered_on() {
     assert_eq!(cluster.ask("n2", fence("n1", FenceAction::On)), None);
     cluster.run(60_000);
     let reply = cluster.replies.pop_back();
-    let is_told = |reason: &str| reason.contains("the power state is still off");
-    assert!(
-        matches!(&reply, Some(Response::Refused { reason, .. }) if is_told(reason)),
+    assert_eq!(
+        reply.as_ref().and_then(Response::refusal),
+        Some(RefusalCode::FencingFailed),
         "{reply:?}"
     );
 }

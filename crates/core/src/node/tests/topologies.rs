@@ -212,7 +212,8 @@ fn two_devices_that_lie_are_not_asked_in_turns_for_ever() {
         }
     }
     let told = cluster.trace.join("\n");
-    assert_eq!(told.matches("n1 was fenced (").count(), 2, "{told}");
+    let is_n1 = |line: &LogLine| matches!(line, LogLine::Fenced { node, .. } if node.0 == "n1");
+    assert_eq!(cluster.logged().filter(is_n1).count(), 2, "{told}");
 }
 
 /// It had a lease all the time, and kept its address beside the one that the others had started.

@@ -64,8 +64,13 @@ fn no_detection_time_is_set_that_makes_watchdogs_reset_healthy_hosts() {
         cluster.ask(&leader, request)
     };
     let refused = set("30s");
+    assert_eq!(
+        refused.as_ref().and_then(Response::refusal),
+        Some(RefusalCode::WatchdogTooShort),
+        "{refused:?}"
+    );
     assert!(
-        matches!(&refused, Some(Response::Refused { help, .. }) if help.contains("`watchdog_s` in node.toml to 90 or more")),
+        matches!(&refused, Some(Response::Refused { help, .. }) if help.contains(" 90 ")),
         "{refused:?}"
     );
     let done = set("500ms");

@@ -9,7 +9,7 @@ use super::logical_lines;
 use crate::commands::edit::run_editor;
 use crate::commands::show::shown;
 use crate::configure::{to_crm, write_new_private};
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::reader::Source;
 
 /// What changes the text.
@@ -30,7 +30,12 @@ pub fn pass(
 ) -> Result<(String, PathBuf)> {
     if as_xml && !ids.is_empty() {
         let help = "leave out `xml` or the IDs; to replace one object by XML: cibadmin --replace";
-        return Err(Error::new("single objects cannot be edited as XML", help).exit(Exit::Usage));
+        return Err(Error::new(
+            ErrorCode::Unsupported,
+            "single objects cannot be edited as XML",
+            help,
+        )
+        .exit(Exit::Usage));
     }
     // This reports unknown IDs.
     let mut offered = shown(document, ids, as_xml)?;
@@ -65,6 +70,7 @@ pub fn pass(
     let path = std::env::temp_dir().join(name);
     write_new_private(&path, &offered).map_err(|e| {
         Error::new(
+            ErrorCode::Io,
             format!("cannot write {}: {e}", path.display()),
             "set TMPDIR to a writable directory",
         )
@@ -91,8 +97,13 @@ pub fn pass(
 }
 
 fn filter(command: &str, input: &Path) -> Result<String> {
-    let failed =
-        |why: String| Error::new(format!("the filter failed: {why}"), "nothing was changed");
+    let failed = |why: String| {
+        Error::new(
+            ErrorCode::ProgramFailed,
+            format!("the filter failed: {why}"),
+            "nothing was changed",
+        )
+    };
     let input = std::fs::File::open(input).map_err(|e| failed(e.to_string()))?;
     let output = Command::new("sh")
         .args(["-c", command])

@@ -10,7 +10,7 @@ use quorate_model::options::{self, CLUSTER};
 
 use super::usage;
 use crate::configure::{Current, inherited};
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::facts;
 
 /// Checks the whole text as `quorate check` does, and prints warnings and errors. Errors make it fail.
@@ -51,6 +51,7 @@ pub fn verify(current: &Current, text: &str) -> Result<()> {
         many => format!("the configuration has {many} errors"),
     };
     Err(Error::new(
+        ErrorCode::InvalidConfiguration,
         reason,
         "`quorate check --explain CODE` explains a diagnostic",
     )
@@ -94,6 +95,7 @@ pub fn properties(document: &Document, words: &[&str]) -> Result<String> {
             (value, true) => Ok(format!("{}\n", value.is_some_and(document::is_true))),
             (Some(value), false) => Ok(format!("{value}\n")),
             (None, false) => Err(Error::new(
+                ErrorCode::UnknownName,
                 format!("unknown cluster option `{name}`"),
                 "`get_property` without a name lists them",
             )),

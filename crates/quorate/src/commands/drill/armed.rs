@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, Command, Stdio};
 
 use crate::context::Context;
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorCode, Result};
 
 /// It says that it stands ready. The end of its input is the sign to go, and comes when the drill dies, too.
 const SCRIPT: &str = "echo ready; exec >/dev/null; read -r nothing; exec \"$@\"";
@@ -78,6 +78,7 @@ impl Armed {
 
 fn not_armed(why: &str) -> Error {
     Error::new(
+        ErrorCode::DrillImpossible,
         format!("cannot prepare to undo the drill: {why}"),
         "nothing was done",
     )

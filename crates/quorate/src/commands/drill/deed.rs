@@ -14,7 +14,7 @@ use super::resource::{self, Place};
 use crate::client::who;
 use crate::commands::power;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view::picture::Picture;
 
 /// How the shell on another host is reached where nothing was said.
@@ -93,6 +93,7 @@ impl Via<'_> {
         })
         .map_err(|error| {
             Error::new(
+                ErrorCode::ProgramFailed,
                 format!("cannot run commands on {node}: {error}"),
                 "nothing was done; set the remote shell with --via, for example --via 'ssh \
                  root@{node}'",
@@ -217,11 +218,10 @@ pub(super) fn plan(drill: Drill, facts: &Facts<'_>) -> Result<Deed> {
             Ok(scripted(announcement, active, script.into(), Some(active)))
         }
         Drill::LeaderKilled => {
-            let leader = facts
-                .picture
-                .leader
-                .clone()
-                .ok_or_else(|| Error::new("the cluster has no leader", ""))?;
+            let leader =
+                facts.picture.leader.clone().ok_or_else(|| {
+                    Error::new(ErrorCode::NoQuorum, "the cluster has no leader", "")
+                })?;
             let announcement = format!(
                 "The daemon on the leader `{leader}` will be killed with SIGKILL. No resource should move or restart."
             );
@@ -259,6 +259,7 @@ fn not_here(facts: &Facts<'_>, victim: &str) -> Result<()> {
         .map(|n| n.name.as_str())
         .collect();
     Err(Error::new(
+        ErrorCode::DrillHitsObserver,
         format!("this drill takes down `{victim}`, the node that it is running on"),
         format!("run the drill on {}", others.join(" or ")),
     ))
@@ -272,6 +273,7 @@ fn passive(facts: &Facts<'_>) -> Result<String> {
         .filter(|n| n.is_online && !n.is_witness && n.name != facts.place.node);
     let other = others.next().ok_or_else(|| {
         Error::new(
+            ErrorCode::DrillImpossible,
             "this drill requires a second online server",
             "`quorate status` shows the nodes",
         )
@@ -284,7 +286,7 @@ fn outlets(facts: &Facts<'_>, node: &str) -> Result<Vec<String>> {
     let name = NodeName::from(node);
     let readings = power::read(facts.context, facts.state, &name)?;
     outlets::on(facts.state, &name, &readings).ok_or_else(|| {
-        Error::new(
+        Error::new(ErrorCode::DrillImpossible,
             format!("no fencing level reports that `{node}` is powered on: the drill could not power it off, and the cluster could not fence it"),
             format!("`quorate fence check {node}` shows what the devices report"),
         )
@@ -318,6 +320,7 @@ fn both_reset(facts: &Facts<'_>) -> Result<Deed> {
         .collect();
     if servers.contains(&facts.own) {
         return Err(Error::new(
+            ErrorCode::DrillHitsObserver,
             format!(
                 "this drill resets every server, including `{}`, the node that it is running on",
                 facts.own
@@ -372,6 +375,7 @@ fn links(drill: Drill, facts: &Facts<'_>) -> Result<Deed> {
     let (links, seconds) = match drill {
         Drill::OneLinkLost if count < 2 => {
             return Err(Error::new(
+                ErrorCode::DrillImpossible,
                 format!("this drill requires two heartbeat links, but `{active}` has only {count}"),
                 "to cut the only link, run `quorate drill all-links-lost`",
             ));
@@ -383,6 +387,7 @@ fn links(drill: Drill, facts: &Facts<'_>) -> Result<Deed> {
         not_here(facts, active)?;
     } else if drill == Drill::AllLinksLost && facts.own != active {
         return Err(Error::new(
+            ErrorCode::DrillHitsObserver,
             format!(
                 "the server that runs {} wins this drill, so `{}`, the node that the drill is \
                  running on, would be fenced",
@@ -434,6 +439,7 @@ fn process_killer(facts: &Facts<'_>) -> Result<String> {
     let primitive =
         resource::primitive(&facts.state.configuration, facts.resource).ok_or_else(|| {
             Error::new(
+                ErrorCode::WrongResourceKind,
                 format!("`{}` is not a primitive", facts.resource),
                 "`quorate show` lists the resources",
             )
@@ -447,6 +453,7 @@ fn process_killer(facts: &Facts<'_>) -> Result<String> {
     match pid_file(primitive) {
         Some(file) => Ok(format!("kill -KILL $(cat {file})")),
         None => Err(Error::new(
+            ErrorCode::DrillImpossible,
             format!(
                 "cannot find the process of {}: it has no `pid` or `pidfile` parameter",
                 facts.resource

@@ -27,7 +27,7 @@ pub(super) use self::watch::wait_whole;
 use super::ready;
 use crate::client::Client;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view::{self, picture::Picture};
 
 /// A drill gives up after a day, whatever the timeouts allow.
@@ -112,11 +112,17 @@ pub fn run(args: Args, context: &Context) -> Result {
     ready::must_be_well(&state, &local, &picture)?;
     let resource = match &args.resource {
         Some(resource) => resource.clone(),
-        None => resource::default(&state)
-            .ok_or_else(|| Error::new("no resource to observe", "choose one with --resource"))?,
+        None => resource::default(&state).ok_or_else(|| {
+            Error::new(
+                ErrorCode::Usage,
+                "no resource to observe",
+                "choose one with --resource",
+            )
+        })?,
     };
     let place = resource::place(&picture, &resource).ok_or_else(|| {
         Error::new(
+            ErrorCode::DrillImpossible,
             format!("cannot run a drill on {resource}: it is not running"),
             format!("`quorate explain {resource}` shows the reason"),
         )
@@ -199,6 +205,7 @@ fn timeouts(drill: Drill, state: &ClusterState, resource: &str) -> Result<Durati
     let longest = quorate_scheduler::budget::budget(&state.configuration, resource, &fault)
         .ok_or_else(|| {
             Error::new(
+                ErrorCode::WrongResourceKind,
                 format!("`{resource}` is not a primitive"),
                 "`quorate show` lists the resources",
             )
@@ -208,7 +215,7 @@ fn timeouts(drill: Drill, state: &ClusterState, resource: &str) -> Result<Durati
 
 fn learn(address: SocketAddr, context: &Context) -> Result<Probe> {
     let probe = Probe::learn(address).map_err(|error| {
-        Error::new(
+        Error::new(ErrorCode::DrillImpossible,
             format!("the service does not respond at {address}: {error}"),
             "nothing was done; give an address that this host can reach with `--probe ADDRESS:PORT`",
         )
@@ -253,10 +260,9 @@ fn carry_out(deed: &Deed, via: &Via<'_>, watch: &Watch<'_>) -> Result<Seen> {
     }
     let mut running = Vec::new();
     for step in &deed.steps {
-        running.push(
-            via.begin(step)
-                .map_err(|problem| Error::new(problem, "no further steps were run"))?,
-        );
+        running.push(via.begin(step).map_err(|problem| {
+            Error::new(ErrorCode::DrillFailed, problem, "no further steps were run")
+        })?);
     }
     let mut seen = watch.run(client.as_ref(), begun, begun_ms);
     for step in running {

@@ -13,7 +13,7 @@ use crate::commands::drill::wait_whole;
 use crate::commands::power::{self, Reading};
 use crate::commands::ready;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view::{self, picture::Picture};
 
 /// What the devices say about one node.
@@ -282,7 +282,10 @@ fn must_be_ready(context: &Context, node: &str) -> Result<()> {
 fn reset_all(context: &Context, all: &mut [Checked], own: &str, patience: Duration) -> Result<()> {
     if let Some(finding) = all.iter().find_map(Checked::finding) {
         let what = format!("{}; nothing was reset", finding.message());
-        return Err(Error::new(what, finding.next_step()).exit(Exit::Attention));
+        return Err(
+            Error::new(ErrorCode::FenceCheckFailed, what, finding.next_step())
+                .exit(Exit::Attention),
+        );
     }
     let names: Vec<&str> = all.iter().map(|one| one.node.as_str()).collect();
     for node in &names {
@@ -319,6 +322,7 @@ fn reset_all(context: &Context, all: &mut [Checked], own: &str, patience: Durati
             }
             Some(Err(problem)) => {
                 return Err(Error::new(
+                    ErrorCode::FenceCheckFailed,
                     format!("{}: {problem}", one.node),
                     "`quorate status` shows the details",
                 )

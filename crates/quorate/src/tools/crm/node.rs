@@ -9,7 +9,7 @@ use super::table::{Command, change, query};
 use super::{Settings, each};
 use crate::client;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::tools::attribute::{Scope, member, node_attributes};
 use crate::tools::lineage::Lineage;
 use crate::view;
@@ -59,7 +59,7 @@ fn members(state: &ClusterState, names: &[&str]) -> Result<Vec<NodeName>> {
     }
     let found = names.iter().map(|name| member(state, name));
     found
-        .map(|node| node.map_err(|said| Error::new(said.err, "")))
+        .map(|node| node.map_err(|said| Error::new(ErrorCode::ProgramFailed, said.err, "")))
         .collect()
 }
 

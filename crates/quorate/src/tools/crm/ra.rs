@@ -5,7 +5,7 @@ use quorate_model::options::CLUSTER;
 
 use super::Settings;
 use super::table::{Command, query};
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::tools::installed::{self, Agent, CLASSES};
 
 pub const COMMANDS: &[Command] = &[
@@ -66,6 +66,7 @@ fn list(class: &str, provider: Option<&str>) -> Result {
     };
     if let Some(reason) = unknown {
         return Err(Error::new(
+            ErrorCode::AgentUnavailable,
             reason,
             "`crm ra classes` lists the classes and providers",
         ));
@@ -90,6 +91,7 @@ fn providers(agent: &str) -> Result {
 
 fn not_installed(spec: &str) -> Error {
     Error::new(
+        ErrorCode::AgentUnavailable,
         format!("the agent `{spec}` is not installed on this host"),
         "`crm ra list CLASS` lists the agents",
     )
@@ -139,10 +141,15 @@ fn cluster_options() -> Result {
 
 fn info(spec: &str) -> Result {
     let agent = resolve(spec)?;
-    let xml = agent
-        .metadata()
-        .map_err(|why| Error::new(why, "`crm ra list CLASS` lists the agents"))?;
-    let text = describe(&agent, &xml).map_err(|why| Error::new(format!("{agent}: {why}"), ""))?;
+    let xml = agent.metadata().map_err(|why| {
+        Error::new(
+            ErrorCode::AgentUnavailable,
+            why,
+            "`crm ra list CLASS` lists the agents",
+        )
+    })?;
+    let text = describe(&agent, &xml)
+        .map_err(|why| Error::new(ErrorCode::AgentUnavailable, format!("{agent}: {why}"), ""))?;
     print!("{text}");
     Ok(Exit::Done)
 }

@@ -7,7 +7,7 @@ use quorate_model::crm::{self, Document};
 use super::table::{Command, change, query, refused};
 use super::{Settings, each, trace};
 use crate::configure::{Change, Current, apply};
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorCode, Result};
 use crate::tools::attribute::member;
 use crate::tools::crm_resource::{Filter, fail_counts, owners};
 use crate::tools::lineage::{Item, Lineage};
@@ -148,7 +148,11 @@ pub fn lineage<'c>(configuration: &'c Configuration, id: &str) -> Result<Lineage
             .err()
             .map(|refusal| refusal.help())
             .unwrap_or_default();
-        Error::new(format!("unknown resource `{id}`"), help)
+        Error::new(
+            ErrorCode::UnknownResource,
+            format!("unknown resource `{id}`"),
+            help,
+        )
     })
 }
 
@@ -210,7 +214,10 @@ fn with_pair(
     value: Option<&str>,
 ) -> Result<Document> {
     let text = document.set_pair(id, kind, name, value);
-    Ok(crm::parse(&text.map_err(|e| Error::new(e.to_string(), ""))?).0)
+    Ok(crm::parse(
+        &text.map_err(|e| Error::new(ErrorCode::InvalidConfiguration, e.to_string(), ""))?,
+    )
+    .0)
 }
 
 /// Sets or deletes an attribute on the resources on which `crm_resource` does.
@@ -249,7 +256,11 @@ fn role(settings: &Settings, role: &str, words: &[&str]) -> Option<Result> {
     Some(edit(settings, |document| {
         if !lineage(document.configuration(), id)?.is_promotable() {
             let help = "only a clone with `meta promotable=true` has roles";
-            return Err(Error::new(format!("{id} is not promotable"), help));
+            return Err(Error::new(
+                ErrorCode::WrongResourceKind,
+                format!("{id} is not promotable"),
+                help,
+            ));
         }
         on_owners(document, id, SetKind::Meta, "target-role", Some(role))
     }))
@@ -345,19 +356,23 @@ fn set_failcount(
     let (state, _) = view::fetch(&settings.context)?;
     if lineage(&state.configuration, id)?.agent().is_none() {
         return Err(Error::new(
+            ErrorCode::WrongResourceKind,
             format!("{id} is not a primitive"),
             "only primitives have fail counts",
         ));
     }
     if count.parse::<u32>().is_err() && count != "INFINITY" {
         return Err(Error::new(
+            ErrorCode::Usage,
             format!("`{count}` is not a fail count"),
             "write a number or INFINITY",
         ));
     }
     let filter = Filter {
         resource: Some(id.to_owned()),
-        node: Some(member(&state, node).map_err(|said| Error::new(said.err, ""))?),
+        node: Some(
+            member(&state, node).map_err(|said| Error::new(ErrorCode::Usage, said.err, ""))?,
+        ),
         ..Filter::default()
     };
     let mut existing = fail_counts(&state, &filter);
@@ -369,7 +384,11 @@ fn set_failcount(
     let name = match (operation, &existing[..]) {
         ([name, interval], _) => {
             let ms = milliseconds(interval).ok_or_else(|| {
-                Error::new(format!("`{interval}` is not an interval"), "write 10s or 0")
+                Error::new(
+                    ErrorCode::Usage,
+                    format!("`{interval}` is not an interval"),
+                    "write 10s or 0",
+                )
             })?;
             format!("fail-count-{id}#{name}_{ms}")
         }
@@ -378,6 +397,7 @@ fn set_failcount(
         _ => {
             let reason = format!("{id} has {} fail counts on {node}", existing.len());
             return Err(Error::new(
+                ErrorCode::Usage,
                 reason,
                 "name the operation and its interval after the count",
             ));

@@ -12,7 +12,7 @@ use super::table::{self, Command, Kind};
 use super::{Settings, wrong_usage};
 use crate::commands::configure::{self, Pending, logical_lines};
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::reader::Source;
 
 /// One run of `crm`.
@@ -82,6 +82,7 @@ impl<'s> Shell<'s> {
             false => "",
         };
         Error::new(
+            ErrorCode::ProgramFailed,
             format!(
                 "the script stopped at `{}`{discarded}",
                 Vec::from_iter(words).join(" ")
@@ -98,8 +99,13 @@ impl<'s> Shell<'s> {
             let mut text = String::new();
             while text.is_empty() || text.trim_end().ends_with('\\') {
                 let read = std::io::stdin().read_line(&mut text);
-                if read.map_err(|e| Error::new(format!("cannot read standard input: {e}"), ""))?
-                    == 0
+                if read.map_err(|e| {
+                    Error::new(
+                        ErrorCode::Io,
+                        format!("cannot read standard input: {e}"),
+                        "",
+                    )
+                })? == 0
                 {
                     eprintln!();
                     return self.leave_configure();
@@ -211,7 +217,12 @@ impl<'s> Shell<'s> {
         match (&command.kind, rest) {
             (Kind::Refused(why), _) => {
                 let reason = format!("`{path}` is not supported: {}", why.reason);
-                Err(Error::new(reason, format!("use `{}`", why.native)).exit(Exit::Usage))
+                Err(Error::new(
+                    ErrorCode::Unsupported,
+                    reason,
+                    format!("use `{}`", why.native),
+                )
+                .exit(Exit::Usage))
             }
             (Kind::Level(_) | Kind::Configure, []) => self.change_level(command.names[0]),
             (Kind::Level(inner), _) => {

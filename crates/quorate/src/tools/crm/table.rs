@@ -1,7 +1,7 @@
 //! The levels of `crm` and their commands: names, help, and the reasons for those that are refused.
 
 use super::{Settings, node, ra, resource, status};
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::tools::options::Unsupported;
 
 /// Runs a command with its arguments. `None`: the arguments do not fit its usage.
@@ -186,7 +186,12 @@ pub fn find(commands: &'static [Command], word: &str, path: &str) -> Result<&'st
         "{}see `{path} help`, or the native `quorate --help`",
         near.unwrap_or_default()
     );
-    Err(Error::new(format!("unknown command `{path} {word}`"), help).exit(Exit::Usage))
+    Err(Error::new(
+        ErrorCode::UnknownCommand,
+        format!("unknown command `{path} {word}`"),
+        help,
+    )
+    .exit(Exit::Usage))
 }
 
 /// The usage of each command.

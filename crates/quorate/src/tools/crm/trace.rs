@@ -6,7 +6,7 @@ use quorate_model::times::milliseconds;
 
 use super::Settings;
 use super::resource::{edit, lineage};
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorCode, Result};
 use crate::tools::rewrite::{self, Place};
 
 /// Which operations are meant: all, those of a name, or the one of a name and interval.
@@ -80,6 +80,7 @@ fn traced(
         primitive.filter(|_| lineage.agent().is_some_and(|agent| agent.0 == "ocf"))
     else {
         return Err(Error::new(
+            ErrorCode::WrongResourceKind,
             format!("{id} is not an OCF primitive"),
             "only OCF agents can be traced",
         ));
@@ -117,6 +118,7 @@ fn traced(
         }
         if !operations.iter().any(|it| selection.has(it)) {
             return Err(Error::new(
+                ErrorCode::UnknownName,
                 format!("{id} has no such operation"),
                 format!("see: crm configure show {id}"),
             ));
@@ -145,6 +147,7 @@ fn traced(
     });
     let text = rewrite::restated(document, id, &wanted).ok_or_else(|| {
         Error::new(
+            ErrorCode::Unsupported,
             format!("the operations of {id} cannot be changed from here"),
             "set trace_ra=1 with: quorate edit",
         )

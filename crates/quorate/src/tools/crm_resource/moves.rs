@@ -302,9 +302,7 @@ fn clear_records(
         node,
         who: who(),
     }) {
-        Err(error) if error.code.as_deref() != Some(RefusalCode::NothingToClear.as_str()) => {
-            Err(error.into())
-        }
+        Err(error) if error.code != RefusalCode::NothingToClear.as_str() => Err(error.into()),
         _ => Ok(()),
     }
 }

@@ -369,7 +369,7 @@ impl<'a> Replay<'a> {
         );
         let says = engine.ineligibility();
         // The engine may know one reason more: that it should be off itself.
-        let is_ghost = says.as_ref().is_some_and(|why| why.contains("reboot it"));
+        let is_ghost = engine.is_fenced_but_running();
         let is_same = self.world.is_eligible(number) == says.is_none() || is_ghost;
         self.permits(is_same, number, format_args!("say of R2: {says:?}"));
         self.permits(self.world.broken.is_none(), number, "do this");
