@@ -65,6 +65,7 @@ struct Shared {
     record: Mutex<Record>,
     news: Condvar,
     stop: AtomicBool,
+    is_paused: AtomicBool,
 }
 
 /// A client that writes until it is dropped.
@@ -195,6 +196,11 @@ impl Client {
             .collect())
     }
 
+    /// While it is paused, it has no connection and writes nothing.
+    pub fn pause(&self, is_paused: bool) {
+        self.shared.is_paused.store(is_paused, Ordering::Relaxed);
+    }
+
     /// Stops writing.
     pub fn stop(&mut self) {
         self.shared.stop.store(true, Ordering::Relaxed);
@@ -215,7 +221,7 @@ fn lock(record: &Mutex<Record>) -> MutexGuard<'_, Record> {
     record.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn runtime() -> tokio::runtime::Runtime {
+pub(crate) fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -235,7 +241,7 @@ fn options(target: &Target) -> Opts {
         .into()
 }
 
-async fn connect(target: &Target, patience: Duration) -> Result<Conn, String> {
+pub(crate) async fn connect(target: &Target, patience: Duration) -> Result<Conn, String> {
     match tokio::time::timeout(patience, Conn::new(options(target))).await {
         Ok(Ok(connection)) => Ok(connection),
         Ok(Err(error)) => Err(error.to_string()),
@@ -251,6 +257,10 @@ async fn write_rows(target: &Target, shared: &Shared) {
     let mut row: Option<u64> = None;
     while !shared.stop.load(Ordering::Relaxed) {
         ticks.tick().await;
+        if shared.is_paused.load(Ordering::Relaxed) {
+            connection = None;
+            continue;
+        }
         let result = attempt(target, &mut connection, &mut row).await;
         let mut record = lock(&shared.record);
         match result {

@@ -1,5 +1,6 @@
 //! Galera on the hosts of a lab: the files of `examples/galera`, with the lab's addresses, and the first bring-up.
 
+pub use crate::agents::Agents;
 use crate::client::Target;
 use crate::error::LabError;
 use crate::host::Host;
@@ -12,6 +13,9 @@ pub const CONTROLLERS: [&str; 2] = ["controller01", "controller02"];
 pub const TIEBREAKER: &str = "tiebreaker";
 
 const CONFIGURATION: &str = include_str!("../../../examples/galera/galera.crm");
+const NATIVE_CONFIGURATION: &str = include_str!("../../../examples/galera/native.crm");
+const NATIVE_HAPROXY: &str = include_str!("../../../examples/galera/haproxy-native.cfg");
+const HOLD: &str = include_str!("../../../examples/galera/haproxy-hold.lua");
 const TUNING: &str = include_str!("../../../examples/galera/74-galera-tuning.cnf");
 const CUSTOM: &str = include_str!("../../../examples/galera/75-galera-custom.cnf");
 const HAPROXY: &str = include_str!("../../../examples/galera/haproxy.cfg");
@@ -88,15 +92,23 @@ pub struct Setup {
     pub entry: Entry,
     /// Galera's timers.
     pub timers: Timers,
+    /// Whose agents run the databases. Quorate's own always use HAProxy.
+    pub agents: Agents,
+}
+
+impl Setup {
+    /// The 2021 document's set-up.
+    pub const DEFAULT: Self = Self {
+        sst: Sst::Rsync,
+        entry: Entry::Proxy,
+        timers: Timers::Default,
+        agents: Agents::Stock,
+    };
 }
 
 impl Default for Setup {
     fn default() -> Self {
-        Self {
-            sst: Sst::Rsync,
-            entry: Entry::Proxy,
-            timers: Timers::Default,
-        }
+        Self::DEFAULT
     }
 }
 
@@ -114,6 +126,14 @@ pub fn prepare(hosts: &[Host], setup: Setup) -> Result<(), LabError> {
             "mysql",
             "/var/log/mysql",
         ])?;
+        if setup.agents == Agents::Native {
+            crate::agents::install(host)?;
+            host.run(["install", "-d", "-m", "0700", "/etc/quorate/galera"])?;
+            host.write(
+                "/etc/quorate/galera/client.cnf",
+                "[client]\nuser = root\npassword = root\n",
+            )?;
+        }
     }
     let controllers = || {
         hosts
@@ -180,7 +200,14 @@ fn install(host: &Host, setup: Setup) -> Result<(), LabError> {
             TUNING.to_owned(),
         ),
         (format!("{etc_mysql}/75-galera-custom.cnf"), custom),
-        ("/etc/haproxy/haproxy.cfg".to_owned(), addressed(HAPROXY)),
+        (
+            "/etc/haproxy/haproxy.cfg".to_owned(),
+            addressed(if setup.agents == Agents::Native {
+                NATIVE_HAPROXY
+            } else {
+                HAPROXY
+            }),
+        ),
         (
             "/etc/galera-python-clustercheck/my.cnf".to_owned(),
             CHECK.to_owned(),
@@ -193,6 +220,7 @@ fn install(host: &Host, setup: Setup) -> Result<(), LabError> {
             "/etc/default/clustercheck".to_owned(),
             CHECK_ACCOUNT.to_owned(),
         ),
+        ("/etc/haproxy/haproxy-hold.lua".to_owned(), HOLD.to_owned()),
         (BRING_UP_FILE.to_owned(), BRING_UP.to_owned()),
     ] {
         host.write(&path, &text)?;
@@ -221,6 +249,13 @@ fn bring_up(first: &Host) -> Result<(), LabError> {
         "-e",
         "CREATE TABLE IF NOT EXISTS demo.rows_written (n BIGINT UNSIGNED PRIMARY KEY, \
          t TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3)) ENGINE=InnoDB",
+    ])?;
+    first.run([
+        "mariadb",
+        "--user=root",
+        "--password=root",
+        "-e",
+        crate::demo::galera::BANK_SCHEMA,
     ])?;
     step(first, "stop")
 }
@@ -252,9 +287,12 @@ fn addressed(text: &str) -> String {
         })
 }
 
-/// The examples' configuration with the lab's addresses and boards.
-#[must_use]
-pub fn configuration(hosts: &[Host], setup: Setup) -> String {
+fn native_services(setup: Setup) -> String {
+    let bare = |options: &str| options.replace(' ', "");
+    addressed(NATIVE_CONFIGURATION).replace(&bare(EXAMPLE_TIMERS), &bare(setup.timers.options()))
+}
+
+fn stock_services(setup: Setup) -> String {
     let (services, _) = CONFIGURATION
         .split_once("primitive fence-controller01")
         .expect("the example names its boards last");
@@ -287,6 +325,16 @@ pub fn configuration(hosts: &[Host], setup: Setup) -> String {
             "{before}group galera-entry{after}colocation entry-with-database inf: galera-entry ms-galera:Master\n"
         );
     }
+    text
+}
+
+/// The examples' configuration with the lab's addresses and boards.
+#[must_use]
+pub fn configuration(hosts: &[Host], setup: Setup) -> String {
+    let mut text = match setup.agents {
+        Agents::Stock => stock_services(setup),
+        Agents::Native => native_services(setup),
+    };
     for host in hosts {
         let (name, address) = (host.name(), host.bmc_address());
         text += &format!(

@@ -19,6 +19,7 @@ macro_rules! report {
     }};
 }
 
+pub mod agents;
 mod bmc;
 mod cable;
 mod cgroup;

@@ -187,7 +187,8 @@ fn the_document_runs_as_it_stands() {
         write_files(&text, host, &lab);
     }
     let cluster = Quorate::form(&lab, &CONTROLLERS, 2000, &statements(&text, &lab)).unwrap();
-    let scenario = GaleraScenario::start(&lab, &cluster).unwrap();
+    let scenario =
+        GaleraScenario::start(&lab, &cluster, quorate_lab::agents::Agents::Stock).unwrap();
     let brokers_are_one = || {
         let deadline = Instant::now() + Duration::from_secs(300);
         while controllers

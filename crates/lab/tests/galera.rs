@@ -89,7 +89,8 @@ fn galera_survives_a_host() {
     let text = text.replace(started, promoted) + OTHER_CHECK;
     check_reads_the_hosts_files(first, &text);
     let cluster = Quorate::form(&lab, &CONTROLLERS, 2000, &text).unwrap();
-    let scenario = GaleraScenario::start(&lab, &cluster).unwrap();
+    let scenario =
+        GaleraScenario::start(&lab, &cluster, quorate_lab::agents::Agents::Stock).unwrap();
     let result = scenario
         .run(GaleraFault::HostKilled, &mut |text| eprintln!("{text}"))
         .unwrap();

@@ -7,6 +7,7 @@ use quorate_agents::{Runner, outcome};
 use quorate_core::admin::Response;
 use quorate_core::event::{Effect, Event, LogLevel};
 use quorate_core::ids::NodeName;
+use quorate_core::reason::WaitCode;
 use quorate_core::store::Batch;
 use tokio::runtime::Handle;
 
@@ -133,9 +134,20 @@ impl World for Shell {
             } => {
                 if let Response::State { local, .. } = &mut response {
                     local.certificate_ends_s = Some(self.hub.tls().get().own.not_after_s);
-                    local.waits.extend(self.notice.get());
-                    local.waits.extend(refused(self.hub.refusals()));
-                    local.waits.extend(left_behind(&self.hub));
+                    let mut add = |code: WaitCode, wait| {
+                        local.waits.push(wait);
+                        local.wait_codes.push(code.as_str().to_owned());
+                    };
+                    self.notice
+                        .get()
+                        .into_iter()
+                        .for_each(|it| add(WaitCode::Certificate, it));
+                    refused(self.hub.refusals())
+                        .into_iter()
+                        .for_each(|it| add(WaitCode::LinkRejected, it));
+                    left_behind(&self.hub)
+                        .into_iter()
+                        .for_each(|it| add(WaitCode::OldAuthority, it));
                 }
                 self.clients.reply(client, response);
             }

@@ -25,6 +25,7 @@ mod live_cib;
 #[cfg(test)]
 mod manual;
 mod metrics;
+mod ocf;
 mod option_files;
 mod progress;
 mod promotion_scores;
@@ -74,6 +75,9 @@ fn run() -> ExitCode {
         let directory = arguments.get(2).map(Into::into);
         let code = quorate_agents::supervise(directory);
         return ExitCode::from(u8::try_from(code).unwrap_or(1));
+    }
+    if arguments.get(1).is_some_and(|a| a == "ocf-agent") {
+        return ocf::run(&arguments[2..]);
     }
     if arguments.get(1).is_some_and(|a| a == "tool")
         && let Some(tool) = arguments.get(2).and_then(|name| tools::by_name(name))

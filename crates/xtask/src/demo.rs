@@ -329,6 +329,7 @@ impl Demo {
             detection_ms: self.detection_ms,
             is_peer: self.peer,
             setup: Setup {
+                agents: quorate_lab::agents::Agents::Stock,
                 sst: if self.mariabackup {
                     Sst::Mariabackup
                 } else {
@@ -467,11 +468,11 @@ fn remark(result: &BrokerResult) -> String {
 /// The faults of all demos; a demo refuses those that it does not have.
 pub fn fault_names() -> Vec<&'static str> {
     let mut names: Vec<&str> = Mishap::all().map(Mishap::name).collect();
-    let more = GaleraFault::ALL.map(GaleraFault::name);
-    names.extend(
-        more.into_iter()
-            .filter(|name| Mishap::parse(name).is_none()),
-    );
+    let more = GaleraFault::ALL
+        .into_iter()
+        .chain(GaleraFault::NATIVE)
+        .map(GaleraFault::name);
+    names.extend(more.filter(|name| Mishap::parse(name).is_none()));
     names.extend(BrokerFault::ALL.map(BrokerFault::name));
     let more = openstack::Fault::ALL.map(openstack::Fault::name);
     let more: Vec<&str> = more

@@ -46,7 +46,7 @@ impl GaleraDemo<'_> {
     }
 
     fn play(&self, lab: &Lab, cluster: &dyn Cluster) -> Result<Played, LabError> {
-        let scenario = GaleraScenario::start(lab, cluster)?;
+        let scenario = GaleraScenario::start(lab, cluster, self.setup.agents)?;
         (self.say)("the client writes a row every 20 ms through the virtual address");
         let is_chosen = |fault: &GaleraFault| {
             self.faults.is_empty() || self.faults.iter().any(|name| name == fault.name())

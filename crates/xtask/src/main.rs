@@ -1,6 +1,7 @@
 //! What the README's commands call: `cargo xtask demo`, `cargo xtask test`, ...
 
 mod agent_tools;
+mod agents;
 mod bench;
 mod compare;
 mod conformance;

@@ -20,6 +20,7 @@ use quorate_lab::rabbitmq::{self, Agent};
 use quorate_lab::{Host, Lab, LabError, LabOptions, database, down_on_interrupt, state_dir};
 use serde_json::json;
 
+use crate::agents::AgentsChoice;
 use crate::demo::{Profile, build, build_both, chosen, describe, fault_names};
 use crate::demo_galera::GaleraDemo;
 use crate::demo_rabbitmq::RabbitmqDemo;
@@ -51,6 +52,9 @@ pub struct Soak {
     /// Galera on two controllers with a tiebreaker, behind HAProxy, and that demo's faults.
     #[arg(long, conflicts_with = "two_node")]
     galera: bool,
+    /// Whose agents run Galera.
+    #[arg(long, value_enum, default_value_t = AgentsChoice::Native)]
+    agents: AgentsChoice,
     /// Whole state transfers by mariabackup in place of rsync.
     #[arg(long, requires = "galera")]
     mariabackup: bool,
@@ -164,7 +168,11 @@ impl Soak {
         ));
         down_on_interrupt(state_dir(), self.name.clone());
         if self.galera {
-            let faults = self.chosen(&GaleraFault::ALL, GaleraFault::name)?;
+            let mut all = GaleraFault::ALL.to_vec();
+            if self.agents == AgentsChoice::Native {
+                all.extend(GaleraFault::NATIVE);
+            }
+            let faults = self.chosen(&all, GaleraFault::name)?;
             let lab = GaleraDemo::lab(&self.name, &program).map_err(describe)?;
             let drawn = deck::any(Dice::new(seed), faults);
             return self.on_galera(&lab, drawn).map_err(describe);
@@ -230,12 +238,13 @@ impl Soak {
                 true => Sst::Mariabackup,
                 false => Sst::Rsync,
             },
+            agents: self.agents.into(),
             ..Setup::default()
         };
         galera::prepare(lab.hosts(), setup)?;
         let configuration = galera::configuration(lab.hosts(), setup);
         let cluster = Quorate::form(lab, &CONTROLLERS, self.detection_ms, &configuration)?;
-        let scenario = GaleraScenario::start(lab, &cluster)?;
+        let scenario = GaleraScenario::start(lab, &cluster, setup.agents)?;
         let mut outcome = self.play(drawn, |fault| fault.name().to_owned(), &mut |fault| {
             scenario.run(fault, &mut |_| {})
         });

@@ -37,6 +37,9 @@ reasons! {
          repair the device.";
     OtherName { by: NodeName } = "rejected-other-name", "{by} rejects this node",
         "This node's Raft ID belongs to a member with another name. Wipe this node's state directory and join it again.";
+    Certificate { what: String, advice: String } = "certificate", "{what}", "{advice}";
+    LinkRejected { what: String, advice: String } = "link-rejected", "{what}", "{advice}";
+    OldAuthority { what: String, advice: String } = "old-ca", "{what}", "{advice}";
     UnreadableEntry { error: String } = "log-not-applied", "{error}", "upgrade Quorate on this node";
     Resource { what: String, why: String, advice: String } = "action-blocked", "{what}: {why}", "{advice}";
 

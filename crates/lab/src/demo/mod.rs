@@ -4,7 +4,7 @@ mod cluster;
 mod configuration;
 mod drift;
 mod fault;
-mod galera;
+pub(crate) mod galera;
 mod journal;
 mod meanwhile;
 mod mishap;

@@ -25,7 +25,7 @@ impl Linter<'_> {
         for view in self
             .views
             .iter()
-            .filter(|view| view.agent_type() == "galera")
+            .filter(|view| view.agent_type() == "galera" && !view.is_native())
         {
             if let Some(address) = view.parameter("wsrep_cluster_address") {
                 let value = address.value.as_deref().unwrap_or("");

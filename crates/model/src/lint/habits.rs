@@ -87,7 +87,7 @@ impl Linter<'_> {
                 .find(|(name, _)| *name == agent)
                 .map(|(_, why)| (*why).to_owned());
             let is_check = agent.contains("clustercheck") && has_galera;
-            let promotes = ONLY_PROMOTABLE.contains(&agent);
+            let promotes = ONLY_PROMOTABLE.contains(&agent) && !view.is_native();
             let (why, how) = if let Some(why) = place {
                 (why, format!("clone {id}-clone {id}"))
             } else if is_check {

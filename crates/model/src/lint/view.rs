@@ -105,6 +105,12 @@ impl<'a> View<'a> {
             .unwrap_or("")
     }
 
+    /// It uses one of Quorate's own agents, to which the advice for others of the same name does not apply.
+    pub fn is_native(&self) -> bool {
+        self.agent()
+            .is_some_and(|name| name.starts_with("ocf:quorate:"))
+    }
+
     /// Parameters, the template's after its own.
     pub fn parameters(&self) -> impl Iterator<Item = &'a Pair> + use<'a> {
         let own = pairs(&self.primitive.sets, SetKind::Instance);

@@ -403,7 +403,9 @@ fn promote_timeout_ms(configuration: &Configuration) -> Option<u64> {
         shortest.min().unwrap_or(default)
     };
     let views = views(configuration);
-    let databases = views.iter().filter(|view| view.agent_type() == "galera");
+    let databases = views
+        .iter()
+        .filter(|view| view.agent_type() == "galera" && !view.is_native());
     databases.map(timeout).min()
 }
 

@@ -26,6 +26,7 @@ pub mod duration;
 pub mod edit;
 pub mod explain;
 pub mod fence;
+pub mod galera;
 pub mod history;
 pub mod import;
 pub mod init;
@@ -125,6 +126,8 @@ verbs! {
     Reprobe => reprobe;
     /// Fence a node, confirm that it is off, or test its fence devices.
     Fence => fence;
+    /// Show a Galera cluster's state, switch its writer, or force a bootstrap.
+    Galera => galera;
     /// Grant, revoke or list the tickets that resources depend on.
     Ticket => ticket;
     /// Run a resource's agent manually, as the cluster would.

@@ -63,6 +63,7 @@ codes! {
     DrillImpossible = "drill-impossible", "This cluster or node cannot run the drill.";
     DrillHitsObserver = "drill-hits-observer", "The drill would take down the node that it runs on.";
     DrillFailed = "drill-failed", "A step of a drill failed.";
+    GaleraState = "galera-state", "The Galera cluster's state does not permit the command.";
     Lab = "lab", "The lab cannot do this.";
     Web = "web", "The web server refused a request.";
     SetUpFailed = "set-up-failed", "A step of `quorate up` failed.";

@@ -8,6 +8,7 @@ pub mod crm_mon_xml;
 pub mod explanation;
 pub mod failed;
 pub mod fence_events;
+pub mod galera;
 pub mod history;
 pub mod instances;
 pub mod links;

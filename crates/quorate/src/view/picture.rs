@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::activity::{self, Role};
 use super::cause::{Attempts, Cause};
+use super::galera::Galera;
 use super::resources::{self, Kind};
 use super::treatment::{self, Controls, Management, Modes, Restrictions};
 
@@ -54,6 +55,9 @@ pub struct Picture {
     pub is_unprotected: bool,
     /// Resources that are active but no longer configured.
     pub orphans: Vec<ResourceLine>,
+    /// The clusters of `ocf:quorate:galera`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub galera: Vec<Galera>,
     /// Tickets, bans and `stop-all-resources`.
     #[serde(flatten)]
     pub controls: Controls,
@@ -233,6 +237,8 @@ impl Picture {
         let idle = without_a_node(state, local, &resources, &blocked);
         blocked.extend(idle);
         super::failed::add_exit_reasons(&mut blocked, &failures);
+        let galera = Galera::all(state);
+        blocked.splice(0..0, galera.iter().flat_map(|it| it.blocked.clone()));
         Self {
             cluster: state.cluster.clone(),
             at_ms: local.wall_ms,
@@ -245,6 +251,7 @@ impl Picture {
                 index: local.last_entry.1.0,
             },
             blocked,
+            galera,
             resources,
             failures,
             moves: moves(state, local.wall_ms),

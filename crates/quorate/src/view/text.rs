@@ -13,6 +13,9 @@ pub fn status(picture: &Picture) -> String {
     head(&mut out, picture);
     nodes(&mut out, picture);
     resources(&mut out, picture);
+    for galera in &picture.galera {
+        out += &format!("\n{}", galera.summary());
+    }
     failures(&mut out, picture);
     moves(&mut out, picture);
     tickets(&mut out, picture);

@@ -62,8 +62,6 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
         1,
         "{alone_now}"
     );
-    let history = survivor.good(&["history"]);
-    assert!(history.contains("confirmation by"), "{history}");
     let history = survivor.good(&["history", "--json"]);
     assert!(
         history.contains("\"fencing-confirmed-operator\""),

@@ -305,7 +305,12 @@ fn the_authority_is_replaced_without_a_server_that_is_away() {
     );
 
     nodes[2].start();
-    let is_told = |s: &Value| s["blocked"].to_string().contains("quorate remove n3");
+    let is_told = |s: &Value| {
+        let mut blocked = s["blocked"].as_array().into_iter().flatten();
+        blocked.any(|it| {
+            it["code"] == "old-ca" && it["way_out"].to_string().contains("quorate remove n3")
+        })
+    };
     nodes[2].until("what to do", is_told);
     let log = nodes[2].log();
     assert!(log.contains("rotated while this node was offline"), "{log}");
@@ -337,9 +342,11 @@ fn who_cannot_sign_has_a_server_renew_its_certificate() {
     node.start();
     node.sees_online(3);
     let ends = |status: &Value| {
-        status
-            .to_string()
-            .contains("this node's certificate expires in")
+        status["blocked"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .any(|it| it["code"] == "certificate")
     };
     node.until("a certificate that does not end soon", |s| !ends(s));
     assert_ne!(read("node.pem"), certificate);

@@ -4,11 +4,12 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use quorate_lab::demo::{Cluster, GaleraFault, GaleraScenario, Peer, Quorate};
-use quorate_lab::galera::{self, CONTROLLERS, Entry, Setup, Sst, Timers};
+use quorate_lab::galera::{self, Agents, CONTROLLERS, Entry, Setup, Sst, Timers};
 use quorate_lab::{Lab, LabError, down_on_interrupt, state_dir};
 use serde_json::{Value, json};
 
 use super::{Who, median, name};
+use crate::agents::AgentsChoice;
 use crate::demo::{Profile, build, describe};
 use crate::demo_galera::GaleraDemo;
 use crate::install;
@@ -34,6 +35,9 @@ pub struct Galera {
     /// Galera's own timers, alike on the servers and the arbitrator.
     #[arg(long, value_enum, default_value_t = TimersChoice::Default)]
     timers: TimersChoice,
+    /// Whose agents Quorate runs. With its own, Galera keeps its default timers, and `--timers` applies to Pacemaker only.
+    #[arg(long, value_enum, default_value_t = AgentsChoice::Stock, conflicts_with = "entry")]
+    agents: AgentsChoice,
     /// Only these scenarios.
     #[arg(long = "scenario", value_name = "NAME", value_parser = SCENARIOS.map(GaleraFault::name))]
     scenarios: Vec<String>,
@@ -66,11 +70,12 @@ enum TimersChoice {
     Short,
 }
 
-const SCENARIOS: [GaleraFault; 4] = [
+const SCENARIOS: [GaleraFault; 5] = [
     GaleraFault::HostKilled,
     GaleraFault::ServerKilled,
     GaleraFault::Standby,
     GaleraFault::BothKilled,
+    GaleraFault::Switchover,
 ];
 
 /// Outages and losses of one scenario.
@@ -121,8 +126,15 @@ impl Galera {
         Ok(())
     }
 
-    fn setup(&self) -> Setup {
+    fn setup(&self, who: Who) -> Setup {
+        if who == Who::Quorate && self.agents == AgentsChoice::Native {
+            return Setup {
+                agents: Agents::Native,
+                ..Setup::DEFAULT
+            };
+        }
         Setup {
+            agents: Agents::Stock,
             sst: Sst::Rsync,
             entry: match self.entry {
                 EntryChoice::Proxy => Entry::Proxy,
@@ -143,16 +155,17 @@ impl Galera {
         samples: &mut [Sample; SCENARIOS.len()],
     ) -> Result<(), LabError> {
         let lab = GaleraDemo::lab(&self.name, program)?;
-        galera::prepare(lab.hosts(), self.setup())?;
-        let configuration = galera::configuration(lab.hosts(), self.setup());
+        let setup = self.setup(who);
+        galera::prepare(lab.hosts(), setup)?;
+        let configuration = galera::configuration(lab.hosts(), setup);
         match who {
             Who::Quorate => {
                 let cluster = Quorate::form(&lab, &CONTROLLERS, self.detection_ms, &configuration)?;
-                self.faults(&lab, &cluster, samples)
+                self.faults(&lab, &cluster, setup.agents, samples)
             }
             Who::Peer => {
                 let cluster = Peer::form(&lab, &CONTROLLERS, self.detection_ms, &configuration)?;
-                self.faults(&lab, &cluster, samples)
+                self.faults(&lab, &cluster, setup.agents, samples)
             }
         }
     }
@@ -161,12 +174,16 @@ impl Galera {
         &self,
         lab: &Lab,
         cluster: &dyn Cluster,
+        agents: Agents,
         samples: &mut [Sample; SCENARIOS.len()],
     ) -> Result<(), LabError> {
-        let scenario = GaleraScenario::start(lab, cluster)?;
+        let scenario = GaleraScenario::start(lab, cluster, agents)?;
         for (fault, sample) in SCENARIOS.into_iter().zip(samples) {
             if !self.scenarios.is_empty() && !self.scenarios.iter().any(|name| name == fault.name())
             {
+                continue;
+            }
+            if fault == GaleraFault::Switchover && agents == Agents::Stock {
                 continue;
             }
             let result = scenario.run(fault, &mut |_| ())?;
@@ -205,6 +222,7 @@ impl Galera {
         });
         json!({
             "entry": format!("{:?}", self.entry).to_lowercase(),
+            "agents": format!("{:?}", self.agents).to_lowercase(),
             "timers": format!("{:?}", self.timers).to_lowercase(),
             "scenarios": scenarios.collect::<Vec<_>>(),
         })

@@ -22,6 +22,7 @@ use quorate_lab::{
 };
 use serde_json::Value;
 
+use crate::agents::AgentsChoice;
 use crate::demo::{Profile, build, describe};
 use crate::install;
 
@@ -39,7 +40,7 @@ pub struct Bench {
 enum What {
     /// Outages of the demo's database under five faults.
     Failover(Failover),
-    /// Outages of Galera's clients under four faults.
+    /// Outages of Galera's clients under faults and a switchover.
     Galera(galera::Galera),
     /// Outages of a message publisher, and how long until the brokers are whole again.
     Rabbitmq(rabbitmq::Rabbitmq),
@@ -67,6 +68,9 @@ struct Failover {
     /// Two servers without a third voter, for both.
     #[arg(long)]
     two_node: bool,
+    /// Whose database agent Quorate runs.
+    #[arg(long, value_enum, default_value_t = AgentsChoice::Stock)]
+    agents: AgentsChoice,
     /// Only these scenarios.
     #[arg(long = "scenario", value_name = "NAME", value_parser = SCENARIOS)]
     scenarios: Vec<String>,
@@ -216,7 +220,13 @@ impl Failover {
             .map(|name| lab.host(name))
             .collect::<Result<_, _>>()?;
         database::prepare(&servers)?;
-        let configuration = demo::configuration(&servers, Fencing::FenceIpmilan);
+        let mut configuration = demo::configuration(&servers, Fencing::FenceIpmilan);
+        if who == Who::Quorate && self.agents == AgentsChoice::Native {
+            lab.hosts()
+                .iter()
+                .try_for_each(quorate_lab::agents::install)?;
+            configuration = configuration.replace("ocf:heartbeat:mysql", "ocf:quorate:mariadb");
+        }
         match who {
             Who::Quorate => {
                 let cluster = Quorate::form(&lab, &SERVERS, self.detection_ms, &configuration)?;

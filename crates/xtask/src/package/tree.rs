@@ -42,6 +42,10 @@ pub fn lay_out(root: &Path, program: &Path, places: &Places) -> io::Result<()> {
         &fs::read("packaging/ocf/clustercheck")?,
         0o755,
     )?;
+    for agent in quorate_lab::agents::NAMES {
+        let path = format!("usr/lib/ocf/resource.d/quorate/{agent}");
+        put(root, &path, &fs::read("packaging/ocf/native")?, 0o755)?;
+    }
     // Not among the documentation, which minimal systems leave out.
     copy(
         Path::new("contrib"),

@@ -6,13 +6,14 @@ use quorate_model::services::joins;
 
 use crate::client::Client;
 use crate::demo::cluster::{Cluster, wait_settled};
+use crate::demo::galera::bank::Bank;
 use crate::demo::galera::fault::GaleraFault;
 use crate::demo::scenario::{FaultResult, Phases, is_fencing};
 use crate::error::LabError;
-use crate::galera;
+use crate::galera::{self, Agents};
 use crate::host::Host;
 use crate::lab::Lab;
-use crate::layout::VIRTUAL_ADDRESS;
+use crate::layout::{Link, VIRTUAL_ADDRESS};
 
 /// How long the database may be away before a fault counts as not survived.
 const OUTAGE_MAX: Duration = Duration::from_secs(180);
@@ -20,6 +21,8 @@ const OUTAGE_MAX: Duration = Duration::from_secs(180);
 const SETTLE_MAX: Duration = Duration::from_secs(240);
 /// A fault without an effect of its own is watched for so long.
 const QUIET: Duration = Duration::from_secs(8);
+/// The same with Quorate's own agents. Later effects are found while the cluster settles.
+const NATIVE_QUIET: Duration = Duration::from_secs(2);
 /// Gaps up to this length are the client's and the disks' own rhythm.
 const GAP_MAX: Duration = Duration::from_millis(900);
 
@@ -28,15 +31,20 @@ pub struct GaleraScenario<'a> {
     lab: &'a Lab,
     cluster: &'a dyn Cluster,
     client: Client,
+    /// Only with Quorate's own agents.
+    bank: Option<Bank>,
 }
 
 impl<'a> GaleraScenario<'a> {
     /// Waits until the database is served for the first time, and starts the client.
-    pub fn start(lab: &'a Lab, cluster: &'a dyn Cluster) -> Result<Self, LabError> {
+    pub fn start(lab: &'a Lab, cluster: &'a dyn Cluster, agents: Agents) -> Result<Self, LabError> {
+        let servers = [1, 2].map(|index| crate::layout::address(index, Link::Service));
         let scenario = Self {
             lab,
             cluster,
             client: Client::start(&lab.namespace_file(), galera::target()),
+            bank: (agents == Agents::Native)
+                .then(|| Bank::start(&lab.namespace_file(), galera::target(), servers)),
         };
         if !scenario.client.wait_success(Instant::now(), OUTAGE_MAX) {
             return Err(scenario.unserved());
@@ -47,7 +55,22 @@ impl<'a> GaleraScenario<'a> {
     /// Rows acknowledged so far.
     #[must_use]
     pub fn acknowledged(&self) -> usize {
-        self.client.acknowledged()
+        self.client.acknowledged() + self.bank.as_ref().map_or(0, Bank::acknowledged)
+    }
+
+    /// What is wrong with the transfers on any server, and whether two servers were writable at once.
+    pub fn audit(&self) -> Result<Vec<String>, LabError> {
+        let mut problems = Vec::new();
+        for server in self.cluster.servers() {
+            problems.extend(
+                self.bank
+                    .as_ref()
+                    .map(|bank| bank.audit(server))
+                    .transpose()?
+                    .unwrap_or_default(),
+            );
+        }
+        Ok(problems)
     }
 
     fn unserved(&self) -> LabError {
@@ -112,10 +135,30 @@ impl<'a> GaleraScenario<'a> {
             active.name(),
             fault.title()
         ));
+        // As with the stock agents, these faults hit the server that has the clients.
+        if self.bank.is_some()
+            && matches!(fault, GaleraFault::ServerKilled | GaleraFault::HostKilled)
+        {
+            active.run(["quorate", "galera", "switchover", active.name()])?;
+            if !self
+                .client
+                .wait_steady(Duration::from_secs(1), GAP_MAX, OUTAGE_MAX)
+            {
+                return Err(self.unserved());
+            }
+        }
         let counts = servers.iter().map(|host| joined(host).len());
         let joined_before: Vec<usize> = counts.collect();
         let (mono, wall_s) = (Instant::now(), wall_s());
-        fault.inject(self.cluster, active, other)?;
+        // A switchover is measured by the client that reconnects between transactions.
+        let planned = self
+            .bank
+            .as_ref()
+            .filter(|_| fault == GaleraFault::Switchover);
+        self.client.pause(planned.is_some());
+        let injected = fault.inject(self.cluster, active, other);
+        self.client.pause(false);
+        injected?;
         let served = self.await_effect(fault, mono)?;
         let mut result = FaultResult {
             name: fault.name().to_owned(),
@@ -171,6 +214,15 @@ impl<'a> GaleraScenario<'a> {
         result.lost_rows = self.client.lost_rows()?.len();
         result.fenced = self.fenced(wall_s);
         result.phases = self.phases(mono, wall_s);
+        if let Some((gap, errors)) = planned.map(|bank| bank.since(mono)) {
+            result.outage_s = gap.as_secs_f64();
+            result.problems.extend(
+                errors
+                    .iter()
+                    .map(|error| format!("a transfer failed: {error}")),
+            );
+        }
+        result.problems.extend(self.audit()?);
         self.judge(fault, &wholes, &mut result);
         Ok(result)
     }
@@ -187,7 +239,11 @@ impl<'a> GaleraScenario<'a> {
             self.cluster.start_all()?;
         } else {
             // Whatever the fault does to the clients, it does it within this time.
-            std::thread::sleep(QUIET);
+            std::thread::sleep(if self.bank.is_some() {
+                NATIVE_QUIET
+            } else {
+                QUIET
+            });
         }
         Ok(self
             .client
@@ -310,7 +366,7 @@ fn wall_s() -> f64 {
         .as_secs_f64()
 }
 
-fn query(host: &Host, statement: &str) -> Result<String, LabError> {
+pub(super) fn query(host: &Host, statement: &str) -> Result<String, LabError> {
     host.run([
         "mariadb",
         "--user=root",

@@ -1,0 +1,150 @@
+//! All members' records, with what Quorate knows about their hosts.
+
+use crate::record::{Bound, History, Phase, Record};
+
+/// The state of a member's host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Host {
+    /// It is a member of the cluster.
+    Online,
+    /// It is unreachable or has left. Its server may still run.
+    Offline,
+    /// It was fenced, but not by switching off its power. Its server may still run.
+    Isolated,
+    /// It was fenced, and its processes are gone.
+    Fenced,
+}
+
+/// A server or the arbitrator.
+#[derive(Debug, Clone)]
+pub struct Member {
+    /// The node's name, which is also its `wsrep_node_name`.
+    pub name: String,
+    /// Its record.
+    pub record: Record,
+    /// Its host.
+    pub host: Host,
+    /// The host's current boot.
+    pub boot: u64,
+    /// The epoch in which an operator has told it to bootstrap, whatever is lost.
+    pub forced_in: Option<u64>,
+}
+
+impl Member {
+    /// Its phase, corrected for what has happened to its host since.
+    #[must_use]
+    pub fn phase(&self) -> Phase {
+        let is_gone = self.host == Host::Fenced || self.boot != self.record.boot;
+        let cannot_start = self.record.phase == Phase::Waiting && self.host != Host::Online;
+        if is_gone || cannot_start {
+            Phase::Stopped
+        } else {
+            self.record.phase
+        }
+    }
+}
+
+/// The server that was the writer most recently.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LastWriter {
+    /// Its name.
+    pub name: String,
+    /// Its last transaction, if it has stopped writing in an orderly way.
+    pub stopped_at: Option<i64>,
+}
+
+/// A Galera cluster at one index of the log.
+#[derive(Debug, Clone, Default)]
+pub struct Cluster {
+    /// The members with data, in the configured order.
+    pub servers: Vec<Member>,
+    /// The member that only votes.
+    pub arbitrator: Option<Member>,
+    /// The most recent writer.
+    pub last_writer: Option<LastWriter>,
+    /// The node that reads the log has quorum.
+    pub has_quorum: bool,
+}
+
+impl Cluster {
+    /// The servers and the arbitrator.
+    pub fn members(&self) -> impl Iterator<Item = &Member> {
+        self.servers.iter().chain(&self.arbitrator)
+    }
+
+    /// The member with this name.
+    #[must_use]
+    pub fn member(&self, name: &str) -> Option<&Member> {
+        self.members().find(|member| member.name == name)
+    }
+
+    /// The latest history.
+    #[must_use]
+    pub fn history(&self) -> History {
+        self.servers
+            .iter()
+            .fold(History::default(), |known, server| {
+                known.merged(&server.record.history)
+            })
+    }
+
+    /// The history as a serving member records it. `view` is its primary view, and it has committed `seqno` since that began.
+    #[must_use]
+    pub fn history_in_view(&self, view: &[String], seqno: i64) -> History {
+        let mut history = self.history();
+        // A server that is only cut off can return without a new term.
+        for gone in self
+            .servers
+            .iter()
+            .filter(|it| !it.phase().is_running() && !view.contains(&it.name))
+        {
+            if history.bound_of(gone).is_none() {
+                history.behind.insert(
+                    gone.name.clone(),
+                    Bound {
+                        term: gone.record.term,
+                        seqno,
+                        is_fork: false,
+                    },
+                );
+            }
+        }
+        history
+    }
+
+    /// The history that begins when `winner` bootstraps at `seqno`. The caller fills in the UUID.
+    #[must_use]
+    pub fn history_after_bootstrap(&self, winner: &str, seqno: i64) -> History {
+        let before = self.history();
+        let bound = |server: &Member| {
+            let earlier = before.bound_of(server).filter(|bound| bound.is_fork);
+            let is_within = server
+                .record
+                .position
+                .as_ref()
+                .is_some_and(|it| it.seqno <= seqno);
+            let bound = Bound {
+                term: server.record.term,
+                seqno: earlier.map_or(seqno, |fork| fork.seqno.min(seqno)),
+                is_fork: earlier.is_some() || !is_within,
+            };
+            (server.name.clone(), bound)
+        };
+        let others = self.servers.iter().filter(|server| server.name != winner);
+        History {
+            epoch: before.epoch + 1,
+            uuid: before.uuid.clone(),
+            behind: others.map(bound).collect(),
+        }
+    }
+}
+
+impl History {
+    /// The server's bound, if it still holds.
+    pub(crate) fn bound_of(&self, server: &Member) -> Option<Bound> {
+        self.behind
+            .get(&server.name)
+            .copied()
+            .filter(|bound| bound.term == server.record.term)
+    }
+}

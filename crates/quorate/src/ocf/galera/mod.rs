@@ -1,0 +1,235 @@
+//! `ocf:quorate:galera`: a member of a Galera cluster. `start` launches a supervisor process and returns: the supervisor waits for its
+//! turn, starts the server, and keeps the member's record in the cluster's log.
+
+mod arbitrator;
+mod files;
+pub mod log;
+mod member;
+mod observer;
+mod supervisor;
+
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use quorate_agents::processes::{self, ProcessId};
+use quorate_galera::Phase;
+
+use super::call::{
+    Agent, Call, Code, Failure, Outcome, Parameter, remove_file, run_file, write_file,
+};
+use super::server;
+use super::sql::Access;
+
+pub const AGENT: Agent = Agent {
+    name: "galera",
+    summary: "A member of a MariaDB Galera cluster. Run it as a clone, with galera-writer and galera-route",
+    parameters: &[
+        &[
+            Parameter(
+                "servers",
+                None,
+                "The nodes with a database, separated by spaces.",
+            ),
+            Parameter("arbitrator", Some(""), "The node that runs garbd."),
+            Parameter(
+                "client_file",
+                Some(""),
+                "An option file whose client group has an administrator's user and password. Without it, root connects through the socket.",
+            ),
+            Parameter(
+                "transfer_timeout",
+                Some("300s"),
+                "How long a starting server may leave its files unchanged.",
+            ),
+            Parameter(
+                "arbitrator_binary",
+                Some("garbd"),
+                "The arbitrator's program.",
+            ),
+            Parameter(
+                "arbitrator_group",
+                Some("galera"),
+                "The servers' wsrep_cluster_name.",
+            ),
+            Parameter(
+                "cluster_address",
+                Some(""),
+                "The gcomm:// address of all members. By default, port 4567 of each server and of the arbitrator.",
+            ),
+            Parameter(
+                "arbitrator_options",
+                Some(""),
+                "Provider options for garbd. Its timers must equal the servers'.",
+            ),
+        ],
+        server::PARAMETERS,
+    ],
+    timeout_s: 120,
+    act: |call, action| match action {
+        "start" => Some(start(call)),
+        "stop" => Some(stop(call)),
+        "monitor" | "status" => Some(monitor(call)),
+        "validate-all" => Some(validate(call)),
+        "supervise" => Some(member::supervise(call)),
+        _ => None,
+    },
+};
+
+/// The files of a member that last until a reboot.
+pub struct RunFiles {
+    supervisor: PathBuf,
+    /// The server's or the arbitrator's process. The server writes its own PID file only after a state transfer.
+    pub server: PathBuf,
+    /// Why the supervisor has exited.
+    reason: PathBuf,
+    /// For `galera-writer`.
+    pub access: PathBuf,
+    /// From `galera-writer`: the last transaction before the server became read-only.
+    pub last_write: PathBuf,
+}
+
+impl RunFiles {
+    pub fn of(resource: &str) -> Self {
+        let [supervisor, server, reason, access, last_write] =
+            ["supervisor", "server", "reason", "access", "last-write"]
+                .map(|kind| run_file(resource, kind));
+        Self {
+            supervisor,
+            server,
+            reason,
+            access,
+            last_write,
+        }
+    }
+}
+
+/// The process that a run file names, alive or not.
+pub fn recorded_process(file: &std::path::Path) -> Option<ProcessId> {
+    minicbor::decode(&std::fs::read(file).ok()?).ok()
+}
+
+fn record_process(file: &std::path::Path, process: ProcessId) -> Outcome {
+    write_file(file, minicbor::to_vec(process).map_err(Failure::error)?)
+}
+
+fn is_alive(file: &std::path::Path) -> bool {
+    recorded_process(file).is_some_and(ProcessId::is_alive)
+}
+
+fn access(call: &Call) -> Access {
+    Access {
+        socket: call.get("socket"),
+        client_file: Some(call.path("client_file")).filter(|it| !it.as_os_str().is_empty()),
+    }
+}
+
+fn validate(call: &Call) -> Outcome {
+    call.duration("transfer_timeout")?;
+    let roster = log::Roster::of_call(call);
+    if let Some(both) = roster
+        .arbitrator
+        .as_ref()
+        .filter(|it| roster.servers.contains(it))
+    {
+        return Err(Failure::new(
+            Code::NotConfigured,
+            format!("{both} cannot be both a server and the arbitrator"),
+        ));
+    }
+    // Only the daemon knows this node's name.
+    match super::daemon::state().map(|(_, local)| local.name) {
+        Ok(name) if roster.servers.contains(&name) => server::validate(call),
+        Ok(name) if roster.arbitrator.as_ref() != Some(&name) => Err(Failure::new(
+            Code::NotInstalled,
+            format!("{name} is named neither in `servers` nor as `arbitrator`"),
+        )),
+        _ => Ok(()),
+    }
+}
+
+fn start(call: &Call) -> Outcome {
+    match monitor(call) {
+        Err(failure) if failure.code == Code::NotRunning => {}
+        running => return running,
+    }
+    validate(call)?;
+    let files = RunFiles::of(&call.resource);
+    remove_file(&files.reason)?;
+    write_file(
+        &files.access,
+        serde_json::to_vec(&access(call)).map_err(Failure::error)?,
+    )?;
+    let mut command = Command::new(std::env::current_exe().map_err(Failure::error)?);
+    command
+        .args(["ocf-agent", AGENT.name, "supervise"])
+        .current_dir("/")
+        .process_group(0);
+    let child = command
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .map_err(Failure::error)?;
+    let process = i32::try_from(child.id()).ok().and_then(processes::stat);
+    record_process(
+        &files.supervisor,
+        process
+            .ok_or_else(|| Failure::error("the supervisor has disappeared"))?
+            .id,
+    )
+}
+
+fn stop(call: &Call) -> Outcome {
+    let files = RunFiles::of(&call.resource);
+    let supervisor = recorded_process(&files.supervisor);
+    if let Some(supervisor) = supervisor {
+        server::terminate(supervisor, Duration::ZERO)?;
+    }
+    // A server without a PID file is still receiving its data, and has nothing to save.
+    if let Some(process) = server::running(call) {
+        server::terminate(process, server::shutdown_patience(call))?;
+    }
+    if let Some(process) = recorded_process(&files.server) {
+        server::terminate(process, arbitrator::LEAVE_LIMIT)?;
+    }
+    // Without quorum this fails. The record is then corrected by the next start, or overruled by a fencing.
+    if let (Some(_), Ok(mut own)) = (supervisor, log::OwnRecord::load(log::Roster::of_call(call))) {
+        own.record.phase = Phase::Stopped;
+        own.record.problem = None;
+        own.record.position = own
+            .record
+            .position
+            .take()
+            .or_else(|| files::saved_position(call));
+        let _ = own.publish();
+        let last_write = std::fs::read_to_string(&files.last_write)
+            .ok()
+            .and_then(|text| text.parse().ok());
+        let _ = last_write.map(|seqno| own.end_writing(seqno));
+    }
+    [
+        &files.server,
+        &files.reason,
+        &files.access,
+        &files.last_write,
+        &files.supervisor,
+    ]
+    .into_iter()
+    .try_for_each(|file| remove_file(file))
+}
+
+fn monitor(call: &Call) -> Outcome {
+    let files = RunFiles::of(&call.resource);
+    let reason = std::fs::read_to_string(&files.reason).ok();
+    if is_alive(&files.supervisor) && reason.is_none() {
+        Ok(())
+    } else if is_alive(&files.server) || server::running(call).is_some() {
+        Err(Failure::error(reason.unwrap_or_else(|| {
+            "a server runs without its supervisor".to_owned()
+        })))
+    } else {
+        Err(Failure::new(Code::NotRunning, reason.unwrap_or_default()))
+    }
+}

@@ -1,0 +1,46 @@
+//! Quorate's own resource agents. Each file in `resource.d/quorate` runs `quorate ocf-agent NAME ACTION`.
+
+mod call;
+mod daemon;
+pub mod galera;
+mod haproxy;
+mod mariadb;
+mod route;
+mod server;
+mod sql;
+mod writer;
+
+use std::process::ExitCode;
+
+use call::{Agent, Call, Code, Failure};
+
+const AGENTS: [&Agent; 4] = [
+    &mariadb::AGENT,
+    &galera::AGENT,
+    &writer::AGENT,
+    &route::AGENT,
+];
+
+/// Runs an action and returns its OCF exit code.
+pub fn run(arguments: &[String]) -> ExitCode {
+    let outcome = match arguments {
+        [name, action] => match AGENTS.iter().find(|agent| agent.name == name) {
+            Some(agent) => Call::from_environment(agent).run(action),
+            None => Err(Failure::new(
+                Code::NotInstalled,
+                format!("unknown agent `{name}`"),
+            )),
+        },
+        _ => Err(Failure::new(
+            Code::Usage,
+            "expected one action: start, stop, monitor, validate-all or meta-data",
+        )),
+    };
+    let Err(failure) = outcome else {
+        return ExitCode::SUCCESS;
+    };
+    if !failure.reason.is_empty() {
+        eprintln!("ocf-exit-reason:{}", failure.reason);
+    }
+    ExitCode::from(failure.code as u8)
+}
