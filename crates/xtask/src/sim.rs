@@ -14,24 +14,23 @@ pub struct Sim {
     arguments: Vec<OsString>,
 }
 
+/// The simulator, built with a profile. It is a small program of its own, so that building it needs few crates.
+pub fn command(profile: &str) -> Command {
+    let mut cargo = crate::verify::cargo(&["run", "--profile", profile]);
+    cargo.args([
+        "--package",
+        "quorate-sim",
+        "--features",
+        "seeded-bugs",
+        "--",
+    ]);
+    cargo
+}
+
 impl Sim {
     /// Runs it.
     pub fn run(&self) -> ExitCode {
-        // The simulator is a small program of its own, so that building it fast needs few crates.
-        let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-        let status = Command::new(cargo)
-            .args([
-                "run",
-                "--profile",
-                "sim",
-                "--package",
-                "quorate-sim",
-                "--features",
-                "seeded-bugs",
-                "--",
-            ])
-            .args(&self.arguments)
-            .status();
+        let status = command("sim").args(&self.arguments).status();
         match status {
             Ok(status) if status.success() => ExitCode::SUCCESS,
             Ok(_) => ExitCode::FAILURE,

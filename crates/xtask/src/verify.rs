@@ -5,7 +5,7 @@ use std::process::{Command, ExitCode, Stdio};
 use std::time::Instant;
 
 use crate::runner::{self, Told};
-use crate::{conformance, install};
+use crate::{conformance, install, sim};
 
 /// Seeds of the simulator that no change may break.
 const SEEDS: &str = "0..400";
@@ -22,8 +22,17 @@ const QUICK_BUGS: [&str; 6] = [
 
 /// Tests whose names contain one of these run only with `--all`. A new slow test goes into a module named `slow`. One real failover of each
 /// service stays among the default tests.
-const SLOW: [&str; 13] = [
+const SLOW: [&str; 22] = [
     "slow::",
+    "a_daemon_that_dies_again_and_again_stops_what_it_runs_in_time",
+    "crmsh_makes_the_same_of_every_construct",
+    "the_authority_is_replaced_without_a_server_that_is_away",
+    "who_cannot_sign_has_a_server_renew_its_certificate",
+    "a_commit_takes_one_round_trip_and_remote_members_do_not_slow_it",
+    "clusters_without_faults_start_everything_and_fence_nobody",
+    "a_failover_much_slower_than_the_last_start_fails_the_drill",
+    "a_takeover_by_hand_loses_no_row",
+    "search::nor_has_it_two_when_one_of_them_dies",
     "shrink::tests::what_is_left_is_what_the_violation_needs",
     "a_machine_that_should_be_off_and_is_not_told_of",
     "the_installed_crm_simulate_says_the_same",
@@ -100,21 +109,14 @@ pub fn test(arguments: &Test) -> ExitCode {
         "documentation tests",
         cargo(&["test", "--workspace", "--doc", "--quiet"]),
     ));
-    // Built for speed. The same seeds every time: what breaks one of them is the change.
-    before.count(step(
-        "simulator: seeds that must pass",
-        cargo(&["xtask", "sim", "--seeds", SEEDS]),
-    ));
+    // The same seeds every time: what breaks one of them is the change.
+    let profile = if arguments.all { "sim" } else { "sim-quick" };
+    let mut seeds = sim::command(profile);
+    seeds.args(["--seeds", SEEDS]);
+    before.count(step("simulator: seeds that must pass", seeds));
     // Checkers that find nothing prove nothing: each of these is found within a few seeds, or the checkers are blind.
-    let mut bugs = cargo(&[
-        "xtask",
-        "sim",
-        "--seeds",
-        "0..1",
-        "--bugs",
-        "--bug-seeds",
-        "300",
-    ]);
+    let mut bugs = sim::command(profile);
+    bugs.args(["--seeds", "0..1", "--bugs", "--bug-seeds", "300"]);
     bugs.args(QUICK_BUGS.iter().flat_map(|bug| ["--bug", bug]));
     before.count(step("simulator: bugs that must be found", bugs));
     // Their result differs from run to run, so they are not part of the default tests. The seeds are printed for a replay. A service that
