@@ -289,7 +289,13 @@ fn addressed(text: &str) -> String {
 
 fn native_services(setup: Setup) -> String {
     let bare = |options: &str| options.replace(' ', "");
-    addressed(NATIVE_CONFIGURATION).replace(&bare(EXAMPLE_TIMERS), &bare(setup.timers.options()))
+    let (services, _) = NATIVE_CONFIGURATION
+        .split_once("property ")
+        .expect("the example sets its options last");
+    addressed(services).replace(
+        "evs.suspect_timeout=PT2S;evs.inactive_timeout=PT4S",
+        &bare(setup.timers.options()),
+    )
 }
 
 fn stock_services(setup: Setup) -> String {

@@ -258,7 +258,9 @@ mod slow {
             unreachable!()
         };
         until(first, "both servers", is_whole);
-        second.set_bmc_mode(quorate_lab::BmcMode::Broken).unwrap();
+        second
+            .set_bmc_mode(quorate_lab::BmcMode::Unreachable)
+            .unwrap();
         second.power_off().unwrap();
         until(first, "the loss of Galera's quorum", |it| {
             it["members"][0]["state"] == "non-primary"

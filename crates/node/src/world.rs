@@ -142,9 +142,7 @@ impl World for Shell {
                         .get()
                         .into_iter()
                         .for_each(|it| add(WaitCode::Certificate, it));
-                    refused(self.hub.refusals())
-                        .into_iter()
-                        .for_each(|it| add(WaitCode::LinkRejected, it));
+                    refused(self.hub.refusals()).for_each(|it| add(WaitCode::LinkRejected, it));
                     left_behind(&self.hub)
                         .into_iter()
                         .for_each(|it| add(WaitCode::OldAuthority, it));

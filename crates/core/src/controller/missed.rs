@@ -48,7 +48,7 @@ pub(super) fn hold(action: &Action, world: &World<'_>) -> Option<Hold> {
         until: world.now.mono.plus(left),
         death_wall_ms: death.changed_wall_ms,
         text: crate::reason::LogLine::RestartHeld {
-            resource: id.to_string(),
+            resource: id.clone(),
             node: node.clone(),
             left_ms: left,
         }

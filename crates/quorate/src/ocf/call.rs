@@ -84,7 +84,7 @@ impl Agent {
             )
         };
         let mut xml = format!(
-            "<?xml version=\"1.0\"?>\n<resource-agent name=\"{}\" version=\"1.0\">\n<version>1.1</version>\n{}\n<parameters>\n",
+            "<?xml version=\"1.0\"?>\n<!DOCTYPE resource-agent SYSTEM \"ra-api-1.dtd\">\n<resource-agent name=\"{}\" version=\"1.0\">\n<version>1.1</version>\n{}\n<parameters>\n",
             self.name,
             described(self.summary)
         );

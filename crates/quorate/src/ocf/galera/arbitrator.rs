@@ -12,8 +12,9 @@ use crate::ocf::call::Outcome;
 /// How long a process without data gets to leave the group.
 pub const LEAVE_LIMIT: Duration = Duration::from_secs(3);
 
-/// `garbd` cannot be told to empty its eviction list, so its entries expire. It has no directory for a saved view.
-const OPTIONS: &str = "evs.view_forget_timeout=PT1S;pc.recovery=false";
+/// `garbd` cannot be told to empty its eviction list, so its entries expire. With its default keepalive
+/// period, a change of members often takes a second longer. It has no directory for a saved view.
+const OPTIONS: &str = "evs.view_forget_timeout=PT1S;evs.keepalive_period=PT0.1S;pc.recovery=false";
 /// That timeout, and the period in which `garbd` checks it.
 pub const FORGETS_WITHIN: Duration = Duration::from_secs(2);
 

@@ -237,7 +237,7 @@ impl OwnRecord {
     pub fn update(&mut self, snapshot: Option<Snapshot>) {
         match snapshot {
             Some(snapshot) if snapshot.0.applied >= self.snapshot.0.applied => {
-                self.snapshot = snapshot
+                self.snapshot = snapshot;
             }
             Some((_, local)) => self.snapshot.1 = local,
             None => self.snapshot.1.has_quorum = false,

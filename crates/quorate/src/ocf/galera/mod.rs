@@ -61,7 +61,7 @@ pub const AGENT: Agent = Agent {
             Parameter(
                 "arbitrator_options",
                 Some(""),
-                "Provider options for garbd. Its timers must equal the servers'.",
+                "Provider options for garbd. Its timeouts must equal the servers'.",
             ),
         ],
         server::PARAMETERS,
