@@ -32,6 +32,7 @@ pub mod watchdog;
 
 pub use metadata::{MetadataError, metadata};
 pub use prepare::programs;
+pub use runner::KILLED_RESPAWNERS;
 pub use runner::{OpenError, Runner};
 pub use supervise::supervise;
 pub use surroundings::Surroundings;

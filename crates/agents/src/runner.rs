@@ -32,6 +32,9 @@ use reading::Hanging;
 mod found;
 mod reading;
 
+/// In the output of a stop that had to kill such processes first.
+pub const KILLED_RESPAWNERS: &str = "processes that would have restarted the service";
+
 /// Found runs are numbered from here, so that they meet none of the core's own.
 const FOUND_RUNS_FROM: u64 = 1 << 63;
 
@@ -216,9 +219,9 @@ impl Runner {
             drop(self.describe(&call));
         }
         if killed > 0 {
-            result.output.push_str(&format!(
-                "\n[first killed {killed} processes that would have restarted the service]\n"
-            ));
+            result
+                .output
+                .push_str(&format!("\n[first killed {killed} {KILLED_RESPAWNERS}]\n"));
         }
         result.exit_reason = outcome::bounded(&result.exit_reason);
         self.note_unended(&directory, &call, &result, &left);

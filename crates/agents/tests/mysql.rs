@@ -100,7 +100,7 @@ async fn starts_is_watched_dies_and_is_found_dead() {
     assert_eq!(stop.outcome, Outcome::Exited(0), "{stop:?}");
     // Its `safe` script has not started it again behind our back, nor will it.
     assert!(
-        stop.output.contains("would have restarted the service"),
+        stop.output.contains(quorate_agents::KILLED_RESPAWNERS),
         "{stop:?}"
     );
     // Nobody is left who could: its last process has ended.

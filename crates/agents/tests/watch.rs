@@ -113,7 +113,7 @@ async fn who_loses_a_worker_is_stopped_by_its_agent() {
     let stop = bench.run("service", "stop", 60_000).await;
     assert_eq!(stop.outcome, Outcome::Exited(0), "{stop:?}");
     assert!(
-        !stop.output.contains("would have restarted the service"),
+        !stop.output.contains(quorate_agents::KILLED_RESPAWNERS),
         "{stop:?}"
     );
 }

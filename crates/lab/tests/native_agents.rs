@@ -276,7 +276,9 @@ mod slow {
         first
             .run(["quorate", "--yes", "fence", "confirm", second.name()])
             .unwrap();
-        until(first, "the takeover", |it| it["writer"] == first.name());
+        until(first, "the takeover", |it| {
+            it["members"][0]["state"] == "synced"
+        });
         sql(first, "INSERT INTO demo.rows_written (n) VALUES (1)");
         assert_eq!(first.process("mariadbd"), server);
     }

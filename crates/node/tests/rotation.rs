@@ -368,8 +368,10 @@ async fn who_joins_while_the_old_authority_is_retired_is_led_along() {
     let all: Vec<Participant> = nodes.iter().map(Node::participant).collect();
     let is_in = AtomicUsize::new(2);
     let mut members = || Ok(all[..is_in.load(Ordering::Relaxed)].to_vec());
-    let mut joins = |step: &str| {
-        if step == "n2 trusts only the new CA" {
+    let old = nodes[1].key();
+    let mut joins = |_: &str| {
+        let has_retired = nodes[1].key() != old && trusted(&nodes[1].paths).unwrap() == 1;
+        if has_retired && is_in.load(Ordering::Relaxed) == 2 {
             // He is given all authorities that are trusted then.
             std::fs::copy(
                 nodes[0].paths.ca_certificate(),

@@ -31,6 +31,9 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// Looks at a host whose daemon is gone: for as long as the others wait for that daemon.
 const LOOKS: u32 = 6;
 
+/// What is logged when a connection attempt takes too long.
+pub const TIMED_OUT: &str = "the connection timed out";
+
 /// Why a connection attempt failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum DialError {
@@ -103,10 +106,7 @@ pub(super) async fn keep(hub: Arc<Hub>, peer: Arc<PeerLink>, turn: Turn) {
                 }
             }
             Ok(Err(problem)) => hub.trouble(&peer, &problem),
-            Err(_) => hub.trouble(
-                &peer,
-                &DialError::Other("the connection timed out".to_owned()),
-            ),
+            Err(_) => hub.trouble(&peer, &DialError::Other(TIMED_OUT.to_owned())),
         }
         // Spread by up to a half, so that nodes that were cut off together do not come back in step.
         let spread = u64::from(crate::pki::random::<1>()[0]) * pause_ms / 512;

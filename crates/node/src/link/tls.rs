@@ -305,6 +305,9 @@ pub(super) fn is_of_newer_authority(error: &std::io::Error) -> bool {
     matches!(other.0.downcast_ref(), Some(Replaced::Later))
 }
 
+/// How [`explain`] names the issuer of a stranger's certificate.
+pub const FOREIGN_CA: &str = "another cluster's CA";
+
 /// A failed handshake in an operator's words.
 #[must_use]
 pub fn explain(error: &std::io::Error) -> String {
@@ -322,7 +325,7 @@ pub fn explain(error: &std::io::Error) -> String {
                 "the remote certificate is not yet valid; this host's clock is days behind, so correct it".to_owned()
             }
             CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-                "the remote certificate was issued by another cluster's CA".to_owned()
+                format!("the remote certificate was issued by {FOREIGN_CA}")
             }
             CertificateError::Other(other) if other.0.is::<Replaced>() => other.to_string(),
             other => format!("the remote certificate was rejected: {other}"),
@@ -334,7 +337,7 @@ pub fn explain(error: &std::io::Error) -> String {
                     .to_owned()
             }
             AlertDescription::UnknownCA | AlertDescription::DecryptError => {
-                "the remote node reports that this node's certificate was issued by another cluster's CA".to_owned()
+                format!("the remote node reports that this node's certificate was issued by {FOREIGN_CA}")
             }
             AlertDescription::CertificateUnknown => {
                 "the remote node reports that this node's certificate is from a different CA of \

@@ -213,8 +213,9 @@ fn whoever_fills_the_runtime_directory_keeps_no_service_from_being_stopped() {
     // The reserve is gone.
     fill();
     node.quorate(&["start", "d1"]);
-    node.until("a failed start", |_| {
-        node.log().contains("the agent was not run")
+    node.until("a failed start", |status| {
+        let mut failures = status["failures"].as_array().into_iter().flatten();
+        failures.any(|it| it["resource"] == "d1")
     });
     fs::remove_file(&filler).unwrap();
     node.good(&["cleanup", "d1"]);

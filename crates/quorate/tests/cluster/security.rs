@@ -6,6 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use quorate_node::clock;
+use quorate_node::link::tls::FOREIGN_CA;
 use quorate_node::pki::authority::Authority;
 use serde_json::Value;
 
@@ -233,11 +234,7 @@ fn the_authority_is_rotated_while_everything_runs() {
     }
     // Nobody was turned away, and everybody is there.
     for node in &nodes {
-        assert!(
-            !node.log().contains("another cluster's CA"),
-            "{}",
-            node.log()
-        );
+        assert!(!node.log().contains(FOREIGN_CA), "{}", node.log());
         let status = node.sees_online(3);
         assert_eq!(where_is(&status, "d1"), home, "{status}");
     }
@@ -413,7 +410,7 @@ fn another_user_of_the_host_is_refused_at_the_socket() {
         status.arg("status").env("QUORATE_SOCKET", &socket);
         let output = status.uid(user).gid(user).output().unwrap();
         let said = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(said.contains("is neither root nor"), !is_let_in, "{said}");
+        assert_eq!(output.status.code() == Some(1), !is_let_in, "{said}");
         assert_eq!(output.stdout.is_empty(), !is_let_in, "{said}");
     }
 }
