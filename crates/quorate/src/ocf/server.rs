@@ -5,7 +5,7 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, ExitStatus, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
@@ -143,6 +143,13 @@ pub fn command(call: &Call) -> Command {
     command
 }
 
+/// Identifies a child that has not been waited for.
+pub fn process_of(child: &Child) -> Outcome<ProcessId> {
+    let stat = i32::try_from(child.id()).ok().and_then(processes::stat);
+    stat.map(|stat| stat.id)
+        .ok_or_else(|| Failure::error(format!("process {} has disappeared", child.id())))
+}
+
 /// Starts a process in a group of its own, with its output in `log`. `wrap` turns what it reports into the caller's events.
 pub fn spawn<E: Send + 'static>(
     mut command: Command,
@@ -175,10 +182,7 @@ pub fn spawn<E: Send + 'static>(
         .stderr(open()?)
         .spawn()
         .map_err(cannot("run", &program))?;
-    let process = i32::try_from(child.id()).ok().and_then(processes::stat);
-    let process = process
-        .ok_or_else(|| Failure::error(format!("{} has disappeared", program.display())))?
-        .id;
+    let process = process_of(&child)?;
     let (on_ready, on_exit) = (events.clone(), events.clone());
     let reader = notices.try_clone().map_err(Failure::error)?;
     std::thread::spawn(move || {

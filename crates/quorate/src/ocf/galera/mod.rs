@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use quorate_agents::processes::{self, ProcessId};
+use quorate_agents::processes::ProcessId;
 use quorate_galera::Phase;
 
 use super::call::{
@@ -172,13 +172,7 @@ fn start(call: &Call) -> Outcome {
         .stderr(Stdio::null())
         .spawn()
         .map_err(Failure::error)?;
-    let process = i32::try_from(child.id()).ok().and_then(processes::stat);
-    record_process(
-        &files.supervisor,
-        process
-            .ok_or_else(|| Failure::error("the supervisor has disappeared"))?
-            .id,
-    )
+    record_process(&files.supervisor, server::process_of(&child)?)
 }
 
 fn stop(call: &Call) -> Outcome {
