@@ -3,9 +3,6 @@
 use crate::error::LabError;
 use crate::host::Host;
 
-/// The agents that are part of the `quorate` executable.
-pub const NAMES: [&str; 4] = ["mariadb", "galera", "galera-writer", "galera-route"];
-
 const DIRECTORY: &str = "/usr/lib/ocf/resource.d/quorate";
 
 /// Which database agents a cluster uses.
@@ -20,7 +17,7 @@ pub enum Agents {
 /// Installs them as the package does.
 pub fn install(host: &Host) -> Result<(), LabError> {
     host.run(["mkdir", "-p", DIRECTORY])?;
-    for name in NAMES {
+    for name in quorate_model::NATIVE_AGENTS {
         host.write(
             &format!("{DIRECTORY}/{name}"),
             include_str!("../../../packaging/ocf/native"),

@@ -22,3 +22,6 @@ pub mod stored_secrets;
 pub mod text;
 pub mod times;
 pub mod xml;
+
+/// The agents of the provider `quorate` that are part of the executable.
+pub const NATIVE_AGENTS: [&str; 4] = ["mariadb", "galera", "galera-writer", "galera-route"];

@@ -229,17 +229,20 @@ impl<'a> Scenario<'a> {
             .map_err(|_| "`quorate status` reports a problem")?;
         let status: Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
         let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
-        let instances = list(&status["resources"])
+        let mut instances = list(&status["resources"])
             .into_iter()
             .flat_map(|line| list(&line["active"]));
-        let is_promoted =
-            |instance: &Value| instance["role"] == "Promoted" && instance["pending"].is_null();
-        if instances.filter(is_promoted).count() < 2
+        if instances.any(|instance| !instance["pending"].is_null())
+            || list(&status["galera"])
+                .iter()
+                .any(|it| it["writer"].is_null())
             || list(&status["nodes"])
                 .iter()
                 .any(|n| n["is_online"] != true)
         {
-            return Err("a node or a database server is missing".to_owned());
+            return Err(
+                "a node or the database writer is missing, or an operation is running".to_owned(),
+            );
         }
         for host in hosts {
             let own = host.address(Link::Service);

@@ -65,6 +65,8 @@ pub struct Agent {
     pub name: &'static str,
     pub summary: &'static str,
     pub parameters: &'static [&'static [Parameter]],
+    /// The parameters that change without a restart. With any, the agent has the action `reload-agent`.
+    pub reloadable: &'static [&'static str],
     /// The advised timeout of start and stop, in seconds.
     pub timeout_s: u32,
     /// Runs `start`, `stop`, `monitor` or `validate-all`; `None` for an action that the agent lacks.
@@ -91,20 +93,25 @@ impl Agent {
         for Parameter(name, default, text) in self.all_parameters() {
             let _ = writeln!(
                 xml,
-                r#"<parameter name="{name}" required="{}">{}<content type="string" default="{}"/></parameter>"#,
+                r#"<parameter name="{name}" required="{}" reloadable="{}">{}<content type="string" default="{}"/></parameter>"#,
                 u8::from(default.is_none()),
+                u8::from(self.reloadable.contains(name)),
                 described(text),
                 escape(default.unwrap_or_default())
             );
         }
         let timeout_s = self.timeout_s;
+        let reload = match self.reloadable {
+            [] => "",
+            _ => "<action name=\"reload-agent\" timeout=\"20s\"/>\n",
+        };
         xml + &format!(
             r#"</parameters>
 <actions>
 <action name="start" timeout="{timeout_s}s"/>
 <action name="stop" timeout="{timeout_s}s"/>
 <action name="monitor" timeout="20s" interval="10s" depth="0"/>
-<action name="validate-all" timeout="5s"/>
+{reload}<action name="validate-all" timeout="5s"/>
 <action name="meta-data" timeout="5s"/>
 </actions>
 </resource-agent>"#
@@ -142,7 +149,7 @@ impl Call {
         }
         let is_missing = |it: &&Parameter| it.1.is_none() && self.get(it.0).is_empty();
         // A probe or a stop must work with any parameters: its failure would cause fencing.
-        if matches!(action, "start" | "validate-all")
+        if matches!(action, "start" | "reload-agent" | "validate-all")
             && let Some(Parameter(name, ..)) = self.agent.all_parameters().find(is_missing)
         {
             return Err(Failure::new(

@@ -36,6 +36,7 @@ pub const AGENT: Agent = Agent {
             ),
         ],
     ],
+    reloadable: &[],
     timeout_s: 120,
     act: |call, action| match action {
         "start" => Some(start(call)),

@@ -39,6 +39,7 @@ pub const AGENT: Agent = Agent {
             "How long sessions get to end before a planned change of the writer.",
         ),
     ]],
+    reloadable: &[],
     timeout_s: 20,
     act: |call, action| match action {
         "start" => Some(start(call)),

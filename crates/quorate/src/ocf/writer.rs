@@ -24,6 +24,7 @@ pub const AGENT: Agent = Agent {
     name: "galera-writer",
     summary: "The one writable server of a Galera cluster",
     parameters: &[&[GALERA]],
+    reloadable: &[],
     timeout_s: 60,
     act: |call, action| match action {
         "start" => Some(start(call)),

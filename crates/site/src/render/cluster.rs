@@ -2,7 +2,8 @@
 
 use std::fmt::Write as _;
 
-use super::names::{ADDRESS, ARBITRATOR, BROKER, CACHE, GALERA, HEALTH_CHECK, PROXY};
+use super::names::{ADDRESS, BROKER, CACHE, GALERA, HEALTH_CHECK, PROXY, ROUTE, WRITER};
+use super::proxy::{ADMIN_SOCKET, STATE_FILE};
 use super::{BMC_PASSWORDS, DATA_DIRECTORY, ERROR_LOG, database, units_of};
 use crate::quote;
 use crate::secrets::{BROKER_COOKIE, Secrets};
@@ -91,38 +92,51 @@ fn unit_clone(name: &str, copies: usize) -> String {
 
 fn galera(site: &Site) -> String {
     let (table, count) = (site.distribution(), site.controllers().len());
-    let mut text = format!(
-        r#"primitive {GALERA} ocf:heartbeat:galera \
-    params wsrep_cluster_address="{group}" config="{config}" datadir="{DATA_DIRECTORY}" \
+    let [mut arbitrator, mut own_options, mut location] = [const { String::new() }; 3];
+    if let Some(host) = site.tiebreakers().first() {
+        arbitrator = format!(" arbitrator={host}");
+        // With the rule, a change of these restarts only the arbitrator.
+        own_options = format!(
+            "    params 1: rule #uname eq {host} arbitrator_binary={} arbitrator_group={} arbitrator_options={} \\\n",
+            table.garbd,
+            site.name,
+            database::provider_options(site, host),
+        );
+        location = format!("location galera-on-tiebreaker cl-{GALERA} 100: {host}\n");
+    }
+    format!(
+        r#"primitive {GALERA} ocf:quorate:galera \
+{own_options}    params servers="{servers}"{arbitrator} config="{config}" datadir="{DATA_DIRECTORY}" \
     log="{ERROR_LOG}" socket="{socket}" \
-    op start timeout=120s op stop timeout=120s op promote timeout=1800s op demote timeout=600s \
-    op monitor interval=11s timeout=60s op monitor interval=10s role=Promoted timeout=60s \
+    op start timeout=120s op stop timeout=600s op monitor interval=10s timeout=60s \
     meta failure-timeout=60s
-clone cl-{GALERA} {GALERA} meta promotable=true clone-max={count} promoted-max={count} notify=true
+clone cl-{GALERA} {GALERA} meta clone-max={members}
+{location}primitive {WRITER} ocf:quorate:galera-writer params galera={GALERA} \
+    op start timeout=60s op stop timeout=60s op monitor interval=10s timeout=60s \
+    meta resource-stickiness=1000 failure-timeout=10s
+location {WRITER}-on-synced {WRITER} rule -inf: not_defined {GALERA}-synced or {GALERA}-synced ne 1
+order {WRITER}-stops-first Optional: {WRITER}:stop cl-{GALERA}:stop symmetrical=false
 {check}"#,
-        group = database::group_address(site, ""),
+        servers = site.controllers().join(" "),
+        members = count + site.tiebreakers().len(),
         config = table.option_file,
         socket = table.database_socket,
         check = unit_clone(HEALTH_CHECK, count),
-    );
-    for host in site.tiebreakers() {
-        text += &unit(ARBITRATOR);
-        let _ = writeln!(
-            text,
-            "location arbitrator-on-tiebreaker {ARBITRATOR} inf: {host}"
-        );
-        let _ = writeln!(
-            text,
-            "location arbitrator-nowhere-else {ARBITRATOR} resource-discovery=never rule -inf: #uname ne {host}"
-        );
-    }
-    text
+    )
 }
 
 fn entry(site: &Site) -> String {
     let count = site.controllers().len();
     format!(
-        "{cache}{proxy}primitive {ADDRESS} ocf:heartbeat:IPaddr2 params ip={address} \\
+        "{cache}{proxy}primitive {ROUTE} ocf:quorate:galera-route \\
+    params galera={GALERA} socket={ADMIN_SOCKET} state_file={STATE_FILE} \\
+    op start timeout=20s op stop timeout=20s op monitor interval=5s timeout=20s \\
+    meta failure-timeout=10s
+clone cl-{ROUTE} {ROUTE} meta clone-max={count} interleave=true
+colocation {ROUTE}-with-{PROXY} inf: cl-{ROUTE} cl-{PROXY}
+order {ROUTE}-after-{PROXY} Mandatory: cl-{PROXY} cl-{ROUTE}
+order {ROUTE}-after-writer Mandatory: {WRITER} cl-{ROUTE}
+primitive {ADDRESS} ocf:heartbeat:IPaddr2 params ip={address} \\
     op start timeout=20s op stop timeout=20s op monitor interval=5s timeout=20s \\
     meta resource-stickiness=100 failure-timeout=30s
 colocation {ADDRESS}-with-{PROXY} inf: {ADDRESS} cl-{PROXY}

@@ -1,9 +1,9 @@
-//! MariaDB with Galera, its health check and its arbitrator.
+//! MariaDB with Galera, and its health check.
 
 use std::fmt::Write as _;
 
 use super::File;
-use super::names::{ARBITRATOR, GALERA, HEALTH_CHECK};
+use super::names::{GALERA, HEALTH_CHECK};
 use crate::quote;
 use crate::site::{Site, setting_text};
 
@@ -58,20 +58,14 @@ pub fn option(site: &Site, name: &str) -> Option<String> {
         .or(default.map(|(_, value)| (*value).to_owned()))
 }
 
-/// Galera's timers, which must be equal on all members. They follow the cluster's detection time.
-fn timers(site: &Site) -> String {
+/// A member's provider options, in quotes. The timers must be equal on all members, and follow the cluster's detection time.
+pub fn provider_options(site: &Site, host: &str) -> String {
     let suspect_s = site.detection_ms.div_ceil(1000).max(2);
     format!(
-        "evs.keepalive_period=PT0.5S;evs.suspect_timeout=PT{suspect_s}S;evs.inactive_timeout=PT{}S",
+        r#""gmcast.listen_addr=tcp://{}:4567;evs.suspect_timeout=PT{suspect_s}S;evs.inactive_timeout=PT{}S""#,
+        site.address_of(host),
         2 * suspect_s
     )
-}
-
-/// `gcomm://` with the controllers' names, each followed by `suffix`.
-pub fn group_address(site: &Site, suffix: &str) -> String {
-    let members = site.controllers().into_iter();
-    let members: Vec<String> = members.map(|name| format!("{name}{suffix}")).collect();
-    format!("gcomm://{}", members.join(","))
 }
 
 pub fn server(site: &Site, host: &str) -> [File; 3] {
@@ -86,15 +80,15 @@ innodb_autoinc_lock_mode = 2
 wsrep_on = ON
 wsrep_provider = {provider}
 wsrep_cluster_name = {name}
-wsrep_cluster_address = "{group}"
+wsrep_cluster_address = "gcomm://{members}"
 wsrep_node_name = {host}
 wsrep_node_address = {address}
-wsrep_provider_options = "gmcast.listen_addr=tcp://{address}:4567;{timers}"
+wsrep_provider_options = {provider_options}
 "#,
         provider = table.galera_provider,
         name = site.name,
-        group = group_address(site, ""),
-        timers = timers(site),
+        members = site.controllers().join(","),
+        provider_options = provider_options(site, host),
     );
     let names = DEFAULTS.iter().map(|(name, _)| (*name).to_owned());
     let names = names.chain(site.mariadb.keys().map(|name| normalized(name)));
@@ -114,27 +108,4 @@ wsrep_provider_options = "gmcast.listen_addr=tcp://{address}:4567;{timers}"
         File::new("/etc/galera-python-clustercheck/my.cnf", &client).restarting(HEALTH_CHECK),
         File::drop_in(HEALTH_CHECK, &format!("[Service]\nUser={CHECK_USER}\n")),
     ]
-}
-
-/// The arbitrator waits for the servers, so it can start before them.
-pub fn arbitrator(site: &Site, host: &str) -> File {
-    let text = format!(
-        r#"[Unit]
-Description=Galera arbitrator
-After=network.target
-
-[Service]
-ExecStart={garbd} --name {host} --group {name} --address {group} --options "gmcast.listen_addr=tcp://{address}:4567;pc.wait_prim_timeout=P1D;{timers}"
-DynamicUser=yes
-RuntimeDirectory={ARBITRATOR}
-WorkingDirectory=/run/{ARBITRATOR}
-TimeoutStopSec=10
-"#,
-        garbd = site.distribution().garbd,
-        name = site.name,
-        group = group_address(site, ":4567"),
-        address = site.address_of(host),
-        timers = timers(site),
-    );
-    File::new(format!("/etc/systemd/system/{ARBITRATOR}.service"), &text).restarting(ARBITRATOR)
 }

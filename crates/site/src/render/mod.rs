@@ -7,9 +7,7 @@ mod proxy;
 mod services;
 
 pub use cluster::{Part, parts};
-pub(crate) use database::{
-    CHECK_USER, DATA_DIRECTORY, ERROR_LOG, group_address, is_reserved_option,
-};
+pub(crate) use database::{CHECK_USER, DATA_DIRECTORY, ERROR_LOG, is_reserved_option};
 pub(crate) use proxy::ADMIN_SOCKET;
 pub(crate) use services::{REGION, identity_user, units_of};
 
@@ -101,9 +99,6 @@ pub fn files(site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
         files.extend(proxy::files(site, host));
         files.extend(services::files(site, secrets, host));
     }
-    if role == Role::Tiebreaker {
-        files.push(database::arbitrator(site, host));
-    }
     if role.has_broker() {
         files.extend(broker::files(site, secrets, host));
     }
@@ -113,15 +108,17 @@ pub fn files(site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
 /// Names of the resources and units that both the configuration and the steps refer to.
 pub(crate) mod names {
     pub const GALERA: &str = "galera";
-    pub const ARBITRATOR: &str = "quorate-garbd";
+    pub const WRITER: &str = "galera-writer";
+    pub const ROUTE: &str = "galera-route";
     pub const HEALTH_CHECK: &str = "galera-python-clustercheck";
     pub const PROXY: &str = "haproxy";
     pub const CACHE: &str = "memcached";
     pub const BROKER: &str = "rabbitmq-server";
     pub const ADDRESS: &str = "address";
-    pub const ALL: [&str; 7] = [
+    pub const ALL: [&str; 8] = [
         GALERA,
-        ARBITRATOR,
+        WRITER,
+        ROUTE,
         HEALTH_CHECK,
         PROXY,
         CACHE,

@@ -9,10 +9,16 @@ use crate::site::Site;
 /// HAProxy's runtime API.
 pub const ADMIN_SOCKET: &str = "/run/haproxy-admin.sock";
 
+/// Keeps the route to the writer across a reload.
+pub const STATE_FILE: &str = "/run/haproxy-galera.state";
+
+const HOLD_FILE: &str = "/etc/haproxy/haproxy-hold.lua";
+const HOLD: &str = include_str!("../../../../examples/galera/haproxy-hold.lua");
+
 /// Connections that the proxy leaves for monitors and administrators.
 const SPARE_CONNECTIONS: u64 = 10;
 
-pub fn files(site: &Site, host: &str) -> [File; 2] {
+pub fn files(site: &Site, host: &str) -> [File; 3] {
     let table = site.distribution();
     let options = format!(
         "-U 0\n-m 64\n-l 127.0.0.1,{}\n-p 11211\n-c 4096\n",
@@ -26,6 +32,7 @@ pub fn files(site: &Site, host: &str) -> [File; 2] {
         false => format!("{options}-u memcache\n"),
     };
     [
+        File::verbatim(HOLD_FILE, HOLD.to_owned()).restarting(PROXY),
         File::new("/etc/haproxy/haproxy.cfg", &haproxy(site)).restarting(PROXY),
         File::new(table.memcached_file, &cache).restarting(CACHE),
     ]
@@ -43,6 +50,8 @@ global
         group haproxy
         maxconn 8192
         stats socket {ADMIN_SOCKET} mode 600 level admin
+        lua-load {HOLD_FILE}
+        server-state-file {STATE_FILE}
 
 defaults
         log global
@@ -53,25 +62,22 @@ defaults
         timeout client 90m
         timeout server 90m
 
-# One server takes all connections, because concurrent writes on two servers cause certification conflicts.
+# The cluster enables the one server that is writable. New connections wait while the writer moves.
 listen {GALERA}
         bind {address}:3306 transparent
         mode tcp
-        stick-table type ip size 1000
-        stick on dst
         option httpchk
         option clitcpka
         maxconn {limit}
-        default-server port 8000
+        tcp-request inspect-delay 10s
+        tcp-request content lua.hold {GALERA}
+        load-server-state-from-file global
+        default-server port 8000 check inter 1000 fastinter 500 downinter 500 rise 1 fall 2 on-marked-down shutdown-sessions
 "
     );
-    for (index, host) in site.controllers().into_iter().enumerate() {
-        let backup = if index == 0 { "" } else { " backup" };
-        let _ = writeln!(
-            text,
-            "        server {host} {}:3306 check inter 1000 fastinter 500 rise 2 fall 2{backup} on-marked-down shutdown-sessions",
-            site.address_of(host)
-        );
+    for host in site.controllers() {
+        let address = site.address_of(host);
+        let _ = writeln!(text, "        server {host} {address}:3306 disabled");
     }
     for recipe in site.running_services() {
         let (name, port) = (recipe.api_unit, recipe.port);

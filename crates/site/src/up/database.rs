@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, digest};
 
 use super::restart;
-use super::step::{Change, Run, Step, mark, poll, quietly, require, set_aside};
+use super::step::{Change, Run, Step, mark, quietly, require, set_aside};
 use crate::render::{CHECK_USER, DATA_DIRECTORY, ERROR_LOG, names};
 use crate::secrets::DATABASE_ROOT;
 use crate::{Result, quote};
@@ -15,16 +15,10 @@ const PREPARED: &str = "database";
 /// The mark of the controller from which the database is being bootstrapped.
 const BOOTSTRAPPING: &str = "database.bootstrap";
 
-const ARBITRATOR_JOINS_WITHIN: std::time::Duration = std::time::Duration::from_secs(60);
-
 fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
     Step::new(host, name)
         .log(format!("tail -n 15 {ERROR_LOG}"))
         .hint("check [mariadb] in the site file, and that TCP ports 4444, 4567 and 4568 are open between the hosts")
-}
-
-fn mark_prepared(run: &Run<'_>) -> String {
-    format!("{}\n{}", super::group::record(run), mark(PREPARED))
 }
 
 fn sql(run: &Run<'_>, host: &str, statements: &str) -> Result<String> {
@@ -78,7 +72,7 @@ fi"#,
     )
 }
 
-/// Starts the server alone and without a network, and stops it cleanly. That marks it as safe to bootstrap, so the agent starts from it.
+/// Starts the server alone and without a network, and stops it cleanly. That gives it a state UUID, so the agent bootstraps from it.
 fn bootstrap(run: &Run<'_>, host: &str) -> Result<()> {
     let check = || {
         if run.is_marked(host, PREPARED)? {
@@ -111,7 +105,7 @@ sync -f {DATA_DIRECTORY}
         begin = mark(BOOTSTRAPPING),
         install = install_system_tables(),
         socket = run.site.distribution().database_socket,
-        end = mark_prepared(run),
+        end = mark(PREPARED),
     );
     run.ensure(&step(host, "database files"), check, || {
         run.execute(host, &script)
@@ -140,7 +134,7 @@ fn prepare_joiner(run: &Run<'_>, host: &str) -> Result<()> {
         };
         run.execute(
             host,
-            &[aside, install_system_tables(), mark_prepared(run)].join("\n"),
+            &[aside, install_system_tables(), mark(PREPARED)].join("\n"),
         )
     })
 }
@@ -172,23 +166,20 @@ pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
             format!("Galera has {found} members, not {size}"),
         )
     };
-    for host in run.site.tiebreakers().into_iter().filter(|_| !run.is_plan) {
-        // Its unit is active also while it is outside the group, so the cluster does not notice that.
-        run.ensure(
-            &step(host, "arbitrator").journal(names::ARBITRATOR),
-            || {
-                Ok(Change::unless(
-                    poll(ARBITRATOR_JOINS_WITHIN, is_complete).is_ok(),
-                    "restart it, because it has not joined",
-                ))
-            },
-            || restart::by_cluster(run, controllers[0], names::ARBITRATOR, host),
-        )?;
-    }
     run.wait(
         &step(controllers[0], "database members").patience_s(60),
         is_complete,
     )
+}
+
+/// Waits until every HAProxy sends clients to a server.
+pub fn wait_for_writer(run: &Run<'_>, lead: &str) -> Result<()> {
+    let step = Step::new(lead, "database writer")
+        .log(format!("quorate explain {}", names::WRITER))
+        .hint("`quorate galera report` shows each server's state");
+    run.wait(&step.patience_s(60), || {
+        restart::is_served(run, names::GALERA, "BACKEND")
+    })
 }
 
 /// Which passwords an account accepts.

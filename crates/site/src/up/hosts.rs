@@ -3,6 +3,8 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 
+use quorate_model::NATIVE_AGENTS;
+
 use super::step::{Change, Run, STATE, Step, quietly, require};
 use crate::render::{self, names};
 use crate::secrets::BROKER_COOKIE;
@@ -23,6 +25,10 @@ const UNITS: [(&str, &str); 5] = units![
     "session-.scope.d/quorate.conf",
     "galera-python-clustercheck.service"
 ];
+
+/// The package's file for each of Quorate's own agents.
+const AGENT: &str = include_str!("../../../../packaging/ocf/native");
+const AGENT_DIRECTORY: &str = "/usr/lib/ocf/resource.d/quorate";
 
 /// What later steps need to know about a host.
 pub struct Facts {
@@ -50,6 +56,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
         r#". /etc/os-release; echo "release $ID-${{VERSION_ID:-}}"; echo "user $(id -u)"; echo "machine $(uname -m)"
 [ ! -d /run/systemd/system ] || echo systemd yes
 [ ! -x {PROGRAM} ] || echo program yes
+[ ! -x {AGENT_DIRECTORY}/galera ] || echo agents yes
 if command -v ip >/dev/null; then ip -o address | awk '{{ print "interface", $4 }}'; else printf 'interface %s\n' $(hostname -I); fi
 for name in {names}; do getent ahosts $name | awk -v name=$name '{{ print "name:" name, $1 }}'; done
 for unit in pacemaker corosync; do if systemctl -q is-active $unit || systemctl -q is-enabled $unit 2>/dev/null; then echo manager $unit; fi; done
@@ -92,6 +99,11 @@ if [ -e {STATE}/broker ] && [ -s /var/lib/rabbitmq/.erlang.cookie ]; then echo "
         first("program").is_empty() && first("machine") != std::env::consts::ARCH,
         format!("this executable cannot run on {}", first("machine")),
         "install Quorate's package on the host",
+    )?;
+    refuse(
+        own.role.has_broker() && !first("program").is_empty() && first("agents").is_empty(),
+        format!("the installed Quorate lacks its Galera agents in {AGENT_DIRECTORY}"),
+        "install the current package on the host",
     )?;
     refuse(
         !adopts && !first("manager").is_empty(),
@@ -234,7 +246,7 @@ pub fn program(run: &Run<'_>, host: &str, executable: &Path) -> Result<()> {
     let is_installed = || run.holds(host, &format!("[ -x {PROGRAM} ]"));
     run.ensure(
         &step,
-        || Ok(Change::unless(is_installed()?, "copy this executable and its units")),
+        || Ok(Change::unless(is_installed()?, "copy this executable, its units and its agents")),
         || {
             let bytes = std::fs::read(executable).map_err(|error| {
                 Problem::failed(format!("cannot read {}: {error}", executable.display()), "")
@@ -247,6 +259,11 @@ pub fn program(run: &Run<'_>, host: &str, executable: &Path) -> Result<()> {
                 let path = format!("{}/{name}", run.site.distribution().unit_directory);
                 script += &format!("mkdir -p \"$(dirname {path})\"; printf %s {} >{path}\n", quote::shell(text));
             }
+            script += &format!(
+                "mkdir -p {AGENT_DIRECTORY}; cd {AGENT_DIRECTORY}\nfor agent in {}; do printf %s {} >$agent; chmod 755 $agent; done\n",
+                NATIVE_AGENTS.join(" "),
+                quote::shell(AGENT)
+            );
             script += &format!(
                 "systemctl daemon-reload; chmod 755 {partial}; {partial} --version; sync -f {partial}; mv {partial} {PROGRAM}; rm -f {PROGRAM}.part*"
             );

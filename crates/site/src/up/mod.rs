@@ -7,7 +7,6 @@ mod broker;
 mod configuration;
 mod database;
 mod files;
-mod group;
 mod hosts;
 mod members;
 mod remote;
@@ -101,20 +100,16 @@ pub fn up(
 }
 
 fn control_plane(run: &Run<'_>, lead: &str, parts: &[render::Part]) -> Result<()> {
-    configuration::apply(run, lead, &group::with_earlier_lists(run, &parts[0])?)?;
-    for unit in [
-        names::PROXY,
-        names::ARBITRATOR,
-        names::HEALTH_CHECK,
-        names::CACHE,
-    ] {
+    configuration::apply(run, lead, &parts[0])?;
+    for unit in [names::PROXY, names::HEALTH_CHECK, names::CACHE] {
         restart::in_turn(run, lead, unit, &|_| Ok(()))?;
     }
     // Before the waits: a changed file may be what a service needs in order to start.
     restart::retry_failed(run, lead)?;
     database::wait_for_all(run)?;
     database::accounts(run, lead, database::Passwords::AlsoOld)?;
-    group::restart_in_turn(run, lead, &parts[0])?;
+    restart::in_turn(run, lead, names::GALERA, &|_| database::wait_for_all(run))?;
+    database::wait_for_writer(run, lead)?;
     broker::wait_for_all(run)?;
     broker::definitions(run, lead)?;
     restart::in_turn(run, lead, names::BROKER, &|_| broker::wait_for_all(run))?;

@@ -40,29 +40,24 @@ pub fn note_planned(run: &Run<'_>, host: &str, units: BTreeSet<&String>) -> Resu
     Ok(())
 }
 
-/// Restarts a service on each host where it is marked. `wait_ready` follows each restart.
+/// Has the cluster restart a service on one host, if it runs there.
+fn by_cluster(run: &Run<'_>, lead: &str, unit: &str, host: &str) -> Result<()> {
+    if !run.holds(host, &is_running(unit))? {
+        return Ok(());
+    }
+    if unit == names::GALERA && run.json(lead, "quorate --json galera report")?["writer"] == host {
+        run.execute(lead, "quorate galera switchover")?;
+    }
+    run.execute(lead, &format!("quorate --yes restart {unit} --node {host}"))
+}
+
+/// Restarts a service on each host where it is marked, while HAProxy sends no clients there. `wait_ready` follows each restart.
 pub fn in_turn(
     run: &Run<'_>,
     lead: &str,
     unit: &str,
     wait_ready: &dyn Fn(&str) -> Result<()>,
 ) -> Result<()> {
-    in_turn_by(run, unit, &|host| {
-        by_cluster(run, lead, unit, host)?;
-        wait_ready(host)
-    })
-}
-
-/// Has the cluster restart a service on one host, if it runs there.
-pub fn by_cluster(run: &Run<'_>, lead: &str, unit: &str, host: &str) -> Result<()> {
-    match run.holds(host, &is_running(unit))? {
-        true => run.execute(lead, &format!("quorate --yes restart {unit} --node {host}")),
-        false => Ok(()),
-    }
-}
-
-/// Calls `restart` for each host where a service is marked, while HAProxy sends no clients there.
-pub fn in_turn_by(run: &Run<'_>, unit: &str, restart: &dyn Fn(&str) -> Result<()>) -> Result<()> {
     let name = format!("restart.{unit}");
     let is_needed = |host: &str| {
         let planned = run.planned_restarts.lock();
@@ -93,7 +88,7 @@ pub fn in_turn_by(run: &Run<'_>, unit: &str, restart: &dyn Fn(&str) -> Result<()
                 )?;
             } else {
                 drain(run, host, unit)?;
-                let restarted = restart(host);
+                let restarted = by_cluster(run, lead, unit, host).and_then(|()| wait_ready(host));
                 undrain(run, host, unit)?;
                 restarted?;
             }
@@ -103,15 +98,12 @@ pub fn in_turn_by(run: &Run<'_>, unit: &str, restart: &dyn Fn(&str) -> Result<()
     Ok(())
 }
 
-/// HAProxy's name for the servers of a unit, if clients reach it through HAProxy.
+/// HAProxy's name for the servers of a unit, if it is an API.
 fn backend(run: &Run<'_>, unit: &str) -> Option<&'static str> {
     let mut recipes = run.site.running_services().into_iter();
-    match unit {
-        names::GALERA => Some(names::GALERA),
-        _ => recipes
-            .find(|recipe| units_of(run.site, recipe)[0] == unit)
-            .map(|recipe| recipe.api_unit),
-    }
+    recipes
+        .find(|recipe| units_of(run.site, recipe)[0] == unit)
+        .map(|recipe| recipe.api_unit)
 }
 
 /// Sends commands to every running HAProxy, and returns their answers.
@@ -139,7 +131,7 @@ fn statistics(answers: &[String], backend: &str, host: &str, column: usize) -> V
 const SESSIONS_COLUMN: usize = 4;
 const STATUS_COLUMN: usize = 17;
 
-/// Waits until every HAProxy sends clients to the host.
+/// Checks that every HAProxy sends clients to the host. `BACKEND` stands for any host.
 pub fn is_served(run: &Run<'_>, backend: &str, host: &str) -> Result<()> {
     let states = statistics(
         &tell_proxies(run, "show stat")?,
@@ -161,15 +153,10 @@ fn drain(run: &Run<'_>, host: &str, unit: &str) -> Result<()> {
     let Some(backend) = backend(run, unit) else {
         return Ok(());
     };
-    // The stick table would keep sending clients to a draining server.
-    let commands = format!(
-        "set server {backend}/{host} state drain; clear table {}; show stat",
-        names::GALERA
-    );
-    tell_proxies(run, &commands)?;
+    tell_proxies(run, &format!("set server {backend}/{host} state drain"))?;
     let is_idle = || {
         let sessions = statistics(
-            &tell_proxies(run, &commands)?,
+            &tell_proxies(run, "show stat")?,
             backend,
             host,
             SESSIONS_COLUMN,

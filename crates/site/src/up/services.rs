@@ -46,10 +46,6 @@ pub fn set_up(run: &Run<'_>, lead: &str, recipe: &Recipe, part: &Part) -> Result
             ))
         },
         || {
-            // Without a database, the service's command would wait for ever.
-            super::step::poll(std::time::Duration::from_secs(60), || {
-                restart::is_served(run, names::GALERA, lead)
-            })?;
             run.execute(
                 lead,
                 &format!("{}\n{}", as_user(name, recipe.create_schema), mark(&schema)),

@@ -106,6 +106,14 @@ impl Roster {
         })
     }
 
+    /// Takes the list of servers from the configuration, so that all members decide on the same one. A deleted resource keeps its list.
+    fn follow(&mut self, state: &ClusterState) {
+        let configured = Self::named(state, &self.id).ok();
+        if let Some(configured) = configured.filter(|it| !it.servers.is_empty()) {
+            self.servers = configured.servers;
+        }
+    }
+
     /// The name of its `galera-writer` resource.
     pub fn writer_resource<'s>(&self, state: &'s ClusterState) -> Option<&'s str> {
         let mut all = primitives(state, crate::ocf::writer::AGENT.name).into_iter();
@@ -217,8 +225,9 @@ pub(super) struct OwnRecord {
 }
 
 impl OwnRecord {
-    pub fn load(roster: Roster) -> Outcome<Self> {
+    pub fn load(mut roster: Roster) -> Outcome<Self> {
         let snapshot = daemon::current_state()?;
+        roster.follow(&snapshot.0);
         let name = snapshot.1.name.clone();
         let record = Record {
             boot: snapshot.1.incarnation.boot.0,
@@ -236,12 +245,15 @@ impl OwnRecord {
     /// Takes a newer state, or notes that the daemon is unreachable.
     pub fn update(&mut self, snapshot: Option<Snapshot>) {
         match snapshot {
-            Some(snapshot) if snapshot.0.applied >= self.snapshot.0.applied => {
-                self.snapshot = snapshot;
-            }
+            Some(snapshot) if snapshot.0.applied >= self.snapshot.0.applied => self.take(snapshot),
             Some((_, local)) => self.snapshot.1 = local,
             None => self.snapshot.1.has_quorum = false,
         }
+    }
+
+    fn take(&mut self, snapshot: Snapshot) {
+        self.roster.follow(&snapshot.0);
+        self.snapshot = snapshot;
     }
 
     pub fn cluster(&self) -> Cluster {
@@ -266,7 +278,7 @@ impl OwnRecord {
     /// Makes the log agree with `record`. Afterwards the state includes the change.
     pub fn publish(&mut self) -> Outcome {
         if self.is_in_doubt {
-            self.snapshot = daemon::current_state()?;
+            self.take(daemon::current_state()?);
         }
         self.is_in_doubt = true;
         let record = serde_json::to_string(&self.record).map_err(Failure::error)?;
@@ -284,7 +296,7 @@ impl OwnRecord {
             });
             if known != Some(&value) {
                 let index = daemon::set(&self.name, &name, &value, lifetime)?;
-                self.snapshot = daemon::state_when(|(state, _)| state.applied >= index)?;
+                self.take(daemon::state_when(|(state, _)| state.applied >= index)?);
             }
         }
         self.is_in_doubt = false;

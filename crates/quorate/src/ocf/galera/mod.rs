@@ -30,7 +30,7 @@ pub const AGENT: Agent = Agent {
             Parameter(
                 "servers",
                 None,
-                "The nodes with a database, separated by spaces.",
+                "The nodes with a database, separated by spaces. A change restarts no server.",
             ),
             Parameter("arbitrator", Some(""), "The node that runs garbd."),
             Parameter(
@@ -66,12 +66,14 @@ pub const AGENT: Agent = Agent {
         ],
         server::PARAMETERS,
     ],
+    // The supervisor reads it from the cluster's configuration.
+    reloadable: &["servers"],
     timeout_s: 120,
     act: |call, action| match action {
         "start" => Some(start(call)),
         "stop" => Some(stop(call)),
         "monitor" | "status" => Some(monitor(call)),
-        "validate-all" => Some(validate(call)),
+        "validate-all" | "reload-agent" => Some(validate(call)),
         "supervise" => Some(member::supervise(call)),
         _ => None,
     },

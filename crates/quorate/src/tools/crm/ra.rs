@@ -174,7 +174,8 @@ fn describe(agent: &Agent, xml: &str) -> std::result::Result<String, metadata::M
     let long = root
         .children()
         .find(|node| node.has_tag_name("longdesc"))
-        .and_then(|node| node.text());
+        .and_then(|node| node.text())
+        .filter(|long| long.trim() != short.trim());
     text += &format!("\n{}", indented(long.unwrap_or_default(), ""));
     if !parsed.parameters.is_empty() {
         text += "\nParameters (*: required, []: default):\n";
@@ -204,6 +205,7 @@ fn describe(agent: &Agent, xml: &str) -> std::result::Result<String, metadata::M
         text += &indented(
             child("longdesc")
                 .and_then(|node| node.text())
+                .filter(|long| long.trim() != parameter.short.trim())
                 .unwrap_or_default(),
             "    ",
         );
