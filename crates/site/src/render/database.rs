@@ -61,8 +61,14 @@ pub fn option(site: &Site, name: &str) -> Option<String> {
 /// A member's provider options, in quotes. The timers must be equal on all members, and follow the cluster's detection time.
 pub fn provider_options(site: &Site, host: &str) -> String {
     let suspect_s = site.detection_ms.div_ceil(1000).max(2);
+    // Galera refuses a keepalive period above a third of the suspect timeout. The agent gives the arbitrator a shorter one.
+    let keepalive = if site.controllers().contains(&host) {
+        "evs.keepalive_period=PT0.5S;"
+    } else {
+        ""
+    };
     format!(
-        r#""gmcast.listen_addr=tcp://{}:4567;evs.suspect_timeout=PT{suspect_s}S;evs.inactive_timeout=PT{}S""#,
+        r#""gmcast.listen_addr=tcp://{}:4567;{keepalive}evs.suspect_timeout=PT{suspect_s}S;evs.inactive_timeout=PT{}S""#,
         site.address_of(host),
         2 * suspect_s
     )
