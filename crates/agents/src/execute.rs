@@ -10,6 +10,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
+use quorate_core::reason::ExitReason;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{
     Pid, PidfdFlags, Signal, WaitId, WaitIdOptions, WaitOptions, pidfd_open, waitid,
@@ -369,16 +370,17 @@ fn prepare_reaper() -> std::io::Result<Reaper> {
 
 /// Says in one sentence why a program could not be started, and whether that is the program's fault or the machine's.
 fn not_started(program: &str, error: &std::io::Error) -> Ended {
+    let named = |reason: fn(String) -> ExitReason| reason(program.to_owned()).to_string();
     let why = match error.kind() {
         std::io::ErrorKind::NotFound if Path::new(program).exists() => {
-            format!("cannot run {program}: the interpreter on its `#!` line does not exist")
+            named(|program| ExitReason::NoInterpreter { program })
         }
-        std::io::ErrorKind::NotFound => format!("{program} does not exist"),
-        std::io::ErrorKind::PermissionDenied => format!(
-            "{program} is not executable; run `chmod +x {program}`, and check that its file system is not mounted `noexec`"
-        ),
+        std::io::ErrorKind::NotFound => named(|program| ExitReason::Missing { program }),
+        std::io::ErrorKind::PermissionDenied => {
+            named(|program| ExitReason::NoPermission { program })
+        }
         _ if error.raw_os_error() == Some(rustix::io::Errno::NOEXEC.raw_os_error()) => {
-            format!("{program} is not executable: it is not a binary and has no `#!` line")
+            named(|program| ExitReason::NotAProgram { program })
         }
         // It never runs with these either: too long for the kernel, or with a zero byte.
         std::io::ErrorKind::ArgumentListTooLong | std::io::ErrorKind::InvalidInput => {
@@ -619,10 +621,9 @@ mod tests {
         let mut call = shell("", 100);
         call.program = "/nonexistent/agent".into();
         let end = execute(&call, Reaping::Group, None);
-        assert_eq!(
-            end.ended,
-            Ended::NotRun("/nonexistent/agent does not exist".into())
-        );
+        let program = "/nonexistent/agent".into();
+        let missing = ExitReason::Missing { program };
+        assert_eq!(end.ended, Ended::NotRun(missing.to_string()));
     }
 
     #[test]

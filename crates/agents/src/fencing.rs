@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use quorate_core::event::{AgentCall, AgentResult, Outcome};
 use quorate_core::ids::RunId;
+use quorate_core::reason::ExitReason;
 use quorate_model::crm::mask_said;
 use quorate_model::fence_agents::names;
 
@@ -147,17 +148,16 @@ fn describe(call: &AgentCall, step: &Step, code: Option<i32>, finished: &Finishe
     if step.reading == Reading::ListsTarget && code.is_none() && finished.ended == Ended::Exited(0)
     {
         let listed: Vec<&str> = names(&finished.stdout).collect();
-        let reason = format!(
-            "{} was not run for {}: the plugin lists only these nodes: {}",
-            call.resource,
-            call.target.as_deref().unwrap_or_default(),
-            if listed.is_empty() {
+        let reason = ExitReason::FenceUnlisted {
+            device: call.resource.clone(),
+            node: call.target.clone().unwrap_or_default(),
+            listed: if listed.is_empty() {
                 "(none)".to_owned()
             } else {
                 listed.join(", ")
-            }
-        );
-        return outcome::exited(1, reason, finished.took_ms);
+            },
+        };
+        return outcome::exited(1, reason.to_string(), finished.took_ms);
     }
     if let Some(code) = code {
         let mut result = outcome::exited(code, "", finished.took_ms);
@@ -188,22 +188,27 @@ fn describe(call: &AgentCall, step: &Step, code: Option<i32>, finished: &Finishe
             || "no output".to_owned(),
             |line| format!("last output: {}", mask_said(line, &call.parameters)),
         );
-        let failed = match step.reading {
-            Reading::Success => format!(
-                "{}{node} using {} failed (exit code {code})",
-                call.action, call.resource
-            ),
-            Reading::ListsTarget => format!(
-                "{} could not list the nodes that it controls (exit code {code})",
-                call.resource
-            ),
-            _ => format!(
-                "{} could not read the power state of {} (exit code {code})",
-                call.resource,
-                call.target.as_deref().unwrap_or("the node")
-            ),
+        let (device, code, output) = (call.resource.clone(), code.to_string(), said);
+        let reason = match step.reading {
+            Reading::Success => ExitReason::FenceFailed {
+                what: format!("{}{node}", call.action),
+                device,
+                code,
+                output,
+            },
+            Reading::ListsTarget => ExitReason::FenceListFailed {
+                device,
+                code,
+                output,
+            },
+            _ => ExitReason::PowerUnknown {
+                device,
+                node: call.target.as_deref().unwrap_or("the node").to_owned(),
+                code,
+                output,
+            },
         };
-        result.exit_reason = format!("{failed}; {said}");
+        result.exit_reason = reason.to_string();
     }
     result
 }

@@ -1,6 +1,7 @@
 //! From how a program ended to what the core is told, in words an operator understands.
 
 use quorate_core::event::{AgentCall, AgentResult, Outcome};
+use quorate_core::reason::ExitReason;
 use quorate_model::crm::{mask_said, mask_values};
 
 use crate::digest;
@@ -77,11 +78,13 @@ fn last_words(output: &str) -> Option<&str> {
     output.lines().map(str::trim).rfind(|line| !line.is_empty())
 }
 
+/// The end of a reason that quotes the agent.
+fn quoted(finished: &Finished) -> String {
+    last_words(&finished.output).map_or_else(String::new, |words| format!("; last output: {words}"))
+}
+
 fn with_last_words(sentence: String, finished: &Finished) -> String {
-    match last_words(&finished.output) {
-        Some(words) => format!("{sentence}; last output: {words}"),
-        None => sentence,
-    }
+    sentence + &quoted(finished)
 }
 
 /// What an exit code means for an agent's class and action.
@@ -90,10 +93,12 @@ fn code_and_reason(call: &AgentCall, code: i32, finished: &Finished) -> (i32, St
         let (mapped, meaning) = lsb::to_ocf(&call.action, code);
         let reason = match mapped {
             0 | 7 => String::new(),
-            _ => with_last_words(
-                format!("the init script exited with code {code} ({meaning})"),
-                finished,
-            ),
+            _ => ExitReason::InitScript {
+                code: code.to_string(),
+                meaning: meaning.to_owned(),
+                output: quoted(finished),
+            }
+            .to_string(),
         };
         return (mapped, reason);
     }
@@ -122,7 +127,7 @@ fn code_and_reason(call: &AgentCall, code: i32, finished: &Finished) -> (i32, St
 #[must_use]
 pub fn of(call: &AgentCall, finished: &Finished) -> AgentResult {
     let what = format!("{} of {}", call.action, call.resource);
-    let after = seconds(finished.took_ms);
+    let (after, output) = (seconds(finished.took_ms), quoted(finished));
     let (outcome, reason) = match &finished.ended {
         Ended::Exited(code) => {
             let (code, reason) = code_and_reason(call, *code, finished);
@@ -130,39 +135,40 @@ pub fn of(call: &AgentCall, finished: &Finished) -> AgentResult {
         }
         Ended::Signaled(signal) => (
             Outcome::Exited(1),
-            with_last_words(
-                format!(
-                    "{what}: the agent was killed by signal {signal}, which Quorate did not send"
-                ),
-                finished,
-            ),
+            ExitReason::Signaled {
+                what,
+                signal: signal.to_string(),
+                output,
+            }
+            .to_string(),
         ),
         Ended::TimedOut if finished.unkillable > 0 => (
             Outcome::TimedOut,
-            format!(
-                "{what} timed out after {after}, and {} of its processes cannot be killed \
-                 (blocked in the kernel, often on a disk or a network file system)",
-                finished.unkillable
-            ),
+            ExitReason::Unkillable {
+                what,
+                after,
+                count: finished.unkillable.to_string(),
+            }
+            .to_string(),
         ),
         Ended::TimedOut => (
             Outcome::TimedOut,
-            with_last_words(
-                format!(
-                    "{what} timed out after {after}; the agent and its child processes were killed"
-                ),
-                finished,
-            ),
+            ExitReason::TimedOut {
+                what,
+                after,
+                output,
+            }
+            .to_string(),
         ),
         Ended::Cancelled => (
             Outcome::TimedOut,
-            format!("{what} was cancelled after {after}; the agent was killed"),
+            ExitReason::Cancelled { what, after }.to_string(),
         ),
         Ended::NotRun(why) if !reads_power(call) => (Outcome::NotRun, why.clone()),
         Ended::NotRun(why) | Ended::Unable(why) => (unable(call, "").outcome, why.clone()),
         Ended::Lost => (
             Outcome::Lost,
-            format!("{what}: the agent's supervisor was killed, so the result is unknown"),
+            ExitReason::SupervisorKilled { what }.to_string(),
         ),
     };
     // A fence device's answer to `list` is read by the core: a password that is a node's name, too, must not be missed there.

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use quorate_core::event::{AgentCall, AgentResult, Outcome};
 use quorate_core::ids::RunId;
+use quorate_core::reason::ExitReason;
 use rustix::process::{PidfdFlags, pidfd_open};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
@@ -266,10 +267,12 @@ impl Runner {
             lock(&self.inner.unended).remove(&call.resource);
             return None;
         }
-        let mut result = outcome::lost(format!(
-            "the start of {} is still blocked in the kernel, often on a disk or a network file system, and may complete at any time",
-            call.resource
-        ));
+        let mut result = outcome::lost(
+            ExitReason::StartBlocked {
+                resource: call.resource.clone(),
+            }
+            .to_string(),
+        );
         result.outcome = Outcome::TimedOut;
         Some(result)
     }
@@ -287,10 +290,13 @@ impl Runner {
             Hanging::Supervisor(supervisor) => format!("process {}", supervisor.pid),
             Hanging::Reader(_) => "the thread that reads the agent file".to_owned(),
         };
-        let mut result = outcome::lost(format!(
-            "an earlier {} of {} is still running ({who} is blocked in the kernel, often on a disk or a network file system)",
-            call.action, call.resource
-        ));
+        let mut result = outcome::lost(
+            ExitReason::EarlierBlocked {
+                what: format!("{} of {}", call.action, call.resource),
+                who,
+            }
+            .to_string(),
+        );
         result.outcome = Outcome::TimedOut;
         Some(result)
     }
@@ -470,8 +476,11 @@ impl Runner {
     /// The result of a run that the journal has no place for.
     fn not_journaled(&self, call: &AgentCall, error: &io::Error) -> AgentResult {
         let journal = self.inner.surroundings.runs.display();
-        let why =
-            format!("cannot write the agent journal {journal}: {error}; the agent was not run");
+        let why = ExitReason::NoJournal {
+            journal: journal.to_string(),
+            error: error.to_string(),
+        }
+        .to_string();
         if call.interval_ms == 0 {
             return outcome::unable(call, why);
         }
@@ -503,9 +512,12 @@ impl Runner {
         };
         match self.patiently(timeout_ms, supervised).await {
             Some(Ok(())) => end_of(directory).await,
-            Some(Err(error)) => ended(Ended::Unable(format!(
-                "cannot start the agent's supervisor: {error}"
-            ))),
+            Some(Err(error)) => ended(Ended::Unable(
+                ExitReason::NoSupervisor {
+                    error: error.to_string(),
+                }
+                .to_string(),
+            )),
             None => given_up(directory, timeout_ms),
         }
     }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use futures_lite::StreamExt as _;
 use quorate_core::event::{AgentCall, AgentResult, Outcome};
+use quorate_core::reason::ExitReason;
 use zbus::proxy::CacheProperties;
 use zbus::zvariant::OwnedObjectPath;
 use zbus::{Connection, DBusError as _, Proxy};
@@ -39,18 +40,11 @@ const DROP_IN: &str = "50-quorate.conf";
 #[derive(Debug, thiserror::Error)]
 pub enum UnitError {
     /// No connection, or no systemd at its other end.
-    #[error(
-        "cannot connect to systemd over D-Bus: {0} (`systemd:` resources require systemd as PID 1 and the dbus package)"
-    )]
+    #[error("{}", ExitReason::NoSystemd { error: _0.clone() })]
     Unreachable(String),
     /// There is no such unit, or none that may be started.
-    #[error("unit {unit} {why}")]
-    Unusable {
-        /// Its name.
-        unit: String,
-        /// In words.
-        why: String,
-    },
+    #[error("{0}")]
+    Unusable(ExitReason),
     /// The call failed.
     #[error("systemd request failed ({what}): {why}")]
     Refused {
@@ -484,7 +478,7 @@ impl Systemd {
     /// Whether the error says that this machine has no such unit: it is not there, or no systemd is.
     fn is_absent(&self, error: &UnitError) -> bool {
         match error {
-            UnitError::Unusable { .. } => true,
+            UnitError::Unusable(_) => true,
             // systemd makes its directory in /run when it starts.
             UnitError::Unreachable(_) => !self.drop_ins.is_dir(),
             UnitError::Refused { .. } | UnitError::Unanswered { .. } => false,
@@ -496,7 +490,7 @@ impl Systemd {
         match error {
             UnitError::Unanswered { .. } => true,
             UnitError::Unreachable(_) => !self.is_absent(error),
-            UnitError::Unusable { .. } | UnitError::Refused { .. } => false,
+            UnitError::Unusable(_) | UnitError::Refused { .. } => false,
         }
     }
 
@@ -565,19 +559,16 @@ impl Systemd {
 }
 
 fn usable(unit: &str, state: &UnitState) -> Result<(), UnitError> {
-    let why = match state.load.as_str() {
-        "not-found" => "does not exist on this host".to_owned(),
-        "masked" => format!("is masked; run `systemctl unmask {unit}`"),
-        "bad-setting" | "error" => format!(
-            "cannot be loaded ({}); run `systemd-analyze verify {unit}`",
-            state.load
-        ),
+    let (unit, load) = (unit.to_owned(), state.load.as_str());
+    Err(UnitError::Unusable(match load {
+        "not-found" => ExitReason::UnitMissing { unit },
+        "masked" => ExitReason::UnitMasked { unit },
+        "bad-setting" | "error" => ExitReason::UnitBroken {
+            unit,
+            state: load.to_owned(),
+        },
         _ => return Ok(()),
-    };
-    Err(UnitError::Unusable {
-        unit: unit.to_owned(),
-        why,
-    })
+    }))
 }
 
 /// When systemd stops a unit by itself.

@@ -9,6 +9,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use common::Bench;
+use common::reason;
 use quorate_agents::execute::{Ended, Finished};
 use quorate_agents::journal::{self, RunDirectory};
 use quorate_agents::{Runner, Surroundings, outcome, processes};
@@ -20,11 +21,7 @@ async fn missing_agent() {
     let bench = Bench::new("missing");
     let result = bench.run("nosuch", "start", 60_000).await;
     assert_eq!(result.outcome, Outcome::NotRun);
-    assert!(
-        result.exit_reason.contains("does not exist"),
-        "{}",
-        result.exit_reason
-    );
+    assert_eq!(reason(&result), "agent-missing", "{result:?}");
 }
 
 /// What a fence device is called with, against n1.
@@ -52,7 +49,7 @@ async fn who_lacks_the_agent_does_not_say_that_there_is_no_power_state() {
     assert_eq!(off.outcome, Outcome::NotRun, "{off:?}");
     let state = bench.run_call(fence("fence_dummy", "power-status")).await;
     assert_eq!(state.outcome, Outcome::Exited(1), "{state:?}");
-    assert!(state.exit_reason.contains("does not exist"), "{state:?}");
+    assert_eq!(reason(&state), "agent-missing", "{state:?}");
     // Its parameters are missing, which says nothing of others that have them.
     let board = bench.run_call(fence("external/ipmi", "power-status")).await;
     assert_eq!(board.outcome, Outcome::Exited(1), "{board:?}");
@@ -67,11 +64,7 @@ async fn not_executable() {
     bench.set_mode("plain", 0o644);
     let result = bench.run("plain", "start", 60_000).await;
     assert_eq!(result.outcome, Outcome::NotRun);
-    assert!(
-        result.exit_reason.contains("not executable"),
-        "{}",
-        result.exit_reason
-    );
+    assert_eq!(reason(&result), "agent-not-executable", "{result:?}");
 }
 
 #[tokio::test]
@@ -109,11 +102,7 @@ async fn a_hanging_agent_is_killed_with_all_it_started() {
     let result = bench.run("hang", "start", 300).await;
     assert_eq!(result.outcome, Outcome::TimedOut);
     assert!(began.elapsed() < Duration::from_secs(60));
-    assert!(
-        result.exit_reason.contains("timed out after"),
-        "{}",
-        result.exit_reason
-    );
+    assert_eq!(reason(&result), "agent-timed-out", "{result:?}");
     assert_eq!(common::processes_with_argument(&marker), 0);
 }
 
@@ -148,13 +137,7 @@ async fn killed_by_somebody() {
     bench.agent("suicide", "#!/bin/sh\nkill -9 $$\n");
     let result = bench.run("suicide", "monitor", 60_000).await;
     assert_eq!(result.outcome, Outcome::Exited(1));
-    assert!(
-        result
-            .exit_reason
-            .contains("signal 9, which Quorate did not send"),
-        "{}",
-        result.exit_reason
-    );
+    assert_eq!(reason(&result), "agent-killed", "{result:?}");
 }
 
 #[tokio::test]
@@ -171,11 +154,7 @@ async fn killed_on_request() {
     bench.runner.kill(RunId(7));
     let result = run.await.expect("no panic");
     assert_eq!(result.outcome, Outcome::TimedOut);
-    assert!(
-        result.exit_reason.contains("was cancelled"),
-        "{}",
-        result.exit_reason
-    );
+    assert_eq!(reason(&result), "agent-cancelled", "{result:?}");
 }
 
 /// It ran to its end, and the stop that had ended it waited for that; a machine that answered again was switched off.
@@ -295,10 +274,7 @@ async fn what_is_left_of_an_earlier_daemons_start_keeps_a_stop_from_succeeding()
         mount.kill().expect("it is ours");
         mount.wait().expect("it ends");
         for result in [stop, probe] {
-            assert!(
-                result.exit_reason.contains("blocked in the kernel"),
-                "{result:?}"
-            );
+            assert_eq!(reason(&result), "start-still-blocked", "{result:?}");
         }
         assert!(is_kept && !run.hangs());
         let stop = again
@@ -384,10 +360,7 @@ impl Stuck {
         };
         let result = bench.run_call(monitor.clone()).await;
         assert_eq!(result.outcome, Outcome::TimedOut, "{result:?}");
-        assert!(
-            result.exit_reason.contains("cannot be killed"),
-            "{result:?}"
-        );
+        assert_eq!(reason(&result), "agent-unkillable", "{result:?}");
         Self {
             bench,
             marker,
@@ -428,10 +401,7 @@ async fn a_supervisor_that_hangs_is_not_waited_for() {
     for runner in [&stuck.bench.runner, &again] {
         let result = runner.run(RunId(7), stuck.monitor.clone()).await;
         assert_eq!(result.outcome, Outcome::TimedOut, "{result:?}");
-        assert!(
-            result.exit_reason.contains("blocked in the kernel"),
-            "{result:?}"
-        );
+        assert_eq!(reason(&result), "earlier-call-blocked", "{result:?}");
     }
     stuck.goes_on().await;
 }
@@ -453,10 +423,7 @@ async fn a_stop_does_not_succeed_while_the_start_hangs_in_the_kernel() {
         .args(["-CONT", supervisor.trim()])
         .status();
     assert!(goes_on.expect("it runs").success());
-    assert!(
-        early.exit_reason.contains("may complete at any time"),
-        "{early:?}"
-    );
+    assert_eq!(reason(&early), "start-still-blocked", "{early:?}");
     let late = bench.run("mount", "stop", 60_000).await;
     assert_eq!(late.outcome, Outcome::Exited(0), "{late:?}");
 }
@@ -485,16 +452,10 @@ async fn an_agent_that_cannot_be_read_holds_up_no_other() {
     );
     assert_eq!(fine.outcome, Outcome::Exited(0), "{fine:?}");
     assert_eq!(hung.outcome, Outcome::TimedOut, "{hung:?}");
-    assert!(
-        hung.exit_reason.contains("while reading the agent file"),
-        "{hung:?}"
-    );
+    assert_eq!(reason(&hung), "agent-unreadable", "{hung:?}");
     // Each further one would leave another thread behind.
     let again = bench.run_call(monitor.clone()).await;
-    assert!(
-        again.exit_reason.contains("blocked in the kernel"),
-        "{again:?}"
-    );
+    assert_eq!(reason(&again), "earlier-call-blocked", "{again:?}");
     bench.runner.kill(RunId(1_000));
     let killed = stopping.await.expect("no panic");
     assert_eq!(killed.outcome, Outcome::TimedOut, "{killed:?}");
@@ -561,11 +522,8 @@ async fn journal_on_a_full_or_read_only_disk() {
         for action in ["start", "monitor"] {
             let result = bench.run("fine", action, 60_000).await;
             assert_eq!(result.outcome, Outcome::Exited(1));
-            let reason = &result.exit_reason;
-            assert!(
-                reason.contains(why) && reason.contains("the agent was not run"),
-                "{reason}"
-            );
+            assert_eq!(reason(&result), "journal-unwritable", "{result:?}");
+            assert!(result.exit_reason.contains(why), "{result:?}");
         }
         // All services of the host would be taken for failed at once.
         let recurring = AgentCall {
@@ -629,13 +587,7 @@ async fn a_machine_that_can_start_no_process() {
     bench.agent("fine", "#!/bin/sh\ntouch $OCF_RESKEY_here/ran\n");
     let result = bench.run("fine", "monitor", 60_000).await;
     assert_eq!(result.outcome, Outcome::Exited(1));
-    assert!(
-        result
-            .exit_reason
-            .contains("cannot start the agent's supervisor"),
-        "{}",
-        result.exit_reason
-    );
+    assert_eq!(reason(&result), "supervisor-not-started", "{result:?}");
     // A fence device that was not called has switched nothing.
     let off = bench.run_call(fence("fence_dummy", "off")).await;
     assert_eq!(off.outcome, Outcome::NotRun, "{off:?}");

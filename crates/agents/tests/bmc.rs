@@ -10,6 +10,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use common::Bench;
+use common::reason;
 use quorate_core::event::{AgentCall, AgentResult, Outcome};
 
 /// A controller whose power state is a file.
@@ -190,11 +191,7 @@ async fn fence_ipmilan_powers_off_and_reads_back() {
     }
     let wrong = run(&bench, "fence_ipmilan", "off", fence_ipmilan(&bmc, "wrong")).await;
     assert_eq!(wrong.outcome, Outcome::Exited(1), "{wrong:?}");
-    assert!(
-        wrong.exit_reason.contains("off n1 using fence-n1 failed"),
-        "{}",
-        wrong.exit_reason
-    );
+    assert_eq!(reason(&wrong), "fence-action-failed", "{wrong:?}");
     assert!(
         !wrong.exit_reason.contains("wrong\""),
         "{}",

@@ -9,6 +9,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use common::Bench;
+use common::reason;
 use quorate_agents::processes;
 use quorate_core::event::{AgentCall, Outcome};
 use rustix::io::Errno;
@@ -70,7 +71,7 @@ async fn an_init_script_that_cannot_tell_its_status_has_failed() {
     };
     let result = bench.run_call(call).await;
     assert_eq!(result.outcome, Outcome::Exited(1));
-    assert!(result.exit_reason.contains("status unknown"), "{result:?}");
+    assert_eq!(reason(&result), "init-script-failed", "{result:?}");
 }
 
 /// Makes `pidfd_open` fail as it does before Linux 5.3, for this thread and everything that it starts.

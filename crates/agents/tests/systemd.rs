@@ -9,6 +9,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use common::Bench;
+use common::reason;
 use quorate_agents::journal::RunDirectory;
 use quorate_core::event::{AgentCall, AgentResult, Outcome};
 use quorate_core::ids::RunId;
@@ -136,11 +137,7 @@ async fn a_unit_that_does_not_exist(bench: &Bench) {
     for action in ["start", "monitor"] {
         let result = run(bench, missing, action).await;
         assert_eq!(result.outcome, Outcome::NotRun, "{result:?}");
-        assert!(
-            result.exit_reason.contains("does not exist"),
-            "{}",
-            result.exit_reason
-        );
+        assert_eq!(reason(&result), "unit-missing", "{result:?}");
     }
     gives(bench, missing, "stop", 0).await;
 }
@@ -402,13 +399,7 @@ async fn no_systemd_is_said_so() {
         ];
         for (result, outcome) in results {
             assert_eq!(result.outcome, outcome, "{action}: {result:?}");
-            assert!(
-                result
-                    .exit_reason
-                    .contains("cannot connect to systemd over D-Bus"),
-                "{}",
-                result.exit_reason
-            );
+            assert_eq!(reason(&result), "systemd-unreachable", "{result:?}");
         }
     }
     gives(&none, "cron", "stop", 0).await;

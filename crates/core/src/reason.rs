@@ -5,6 +5,7 @@
 #[macro_use]
 mod table;
 
+mod exit;
 mod halt;
 mod history;
 mod log_line;
@@ -14,6 +15,7 @@ mod tests;
 mod trigger;
 mod wait;
 
+pub use exit::ExitReason;
 pub use halt::{Halt, HaltCode};
 pub use history::{
     ChangeEvent, DeviceRefusal, FenceCause, IncidentEvent, LossDetail, NodeEvent, TransitionEnd,

@@ -30,21 +30,23 @@ pub(crate) fn decision(trigger: &str, actions: &[Action]) -> Option<String> {
     deeds.sort_by_key(|(verb, _, _)| *verb);
     let deeds: Vec<String> = deeds
         .iter()
-        .map(|(verb, node, resources)| {
-            let verb = VERBS[*verb].1;
-            if resources.is_empty() {
-                return format!("{verb} {node}");
-            }
-            let more = match resources.len().saturating_sub(NAMED_MAX) {
-                0 => String::new(),
-                more => format!(" and {more} more"),
-            };
-            let named = &resources[..resources.len().min(NAMED_MAX)];
-            format!("{verb} {}{more} on {node}", named.join(", "))
-        })
+        .map(|(verb, node, resources)| deed(VERBS[*verb].1, resources, node))
         .collect();
     let (trigger, steps) = (Trigger::read(trigger).to_string(), deeds.join("; "));
     (!deeds.is_empty()).then(|| LogLine::Planned { trigger, steps }.to_string())
+}
+
+/// One step of a plan.
+pub(crate) fn deed(verb: &str, resources: &[&str], node: &str) -> String {
+    if resources.is_empty() {
+        return format!("{verb} {node}");
+    }
+    let more = match resources.len().saturating_sub(NAMED_MAX) {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    let named = &resources[..resources.len().min(NAMED_MAX)];
+    format!("{verb} {}{more} on {node}", named.join(", "))
 }
 
 /// What is worth a word, in the order in which it usually happens.

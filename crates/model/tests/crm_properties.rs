@@ -8,6 +8,7 @@
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use quorate_model::crm::{differences, from_cib, mask, mask_in_place, parse, print, unmask};
+use quorate_model::diag::Code;
 use quorate_model::diag::{Severity, has_errors};
 use quorate_model::lint::{Facts, check, corrected};
 use quorate_model::xml::{read::read, write};
@@ -248,8 +249,8 @@ proptest! {
     #[test]
     fn crm_to_xml_to_crm_is_a_fixed_point(text in text()) {
         let (document, diagnostics) = parse(&text);
-        let errors: Vec<_> = diagnostics.iter().filter(|d| d.severity == Severity::Error).map(|d| &d.message).collect();
-        prop_assume!(!errors.iter().any(|message| message.contains("would be read as a parameter") || message.contains("twice")));
+        let errors: Vec<_> = diagnostics.iter().filter(|d| d.severity == Severity::Error).collect();
+        prop_assume!(!errors.iter().any(|error| matches!(error.code, Code::UnknownSection | Code::DuplicateId)));
         prop_assert!(errors.is_empty(), "{errors:?}\n{text}");
         let first = document.configuration();
         let xml = write::configuration(first);

@@ -24,23 +24,37 @@ const SOON: std::time::Duration = std::time::Duration::from_secs(10);
 /// A certificate is valid from two days before it was made: a clock may be ahead by less than that.
 pub(crate) const CLOCKS_DIFFER_S: i64 = 86_400;
 
-const EARLY: &str = "this node's certificate is not yet valid according to this host's clock";
+/// What is wrong with this node's certificate.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "the text shows what each one is")]
+pub enum Concern {
+    #[error("this node's certificate is not yet valid according to this host's clock")]
+    Early { has_key: bool },
+    #[error(
+        "this node's certificate is not yet valid according to this host's clock, and a temporary certificate cannot be issued: {0}"
+    )]
+    EarlyWithoutSubstitute(String),
+    #[error("this node's certificate expires in {0} days")]
+    Ending(i64),
+    #[error("this node's certificate expired {0} days ago")]
+    Expired(i64),
+}
 
-/// What status says of the certificate: (what, way out).
+/// What status says of the certificate: the concern and the way out.
 #[derive(Debug, Clone, Default)]
-pub struct CertificateNotice(Arc<Mutex<Option<(String, String)>>>);
+pub struct CertificateNotice(Arc<Mutex<Option<(Concern, String)>>>);
 
 impl CertificateNotice {
     /// What there is to say now.
     #[must_use]
-    pub fn get(&self) -> Option<(String, String)> {
+    pub fn get(&self) -> Option<(Concern, String)> {
         self.0
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .clone()
     }
 
-    fn set(&self, notice: Option<(String, String)>) {
+    fn set(&self, notice: Option<(Concern, String)>) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = notice;
     }
 }
@@ -60,7 +74,7 @@ pub fn load(paths: &Paths, name: &str, notice: &CertificateNotice) -> Result<Ide
             Ok(has_key) => early(has_key),
             // The daemon goes on: others may take the one on disk.
             Err(e) => (
-                format!("{EARLY}, and a temporary certificate cannot be issued: {e}"),
+                Concern::EarlyWithoutSubstitute(e.to_string()),
                 "correct the clock if it is behind; otherwise fix the error above".to_owned(),
             ),
         };
@@ -71,31 +85,29 @@ pub fn load(paths: &Paths, name: &str, notice: &CertificateNotice) -> Result<Ide
         return Ok(identity);
     }
     let validity = facts.validity(clock::wall_s());
-    let sentence = match validity {
+    let concern = match validity {
         Validity::Good { .. } => {
             notice.set(None);
             return Ok(identity);
         }
-        Validity::Ending { days } => format!("this node's certificate expires in {days} days"),
-        Validity::Expired { days } => {
-            format!("this node's certificate expired {days} days ago")
-        }
+        Validity::Ending { days } => Concern::Ending(days),
+        Validity::Expired { days } => Concern::Expired(days),
     };
     match renew(paths, &identity, name) {
         Ok(Some(certificate)) => {
-            tracing::info!("Renewed the node certificate ({sentence}).");
+            tracing::info!("Renewed the node certificate ({concern}).");
             identity.certificate_pem = certificate;
             notice.set(None);
         }
         Ok(None) => {
             let way_out = way_out(name, validity);
-            tracing::warn!("{sentence}; {way_out}.");
-            notice.set(Some((sentence, way_out)));
+            tracing::warn!("{concern}; {way_out}.");
+            notice.set(Some((concern, way_out)));
         }
         Err(e) => {
-            tracing::error!("{sentence}, and it cannot be renewed: {e}.");
+            tracing::error!("{concern}, and it cannot be renewed: {e}.");
             notice.set(Some((
-                sentence,
+                concern,
                 format!(
                     "make {} writable and restart the daemon: {e}",
                     paths.state.display()
@@ -137,13 +149,13 @@ pub fn identity(paths: &Paths) -> Result<Identity, TlsError> {
     Ok(identity)
 }
 
-fn early(has_key: bool) -> (String, String) {
+fn early(has_key: bool) -> (Concern, String) {
     let way_out = if has_key {
         "correct the clock if it is behind; otherwise the issuing node's clock was ahead, so run `quorate certificate rotate`"
     } else {
         "correct the clock if it is behind; otherwise the issuing node's clock was ahead, so remove this node and join it again"
     };
-    (EARLY.to_owned(), way_out.to_owned())
+    (Concern::Early { has_key }, way_out.to_owned())
 }
 
 /// How a node that does not have the authority's key gets another certificate.
@@ -276,9 +288,11 @@ mod tests {
     fn another_nodes_state_is_refused_with_the_way_out() {
         let (_dir, paths) = node(30, true);
         let refused = load(&paths, "n2", &CertificateNotice::default());
-        let said = refused.map(drop).unwrap_err().to_string();
-        assert!(said.contains("belongs to `n1`"), "{said}");
-        assert!(said.contains("`quorate remove n2`"), "{said}");
+        let found = refused.map(drop).unwrap_err();
+        assert!(
+            matches!(&found, TlsError::OtherName { found, wanted } if found == "n1" && wanted == "n2"),
+            "{found}"
+        );
     }
 
     #[test]
@@ -296,19 +310,13 @@ mod tests {
             validity_on_disk(&witness),
             Validity::Ending { .. }
         ));
-        let (what, way_out) = notice.get().unwrap();
-        assert!(
-            what.contains("expires in") && way_out.contains("renewed automatically"),
-            "{what} {way_out}"
-        );
+        assert!(matches!(notice.get(), Some((Concern::Ending(29 | 30), _))));
 
         let (_dir, late) = node(-1, false);
         load(&late, "n1", &notice).unwrap();
-        let (what, way_out) = notice.get().unwrap();
-        assert!(
-            what.contains("expired") && way_out.contains("quorate join"),
-            "{what} {way_out}"
-        );
+        let (concern, way_out) = notice.get().unwrap();
+        assert!(matches!(concern, Concern::Expired(_)), "{concern}");
+        assert!(way_out.contains(&join_again("n1")), "{way_out}");
     }
 
     /// Either its clock was a year ahead when it renewed its certificate, and no peer lets it in with that. Or its clock is behind, and the one on
@@ -339,46 +347,31 @@ mod tests {
             }
             let left = std::fs::read_to_string(server.certificate()).unwrap();
             assert_eq!(left, early, "it is the only one of its kind");
-            let (what, way_out) = notice.get().unwrap();
-            assert!(
-                what.contains("not yet valid") && way_out.contains("rotate"),
-                "{what} {way_out}"
-            );
+            assert_eq!(notice.get(), Some(super::early(true)));
         }
 
         // A backup may have brought back one file of two.
         let other = Authority::create("c", clock::wall_s()).unwrap();
         std::fs::write(server.ca_key(), other.key_pem()).unwrap();
         load(&server, "n1", &notice).unwrap();
-        let (what, _) = notice.get().unwrap();
         assert!(
-            what.contains("not yet valid") && what.contains("(ca.key)"),
-            "{what}"
+            matches!(notice.get(), Some((Concern::EarlyWithoutSubstitute(why), _)) if why.contains("ca.key"))
         );
 
         std::fs::remove_file(server.ca_key()).unwrap();
         load(&server, "n1", &notice).unwrap();
-        let (what, way_out) = notice.get().unwrap();
-        assert!(
-            what.contains("not yet valid") && way_out.contains("correct the clock"),
-            "{what} {way_out}"
-        );
+        assert_eq!(notice.get(), Some(super::early(false)));
     }
 
     #[test]
     fn anothers_a_damaged_and_a_missing_certificate_are_refused() {
         let notice = CertificateNotice::default();
         let (_dir, paths) = node(400, true);
-        let error = load(&paths, "n2", &notice).unwrap_err().to_string();
-        assert!(error.contains("`n1`") && error.contains("`n2`"), "{error}");
+        let refused = |name| load(&paths, name, &notice).map(drop).unwrap_err();
+        assert!(matches!(refused("n2"), TlsError::OtherName { .. }));
         std::fs::write(paths.certificate(), "-----BEGIN CERTIFICATE-----\nAAAA\n").unwrap();
-        let error = load(&paths, "n1", &notice).unwrap_err().to_string();
-        assert!(error.contains("is invalid"), "{error}");
+        assert!(matches!(refused("n1"), TlsError::Pki(_)));
         std::fs::remove_file(paths.certificate()).unwrap();
-        let error = load(&paths, "n1", &notice).unwrap_err().to_string();
-        assert!(
-            error.contains("missing") && error.contains("join with a new token"),
-            "{error}"
-        );
+        assert!(matches!(refused("n1"), TlsError::Missing(_)));
     }
 }

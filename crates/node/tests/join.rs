@@ -20,12 +20,15 @@ use quorate_node::join::{
     Entrance, InitPlan, JoinDesk, JoinError, JoinPlan, JoinRequest, connect, init, join,
 };
 use quorate_node::link::LinkEvents;
+use quorate_node::link::Problem;
 use quorate_node::link::tls::{Identity as TlsIdentity, TlsConfigs};
 use quorate_node::local::{Clients, frame};
 use quorate_node::pki::authority::{fingerprint, request, split};
 use quorate_node::pki::certificate::Facts;
 use quorate_node::pki::token::{Token, hash};
+use quorate_node::rotation::client::RotationError;
 use quorate_node::rotation::client::{Participant, Plan, rotate};
+use quorate_node::rotation::server::Objection;
 use quorate_node::rotation::server::serve;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -144,7 +147,7 @@ impl Cluster {
                 let response = if node.name.0 == "n1" {
                     refuse("there is a node named n1 already")
                 } else if !tokens.remove(&token_hash) {
-                    refuse("the token was used already, or has expired")
+                    refuse(SPENT)
                 } else {
                     Response::Admitted(Identity {
                         cluster: "test".into(),
@@ -197,6 +200,17 @@ impl Cluster {
     }
 }
 
+/// What the test's cluster answers to a token that it does not have.
+const SPENT: &str = "spent";
+
+/// What went wrong at the token's only address.
+fn problem_of(error: JoinError) -> Problem {
+    match error {
+        JoinError::Unreachable(mut attempts) => attempts.0.remove(0).1,
+        other => panic!("{other}"),
+    }
+}
+
 fn is_untouched(paths: &Paths) -> bool {
     !paths.node_config().exists() && !paths.store().exists()
 }
@@ -233,7 +247,10 @@ async fn a_token_lets_one_node_in_once() {
     let refused = join(&paths(other.path()), &cluster.plan("n3"))
         .await
         .unwrap_err();
-    assert!(refused.to_string().contains("used already"), "{refused}");
+    assert!(
+        matches!(&refused, JoinError::Refused { reason, .. } if reason == SPENT),
+        "{refused}"
+    );
     assert!(is_untouched(&paths(other.path())));
 }
 
@@ -280,19 +297,13 @@ async fn expired_token_wrong_cluster_nobody_there() {
 
     let mut plan = cluster.plan("n2");
     plan.token.authority = [0; 32];
-    let error = join(&here, &plan).await.unwrap_err().to_string();
-    assert!(
-        error.contains("a different cluster than the token"),
-        "{error}"
-    );
+    let error = join(&here, &plan).await.unwrap_err();
+    assert_eq!(problem_of(error), Problem::TokenOfOtherCluster);
 
     let mut plan = cluster.plan("n2");
     plan.token.addresses = vec!["127.0.0.1:1".into()];
-    let error = join(&here, &plan).await.unwrap_err().to_string();
-    assert!(
-        error.contains("cannot reach any node of the cluster: 127.0.0.1:1"),
-        "{error}"
-    );
+    let error = join(&here, &plan).await.unwrap_err();
+    assert!(matches!(problem_of(error), Problem::Other(_)));
     assert!(is_untouched(&here));
     // None of these spent the token.
     tokio::time::timeout(Duration::from_secs(20), join(&here, &cluster.plan("n2")))
@@ -353,10 +364,7 @@ async fn the_secret_goes_to_nobody_but_the_server_that_made_the_token() {
     plan.token.server[0] ^= 1;
     let root = tempfile::tempdir().unwrap();
     let refused = join(&paths(root.path()), &plan).await.unwrap_err();
-    assert!(
-        refused.to_string().contains("did not issue the token"),
-        "{refused}"
-    );
+    assert_eq!(problem_of(refused), Problem::TokenOfOtherNode);
 }
 
 /// Who found an old token would get the new authority's key: only the honest newcomer looks at the fingerprint in it.
@@ -367,7 +375,10 @@ async fn a_token_from_before_the_authority_was_replaced_opens_nothing() {
     plan.token.secret = OLD_SECRET;
     let root = tempfile::tempdir().unwrap();
     let refused = join(&paths(root.path()), &plan).await.unwrap_err();
-    assert!(refused.to_string().contains("used already"), "{refused}");
+    assert!(
+        matches!(&refused, JoinError::Refused { reason, .. } if reason == SPENT),
+        "{refused}"
+    );
 }
 
 /// It would be a member that nobody starts, and its token would be spent.
@@ -437,8 +448,11 @@ async fn the_authority_is_not_replaced_while_somebody_is_let_in_by_it() {
             &mut |_| {},
         )
     });
-    let stopped = rotates.await.unwrap().unwrap_err().to_string();
-    assert!(stopped.contains("a node is joining"), "{stopped}");
+    let stopped = rotates.await.unwrap().unwrap_err();
+    assert!(
+        matches!(&stopped, RotationError::Member { problem, .. } if problem.ends_with(&Objection::Joining.to_string())),
+        "{stopped}"
+    );
 
     cluster.goes_on.send(()).unwrap();
     joins.await.unwrap().unwrap();

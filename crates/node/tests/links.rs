@@ -1,4 +1,4 @@
-//! Links on loopback: what gets through, and what is turned away in which words.
+//! Links on loopback: what gets through, and what is turned away and why.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -11,8 +11,8 @@ use quorate_core::level::Level;
 use quorate_core::reason::LogLine;
 use quorate_node::clock;
 use quorate_node::files::Paths;
-use quorate_node::link::tls::{FOREIGN_CA, Identity, TlsConfigs, TlsHolder};
-use quorate_node::link::{Hub, HubOptions, LinkEvents, TIMED_OUT};
+use quorate_node::link::tls::{Identity, TlsConfigs, TlsHolder};
+use quorate_node::link::{Hub, HubOptions, LinkEvents, Problem};
 use quorate_node::pki::authority::{Authority, NODE_DAYS};
 use quorate_node::pki::certificate::Facts;
 use quorate_node::renewal;
@@ -22,9 +22,12 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{Notify, mpsc, watch};
 
+/// A line of the log, and the problem that it reports.
+type Logged = (String, Option<Problem>);
+
 struct Recorder {
     frames: mpsc::UnboundedSender<(NodeName, Link, Vec<u8>)>,
-    log: mpsc::UnboundedSender<String>,
+    log: mpsc::UnboundedSender<Logged>,
 }
 
 impl LinkEvents for Recorder {
@@ -33,10 +36,13 @@ impl LinkEvents for Recorder {
     }
     fn join(&self, _stream: tokio_rustls::server::TlsStream<TcpStream>) {}
     fn log_info(&self, text: String) {
-        let _ = self.log.send(text);
+        let _ = self.log.send((text, None));
+    }
+    fn problem(&self, problem: &Problem, line: String) {
+        let _ = self.log.send((line, Some(problem.clone())));
     }
     fn log_warn(&self, text: String) {
-        let _ = self.log.send(text);
+        let _ = self.log.send((text, None));
     }
 }
 
@@ -44,8 +50,8 @@ struct TestNode {
     name: NodeName,
     hub: Arc<Hub>,
     frames: mpsc::UnboundedReceiver<(NodeName, Link, Vec<u8>)>,
-    log: mpsc::UnboundedReceiver<String>,
-    seen: Mutex<Vec<String>>,
+    log: mpsc::UnboundedReceiver<Logged>,
+    seen: Mutex<Vec<Logged>>,
 }
 
 impl TestNode {
@@ -121,7 +127,7 @@ impl TestNode {
     }
 
     async fn link_up(&mut self) {
-        self.logs(|text| matches!(LogLine::read(text), LogLine::LinkUp { .. }))
+        self.logs(|(text, _)| matches!(LogLine::read(text), LogLine::LinkUp { .. }))
             .await;
     }
 
@@ -130,20 +136,20 @@ impl TestNode {
             link: 1,
             node: to.into(),
         };
-        self.logs(|text| LogLine::read(text) == up).await;
+        self.logs(|(text, _)| LogLine::read(text) == up).await;
     }
 
     async fn link_down(&mut self) {
-        self.logs(|text| matches!(LogLine::read(text), LogLine::LinkDown { .. }))
+        self.logs(|(text, _)| matches!(LogLine::read(text), LogLine::LinkDown { .. }))
             .await;
     }
 
-    /// Waits until the log explains a rejection with these words.
-    async fn says(&mut self, part: &str) -> String {
-        self.logs(|text| text.contains(part)).await
+    async fn reports(&mut self, awaited: Problem) {
+        self.logs(|(_, problem)| problem.as_ref() == Some(&awaited))
+            .await;
     }
 
-    async fn logs(&mut self, is_awaited: impl Fn(&str) -> bool) -> String {
+    async fn logs(&mut self, is_awaited: impl Fn(&Logged) -> bool) {
         // Others may go on saying something else.
         let limit = tokio::time::Instant::now() + Duration::from_secs(60);
         loop {
@@ -158,7 +164,7 @@ impl TestNode {
                 .unwrap();
             self.seen.lock().unwrap().push(text.clone());
             if is_awaited(&text) {
-                return text;
+                return;
             }
         }
     }
@@ -431,8 +437,19 @@ async fn neighbour_versions_understand_each_other() {
 async fn versions_that_are_no_neighbours_say_so() {
     let (this, later) = (Level::CURRENT, Level::REHEARSED.next());
     for versions in [[this, later], [later, this]] {
+        let [own, theirs] = versions;
+        let found = [(own, theirs), (theirs, own)].map(|(own, theirs)| Problem::Version {
+            theirs: theirs.0,
+            own,
+        });
+        let is_it = |problem: &Problem| {
+            found
+                .iter()
+                .any(|it| it == problem || *problem == Problem::Refused(it.to_string()))
+        };
         for node in &mut of_versions(versions).await {
-            node.says("upgrade the older node").await;
+            node.logs(|(_, problem)| problem.as_ref().is_some_and(is_it))
+                .await;
         }
     }
 }
@@ -460,8 +477,10 @@ async fn a_member_of_another_cluster_is_told_apart() {
     let mut a = TestNode::start(&authority(), "a", NODE_DAYS).await;
     let mut b = TestNode::start(&other, "b", NODE_DAYS).await;
     acquaint(&[&a, &b]);
-    a.says(FOREIGN_CA).await;
-    b.says(FOREIGN_CA).await;
+    for node in [&mut a, &mut b] {
+        node.logs(|(_, problem)| problem.as_ref().is_some_and(Problem::is_of_another_cluster))
+            .await;
+    }
 }
 
 #[tokio::test]
@@ -470,8 +489,8 @@ async fn an_expired_certificate_is_named_on_both_sides() {
     let mut a = TestNode::start(&authority, "a", -10).await;
     let mut b = TestNode::start(&authority, "b", NODE_DAYS).await;
     acquaint(&[&a, &b]);
-    a.says("this node's certificate has expired").await;
-    b.says("the remote certificate has expired").await;
+    a.reports(Problem::OwnExpired).await;
+    b.reports(Problem::RemoteExpired).await;
 }
 
 #[tokio::test]
@@ -481,8 +500,9 @@ async fn a_node_that_is_no_member_is_refused() {
     let mut b = TestNode::start(&authority, "b", NODE_DAYS).await;
     a.hub.set_peers(&[a.peer(), b.peer()]);
     b.hub.set_peers(&[b.peer()]);
-    b.says("`a` is not a member of the cluster").await;
-    a.says("rejected this node: `a` is not a member").await;
+    let problem = Problem::NotMember("a".into());
+    b.reports(problem.clone()).await;
+    a.reports(Problem::Refused(problem.to_string())).await;
 }
 
 /// The certificate of a machine that was removed is valid for years; the name's next owner was admitted later.
@@ -498,8 +518,7 @@ async fn the_certificate_of_an_earlier_membership_is_refused() {
     };
     a.hub.set_peers(&[a.peer(), admitted(&b, 5_000)]);
     b.hub.set_peers(&[a.peer(), b.peer()]);
-    let why = a.says("older than its membership").await;
-    assert!(why.contains("leave --wipe"), "{why}");
+    a.reports(Problem::EarlierMembership("b".into())).await;
     // A renewed certificate is another one as well, and younger.
     a.hub.set_peers(&[a.peer(), admitted(&b, -5_000)]);
     a.link_up().await;
@@ -545,8 +564,9 @@ async fn a_member_that_was_admitted_by_a_clock_ahead_is_let_in() {
         other
             .hub
             .set_peers(&[admitted("00".repeat(32), ahead_s + 60), other.peer()]);
-        let why = other.says("older than its membership").await;
-        assert!(why.contains("that host's clock"), "{why}");
+        other
+            .reports(Problem::EarlierMembership(early.name.0.clone()))
+            .await;
     }
 }
 
@@ -591,11 +611,9 @@ async fn of_two_machines_with_one_name_the_second_is_refused() {
     let Hello::Refused { reason } = hello::receive(&mut tls).await.unwrap() else {
         panic!("it was let in")
     };
-    assert!(
-        reason.contains("another host is already connected"),
-        "{reason}"
-    );
-    a.says("another host is already connected").await;
+    let problem = Problem::NameInUse("z".into());
+    assert_eq!(reason, problem.to_string());
+    a.reports(problem).await;
     speaking.abort();
     first
         .hub
@@ -612,7 +630,7 @@ async fn strangers_are_turned_away_and_do_no_harm() {
         .await
         .unwrap();
     stranger.write_all(b"GET / HTTP/1.1\r\n\r\n").await.unwrap();
-    b.says("is not TLS").await;
+    b.reports(Problem::NotTls).await;
     let mut rest = Vec::new();
     let _ = stranger.read_to_end(&mut rest).await;
     acquaint(&[&a, &b]);
@@ -656,11 +674,15 @@ async fn silent_strangers_keep_no_member_out() {
         let to = b.hub.bound(Link(0)).unwrap();
         silent.push(socket.connect(to).await.unwrap());
     }
-    b.says("too many unauthenticated connections").await;
+    b.reports(Problem::TooManyStrangers).await;
     a.hub.set_peers(&[a.peer(), b.peer()]);
     a.first_link_up("b").await;
     let seen = a.seen.lock().unwrap();
-    assert!(!seen.iter().any(|said| said.contains(TIMED_OUT)));
+    assert!(
+        !seen
+            .iter()
+            .any(|(_, problem)| *problem == Some(Problem::TimedOut))
+    );
 }
 
 #[tokio::test]
@@ -720,6 +742,6 @@ async fn a_link_ends_when_its_authority_is_replaced() {
         b.first_link_up(thief).await;
         let renewed = TestNode::identity(&new, "b", NODE_DAYS);
         b.hub.tls().replace(TlsConfigs::new(&renewed).unwrap());
-        b.says("CA that has been replaced").await;
+        b.reports(Problem::Distrusted).await;
     }
 }

@@ -161,7 +161,7 @@ async fn a_connection_ends_with_what_let_it_in() {
     for stream in [&mut asks, &mut watches] {
         let said = receive(stream);
         assert!(
-            matches!(&said, Response::Refused { reason, .. } if reason.contains("certificate of `ann`")),
+            said.refusal() == Some(quorate_core::reason::RefusalCode::OperatorExpired),
             "{said:?}"
         );
         assert_eq!(stream.read(&mut [0]).unwrap(), 0, "it is closed");

@@ -11,7 +11,7 @@ use quorate_node::clock;
 use quorate_node::files::Paths;
 use quorate_node::join::Turn;
 use quorate_node::link::tls::{Identity, TlsConfigs};
-use quorate_node::link::{Hub, LinkEvents};
+use quorate_node::link::{Hub, LinkEvents, Problem, Replaced};
 use quorate_node::pki::authority::{Authority, NODE_DAYS, split};
 use quorate_node::pki::certificate::Facts;
 use quorate_node::renewal;
@@ -28,7 +28,7 @@ struct Door {
     name: String,
     hub: common::Slot,
     rounds_left: Arc<AtomicUsize>,
-    log: mpsc::UnboundedSender<String>,
+    log: mpsc::UnboundedSender<Problem>,
 }
 
 impl LinkEvents for Door {
@@ -48,8 +48,9 @@ impl LinkEvents for Door {
         }
     }
     fn log_info(&self, _: String) {}
-    fn log_warn(&self, text: String) {
-        let _ = self.log.send(text);
+    fn log_warn(&self, _: String) {}
+    fn problem(&self, problem: &Problem, _: String) {
+        let _ = self.log.send(problem.clone());
     }
 }
 
@@ -59,7 +60,7 @@ struct Node {
     name: String,
     address: String,
     rounds_left: Arc<AtomicUsize>,
-    log: mpsc::UnboundedReceiver<String>,
+    log: mpsc::UnboundedReceiver<Problem>,
     _root: tempfile::TempDir,
 }
 
@@ -133,9 +134,8 @@ impl Node {
         }
     }
 
-    /// Waits until its log has a warning with that part.
-    async fn warns(&mut self, part: &str) {
-        while !self.log.recv().await.unwrap().contains(part) {}
+    async fn meets(&mut self, authority: Replaced) {
+        while self.log.recv().await.unwrap() != Problem::RemoteReplaced(authority) {}
     }
 
     fn key(&self) -> String {
@@ -417,9 +417,9 @@ async fn a_rotation_leaves_out_who_is_away_and_that_one_is_told_when_it_is_back(
 
     assert_eq!(nodes[2].hub.left_behind_by(), None);
     nodes[2].hub.set_peers(&peers);
-    nodes[2].warns("rotated while this node was offline").await;
+    nodes[2].meets(Replaced::Later).await;
     assert!(nodes[2].hub.left_behind_by().is_some());
-    nodes[0].warns("rotated while that node was offline").await;
+    nodes[0].meets(Replaced::Earlier).await;
     assert_eq!(nodes[0].hub.left_behind_by(), None);
 }
 

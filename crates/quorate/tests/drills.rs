@@ -83,13 +83,10 @@ fn drills_are_judged_on_real_hosts() {
         .find(|host| host.has_shared_mounted())
         .unwrap();
     let output = active
-        .output(["quorate", "--yes", "drill", "power-loss"])
+        .output(["quorate", "--json", "--yes", "drill", "power-loss"])
         .unwrap();
-    let refusal = String::from_utf8_lossy(&output.stderr);
-    assert!(
-        refusal.contains("the node that it is running on"),
-        "{refusal}"
-    );
+    let refusal: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(refusal["error"]["code"], "drill-hits-observer");
     assert!(active.has_shared_mounted());
 
     for name in [

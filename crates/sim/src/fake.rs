@@ -10,6 +10,7 @@ use quorate_core::state::{ClusterState, Holder, Member, MemberRole};
 use quorate_core::store::{Batch, StoreOp};
 
 use crate::brain::{Brain, Maker};
+use crate::truth::Host;
 
 /// What the fake nodes do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -209,7 +210,8 @@ mod tests {
     fn who_gets_no_vote_is_noticed() {
         let outcome = run(&calm(), &Fake::LastHasNoVote, Trace::default());
         let what = outcome.violation.map(|(violation, _)| violation.what);
-        assert!(what.is_some_and(|what| what.contains("n3 has no vote")));
+        let lag = crate::checkers::lag::Lag::Voteless(Host(2), Host(0));
+        assert!(what.is_some_and(|what| what.contains(&lag.to_string())));
     }
 
     #[test]

@@ -7,6 +7,7 @@ use quorate_core::start::Start;
 use quorate_core::wire::raft_message::Kind;
 use quorate_core::wire::{Body, Frame};
 use quorate_sim::brain::{Brain, Maker, Production};
+use quorate_sim::checkers::lag::Lag;
 use quorate_sim::network::NetworkRates;
 use quorate_sim::scenario::{BmcManner, Fault, Operation, Scenario, Shape, Shapes, Step};
 use quorate_sim::time::SECOND;
@@ -117,20 +118,20 @@ fn violated(lack: Lack, faults: &[(u64, u64, Fault)]) -> Option<String> {
 }
 
 #[track_caller]
-fn finds(lack: Lack, faults: &[(u64, u64, Fault)], what: &str) {
+fn finds(lack: Lack, faults: &[(u64, u64, Fault)], lag: &Lag) {
     assert_eq!(violated(Lack::Nothing, faults), None);
     let found = violated(lack, faults).unwrap_or_default();
-    assert!(found.contains(what), "{found:?}");
+    assert!(found.contains(&lag.to_string()), "{found:?}");
 }
 
 #[test]
 fn a_log_that_takes_nothing_any_more() {
-    finds(Lack::Changes, &[], "no change is taken any more");
+    finds(Lack::Changes, &[], &Lag::NoChanges);
 }
 
 #[test]
 fn a_witness_that_hears_of_nothing() {
-    finds(Lack::Entries, &[], "n3 does not hear of changes any more");
+    finds(Lack::Entries, &[], &Lag::Behind(Host(2)));
 }
 
 /// What an operator has done beside does not make it his to switch the machine on.
@@ -141,7 +142,7 @@ fn a_fenced_machine_that_nobody_powers_on() {
         (20, 20, Fault::Pause(Host(1))),
         (40, 1, Fault::DaemonKill(Host(2))),
     ];
-    finds(Lack::PowerOn, &faults, "n2 was fenced, and nobody");
+    finds(Lack::PowerOn, &faults, &Lag::LeftOff(Host(1)));
 }
 
 /// Its BMC says that it is off. An operator reboots it because the cluster tells him.
@@ -158,7 +159,9 @@ fn a_machine_that_should_be_off_and_is_not_told_of() {
         violated(Lack::Alerts, &faults).unwrap_or_default()
     });
     assert!(
-        found.iter().any(|it| it.contains("runs on 0 machines")),
+        found
+            .iter()
+            .any(|it| it.contains(&Lag::Copies(String::new(), 0, 1).to_string())),
         "{found:?}"
     );
 }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use quorate_core::event::{AgentCall, AgentResult, Outcome};
 use quorate_core::ids::RunId;
+use quorate_core::reason::ExitReason;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
@@ -169,10 +170,11 @@ impl Runner {
 
 /// The agent's file could not be read in the call's time.
 fn unread(call: &AgentCall) -> AgentResult {
-    let reason = format!(
-        "{} of {} timed out after {} ms while reading the agent file (often an unresponsive disk or network file system)",
-        call.action, call.resource, call.timeout_ms
-    );
+    let reason = ExitReason::Unreadable {
+        what: format!("{} of {}", call.action, call.resource),
+        after_ms: call.timeout_ms,
+    }
+    .to_string();
     AgentResult {
         outcome: Outcome::TimedOut,
         took_ms: call.timeout_ms,

@@ -134,3 +134,8 @@ pub fn processes_with_argument(argument: &str) -> usize {
         })
         .count()
 }
+
+/// The code of a result's exit reason.
+pub fn reason(result: &AgentResult) -> &'static str {
+    quorate_core::reason::ExitReason::read(&result.exit_reason).code()
+}

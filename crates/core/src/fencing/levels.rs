@@ -10,6 +10,7 @@ use crate::executor::Executor;
 use crate::facts;
 use crate::ids::NodeName;
 use crate::outbox::Outbox;
+use crate::reason::ExitReason;
 use crate::state::{ClusterState, Evidence, FenceOutcome, Member, MemberRole};
 
 /// The devices to be asked, in levels, or why there are none.
@@ -35,10 +36,7 @@ pub(super) fn wanted(
         FenceAction::Off | FenceAction::Reboot => ending(state, target),
     };
     if levels.is_empty() && !devices::levels(state, target).is_empty() {
-        return Err(
-            "its fence devices do not control power; reboot it, and it will be unfenced when it rejoins"
-                .to_owned(),
-        );
+        return Err(ExitReason::NoPowerControl.to_string());
     }
     if levels.is_empty() {
         return Err(devices::why_none(state, target));

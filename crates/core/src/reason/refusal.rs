@@ -164,6 +164,9 @@ reasons! {
     RecoverFailed = "recover-failed", "this node cannot continue alone", "run `journalctl -t quorate` to see why";
 
     // Remote operators.
+    OperatorExpired { operator: String } = "operator-certificate-invalid", "the certificate of `{operator}` has expired, or its CA was replaced",
+        "ask an administrator for a new certificate (`quorate client add` on a server)";
+    OperatorRevoked { operator: String } = "operator-revoked", "access for `{operator}` was revoked", "contact a cluster administrator";
     TooManyRevoked { most: usize } = "too-many-revoked", "the limit of {most} revoked operators has been reached",
         "run `quorate certificate rotate` to replace the CA, which invalidates all old credentials; then remove each name with \
          `quorate client allow NAME`";

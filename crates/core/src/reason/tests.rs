@@ -124,6 +124,7 @@ fn codes_and_stored_forms_stay() {
         IncidentEvent::FORMS,
         TransitionEnd::FORMS,
         Trigger::FORMS,
+        ExitReason::FORMS,
     ];
     let stored = stored.concat().into_iter();
     let mut lines: Vec<String> = stored

@@ -67,29 +67,33 @@ fn is_forbidden(location: &Location, node: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use crate::diag::Code;
     use crate::lint::{Facts, check};
 
-    fn found(clone: &str, location: &str) -> String {
+    fn found(clone: &str, location: &str) -> Vec<Code> {
         let text = format!(
             "node c1\nnode c2\nnode tiebreaker\nprimitive mq ocf:heartbeat:rabbitmq-server-ha\n\
              ms ms-mq mq meta notify=true {clone}\n{location}\n"
         );
         let found = check(&text, &Facts::default()).1;
-        found.iter().map(|d| d.message.clone() + "\n").collect()
+        found.iter().map(|d| d.code).collect()
     }
 
     #[test]
     fn a_node_that_is_forbidden_runs_no_broker() {
-        assert!(!found("", "").contains("two brokers"));
+        assert!(!found("", "").contains(&Code::TwoBrokers));
         for location in [
             "location l ms-mq -inf: tiebreaker",
             "location l mq -inf: tiebreaker",
             "location l ms-mq rule -inf: #uname eq tiebreaker",
         ] {
-            assert!(found("", location).contains("two brokers"), "{location}");
+            assert!(
+                found("", location).contains(&Code::TwoBrokers),
+                "{location}"
+            );
             let more = found("clone-max=3", location);
-            assert!(more.contains("requests 3 instances, but 2 nodes"), "{more}");
+            assert!(more.contains(&Code::CloneBeyondNodes), "{more:?}");
         }
-        assert!(!found("", "location l ms-mq -100: tiebreaker").contains("two brokers"));
+        assert!(!found("", "location l ms-mq -100: tiebreaker").contains(&Code::TwoBrokers));
     }
 }

@@ -19,7 +19,7 @@ use super::message::{self, JoinReply, JoinRequest};
 use crate::clock;
 use crate::config::{NodeConfig, Timing};
 use crate::files::Paths;
-use crate::link::tls;
+use crate::link::{Problem, tls};
 use crate::local::frame;
 use crate::pki::authority::{self, PkiError};
 use crate::pki::certificate::Facts;
@@ -55,7 +55,7 @@ pub enum JoinError {
     Pki(#[from] PkiError),
     /// Nobody answered.
     #[error("cannot reach any node of the cluster: {0}")]
-    Unreachable(String),
+    Unreachable(Attempts),
     /// The cluster said no.
     #[error("the cluster rejected the join request: {reason}")]
     Refused {
@@ -64,6 +64,20 @@ pub enum JoinError {
         /// What to do.
         help: String,
     },
+}
+
+/// Each address that was tried, and what went wrong there.
+#[derive(Debug)]
+pub struct Attempts(pub Vec<(String, Problem)>);
+
+impl std::fmt::Display for Attempts {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let each = self
+            .0
+            .iter()
+            .map(|(address, problem)| format!("{address}: {problem}"));
+        out.write_str(&Vec::from_iter(each).join("; "))
+    }
 }
 
 /// The result of joining.
@@ -136,35 +150,36 @@ pub async fn join(paths: &Paths, plan: &JoinPlan) -> Result<Joined, JoinError> {
                     fencing_gap,
                 });
             }
-            Err(problem) => problems.push(format!("{address}: {problem}")),
+            Err(problem) => problems.push((address.clone(), problem)),
         }
     }
-    Err(JoinError::Unreachable(problems.join("; ")))
+    Err(JoinError::Unreachable(Attempts(problems)))
 }
 
 /// Connects to a member as a newcomer does, and asks nothing yet. `authority`: the fingerprint that the token has.
 ///
 /// # Errors
-/// Why not, as a clause.
-pub async fn connect(address: &str, authority: [u8; 32]) -> Result<TlsStream<TcpStream>, String> {
-    let to: SocketAddr = address.parse().map_err(|_| "invalid address".to_owned())?;
+/// Why not.
+pub async fn connect(address: &str, authority: [u8; 32]) -> Result<TlsStream<TcpStream>, Problem> {
+    let to: SocketAddr = address
+        .parse()
+        .map_err(|_| Problem::Other("invalid address".to_owned()))?;
     let connect = async {
-        let stream = TcpStream::connect(to).await.map_err(|e| e.to_string())?;
+        let stream = TcpStream::connect(to).await?;
         TlsConnector::from(pinned(authority))
             .connect(tls::server_name(), stream)
             .await
-            .map_err(|e| match tls::is_of_another_cluster(&e) {
-                true => "the node at this address belongs to a different cluster than the token"
-                    .to_owned(),
-                false => tls::explain(&e),
+            .map_err(|error| match Problem::from(error) {
+                foreign if foreign.is_of_another_cluster() => Problem::TokenOfOtherCluster,
+                other => other,
             })
     };
     tokio::time::timeout(CONNECT_LIMIT, connect)
         .await
-        .map_err(|_| format!("no response within {} s", CONNECT_LIMIT.as_secs()))?
+        .map_err(|_| Problem::TimedOut)?
 }
 
-async fn ask(address: &str, token: &Token, request: &JoinRequest) -> Result<JoinReply, String> {
+async fn ask(address: &str, token: &Token, request: &JoinRequest) -> Result<JoinReply, Problem> {
     let mut stream = connect(address, token.authority).await?;
     let shown = stream
         .get_ref()
@@ -173,22 +188,20 @@ async fn ask(address: &str, token: &Token, request: &JoinRequest) -> Result<Join
         .and_then(<[_]>::first);
     let shown = shown.and_then(|der| Facts::of_der(der).ok());
     if shown.as_ref().map(Token::server_of) != Some(token.server) {
-        return Err("the node at this address did not issue the token".to_owned());
+        return Err(Problem::TokenOfOtherNode);
     }
     let converse = async {
         let bytes = minicbor::to_vec(request).expect("writing to memory cannot fail");
-        frame::write(&mut stream, &bytes)
-            .await
-            .map_err(|e| e.to_string())?;
+        frame::write(&mut stream, &bytes).await?;
         let reply = frame::read(&mut stream, message::BYTES_MAX)
-            .await
-            .map_err(|e| tls::explain(&e))?
-            .ok_or_else(|| "the node closed the connection without a response".to_owned())?;
-        minicbor::decode(&reply).map_err(|_| "cannot decode the response".to_owned())
+            .await?
+            .ok_or(Problem::Closed)?;
+        minicbor::decode(&reply)
+            .map_err(|_| Problem::Other("cannot decode the response".to_owned()))
     };
     tokio::time::timeout(ANSWER_LIMIT, converse)
         .await
-        .map_err(|_| format!("no response within {} s", ANSWER_LIMIT.as_secs()))?
+        .map_err(|_| Problem::TimedOut)?
 }
 
 fn pinned(authority: [u8; 32]) -> Arc<ClientConfig> {

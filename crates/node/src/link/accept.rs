@@ -18,7 +18,7 @@ use super::dial::{self, HANDSHAKE_LIMIT};
 use super::hello::{self, Hello};
 use super::hub::{Hub, PeerLink};
 use super::shown::Shown;
-use super::{connection, tls};
+use super::{Problem, connection, tls};
 use crate::pki::certificate::operator_of;
 
 /// Most handshakes at once; more wait in the kernel's queue.
@@ -76,7 +76,11 @@ pub(super) async fn listen(hub: Arc<Hub>, link: Link, address: SocketAddr) {
         let (stream, from) = match listener.accept().await {
             Ok(accepted) => accepted,
             Err(e) => {
-                hub.stranger(None, &format!("cannot accept connections: {e}"));
+                hub.stranger(
+                    None,
+                    None,
+                    &Problem::Other(format!("cannot accept connections: {e}")),
+                );
                 tokio::time::sleep(BIND_PAUSE).await;
                 continue;
             }
@@ -89,16 +93,17 @@ pub(super) async fn listen(hub: Arc<Hub>, link: Link, address: SocketAddr) {
         }
         let hub = hub.clone();
         tokio::spawn(async move {
+            let mut name = None;
             let greeting = tokio::select! {
-                greeting = tokio::time::timeout(HANDSHAKE_LIMIT, greet(&hub, link, stream)) => greeting,
-                _ = displaced => Ok(Err("too many unauthenticated connections".to_owned())),
+                greeting = tokio::time::timeout(HANDSHAKE_LIMIT, greet(&hub, link, stream, &mut name)) => greeting,
+                _ = displaced => Ok(Err(Problem::TooManyStrangers)),
             };
             drop((slot, seat));
             match greeting {
                 Ok(Ok(Some(peer))) => peer.await,
                 Ok(Ok(None)) => {}
-                Ok(Err(problem)) => hub.stranger(Some(from), &problem),
-                Err(_) => hub.stranger(Some(from), "the handshake timed out"),
+                Ok(Err(problem)) => hub.stranger(Some(from), name, &problem),
+                Err(_) => hub.stranger(Some(from), name, &Problem::HandshakeTimedOut),
             }
         });
     }
@@ -116,60 +121,54 @@ fn chain(stream: &TlsStream<TcpStream>) -> Option<&[CertificateDer<'static>]> {
 }
 
 /// The peer that shows this.
-fn member(hub: &Hub, shown: &Shown, link: Link) -> Result<Arc<PeerLink>, String> {
+fn member(hub: &Hub, shown: &Shown, link: Link) -> Result<Arc<PeerLink>, Problem> {
     let name = &shown.facts.name;
     let peer = hub
         .peer(&NodeName(name.clone()), link)
-        .ok_or_else(|| format!("`{name}` is not a member of the cluster; join it with a token"))?;
+        .ok_or_else(|| Problem::NotMember(name.clone()))?;
     hub.admit(&peer, shown).map(|()| peer)
 }
 
 type Served = std::pin::Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// The handshake. Gives what then serves the connection, or nothing where somebody else does.
-async fn greet(hub: &Arc<Hub>, link: Link, stream: TcpStream) -> Result<Option<Served>, String> {
-    connection::prepare(&stream, hub.options().detection_ms).map_err(|e| e.to_string())?;
+/// The handshake. Gives what then serves the connection, or nothing where somebody else does. It sets `name` once a node
+/// has proved it.
+async fn greet(
+    hub: &Arc<Hub>,
+    link: Link,
+    stream: TcpStream,
+    name: &mut Option<String>,
+) -> Result<Option<Served>, Problem> {
+    connection::prepare(&stream, hub.options().detection_ms)?;
     let acceptor = LazyConfigAcceptor::new(rustls::server::Acceptor::default(), stream);
-    let start = acceptor.await.map_err(|e| tls::explain(&e))?;
+    let start = acceptor.await?;
     let configs = hub.tls().get();
     let wants_to_join = offers(&start, tls::JOIN_PROTOCOL);
     if wants_to_join {
-        let stream = start
-            .into_stream(configs.join.clone())
-            .await
-            .map_err(|e| tls::explain(&e))?;
+        let stream = start.into_stream(configs.join.clone()).await?;
         hub.events().join(stream);
         return Ok(None);
     }
     if offers(&start, tls::CLIENT_PROTOCOL) {
-        let stream = start
-            .into_stream(configs.client.clone())
-            .await
-            .map_err(|e| tls::explain(&e))?;
+        let stream = start.into_stream(configs.client.clone()).await?;
         let operator = chain(&stream)
             .and_then(<[_]>::first)
             .and_then(|der| operator_of(der).ok().flatten())
-            .ok_or_else(|| "the client presented no operator certificate".to_owned())?;
+            .ok_or(Problem::NoOperatorCertificate)?;
         hub.events().client(stream, operator);
         return Ok(None);
     }
     if offers(&start, tls::AUTHORITY_PROTOCOL) {
-        let stream = start
-            .into_stream(configs.authority.clone())
-            .await
-            .map_err(|e| tls::explain(&e))?;
+        let stream = start.into_stream(configs.authority.clone()).await?;
         let (facts, part) = Shown::read(chain(&stream), &configs)
             .and_then(|shown| hub.part_of(&shown).map(|part| (shown.facts, part)))
-            .ok_or_else(|| "only cluster members may send CA requests".to_owned())?;
+            .ok_or(Problem::MembersOnly)?;
         hub.events().rotation(stream, facts, part);
         return Ok(None);
     }
-    let mut stream = start
-        .into_stream(configs.accept.clone())
-        .await
-        .map_err(|e| tls::explain(&e))?;
-    let shown = Shown::read(chain(&stream), &configs)
-        .ok_or_else(|| "the remote node presented no node certificate".to_owned())?;
+    let mut stream = start.into_stream(configs.accept.clone()).await?;
+    let shown = Shown::read(chain(&stream), &configs).ok_or(Problem::NoNodeCertificate)?;
+    *name = Some(shown.facts.name.clone());
     let speaks = hub.options().speaks;
     let verdict = match hello::receive(&mut stream).await {
         Ok(Hello::Welcome {
@@ -179,29 +178,27 @@ async fn greet(hub: &Arc<Hub>, link: Link, stream: TcpStream) -> Result<Option<S
             ..
         }) => hello::common(speaks, version, oldest).and_then(|framing| match theirs == link.0 {
             true => member(hub, &shown, link).map(|peer| (peer, framing)),
-            false => Err(format!(
-                "link {} of the connecting node reaches link {link} of the listening node; the networks are swapped, so correct the addresses",
-                Link(theirs)
-            )),
+            false => Err(Problem::LinksSwapped {
+                theirs: Link(theirs),
+                own: link,
+            }),
         }),
-        Ok(Hello::Refused { reason }) => Err(dial::DialError::Refused(reason).to_string()),
-        Err(error) => Err(tls::explain(&error)),
+        Ok(Hello::Refused { reason }) => Err(Problem::Refused(reason)),
+        Err(error) => Err(error.into()),
     };
     let (peer, framing) = match verdict {
         Ok(greeted) => greeted,
-        Err(reason) => {
+        Err(problem) => {
             let refusal = Hello::Refused {
-                reason: reason.clone(),
+                reason: problem.to_string(),
             };
             // The other side learns why if it still listens.
             let _ = hello::send(&mut stream, &refusal).await;
-            return Err(format!("`{}`: {reason}", shown.facts.name));
+            return Err(problem);
         }
     };
     let own = hello::welcome(speaks, link.0, &hub.options().cluster);
-    hello::send(&mut stream, &own)
-        .await
-        .map_err(|e| tls::explain(&e))?;
+    hello::send(&mut stream, &own).await?;
     Ok(Some(Box::pin(serve(
         hub.clone(),
         peer,

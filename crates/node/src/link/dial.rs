@@ -14,9 +14,8 @@ use tokio_rustls::client::TlsStream;
 
 use super::hello::{self, Hello};
 use super::hub::{Hub, PeerLink};
-use super::issuer::Replaced;
 use super::shown::Shown;
-use super::{connection, tls};
+use super::{Problem, connection, tls};
 
 const PAUSE_MS_MIN: u64 = 50;
 const PAUSE_MS_MAX: u64 = 500;
@@ -30,38 +29,6 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Looks at a host whose daemon is gone: for as long as the others wait for that daemon.
 const LOOKS: u32 = 6;
-
-/// What is logged when a connection attempt takes too long.
-pub const TIMED_OUT: &str = "the connection timed out";
-
-/// Why a connection attempt failed.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum DialError {
-    /// The remote node rejected this one, for the given reason.
-    #[error("the remote node rejected this node: {0}")]
-    Refused(String),
-    /// The CA was rotated without this node.
-    #[error("{}", Replaced::Later)]
-    NewerAuthority,
-    /// Any other failure. It is only logged.
-    #[error("{0}")]
-    Other(String),
-}
-
-impl From<String> for DialError {
-    fn from(problem: String) -> Self {
-        Self::Other(problem)
-    }
-}
-
-impl From<io::Error> for DialError {
-    fn from(error: io::Error) -> Self {
-        match tls::is_of_newer_authority(&error) {
-            true => Self::NewerAuthority,
-            false => Self::Other(tls::explain(&error)),
-        }
-    }
-}
 
 /// Who begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,7 +73,7 @@ pub(super) async fn keep(hub: Arc<Hub>, peer: Arc<PeerLink>, turn: Turn) {
                 }
             }
             Ok(Err(problem)) => hub.trouble(&peer, &problem),
-            Err(_) => hub.trouble(&peer, &DialError::Other(TIMED_OUT.to_owned())),
+            Err(_) => hub.trouble(&peer, &Problem::TimedOut),
         }
         // Spread by up to a half, so that nodes that were cut off together do not come back in step.
         let spread = u64::from(crate::pki::random::<1>()[0]) * pause_ms / 512;
@@ -142,10 +109,7 @@ pub(super) async fn look(hub: &Hub, peer: &PeerLink) {
     }
 }
 
-async fn dial(
-    hub: &Hub,
-    peer: &PeerLink,
-) -> Result<(TlsStream<TcpStream>, Level, Shown), DialError> {
+async fn dial(hub: &Hub, peer: &PeerLink) -> Result<(TlsStream<TcpStream>, Level, Shown), Problem> {
     let stream = connect(hub, peer).await?;
     connection::prepare(&stream, hub.options().detection_ms)?;
     let configs = hub.tls().get();
@@ -153,13 +117,9 @@ async fn dial(
         .connect(tls::server_name(), stream)
         .await?;
     let shown = Shown::read(stream.get_ref().1.peer_certificates(), &configs)
-        .ok_or_else(|| "the remote node presented no node certificate".to_owned())?;
+        .ok_or(Problem::NoNodeCertificate)?;
     if shown.facts.name != peer.name.0 {
-        return Err(DialError::Other(format!(
-            "the node at this address is `{}`; correct the addresses in its node.toml, or remove \
-             the node and join it again",
-            shown.facts.name
-        )));
+        return Err(Problem::OtherNode(shown.facts.name));
     }
     hub.admit(peer, &shown)?;
     let speaks = hub.options().speaks;
@@ -170,7 +130,7 @@ async fn dial(
         Hello::Welcome {
             version, oldest, ..
         } => Ok((stream, hello::common(speaks, version, oldest)?, shown)),
-        Hello::Refused { reason } => Err(DialError::Refused(reason)),
+        Hello::Refused { reason } => Err(Problem::Refused(reason)),
     }
 }
 

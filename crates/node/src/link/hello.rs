@@ -7,6 +7,8 @@ use minicbor::{Decode, Encode};
 use quorate_core::level::Level;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
+use super::Problem;
+
 const BYTES_MAX: usize = 2048;
 
 /// The first message.
@@ -56,14 +58,15 @@ pub fn welcome(speaks: Level, link: u8, cluster: &str) -> Hello {
 /// The framing that a node of this level and one that speaks these have in common.
 ///
 /// # Errors
-/// There is none; a sentence for the log.
-pub fn common(speaks: Level, version: u32, oldest: Option<u32>) -> Result<Level, String> {
+/// There is none.
+pub fn common(speaks: Level, version: u32, oldest: Option<u32>) -> Result<Level, Problem> {
     let common = version.min(speaks.0);
     match common >= oldest.unwrap_or(version).max(oldest_of(speaks)) {
         true => Ok(Level(common)),
-        false => Err(format!(
-            "link protocol version {version} is not compatible with version {speaks}; upgrade the older node"
-        )),
+        false => Err(Problem::Version {
+            theirs: version,
+            own: speaks,
+        }),
     }
 }
 
@@ -130,8 +133,7 @@ mod tests {
         assert_eq!(met(next, Level::FIRST), Ok(Level::FIRST));
         assert_eq!(met(Level::FIRST, next), Ok(Level::FIRST));
         for (one, other) in [(Level::FIRST, next.next()), (next.next(), Level::FIRST)] {
-            let why = met(one, other).unwrap_err();
-            assert!(why.contains("upgrade the older node"), "{why}");
+            assert!(matches!(met(one, other), Err(Problem::Version { .. })));
         }
     }
 

@@ -14,12 +14,11 @@ use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio_rustls::server::TlsStream;
 
-use super::dial::DialError;
 use super::frame::Lane;
 use super::outbox::Outbox;
 use super::shown::Shown;
 use super::tls::TlsHolder;
-use super::{accept, dial};
+use super::{Problem, Replaced, accept, dial};
 use crate::clock;
 use crate::log::Seldom;
 use crate::pki::certificate::Facts;
@@ -50,6 +49,10 @@ pub trait LinkEvents: Send + Sync {
     fn log_info(&self, text: String);
     /// A sentence for the log that is worth a look.
     fn log_warn(&self, text: String);
+    /// A connection failed or ended. `line` says so for the log.
+    fn problem(&self, _problem: &Problem, line: String) {
+        self.log_warn(line);
+    }
 }
 
 /// What the hub has to know of this node.
@@ -108,7 +111,7 @@ struct PeerLinkState {
     /// Ends the present accepted connection.
     replaced: Option<Arc<Notify>>,
     /// The last trouble and when it was told.
-    trouble: Option<(DialError, u64)>,
+    trouble: Option<(Problem, u64)>,
 }
 
 impl PeerLink {
@@ -327,7 +330,7 @@ impl Hub {
                     .links
                     .iter()
                     .find_map(|link| match &link.lock().trouble {
-                        Some((DialError::Refused(reason), _)) => Some(reason.clone()),
+                        Some((Problem::Refused(reason), _)) => Some(reason.clone()),
                         _ => None,
                     })?;
                 Some((name.clone(), why))
@@ -345,7 +348,10 @@ impl Hub {
             return None;
         }
         let shows_later = |link: &&Arc<PeerLink>| {
-            matches!(link.lock().trouble, Some((DialError::NewerAuthority, _)))
+            matches!(
+                link.lock().trouble,
+                Some((Problem::RemoteReplaced(Replaced::Later), _))
+            )
         };
         links.find(shows_later).map(|link| link.name.clone())
     }
@@ -429,36 +435,24 @@ impl Hub {
     }
 
     /// Whether who shows that may speak for the peer: not while another one does.
-    pub(super) fn admit(&self, peer: &PeerLink, shown: &Shown) -> Result<(), String> {
+    pub(super) fn admit(&self, peer: &PeerLink, shown: &Shown) -> Result<(), Problem> {
         let entry = self
             .lock_peers()
             .get(&peer.name)
             .map(|e| (e.peer.clone(), e.links.clone()));
         let Some((known, rivals)) = entry else {
-            return Err(format!(
-                "`{}` is no longer a member of the cluster",
-                peer.name
-            ));
+            return Err(Problem::Removed(peer.name.0.clone()));
         };
         // A renewed certificate is younger than the admission.
         if !known.fingerprint.is_empty() && !shown.is_of(&known) {
-            return Err(format!(
-                "the certificate of `{}` is older than its membership. If that host's clock is \
-                 days behind, correct it. If the host is a removed node with the same name, run \
-                 `quorate leave --wipe` on it and join it with a token",
-                peer.name
-            ));
+            return Err(Problem::EarlierMembership(peer.name.0.clone()));
         }
         // A link of the peer that lives under another certificate means two machines with one name.
         for rival in rivals {
             let is_alive = rival.is_connected.load(Ordering::Relaxed)
                 && rival.silent_ms().is_some_and(|ms| ms < ALIVE_MS);
             if is_alive && rival.lock().key.is_some_and(|key| key != shown.facts.key) {
-                return Err(format!(
-                    "another host is already connected as `{}`; stop one of the two and join it \
-                     under a different name",
-                    peer.name
-                ));
+                return Err(Problem::NameInUse(peer.name.0.clone()));
             }
         }
         peer.lock().key = Some(shown.facts.key);
@@ -493,16 +487,20 @@ impl Hub {
             return;
         }
         peer.ended(end);
-        let why = match end.kind() {
-            std::io::ErrorKind::UnexpectedEof => "closed by the remote node".to_owned(),
-            _ => super::tls::explain(end),
+        let problem = match end.kind() {
+            std::io::ErrorKind::UnexpectedEof => Problem::Closed,
+            _ => end.into(),
         };
-        let (link, node) = (u64::from(peer.link.0) + 1, peer.name.clone());
+        let (link, node, why) = (
+            u64::from(peer.link.0) + 1,
+            peer.name.clone(),
+            problem.to_string(),
+        );
         self.events
-            .log_warn(LogLine::LinkDown { link, node, why }.to_string());
+            .problem(&problem, LogLine::LinkDown { link, node, why }.to_string());
     }
 
-    pub(super) fn trouble(&self, peer: &PeerLink, problem: &DialError) {
+    pub(super) fn trouble(&self, peer: &PeerLink, problem: &Problem) {
         let now = clock::mono().0;
         let mut state = peer.lock();
         // That who was removed does not answer is no trouble for long.
@@ -516,13 +514,21 @@ impl Hub {
         }
         state.trouble = Some((problem.clone(), now));
         drop(state);
-        self.events.log_warn(format!(
-            "Cannot establish link {} to {} at {}: {problem}.",
-            peer.link, peer.name, peer.address
-        ));
+        self.events.problem(
+            problem,
+            format!(
+                "Cannot establish link {} to {} at {}: {problem}.",
+                peer.link, peer.name, peer.address
+            ),
+        );
     }
 
-    pub(super) fn stranger(&self, from: Option<SocketAddr>, problem: &str) {
+    pub(super) fn stranger(
+        &self,
+        from: Option<SocketAddr>,
+        name: Option<String>,
+        problem: &Problem,
+    ) {
         if !self.strangers.is_due() {
             return;
         }
@@ -530,7 +536,9 @@ impl Hub {
             || "Listener error".to_owned(),
             |a| format!("Rejected a connection from {a}"),
         );
-        self.events.log_warn(format!("{from}: {problem}."));
+        let name = name.map(|name| format!(" (`{name}`)")).unwrap_or_default();
+        self.events
+            .problem(problem, format!("{from}{name}: {problem}."));
     }
 }
 

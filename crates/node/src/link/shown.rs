@@ -49,7 +49,7 @@ impl Shown {
         hub.tls().until(is_stranger).await;
         let turn_ms = u64::from(link.0) * hub.options().detection_ms;
         tokio::time::sleep(Duration::from_millis(turn_ms)).await;
-        io::Error::other("the connection was authenticated by a CA that has been replaced")
+        io::Error::other(super::Problem::Distrusted)
     }
 
     /// Whether the peer was admitted with one of them, or has got one since. By the second: that is what certificates say.

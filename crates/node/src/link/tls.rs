@@ -8,10 +8,10 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
-use rustls::{AlertDescription, CertificateError, ClientConfig, RootCertStore, ServerConfig};
+use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio::sync::watch;
 
-use super::issuer::{Replaced, Telling};
+use super::issuer::Telling;
 use crate::files::{self, FileError, Paths};
 use crate::pki::authority::{PkiError, SERVER_NAME};
 use crate::pki::certificate::Facts;
@@ -280,78 +280,8 @@ pub fn server_name() -> ServerName<'static> {
     ServerName::try_from(SERVER_NAME).expect("it is a DNS name")
 }
 
-fn tls_error(error: &std::io::Error) -> Option<&rustls::Error> {
-    error.get_ref()?.downcast_ref()
-}
-
-/// Whether a handshake failed because one side's certificate is from an unrelated CA.
-pub(crate) fn is_of_another_cluster(error: &std::io::Error) -> bool {
-    use rustls::Error::{AlertReceived, InvalidCertificate};
-    matches!(
-        tls_error(error),
-        Some(
-            InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)
-                | AlertReceived(AlertDescription::UnknownCA | AlertDescription::DecryptError)
-        )
-    )
-}
-
-/// Whether a handshake failed because the remote certificate is from a newer CA of this cluster.
-pub(super) fn is_of_newer_authority(error: &std::io::Error) -> bool {
-    let Some(rustls::Error::InvalidCertificate(CertificateError::Other(other))) = tls_error(error)
-    else {
-        return false;
-    };
-    matches!(other.0.downcast_ref(), Some(Replaced::Later))
-}
-
-/// How [`explain`] names the issuer of a stranger's certificate.
-pub const FOREIGN_CA: &str = "another cluster's CA";
-
 /// A failed handshake in an operator's words.
 #[must_use]
 pub fn explain(error: &std::io::Error) -> String {
-    let Some(tls) = tls_error(error) else {
-        return error.to_string();
-    };
-    match tls {
-        rustls::Error::InvalidCertificate(problem) => match problem {
-            CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
-                "the remote certificate has expired, or this host's clock is wrong; restart the \
-                 remote daemon if that node has the CA key, or remove the node and join it again"
-                    .to_owned()
-            }
-            CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
-                "the remote certificate is not yet valid; this host's clock is days behind, so correct it".to_owned()
-            }
-            CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-                format!("the remote certificate was issued by {FOREIGN_CA}")
-            }
-            CertificateError::Other(other) if other.0.is::<Replaced>() => other.to_string(),
-            other => format!("the remote certificate was rejected: {other}"),
-        },
-        rustls::Error::AlertReceived(alert) => match alert {
-            AlertDescription::CertificateExpired => {
-                "the remote node reports that this node's certificate has expired, or its clock \
-                 is wrong; `quorate certificate` shows the expiry date"
-                    .to_owned()
-            }
-            AlertDescription::UnknownCA | AlertDescription::DecryptError => {
-                format!("the remote node reports that this node's certificate was issued by {FOREIGN_CA}")
-            }
-            AlertDescription::CertificateUnknown => {
-                "the remote node reports that this node's certificate is from a different CA of \
-                 this cluster; one of the two was offline during a CA rotation"
-                    .to_owned()
-            }
-            AlertDescription::CertificateRequired => "the remote node requires a certificate".to_owned(),
-            AlertDescription::NoApplicationProtocol => {
-                "the remote side uses an incompatible protocol version, or is not Quorate".to_owned()
-            }
-            other => format!("the remote side rejected the TLS handshake: {other:?}"),
-        },
-        rustls::Error::NoCertificatesPresented => "the remote side presented no certificate".to_owned(),
-        rustls::Error::InvalidMessage(_) => "the remote side sent data that is not TLS".to_owned(),
-        other => other.to_string(),
-    }
+    super::Problem::from(error).to_string()
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_core::admin::{Request, Response};
+use quorate_core::reason::Refusal;
 use quorate_core::state::ClusterState;
 use rustls::pki_types::CertificateDer;
 use tokio::io::AsyncWriteExt;
@@ -59,8 +60,8 @@ async fn converse(
             return Ok(());
         };
         // Whatever it is: nonsense, sent now and then, would keep his seat for ever.
-        if let Some((reason, help)) = rights.ended().await {
-            return respond(stream, refused(&reason, help)).await;
+        if let Some(refusal) = rights.ended().await {
+            return respond(stream, refusal.into()).await;
         }
         if length > kept_max {
             let reason = format!(
@@ -107,8 +108,8 @@ async fn carry_out(
         // A watch lasts: what ends the operator's rights meanwhile ends it before he is told more.
         if is_watch {
             rights.looked_up = None;
-            if let Some((reason, help)) = rights.ended().await {
-                respond(stream, refused(&reason, help)).await.ok();
+            if let Some(refusal) = rights.ended().await {
+                respond(stream, refusal.into()).await.ok();
                 break Err(std::io::ErrorKind::PermissionDenied.into());
             }
         }
@@ -159,16 +160,15 @@ impl<'a> Rights<'a> {
     }
 
     /// Why they have ended, and what to do, if they have.
-    async fn ended(&mut self) -> Option<(String, &'static str)> {
+    async fn ended(&mut self) -> Option<Refusal> {
         let name = &self.operator.name;
         let configs = self.hub.tls().get();
         let now_s = clock::wall_s();
         let shown = self.shown.as_ref();
         if !shown.is_some_and(|shown| configs.admits(shown, now_s)) {
-            return Some((
-                format!("the certificate of `{name}` has expired, or its CA was replaced"),
-                "ask an administrator for a new certificate (`quorate client add` on a server)",
-            ));
+            return Some(Refusal::OperatorExpired {
+                operator: name.clone(),
+            });
         }
         #[allow(
             clippy::disallowed_methods,
@@ -180,10 +180,9 @@ impl<'a> Rights<'a> {
             .is_none_or(|at| now.duration_since(at) > TRUST)
         {
             if is_out(self.clients, name).await {
-                return Some((
-                    format!("access for `{name}` was revoked"),
-                    "contact a cluster administrator",
-                ));
+                return Some(Refusal::OperatorRevoked {
+                    operator: name.clone(),
+                });
             }
             self.looked_up = Some(now);
         }

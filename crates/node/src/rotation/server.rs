@@ -26,6 +26,16 @@ const TURN_LIMIT: Duration = Duration::from_secs(5);
 /// makes room of which nobody shows a certificate.
 const TRUSTED_MAX: usize = 16;
 
+/// Why a node takes no part in a round. The other side receives it as text.
+#[derive(Debug, Clone, Copy, thiserror::Error)]
+#[allow(missing_docs, reason = "the text shows what each one is")]
+pub enum Objection {
+    #[error("only a server can rotate the CA")]
+    NotServer,
+    #[error("a node is joining through this node; retry when the join has finished")]
+    Joining,
+}
+
 /// Serves one connection of a member that rotates.
 pub async fn serve(
     mut stream: TlsStream<TcpStream>,
@@ -50,7 +60,7 @@ pub async fn serve(
         },
         // Whoever makes others trust an authority of its own could name itself as anybody.
         Ok(_) if part == Part::Other => Answer::Refused {
-            reason: "only a server can rotate the CA".to_owned(),
+            reason: Objection::NotServer.to_string(),
         },
         Ok(round) => match take_in_turn(&paths, &name, &round, &turn).await {
             Ok(request) => {
@@ -125,7 +135,7 @@ async fn take_in_turn(
 ) -> Result<Vec<u8>, String> {
     let _turn = tokio::time::timeout(TURN_LIMIT, turn.lock())
         .await
-        .map_err(|_| "a node is joining through this node; retry when the join has finished")?;
+        .map_err(|_| Objection::Joining.to_string())?;
     take(paths, name, round)
 }
 

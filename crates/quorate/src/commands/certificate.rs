@@ -139,7 +139,11 @@ fn rotate(paths: &Paths, without: &[String], context: &Context) -> Result {
     };
     let left_out = rotation::rotate(paths, &plan, &mut members, &mut tell).map_err(|e| {
         let help = way_on(&e, &plan);
-        Error::new(ErrorCode::RotationFailed, e.to_string(), help)
+        let code = match e {
+            RotationError::Up(_) => ErrorCode::CannotExclude,
+            _ => ErrorCode::RotationFailed,
+        };
+        Error::new(code, e.to_string(), help)
     })?;
     if context.json {
         println!(

@@ -51,6 +51,7 @@ codes! {
     Credentials = "credentials", "A certificate or key is missing or unusable.";
     OperatorRevoked = "operator-revoked", "The operator has been revoked.";
     RotationFailed = "rotation-failed", "The CA was not rotated.";
+    CannotExclude = "cannot-exclude", "A node that may be online cannot be left out of a CA rotation.";
     CannotListen = "cannot-listen", "An address is in use or does not belong to this host.";
     CannotJoin = "cannot-join", "This host cannot create or join a cluster.";
     CannotLeave = "cannot-leave", "This host cannot leave its cluster.";

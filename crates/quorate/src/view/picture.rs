@@ -190,6 +190,8 @@ pub struct Failure {
     pub call_id: i64,
     /// The agent's reason.
     pub exit_reason: String,
+    /// Its code, if Quorate gave the reason; otherwise `other`.
+    pub code: &'static str,
     /// When, Unix milliseconds.
     pub at_ms: i64,
     /// Milliseconds it took.
@@ -438,6 +440,7 @@ fn failures(state: &ClusterState) -> Vec<Failure> {
                     status: quorate_scheduler::pacemaker::status_word(op.status).to_owned(),
                     call_id: op.call_id,
                     exit_reason: op.exit_reason.clone(),
+                    code: quorate_core::reason::ExitReason::read(&op.exit_reason).code(),
                     at_ms: op.changed_wall_ms,
                     took_ms: op.took_ms,
                     output: op.output.clone(),

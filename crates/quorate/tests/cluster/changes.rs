@@ -94,8 +94,7 @@ fn a_configuration_is_changed_in_every_way_and_keeps_its_comments() {
     node.good(&["apply", "--update", changed.to_str().unwrap(), "--yes"]);
     node.until("d3 started", |s| where_is(s, "d3").is_some());
     fs::write(&changed, "clone d3-c d3 meta target-role=Stopped\n").unwrap();
-    let said = node.good(&["plan", "--update", changed.to_str().unwrap()]);
-    assert!(said.contains("  d3 stops on n1"), "{said}");
+    assert!(planned(&node, &changed).contains(&"stop d3".to_owned()));
     // What could not start with its old parameters is tried with the corrected ones, and the plan says so.
     let failing = "primitive d5 ocf:heartbeat:Dummy params state=/proc/none/d5 op monitor interval=9s timeout=20s\n";
     fs::write(&changed, failing).unwrap();
@@ -104,8 +103,7 @@ fn a_configuration_is_changed_in_every_way_and_keeps_its_comments() {
     let state = root.path().join("d5.state");
     let corrected = failing.replace("/proc/none/d5", state.to_str().unwrap());
     fs::write(&changed, corrected).unwrap();
-    let said = node.good(&["plan", "--update", changed.to_str().unwrap()]);
-    assert!(said.contains("  d5 starts on n1"), "{said}");
+    assert!(planned(&node, &changed).contains(&"start d5".to_owned()));
     node.good(&["apply", "--update", changed.to_str().unwrap(), "--yes"]);
     node.until("d5 started, its failure forgotten", |s| {
         where_is(s, "d5").is_some() && !s["failures"].to_string().contains("d5")
@@ -390,4 +388,20 @@ fn json_is_an_object_everywhere() {
             serde_json::from_str(&text).unwrap_or_else(|e| panic!("{words:?}: {e}: {text}"));
         assert!(!object[key].is_null(), "{words:?}: {object}");
     }
+}
+
+/// The code and the resource of each effect that an update would have.
+fn planned(node: &Node, file: &std::path::Path) -> Vec<String> {
+    let plan = node.good(&["--json", "plan", "--update", file.to_str().unwrap()]);
+    let plan: serde_json::Value = serde_json::from_str(&plan).unwrap();
+    let effects = plan["impact"]["services"].as_array().unwrap().iter();
+    effects
+        .map(|it| {
+            format!(
+                "{} {}",
+                it["code"].as_str().unwrap(),
+                it["resource"].as_str().unwrap()
+            )
+        })
+        .collect()
 }

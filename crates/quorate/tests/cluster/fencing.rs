@@ -4,6 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};
 
+use quorate_core::reason::ExitReason;
 use serde_json::Value;
 
 use crate::daemons::{LIMIT, Node, alone, join_by, start_after, state_of, where_is};
@@ -161,7 +162,10 @@ fn a_fabric_device_cuts_a_node_off_until_its_next_boot() {
     start(&mut site.nodes[2]);
     site.nodes[2].until("a leader or its own fencing", |_| true);
     let refused = site.nodes[0].bad(&["fence", "n3", "--on"]);
-    assert!(refused.contains("do not control power"), "{refused}");
+    assert!(
+        refused.contains(&ExitReason::NoPowerControl.to_string()),
+        "{refused}"
+    );
     let status = site.nodes[0].sees_online(2);
     assert_ne!(state_of(&status, "n3"), "online");
     let mut calls = without_starts(site.take_calls());
@@ -284,7 +288,12 @@ mod slow {
         // The device is rewired after it has listed its nodes.
         site.write("machine-c", "n2");
         let refused = site.nodes[0].bad(&["fence", "n3", "--yes"]);
-        assert!(refused.contains("lists only these nodes: n2"), "{refused}");
+        let unlisted = ExitReason::FenceUnlisted {
+            device: String::new(),
+            node: "n3".into(),
+            listed: "n2".into(),
+        };
+        assert!(refused.contains(&unlisted.to_string()), "{refused}");
         site.write("machine-c", "n3");
 
         site.lose_n3();

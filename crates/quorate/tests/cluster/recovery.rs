@@ -31,10 +31,13 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
         s["has_quorum"] == false && s["nodes"].as_array().unwrap().iter().all(is_silent)
     });
     let vouch = "--yes-they-are-off-for-good";
+    assert_eq!(
+        survivor.error_code(&["recover", "--lost", &first, vouch]),
+        "recover-unconfirmed"
+    );
     let refused = survivor.bad(&["recover", "--lost", &first, vouch]);
     assert!(
-        refused.contains(&format!("{second} may still be running"))
-            && refused.contains("quorate recover --lost"),
+        refused.contains(&second) && refused.contains("quorate recover --lost"),
         "{refused}"
     );
     let both = ["recover", "--lost", &first, "--lost", &second];

@@ -6,8 +6,10 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use quorate_node::clock;
-use quorate_node::link::tls::FOREIGN_CA;
+use quorate_node::link::{Problem, Replaced};
 use quorate_node::pki::authority::Authority;
+use quorate_node::rotation::client::RotationError;
+use quorate_node::rotation::server::Objection;
 use serde_json::Value;
 
 use crate::daemons::{
@@ -234,7 +236,11 @@ fn the_authority_is_rotated_while_everything_runs() {
     }
     // Nobody was turned away, and everybody is there.
     for node in &nodes {
-        assert!(!node.log().contains(FOREIGN_CA), "{}", node.log());
+        let (log, foreign) = (node.log(), [Problem::RemoteForeign, Problem::OwnForeign]);
+        assert!(
+            !foreign.iter().any(|it| log.contains(&it.to_string())),
+            "{log}"
+        );
         let status = node.sees_online(3);
         assert_eq!(where_is(&status, "d1"), home, "{status}");
     }
@@ -270,8 +276,7 @@ fn the_authority_is_replaced_without_a_server_that_is_away() {
     let mut nodes = three(root.path());
     nodes[0].sees_online(3);
     let rotate = ["certificate", "rotate", "--yes", "--without", "n3"];
-    let said = nodes[0].bad(&rotate);
-    assert!(said.contains("cannot exclude n3: it is online"), "{said}");
+    assert_eq!(nodes[0].error_code(&rotate), "cannot-exclude");
     assert_eq!(
         nodes[0].error_code(&["certificate", "rotate", "--yes", "--without", "n7"]),
         "unknown-node"
@@ -289,7 +294,10 @@ fn the_authority_is_replaced_without_a_server_that_is_away() {
         }
         // One node misses it before the cluster gives it up.
         let said = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert!(said.contains("cannot exclude n3: it is online"), "{said}");
+        assert!(
+            said.contains(&RotationError::Up("n3".into()).to_string()),
+            "{said}"
+        );
         tries += 1;
         assert!(tries < 1_000, "{said}");
         nodes[0].until("n3 still lost", |s| {
@@ -310,7 +318,7 @@ fn the_authority_is_replaced_without_a_server_that_is_away() {
     };
     nodes[2].until("what to do", is_told);
     let log = nodes[2].log();
-    assert!(log.contains("rotated while this node was offline"), "{log}");
+    assert!(log.contains(&Replaced::Later.to_string()), "{log}");
     nodes[0].good(&["remove", "n3", "--yes"]);
     nodes[2].kill();
     nodes[2].good(&["leave", "--wipe", "--yes"]);
@@ -348,7 +356,9 @@ fn who_cannot_sign_has_a_server_renew_its_certificate() {
     node.until("a certificate that does not end soon", |s| !ends(s));
     assert_ne!(read("node.pem"), certificate);
     let said = node.good(&["certificate", "--json"]);
-    assert!(said.contains("valid for 7"), "{said}");
+    let report: serde_json::Value = serde_json::from_str(&said).unwrap();
+    let end: jiff::Timestamp = report["not_after"].as_str().unwrap().parse().unwrap();
+    assert!(end.as_second() - clock::wall_s() > 700 * 86_400, "{said}");
     node.kill();
     node.start();
     node.sees_online(3);
@@ -379,7 +389,7 @@ fn a_witness_does_not_replace_the_authority() {
     let own = Authority::create("cluster", clock::wall_s()).unwrap();
     fs::write(witness.root.join("var/ca.key"), own.key_pem()).unwrap();
     let said = witness.bad(&["certificate", "rotate", "--yes"]);
-    assert!(said.contains("only a server can rotate"), "{said}");
+    assert!(said.contains(&Objection::NotServer.to_string()), "{said}");
     let trusted = server.good(&["certificate", "--json"]);
     assert!(trusted.contains("\"authorities\":1"), "{trusted}");
 }

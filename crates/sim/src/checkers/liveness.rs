@@ -1,6 +1,7 @@
 //! Invariant 7: after the last fault healed, everything that can run runs within a bound.
 
 use super::Checker;
+use super::lag::Lag;
 use crate::truth::{Constraint, Fact, Host, Stage, Truth};
 
 /// Looks at the end of the quiet phase.
@@ -23,10 +24,7 @@ pub fn missing(truth: &Truth) -> Vec<String> {
             let wanted = resource.copies_max.min(servers);
             let promoted = truth.promoted(&resource.name).len();
             if running != wanted {
-                let name = &resource.name;
-                Some(format!(
-                    "{name} runs on {running} machines, not on {wanted}"
-                ))
+                Some(Lag::Copies(resource.name.clone(), running, wanted).to_string())
             } else if promoted != resource.promoted_max {
                 Some(format!(
                     "{} is promoted on {promoted} machines",

@@ -7,6 +7,7 @@ mod fencing;
 mod gate;
 mod history;
 mod holders;
+pub mod lag;
 mod leases;
 pub mod liveness;
 mod log;

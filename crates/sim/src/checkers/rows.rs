@@ -88,7 +88,7 @@ mod tests {
         truth.opens(Host(1));
         assert_eq!(write(&mut truth, &mut rows, 1, 2), Ok(()));
         let late = write(&mut truth, &mut rows, 0, 3);
-        assert!(late.is_err_and(|what| what.contains("row 2 is gone")));
+        assert!(late.is_err() && !truth.rows.contains(&2));
     }
 
     /// What a machine spoils of which a device has lied is judged no more; what is written after it has gone is.

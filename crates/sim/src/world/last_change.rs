@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::checkers::lag::Lag;
 use quorate_core::ids::NodeName;
 use quorate_core::level::Level;
 use quorate_core::state::{ClusterState, MemberRole};
@@ -76,15 +77,15 @@ impl World<'_> {
     pub(super) fn last_change_lacks(&self) -> Option<String> {
         let last = &self.last_change;
         if last.place.is_none() {
-            return Some("no change is taken any more".to_owned());
+            return Some(Lag::NoChanges.to_string());
         }
         self.truth
             .hosts()
             .find_map(|host| match last.voteless.get(&host) {
-                None => Some(format!("{host} does not hear of changes any more")),
+                None => Some(Lag::Behind(host).to_string()),
                 Some(voteless) => voteless
                     .first()
-                    .map(|voteless| format!("{voteless} has no vote, as {host} has it")),
+                    .map(|voteless| Lag::Voteless(*voteless, host).to_string()),
             })
     }
 }

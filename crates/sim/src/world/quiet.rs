@@ -1,5 +1,6 @@
 //! The quiet phase: all faults heal, an operator looks after the cluster, everything must run in time.
 
+use crate::checkers::lag::Lag;
 use quorate_core::admin::{Lifetime, Request, Switch};
 use quorate_core::ids::NodeName;
 
@@ -219,7 +220,7 @@ impl World<'_> {
                 fenced.is_some() && !self.cannot_end_rest() && self.is_to_be_switched_on(host);
             let since = |at: u64| now - at.max(self.scenario.faults_until).min(now);
             if is_owed && fenced.is_some_and(|at| since(at) > LEFT_OFF) {
-                let what = format!("{host} was fenced, and nobody powers it on again");
+                let what = Lag::LeftOff(host).to_string();
                 return self.violate("liveness", what);
             }
             // Whatever else left a machine off, it is switched on by hand; so is a daemon started.

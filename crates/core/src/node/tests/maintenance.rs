@@ -261,7 +261,8 @@ fn powers_off_in_maintenance(action: FenceAction) {
     cluster.run(5_000);
     let told = cluster.trace.join("\n");
     assert_eq!(cluster.count("verdict true"), 1, "{told}");
-    assert!(told.contains("Fencing n2: ann requested it"), "{told}");
+    let cause = crate::reason::FenceCause::Requested { who: "ann".into() };
+    assert!(told.contains(&cause.to_string()), "{told}");
     let reply = cluster.replies.pop_back();
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     assert_eq!(pair_fencing(&cluster, "n1"), PairFencing::Maintenance);

@@ -46,8 +46,11 @@ fn a_ban_under_another_name_is_named() {
     assert!(told(&mut cluster, clear("db")).ends_with(stays));
     told(&mut cluster, moves("db", Some("n3")));
     assert_eq!(cluster.active_on("n3"), ["address", "db", "fs"]);
-    let other = told(&mut cluster, moves("address", Some("n2")));
-    assert!(other.starts_with("refused: db is moved to n3"), "{other}");
+    let other = cluster.ask("n2", moves("address", Some("n2")));
+    assert_eq!(
+        other.and_then(|it| it.refusal()),
+        Some(crate::reason::RefusalCode::ConflictingMove)
+    );
     assert_eq!(
         told(&mut cluster, clear("db")),
         format!("cleared, but {stays}")
