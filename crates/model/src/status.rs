@@ -5,6 +5,7 @@
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 
 use crate::cib::{AttributeSet, Extra};
 use crate::text::Text;
@@ -78,7 +79,8 @@ pub struct ResourceHistory {
 /// so that whoever goes through all nodes' histories need not look at each result.
 #[derive(Clone, Default)]
 pub struct Results {
-    list: Vec<OperationHistory>,
+    /// Copies share it until one of them changes.
+    list: Arc<Vec<OperationHistory>>,
     /// Unknown once somebody might have changed them.
     found_nothing: Option<bool>,
 }
@@ -105,7 +107,7 @@ impl From<Vec<OperationHistory>> for Results {
     fn from(list: Vec<OperationHistory>) -> Self {
         Results {
             found_nothing: Some(found_nothing(&list)),
-            list,
+            list: Arc::new(list),
         }
     }
 }
@@ -121,7 +123,7 @@ impl Deref for Results {
 impl DerefMut for Results {
     fn deref_mut(&mut self) -> &mut Vec<OperationHistory> {
         self.found_nothing = None;
-        &mut self.list
+        Arc::make_mut(&mut self.list)
     }
 }
 
@@ -136,7 +138,7 @@ impl<'a> IntoIterator for &'a Results {
 
 impl PartialEq for Results {
     fn eq(&self, other: &Results) -> bool {
-        self.list == other.list
+        Arc::ptr_eq(&self.list, &other.list) || self.list == other.list
     }
 }
 

@@ -10,6 +10,7 @@ use crate::event::state_of;
 use crate::plan::{Action, ActionKind, Plan};
 use crate::play::{Fate, play};
 use crate::resolve::{Catalog, resolve};
+use crate::rest::Rest;
 
 /// The most plans that are made in a row. A cluster needs two or three.
 pub const STEPS_MAX: usize = 12;
@@ -46,19 +47,21 @@ pub fn advance(cib: &Cib, options: &Options) -> (Plan, Cib) {
 #[must_use]
 pub fn settle(cib: &Cib, options: &Options) -> Settled {
     let catalog = resolve(&cib.configuration, options.now);
-    settle_with(&catalog, cib.clone(), options, &BTreeSet::new())
+    settle_with((&catalog, None), cib.clone(), options, &BTreeSet::new())
 }
 
-/// The same for a resolved configuration. Fencing of the `unfenced` nodes fails, so whatever waits for it is not carried out.
+/// The same for a resolved configuration, and what is known to be at rest. Fencing of the `unfenced` nodes fails, so whatever waits for it is not carried out.
 pub(crate) fn settle_with(
-    catalog: &Catalog,
+    (catalog, rest): (&Catalog, Option<&Rest>),
     mut cib: Cib,
     options: &Options,
     unfenced: &BTreeSet<String>,
 ) -> Settled {
     let mut steps = Vec::new();
     loop {
-        let plan = Situation::new(catalog, &cib, options).decide().plan();
+        let partial = rest.and_then(|rest| rest.plan(catalog, &cib, options));
+        let plan =
+            partial.unwrap_or_else(|| Situation::new(catalog, &cib, options).decide().plan());
         let may_go_on = steps.len() < STEPS_MAX;
         if is_empty(&plan) || !may_go_on || !carry_out(&plan, &mut cib, options, unfenced) {
             return Settled {

@@ -189,7 +189,7 @@ pub fn matrix_with_progress(
     progress: &mut dyn FnMut(usize, usize),
 ) -> Matrix {
     let catalog = resolve(&cib.configuration, options.now);
-    let base = settle_with(&catalog, cib.clone(), options, &BTreeSet::new()).cib;
+    let base = settle_with((&catalog, None), cib.clone(), options, &BTreeSet::new()).cib;
     let names = services(&base);
     let trial = Trial::new(&catalog, &base, options, surroundings, &names);
     let (faults, idle) = (trial.faults(), trial.idle());

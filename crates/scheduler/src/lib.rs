@@ -31,6 +31,7 @@ pub mod plan;
 pub mod play;
 mod reasons;
 pub mod resolve;
+mod rest;
 pub mod score;
 pub mod sequence;
 mod settle;

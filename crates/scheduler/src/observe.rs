@@ -23,6 +23,7 @@ use quorate_model::cib::Cib;
 use crate::Options;
 use crate::resolve::{Catalog, Clock, NoQuorum, NodeId, NodeKind, Role, UnitId};
 use crate::score::is_true;
+pub(crate) use names::owner_named;
 use names::{Binder, Entry};
 pub use observed::{
     Ban, BanCause, Lapse, NodeState, Observed, Pending, Presence, Record, Recovery, Recurring,

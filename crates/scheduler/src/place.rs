@@ -46,6 +46,7 @@ fn run(catalog: &Catalog, observed: &Observed, options: &Options, explains: bool
     let links = Links::new(catalog);
     let mut unpaired = pairing::Unpaired::new();
     let mut futile = BTreeSet::new();
+    let mut is_sensitive = vec![false; catalog.units.len()];
     // Each round closes at least one more node to a clone or gives up on an order, and nearly always the first is the last.
     loop {
         let own = own::Own::new(catalog, observed, &unpaired);
@@ -60,10 +61,12 @@ fn run(catalog: &Catalog, observed: &Observed, options: &Options, explains: bool
             room: Room::new(catalog, observed),
             tallies: own.tallies,
             is_decided: vec![false; catalog.scopes.len()],
+            is_sensitive: &mut is_sensitive,
+            turns: Vec::new(),
             chosen: vec![Choice::default(); catalog.units.len()],
             sheets: vec![Sheets::default(); if explains { catalog.units.len() } else { 0 }],
         };
-        for task in links.agenda(catalog, &placer.turns()) {
+        for task in links.agenda(catalog, &placer.order_of_roots()) {
             match task {
                 Task::Follow(link) => placer.inform(&links.all[link]),
                 Task::Consider(item) => placer.consult(item, Link::is_mandatory),
@@ -78,7 +81,15 @@ fn run(catalog: &Catalog, observed: &Observed, options: &Options, explains: bool
                 units,
                 discovery: own.discovery,
                 sheets: placer.sheets,
+                turns: placer.turns,
+                is_sensitive,
             };
+        }
+        // Its load differs from round to round.
+        for order in unpaired.keys() {
+            for unit in &catalog.scope(catalog.orders[*order].then).units {
+                is_sensitive[unit.index()] = true;
+            }
         }
     }
 }
@@ -111,6 +122,9 @@ struct Placer<'a> {
     tallies: Vec<Tally>,
     /// By item.
     is_decided: Vec<bool>,
+    /// As in [`Desired`].
+    is_sensitive: &'a mut [bool],
+    turns: Vec<(ScopeId, Option<NodeId>)>,
     /// By unit.
     chosen: Vec<Choice>,
     /// By unit, if they were requested.
@@ -119,6 +133,11 @@ struct Placer<'a> {
 
 impl Placer<'_> {
     fn place_item(&mut self, item: ScopeId) {
+        let outside = self.observed.taken_before.get(item.index());
+        for node in outside.into_iter().flatten() {
+            self.room.take(*node, &[]);
+        }
+        self.room.taken.clear();
         let scope = self.catalog.scope(item);
         if let Some(unit) = scope.unit() {
             self.place_unit(unit);
@@ -129,6 +148,8 @@ impl Placer<'_> {
             }
         }
         self.is_decided[item.index()] = true;
+        let nodes = std::iter::once(None).chain(self.room.taken.iter().copied().map(Some));
+        self.turns.extend(nodes.map(|node| (item, node)));
     }
 
     /// Tells the dependent of a link where its primary went.
@@ -192,7 +213,8 @@ impl Placer<'_> {
             current.filter(|_| self.own_rules && (largest.is_some() || self.is_needed(unit)));
         let favorites = [stays.map(|node| (node, Tie::Current)), largest];
         let best = self.room.best(&tally.total, current, favorites);
-        let node = best.map(|it| it.0);
+        let node = best.as_ref().map(|it| it.node);
+        self.is_sensitive[unit.index()] |= best.as_ref().is_some_and(|it| it.is_by_load);
         let cause = match (current, node) {
             (_, None) => Some(self.closing_cause(&tally, current)),
             (Some(from), Some(to)) if from != to => Some(match self.room.is_usable(from) {
@@ -202,7 +224,7 @@ impl Placer<'_> {
             _ => None,
         };
         let score = node.map_or(0, |node| tally.total.on(node));
-        self.record(unit, node, score, tally, best.and_then(|it| it.1));
+        self.record(unit, node, score, tally, best.and_then(|it| it.tie));
         self.chosen[unit.index()].cause = cause;
         node
     }

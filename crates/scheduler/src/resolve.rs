@@ -7,6 +7,7 @@ mod bundle;
 mod catalog;
 mod cluster;
 mod constraints;
+mod excerpt;
 mod lower;
 mod nodes;
 mod relations;
@@ -20,6 +21,7 @@ use quorate_model::cib::Configuration;
 
 pub use catalog::{Catalog, Node, NodeId, NodeKind, Part, Scope, ScopeId, ScopeKind, Unit, UnitId};
 pub use cluster::{Cluster, Health, NoQuorum, Strategy};
+pub use excerpt::{Excerpt, failed_resource};
 pub use relations::{
     Colocation, Discovery, Location, LossPolicy, Order, OrderKind, Selection, TicketDependency,
     Verb, Weight,
@@ -36,6 +38,7 @@ pub fn resolve(configuration: &Configuration, now: i64) -> Catalog {
     let mut catalog = Catalog {
         cluster: Cluster::read(configuration, &reader),
         defaults: defaults.clone(),
+        rules_read_failures: reader.reads_failures,
         ..Catalog::default()
     };
     for node in &configuration.nodes {

@@ -51,6 +51,14 @@ pub(crate) fn settle(
     };
     let mut rounds = vec![reach(observed, place(catalog, observed, options))];
     let mut chosen = 0;
+    let mut is_sensitive = vec![false; now.len()];
+    let mut note = |desired: &Desired| {
+        for (at, target) in desired.units.iter().enumerate() {
+            let moves = target.node.map(|node| (node, target.role)) != now[at];
+            is_sensitive[at] |= moves || desired.is_sensitive[at];
+        }
+    };
+    note(&rounds[0].desired);
     while options.own_rules && rounds.len() < ROUNDS_MAX {
         let last = &rounds[rounds.len() - 1];
         if last.outcome == now {
@@ -65,6 +73,7 @@ pub(crate) fn settle(
         let mut desired = place(catalog, observed, options);
         observed.units = real;
         numbering::restore(catalog, &mut desired, origins, &now);
+        note(&desired);
         if is_same(&desired, &last.desired) {
             chosen = rounds.len() - 1;
             break;
@@ -80,7 +89,8 @@ pub(crate) fn settle(
         }
         rounds.push(next);
     }
-    let round = rounds.swap_remove(chosen);
+    let mut round = rounds.swap_remove(chosen);
+    round.desired.is_sensitive = is_sensitive;
     (round.desired, round.schedule)
 }
 

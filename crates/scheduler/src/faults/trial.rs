@@ -14,11 +14,13 @@ use crate::explain::Reader;
 use crate::plan::ActionKind;
 use crate::reasons::Reasons;
 use crate::resolve::{Catalog, NoQuorum, NodeKind, Role};
+use crate::rest::Rest;
 
 /// A settled cluster on which faults are tried.
 pub(super) struct Trial<'a> {
     catalog: &'a Catalog,
     base: Situation<'a>,
+    rest: Option<Rest>,
     options: &'a Options,
     surroundings: &'a Surroundings,
     services: &'a [String],
@@ -34,8 +36,11 @@ impl<'a> Trial<'a> {
         surroundings: &'a Surroundings,
         services: &'a [String],
     ) -> Self {
-        let base = Situation::new(catalog, base, options);
+        let decision = Situation::new(catalog, base, options).decide();
+        let rest = Rest::of(&decision, &decision.plan());
+        let base = decision.situation;
         Trial {
+            rest,
             before: services.iter().map(|it| Footprint::of(&base, it)).collect(),
             catalog,
             base,
@@ -120,7 +125,12 @@ impl<'a> Trial<'a> {
         let mut struck = cib.clone();
         self.strike(&mut struck, faults);
         let unfenced = &self.surroundings.unfenced;
-        let settled = settle_with(self.catalog, struck, self.options, unfenced);
+        let settled = settle_with(
+            (self.catalog, self.rest.as_ref()),
+            struck,
+            self.options,
+            unfenced,
+        );
         let end = Situation::new(self.catalog, &settled.cib, self.options);
         let recovery = Recovery::new(
             &self.base.catalog,

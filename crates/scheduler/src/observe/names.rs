@@ -38,7 +38,7 @@ pub(super) fn owner(catalog: &Catalog, unit: UnitId) -> UnitId {
 }
 
 /// The owner that a name in the status section means. Old versions numbered anonymous instances too.
-pub(super) fn owner_named(catalog: &Catalog, name: &str) -> Option<UnitId> {
+pub(crate) fn owner_named(catalog: &Catalog, name: &str) -> Option<UnitId> {
     if let Some(unit) = catalog.unit_named(name) {
         return Some(owner(catalog, unit));
     }
@@ -167,7 +167,7 @@ impl<'c> Survey<'c> {
                 return owner_named(catalog, &history.id);
             }
         }
-        if history.operations.is_empty() {
+        if history.operations.is_empty() || catalog.is_excerpt {
             return None;
         }
         let unit = catalog.to_mut().add_orphan(&history.id, agent(history));

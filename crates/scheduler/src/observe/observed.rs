@@ -27,6 +27,8 @@ pub struct Observed {
     pub to_unlock: Vec<(UnitId, NodeId)>,
     /// The next time at which a failure, a lock or the wait for a pending node expires.
     pub recheck_at: Option<i64>,
+    /// By scope of an excerpt: the nodes that resources outside it take just before that scope chooses. Empty for a whole catalog.
+    pub taken_before: Vec<Vec<NodeId>>,
     /// By unit: the unit under which its histories are filed. The instances of an anonymous clone share the first one.
     pub(super) owners: Vec<UnitId>,
     /// By owner, sorted by node.
@@ -38,6 +40,17 @@ pub struct Observed {
 }
 
 impl Observed {
+    /// A copy with only the quorum, the leader, the nodes and the tickets.
+    pub(crate) fn of_cluster(&self) -> Self {
+        Observed {
+            has_quorum: self.has_quorum,
+            leader: self.leader,
+            nodes: self.nodes.clone(),
+            tickets: self.tickets.clone(),
+            ..Observed::default()
+        }
+    }
+
     /// The state of a node.
     #[must_use]
     #[inline]
@@ -96,7 +109,7 @@ impl Observed {
 }
 
 /// The state of a node.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct NodeState {
     /// Whether it takes part in the cluster.
     pub presence: Presence,

@@ -22,7 +22,7 @@ impl<'a> Placer<'a> {
     }
 
     /// The resources in the order in which they choose. Connections are first: they decide which remote nodes are usable.
-    pub(super) fn turns(&self) -> Vec<ScopeId> {
+    pub(super) fn order_of_roots(&self) -> Vec<ScopeId> {
         let catalog = self.catalog;
         let nodes = self.room.by_preference();
         let mut roots = catalog.roots.clone();

@@ -15,6 +15,10 @@ pub struct Desired {
     pub(super) discovery: Vec<Scores>,
     /// By [`UnitId`]; empty unless they were requested.
     pub sheets: Vec<Sheets>,
+    /// By [`UnitId`]: its target may change with resources outside its component, since they add to the load of the nodes.
+    pub(crate) is_sensitive: Vec<bool>,
+    /// The items in the order in which they chose, each first without a node and then with each node that it took.
+    pub(crate) turns: Vec<(ScopeId, Option<NodeId>)>,
 }
 
 impl Desired {

@@ -20,6 +20,17 @@ pub(super) struct Room {
     rank: Vec<u32>,
     /// The usable nodes by load, then by name.
     queue: BTreeSet<(u32, u32, NodeId)>,
+    /// The nodes that units have taken, in order.
+    pub taken: Vec<NodeId>,
+}
+
+/// The node that a unit takes.
+pub(super) struct Best {
+    pub node: NodeId,
+    /// What decided, if another node had the same score.
+    pub tie: Option<Tie>,
+    /// With other loads on the nodes, another might have won.
+    pub is_by_load: bool,
 }
 
 impl Room {
@@ -43,6 +54,7 @@ impl Room {
             free: observed.nodes.iter().map(capacity).collect(),
             rank,
             queue: BTreeSet::new(),
+            taken: Vec::new(),
         };
         for node in by_name {
             let runs_resources = catalog.node(node).kind != NodeKind::Ping;
@@ -107,6 +119,7 @@ impl Room {
     pub fn take(&mut self, node: NodeId, need: &[i64]) {
         let was_queued = self.queue.remove(&self.key(node));
         self.load[node.index()] += 1;
+        self.taken.push(node);
         if was_queued {
             self.queue.insert(self.key(node));
         }
@@ -174,13 +187,13 @@ impl Room {
         decisive.unwrap_or((self.rank(a).cmp(&self.rank(b)), Tie::Name))
     }
 
-    /// The best node, and what decided if another had the same score. The `favorites` win a tie, in their order.
+    /// The best node. The `favorites` win a tie, in their order.
     pub fn best(
         &self,
         scores: &Scores,
         current: Option<NodeId>,
         favorites: [Option<(NodeId, Tie)>; 2],
-    ) -> Option<(NodeId, Option<Tie>)> {
+    ) -> Option<Best> {
         // Of the nodes without a score of their own, only the first two in the queue can win or come second.
         let contenders = match self.strategy {
             Strategy::Balanced => usize::MAX,
@@ -205,7 +218,11 @@ impl Room {
             .chain(preferred)
             .find(|it| nodes.contains(&it.0))
         {
-            return Some((node, (nodes.len() > 1).then_some(tie)));
+            return Some(Best {
+                node,
+                tie: (nodes.len() > 1).then_some(tie),
+                is_by_load: false,
+            });
         }
         let better = |a: NodeId, b: NodeId| match self.settle(a, b, current).0 {
             Ordering::Greater => b,
@@ -213,6 +230,10 @@ impl Room {
         };
         let winner = nodes.iter().copied().reduce(better)?;
         let second = nodes.into_iter().filter(|it| *it != winner).reduce(better);
-        Some((winner, second.map(|it| self.settle(winner, it, current).1)))
+        Some(Best {
+            node: winner,
+            tie: second.map(|it| self.settle(winner, it, current).1),
+            is_by_load: second.is_some(),
+        })
     }
 }

@@ -74,6 +74,9 @@ pub struct Catalog {
     pub recheck_at: Option<i64>,
     /// The time from which the configuration must be resolved again. It also covers `date_spec` rules.
     pub valid_until: Option<i64>,
+    /// It lacks some components of the configuration, whose histories are therefore not those of removed resources.
+    pub is_excerpt: bool,
+    pub(super) rules_read_failures: bool,
     pub(super) node_names: BTreeMap<Text, NodeId>,
     pub(super) scope_names: BTreeMap<Text, ScopeId>,
     pub(super) copy_names: BTreeMap<Text, Vec<UnitId>>,

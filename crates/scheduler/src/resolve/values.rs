@@ -119,6 +119,8 @@ pub(super) fn fill(values: &mut Attributes, weaker: &Attributes) {
 pub(super) struct Reader<'c> {
     pub configuration: &'c Configuration,
     pub clock: Clock,
+    /// A rule may read a fail count or the time of a failure.
+    pub reads_failures: bool,
     rules: BTreeMap<&'c str, &'c Rule>,
 }
 
@@ -131,7 +133,14 @@ impl<'c> Reader<'c> {
         let of_sets = configuration.sets().filter_map(|set| set.rule.as_ref());
         let mut open: Vec<&Rule> = of_locations.chain(of_sets).collect();
         let mut rules = BTreeMap::new();
+        let mut reads_failures = false;
         while let Some(rule) = open.pop() {
+            let tested = rule.parts.iter().filter_map(|part| match part {
+                RulePart::Expression { attribute, .. } => Some(attribute),
+                _ => None,
+            });
+            reads_failures |= (tested.chain(&rule.score_attribute))
+                .any(|name| name.contains('%') || super::failed_resource(name).is_some());
             if rule.id_ref.is_none() {
                 rules.insert(rule.id.as_str(), rule);
             }
@@ -143,6 +152,7 @@ impl<'c> Reader<'c> {
         Reader {
             configuration,
             clock: Clock::at(now),
+            reads_failures,
             rules,
         }
     }

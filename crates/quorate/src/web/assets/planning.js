@@ -42,7 +42,7 @@ function matrix({ services, single, single_points_of_failure: points }) {
 export async function showFaults() {
   if ($("#simulate").disabled) return;
   $("#simulate").disabled = true;
-  $("#matrix").replaceChildren(h("p.quiet", "Simulating. With hundreds of resources this takes minutes …"));
+  $("#matrix").replaceChildren(h("p.quiet", "Simulating. With a thousand resources this takes up to a minute …"));
   $("#matrix").replaceChildren(...(await call({ faults: {} }).then(matrix, (error) => [problem(error)])));
   $("#simulate").disabled = false;
 }
