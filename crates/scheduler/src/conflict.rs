@@ -30,7 +30,11 @@ pub struct Conflict {
 /// Starts a configuration on paper, with all nodes up, and reports if that never ends.
 #[must_use]
 pub fn find(configuration: &Configuration, options: &Options) -> Option<Conflict> {
-    let relates = |it: &Constraint| matches!(it, Constraint::Colocation(_) | Constraint::Order(_));
+    let relates = |it: &Constraint| match it {
+        Constraint::Location(location) => !location.rules.is_empty(),
+        Constraint::Colocation(_) | Constraint::Order(_) => true,
+        Constraint::Ticket(_) => false,
+    };
     if !configuration.constraints.iter().any(relates) {
         return None;
     }

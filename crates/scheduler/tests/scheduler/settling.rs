@@ -40,6 +40,20 @@ fn an_application_kept_away_from_what_its_database_needs_settles() {
     }
 }
 
+#[test]
+fn constraints_that_undo_each_other_through_a_promotion_score_are_named() {
+    let common = "property stonith-enabled=false\nnode n1\nnode n2\n\
+        primitive base ocf:x:D\nprimitive db ocf:x:D\nclone dbs db meta promotable=true\nlocation harmless base 5: n1\n";
+    let named = |constraints: &str| {
+        let conflict = conflict_in(&format!("{common}{constraints}"));
+        conflict.map(|it| it.constraints).unwrap_or_default()
+    };
+    let pair = "colocation beside inf: dbs base\nlocation away base rule -inf: defined master-db\n";
+    assert_eq!(named(pair), ["beside", "away"]);
+    let alone = "location away dbs rule -inf: defined master-db\n";
+    assert_eq!(named(alone), ["away"]);
+}
+
 proptest! {
     #![proptest_config(config(256))]
 
