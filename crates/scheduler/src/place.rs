@@ -11,6 +11,7 @@ mod instances;
 mod links;
 mod own;
 mod pairing;
+mod promotion_scores;
 mod roles;
 mod room;
 mod scores;
@@ -180,15 +181,6 @@ impl Placer<'_> {
         self.decide(unit, self.tallies[item.index()].clone());
     }
 
-    /// A setting that keeps a unit from running. It is not among its own terms, so its primaries still make room for it.
-    fn veto(&self, unit: UnitId) -> Option<Cause> {
-        if self.catalog.unit(unit).spec.target_role == Some(Role::Stopped) {
-            Some(Cause::TargetRole)
-        } else {
-            self.catalog.cluster.stop_all.then_some(Cause::StopAll)
-        }
-    }
-
     /// Gives a unit the best node of its sheet.
     fn decide(&mut self, unit: UnitId, mut tally: Tally) -> Option<NodeId> {
         let state = self.observed.unit(unit);
@@ -205,12 +197,13 @@ impl Placer<'_> {
             }
             return current;
         }
-        if let Some(cause) = self.veto(unit) {
+        if let Some(cause) = veto(self.catalog, unit) {
             tally.forbid(cause);
         }
         let largest = self.fit(&mut tally, unit).map(|node| (node, Tie::Capacity));
-        let stays =
-            current.filter(|_| self.own_rules && (largest.is_some() || self.is_needed(unit)));
+        // Moving it would disturb others.
+        let is_needed = self.links.is_needed(self.catalog.unit(unit).scope);
+        let stays = current.filter(|_| self.own_rules && (largest.is_some() || is_needed));
         let favorites = [stays.map(|node| (node, Tie::Current)), largest];
         let best = self.room.best(&tally.total, current, favorites);
         let node = best.as_ref().map(|it| it.node);
@@ -242,11 +235,6 @@ impl Placer<'_> {
             None => None,
         })
         .unwrap_or(Cause::Unavailable)
-    }
-
-    /// Whether moving a unit would disturb others.
-    fn is_needed(&self, unit: UnitId) -> bool {
-        self.links.is_needed(self.catalog.unit(unit).scope)
     }
 
     fn record(
@@ -313,5 +301,14 @@ impl Placer<'_> {
                 cause: node.is_none().then_some(Cause::Unmanaged),
             },
         }
+    }
+}
+
+/// A setting that keeps a unit from running. It is not among its own terms, so its primaries still make room for it.
+fn veto(catalog: &Catalog, unit: UnitId) -> Option<Cause> {
+    if catalog.unit(unit).spec.target_role == Some(Role::Stopped) {
+        Some(Cause::TargetRole)
+    } else {
+        catalog.cluster.stop_all.then_some(Cause::StopAll)
     }
 }

@@ -39,7 +39,7 @@ impl Placer<'_> {
         let role = role.filter(|_| scope.copies().is_some_and(|it| it.promotable));
         let site = |instance: &ScopeId| {
             let units = &self.catalog.scope(*instance).units;
-            let lead = self.lead(*instance)?;
+            let lead = self.catalog.lead(*instance)?;
             let is_blocked = |it: &UnitId| self.observed.unit(*it).blocked;
 
             let has_role = self.chosen[units.last()?.index()].role;
@@ -89,26 +89,11 @@ impl Placer<'_> {
         self.spread(link, Scores::of(sites, -INF))
     }
 
-    /// Whether a link decides the role of its dependent, not its node.
-    pub(super) fn is_about_role(&self, link: &Link) -> bool {
-        let copies = self.catalog.scope(link.dependent).copies();
-        link.dependent_role.is_some() && copies.is_some_and(|it| it.promotable)
-    }
-
-    /// Whether a link decides the nodes of its dependent even if that leaves none. One for a role does so only if the instances
-    /// are paired with those of the primary.
-    pub(super) fn is_strict(&self, link: &Link) -> bool {
-        let copies = self.catalog.scope(link.dependent).copies();
-        link.is_mandatory()
-            && (link.dependent_role.is_none()
-                || link.attribute.is_none() && copies.is_some_and(|it| it.interleave))
-    }
-
     /// Adds the term for a primary that has been placed.
     pub(super) fn follow(&self, tally: &mut Tally, link: &Link) {
         let primary = self.catalog.scope(link.primary);
         // A role that requires an instance of a clone draws all instances to that clone.
-        let confines = self.is_about_role(link)
+        let confines = link.is_about_role(self.catalog)
             && link.score >= INF
             && link.primary_role.is_none()
             && primary.copies().is_some();
@@ -129,7 +114,7 @@ impl Placer<'_> {
             |tally: &Tally, term: &Scores| self.room.is_open(&tally.total.zip(term, score::add));
         let beside = self.beside(link);
         if link.score >= INF {
-            if self.is_strict(link) || allows(tally, &beside) {
+            if link.is_strict(self.catalog) || allows(tally, &beside) {
                 tally.add(cause, beside);
             }
             return;
@@ -173,25 +158,6 @@ impl Placer<'_> {
             .connection
     }
 
-    /// Whether the preferences of a link's dependent count for its primary.
-    fn has_influence(&self, link: &Link) -> bool {
-        let is_active = |scope| {
-            let mut units = self.catalog.scope(scope).units.iter();
-            units.any(|unit| !self.observed.unit(*unit).active.is_empty())
-        };
-        // Reconnecting interrupts everything in a replica, so a healthy connection asks for no move.
-        let dependent = self.catalog.scope(link.dependent).unit();
-        let is_settled_connection = dependent.is_some_and(|it| {
-            let (unit, state) = (self.catalog.unit(it), self.observed.unit(it));
-            let has_failed = |unit: UnitId| self.observed.unit(unit).failed;
-            unit.part == Some(Part::Connection)
-                && state.active.len() == 1
-                && !has_failed(it)
-                && !unit.container.is_some_and(has_failed)
-        });
-        !is_settled_connection && !link.is_inherited && (link.influence || !is_active(link.primary))
-    }
-
     /// Adds the preferences of the dependents that `first` leads to, and of their dependents, each weighted by the scores of the
     /// links on the way. One that would leave no node is dropped together with what depends on it.
     pub(super) fn consider<'l>(
@@ -218,7 +184,10 @@ impl Placer<'_> {
                 lowered = Scores::default();
             }
             let is_new = seen.insert(link.dependent) || steps <= WAYS_MAX;
-            if on_way.contains(&link.dependent) || !is_new || !self.has_influence(link) {
+            if on_way.contains(&link.dependent)
+                || !is_new
+                || !link.has_influence(self.catalog, self.observed)
+            {
                 continue;
             }
             let weight: f64 = weight * f64::from(link.score) / f64::from(INF);

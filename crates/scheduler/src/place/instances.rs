@@ -7,9 +7,10 @@ use std::cmp::Reverse;
 
 use super::colocation::Reach;
 use super::links::Link;
+use super::promotion_scores::PromotionScores;
 use super::tally::Tally;
-use super::{Cause, Placer, Scores, Term, Tie};
-use crate::resolve::{Copies, NodeId, Part, ScopeId, UnitId};
+use super::{Cause, Placer, Scores, Term, Tie, veto};
+use crate::resolve::{Copies, NodeId, ScopeId, UnitId};
 use crate::score::{self, INF};
 
 /// One instance that waits for a node.
@@ -68,12 +69,6 @@ impl Census {
 }
 
 impl Placer<'_> {
-    /// The unit of an instance that chooses the node for the others.
-    pub(super) fn lead(&self, instance: ScopeId) -> Option<UnitId> {
-        let first = self.catalog.scope(instance).units.first().copied();
-        self.catalog.part_of(instance, Part::Container).or(first)
-    }
-
     /// Returns the instances, the one with the best claim to its node first.
     pub(super) fn place_instances(&mut self, root: ScopeId, copies: &Copies) -> Vec<ScopeId> {
         let common = self.common(root, copies);
@@ -90,7 +85,9 @@ impl Placer<'_> {
             let state = self.observed.unit(candidate.lead);
             // An active instance is not drawn to the promotion score of a node that has an instance already.
             candidate.promotion = match state.node() {
-                _ if copies.unique => self.promotion_scores(root, Some(candidate.scope)),
+                _ if copies.unique => {
+                    PromotionScores::new(self).by_node(root, Some(candidate.scope))
+                }
                 Some(node) => Scores::one(node, common.taken.on(node)),
                 None => common.taken.clone(),
             };
@@ -128,13 +125,17 @@ impl Placer<'_> {
         let of_clone = self.tallies[root.index()].clone();
         let mut followed = of_clone.clone();
         self.follow_all(&mut followed, root);
-        let (vacant, taken) = self.promotion_terms(root, copies);
+        let (vacant, taken) = PromotionScores::new(self).vacant_and_taken(root, copies);
         let mut start = of_clone.clone();
         start.add(Cause::PromotionScore, vacant.clone());
         let gate = self.gate(root, of_clone);
         let all = self.with_colocations(root, start.clone(), &gate);
         let mut firm = start.clone();
-        for link in self.links.primaries(root).filter(|it| self.is_strict(it)) {
+        for link in self
+            .links
+            .primaries(root)
+            .filter(|it| it.is_strict(self.catalog))
+        {
             self.follow(&mut firm, link);
         }
         firm.extend(&gate);
@@ -240,6 +241,7 @@ impl Placer<'_> {
     fn show_siblings(&mut self, root: ScopeId, full: &Scores) {
         for instance in &self.catalog.scope(root).children {
             let Some((lead, node)) = self
+                .catalog
                 .lead(*instance)
                 .and_then(|it| Some((it, self.chosen[it.index()].node?)))
             else {
@@ -295,22 +297,10 @@ impl Placer<'_> {
         gate
     }
 
-    /// The promotion scores of an anonymous clone: on the nodes without an active instance, and on those with one.
-    fn promotion_terms(&self, root: ScopeId, copies: &Copies) -> (Scores, Scores) {
-        if copies.unique || !copies.promotable {
-            return Default::default();
-        }
-        let all = self.promotion_scores(root, None);
-        let units = self.catalog.scope(root).units.iter();
-        let taken = units.filter_map(|unit| self.observed.unit(*unit).node());
-        let taken = Scores::of(taken.map(|node| (node, all.on(node))), 0);
-        (all.zip(&taken, |all, taken| all - taken), taken)
-    }
-
     fn candidates(&self, root: ScopeId) -> Vec<Candidate> {
         let instances = self.catalog.scope(root).children.iter();
         let candidates = instances.filter_map(|scope| {
-            let lead = self.lead(*scope)?;
+            let lead = self.catalog.lead(*scope)?;
             let item = self.catalog.unit(lead).scope;
             let mut own = self.tallies[item.index()].clone();
 
@@ -358,7 +348,7 @@ impl Placer<'_> {
         if !is_allowed
             || fitted.total.on(node) <= -INF
             || state.failed
-            || self.veto(candidate.lead).is_some()
+            || veto(self.catalog, candidate.lead).is_some()
             || unit.is_orphan
             || census.total >= copies.max
             || census.by_node[node.index()] >= share

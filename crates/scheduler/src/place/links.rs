@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 
 use quorate_model::text::Text;
 
+use crate::observe::Observed;
 use crate::resolve::{Catalog, OrderKind, Part, Role, ScopeId, ScopeKind, UnitId};
 use crate::score::{self, INF, Score};
 
@@ -32,6 +33,40 @@ pub(super) struct Link {
 impl Link {
     pub fn is_mandatory(&self) -> bool {
         self.score.abs() >= INF
+    }
+
+    /// Whether it decides the role of its dependent, not its node.
+    pub fn is_about_role(&self, catalog: &Catalog) -> bool {
+        let copies = catalog.scope(self.dependent).copies();
+        self.dependent_role.is_some() && copies.is_some_and(|it| it.promotable)
+    }
+
+    /// Whether it decides the nodes of its dependent even if that leaves none. One for a role does so only if the instances
+    /// are paired with those of the primary.
+    pub fn is_strict(&self, catalog: &Catalog) -> bool {
+        let copies = catalog.scope(self.dependent).copies();
+        self.is_mandatory()
+            && (self.dependent_role.is_none()
+                || self.attribute.is_none() && copies.is_some_and(|it| it.interleave))
+    }
+
+    /// Whether the preferences of its dependent count for its primary.
+    pub fn has_influence(&self, catalog: &Catalog, observed: &Observed) -> bool {
+        let is_active = |scope| {
+            let mut units = catalog.scope(scope).units.iter();
+            units.any(|unit| !observed.unit(*unit).active.is_empty())
+        };
+        // Reconnecting interrupts everything in a replica, so a healthy connection asks for no move.
+        let dependent = catalog.scope(self.dependent).unit();
+        let is_settled_connection = dependent.is_some_and(|it| {
+            let (unit, state) = (catalog.unit(it), observed.unit(it));
+            let has_failed = |unit: UnitId| observed.unit(unit).failed;
+            unit.part == Some(Part::Connection)
+                && state.active.len() == 1
+                && !has_failed(it)
+                && !unit.container.is_some_and(has_failed)
+        });
+        !is_settled_connection && !self.is_inherited && (self.influence || !is_active(self.primary))
     }
 }
 

@@ -1,13 +1,14 @@
 //! Chooses the instances to promote.
 
 use std::cmp::Reverse;
-use std::ops::Bound;
 
 use super::colocation::Reach;
-use super::own::{attribute, score_at};
+use super::own::score_at;
+use super::promotion_scores::PromotionScores;
 use super::tally::Tally;
 use super::{Cause, Placer, Scores, Term};
-use crate::resolve::{Copies, NoQuorum, NodeId, Role, ScopeId, ScopeKind, UnitId};
+use crate::observe::Observed;
+use crate::resolve::{Catalog, Copies, NoQuorum, NodeId, Role, ScopeId, ScopeKind, UnitId};
 use crate::score::{self, INF, Score};
 
 /// An instance that has a node.
@@ -24,87 +25,6 @@ struct Contender {
 }
 
 impl Placer<'_> {
-    fn promotable_units(&self, instance: ScopeId) -> impl Iterator<Item = UnitId> + Clone + '_ {
-        let units = self.catalog.scope(instance).units.iter().copied();
-        units.filter(|unit| self.catalog.is_promotable(*unit))
-    }
-
-    /// The promotion score that the agent of a unit has set on a node.
-    fn agent_score(&self, id: UnitId, node: NodeId) -> Option<Score> {
-        let (catalog, unit) = (self.catalog, self.catalog.unit(id));
-        let container = catalog.node(node).container;
-        let host = container.filter(|_| unit.spec.uses_host_attributes);
-        let host = host.and_then(|it| self.chosen[it.index()].node);
-        let is_unique = catalog.copies_of(id).is_some_and(|it| it.unique);
-        let recorded = self.observed.record(id, node).map(|it| &it.name);
-        let names = [
-            recorded,
-            Some(&unit.name),
-            (!is_unique).then_some(&unit.spec.id),
-        ];
-        let value = names.into_iter().flatten().find_map(|name| {
-            attribute(
-                self.observed,
-                host.unwrap_or(node),
-                &format!("master-{name}"),
-                false,
-            )
-        });
-        // Older agents add the number of the instance, which an anonymous instance gets only when it starts.
-        let is_unnumbered = !is_unique && self.observed.unit(id).role_on(node) == Role::Stopped;
-        let value = value.or_else(|| {
-            let prefix = format!("master-{}:", unit.spec.id);
-            let attributes = &self.observed.node(host.unwrap_or(node)).attributes;
-            let (name, value) = attributes
-                .range::<str, _>((Bound::Included(&*prefix), Bound::Unbounded))
-                .next()?;
-            (is_unnumbered && name.starts_with(&prefix)).then_some(value.as_str())
-        });
-        value.map(|it| catalog.cluster.colors.score(it))
-    }
-
-    /// The sum for the members of an instance. A score counts once the node has been probed, or if nothing is known yet.
-    fn instance_score(&self, instance: ScopeId, node: NodeId) -> Option<Score> {
-        let scores = self.promotable_units(instance).filter_map(|unit| {
-            let state = self.observed.unit(unit);
-            let counts = state.role_on(node) != Role::Stopped
-                || self.observed.is_known(unit, node)
-                || state.active.is_empty();
-            self.agent_score(unit, node).filter(|_| counts)
-        });
-        scores.reduce(score::add)
-    }
-
-    /// Promotion scores as a preference for nodes, so that the node that is to be promoted gets an instance. Without `instance`,
-    /// each node has the score of the instance that is active there. Groups and replicas are placed without them.
-    pub(super) fn promotion_scores(&self, root: ScopeId, instance: Option<ScopeId>) -> Scores {
-        let instances = &self.catalog.scope(root).children;
-        let unit = instances
-            .first()
-            .and_then(|it| self.catalog.scope(*it).unit());
-        if !unit.is_some_and(|it| self.catalog.is_promotable(it)) {
-            return Scores::default();
-        }
-        let mut on_node = vec![None; self.catalog.nodes.len()];
-        let mut spare = None;
-        for scope in instances.iter().rev().filter(|_| instance.is_none()) {
-            match self
-                .lead(*scope)
-                .and_then(|it| self.observed.unit(it).node())
-            {
-                Some(node) => on_node[node.index()] = Some(*scope),
-                None => spare = Some(*scope),
-            }
-        }
-
-        let other = instance.or(spare).or(instances.first().copied());
-        let scores = self.catalog.node_ids().filter_map(|node| {
-            let score = self.instance_score(on_node[node.index()].or(other)?, node)?;
-            Some((node, score.max(0)))
-        });
-        Scores::of(scores, 0)
-    }
-
     pub(super) fn promote(&mut self, root: ScopeId, copies: &Copies, instances: &[ScopeId]) {
         let mut contenders = self.contenders(root, instances);
         self.add_preferences(root, &mut contenders);
@@ -126,7 +46,7 @@ impl Placer<'_> {
         // none is demoted for it.
         let stranded = instances
             .iter()
-            .filter_map(|it| self.promotable_units(*it).next());
+            .filter_map(|it| self.catalog.promotable_units(*it).next());
         let stranded = stranded.filter(|it| {
             let state = self.observed.unit(*it);
             !state.managed && state.role == Role::Promoted && self.site(*it).is_none()
@@ -172,7 +92,9 @@ impl Placer<'_> {
         let locations = self.promoted_locations.get(&root);
         let links = self.links.primaries(root);
         let links: Vec<_> = links
-            .filter(|link| self.is_about_role(link) && self.is_decided[link.primary.index()])
+            .filter(|link| {
+                link.is_about_role(self.catalog) && self.is_decided[link.primary.index()]
+            })
             .map(|link| (link, self.beside(link)))
             .collect();
         let tickets = catalog.tickets.iter().enumerate();
@@ -182,12 +104,13 @@ impl Placer<'_> {
             !(self.observed.tickets.get(&it.ticket)).is_some_and(|it| it.is_usable())
         });
         let contender = |instance: &ScopeId| {
-            let units: Vec<_> = self.promotable_units(*instance).collect();
+            let units: Vec<_> = self.catalog.promotable_units(*instance).collect();
             let first = *units.first()?;
             let (node, site) = (self.chosen[first.index()].node?, self.site(first)?);
             let mut merit = Tally::default();
             // An instance without a promotion score is promoted only if a constraint asks for it.
-            let own = self.instance_score(*instance, node).unwrap_or(-1);
+            let own = PromotionScores::new(self).of_instance(*instance, node);
+            let own = own.unwrap_or(-1);
             merit.add(Cause::PromotionScore, Scores::one(node, own));
             for index in locations.into_iter().flatten() {
                 let score = score_at(catalog, self.observed, &catalog.locations[*index], node);
@@ -215,8 +138,11 @@ impl Placer<'_> {
                 .find(|it| self.chosen[it.index()].node.is_none());
             let absent = absent.map(|it| self.chosen[it.index()].cause.unwrap_or(Cause::Unmanaged));
             let obstacle = missing.map(|it| Cause::Ticket(it.0)).or(absent);
-            if let Some(cause) = obstacle.or_else(|| units.iter().find_map(|it| self.obstacle(*it)))
-            {
+            if let Some(cause) = obstacle.or_else(|| {
+                units
+                    .iter()
+                    .find_map(|it| self::obstacle(catalog, self.observed, *it))
+            }) {
                 merit.forbid(cause);
             }
             Some(Contender {
@@ -228,24 +154,6 @@ impl Placer<'_> {
             })
         };
         instances.iter().filter_map(contender).collect()
-    }
-
-    /// What keeps a unit from being promoted, whatever its scores.
-    fn obstacle(&self, unit: UnitId) -> Option<Cause> {
-        let state = self.observed.unit(unit);
-        let policy = self.catalog.cluster.no_quorum;
-        if matches!(
-            self.catalog.unit(unit).spec.target_role,
-            Some(Role::Unpromoted | Role::Stopped)
-        ) {
-            Some(Cause::TargetRole)
-        } else if state.must_not_promote {
-            Some(Cause::Failure(unit))
-        } else if !self.observed.has_quorum && policy == NoQuorum::Demote {
-            Some(Cause::Quorum)
-        } else {
-            None
-        }
     }
 
     /// Ranks the instances that can be promoted: adds the clone's preferences for their nodes, and those of what depends on
@@ -293,5 +201,23 @@ impl Placer<'_> {
                 it.merit.add(term.cause, scores);
             }
         }
+    }
+}
+
+/// What keeps a unit from being promoted, whatever its scores.
+fn obstacle(catalog: &Catalog, observed: &Observed, unit: UnitId) -> Option<Cause> {
+    let state = observed.unit(unit);
+    let policy = catalog.cluster.no_quorum;
+    if matches!(
+        catalog.unit(unit).spec.target_role,
+        Some(Role::Unpromoted | Role::Stopped)
+    ) {
+        Some(Cause::TargetRole)
+    } else if state.must_not_promote {
+        Some(Cause::Failure(unit))
+    } else if !observed.has_quorum && policy == NoQuorum::Demote {
+        Some(Cause::Quorum)
+    } else {
+        None
     }
 }

@@ -309,6 +309,19 @@ impl Catalog {
         self.copies_of(unit).is_some_and(|it| it.promotable)
     }
 
+    /// The unit of an instance that chooses the node for the others.
+    #[must_use]
+    pub fn lead(&self, instance: ScopeId) -> Option<UnitId> {
+        let first = self.scope(instance).units.first().copied();
+        self.part_of(instance, Part::Container).or(first)
+    }
+
+    /// The units of an instance that can be promoted.
+    pub fn promotable_units(&self, instance: ScopeId) -> impl Iterator<Item = UnitId> + Clone + '_ {
+        let units = self.scope(instance).units.iter().copied();
+        units.filter(|unit| self.is_promotable(*unit))
+    }
+
     /// One part of a replica.
     #[must_use]
     pub fn part_of(&self, replica: ScopeId, part: Part) -> Option<UnitId> {
