@@ -1,7 +1,8 @@
 //! `cargo xtask upgrade`: wherever a released program plans nothing, this scheduler must plan nothing either.
 //!
 //! The released program is a black box. It carries out its own plans on paper until none is left; the state that results is
-//! what an upgrade would find.
+//! what an upgrade would find. Its `simulate` lacks the rules of a running cluster, so `explain`, which has them, must find
+//! nothing to do either.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
@@ -30,6 +31,9 @@ pub struct Upgrade {
     /// Write the states in which something would move to this directory.
     #[arg(long, value_name = "DIRECTORY")]
     keep: Option<PathBuf>,
+    /// Store the settled states in this directory, and reuse those that are there.
+    #[arg(long, value_name = "DIRECTORY")]
+    states: Option<PathBuf>,
 }
 
 /// Counts of the states that were examined.
@@ -93,14 +97,18 @@ impl Upgrade {
         scratch: &Path,
         tally: &mut Tally,
     ) -> std::io::Result<Option<String>> {
-        let settled = self.settle(text, scratch)?;
+        let settled = self.settle_once(name, text, scratch)?;
         let read = |text: String| Some((quorate_model::xml::read::read(&text).ok()?, text));
         let Some((cib, text)) = settled.and_then(read) else {
             tally.skipped += 1;
             return Ok(None);
         };
-        tally.settled += 1;
         let steps = planned(&cib);
+        if !steps.is_empty() && self.would_act(&cib, &text, scratch)? {
+            tally.skipped += 1;
+            return Ok(Some(text));
+        }
+        tally.settled += 1;
         if !steps.is_empty() {
             tally.moved += 1;
             println!("{name}: {}", steps.join(", "));
@@ -110,6 +118,43 @@ impl Upgrade {
             }
         }
         Ok(Some(text))
+    }
+
+    /// [`Upgrade::settle`], through `--states`. An empty file stands for a cluster that does not settle.
+    fn settle_once(
+        &self,
+        name: &str,
+        text: String,
+        scratch: &Path,
+    ) -> std::io::Result<Option<String>> {
+        let Some(directory) = &self.states else {
+            return self.settle(text, scratch);
+        };
+        let file = directory.join(format!("{name}.xml"));
+        if let Ok(known) = std::fs::read_to_string(&file) {
+            return Ok(Some(known).filter(|it| !it.is_empty()));
+        }
+        let settled = self.settle(text, scratch)?;
+        std::fs::create_dir_all(directory)?;
+        std::fs::write(file, settled.as_deref().unwrap_or_default())?;
+        Ok(settled)
+    }
+
+    /// Whether a cluster that runs the released program would do something to a primitive in this state.
+    fn would_act(&self, cib: &Cib, text: &str, scratch: &Path) -> std::io::Result<bool> {
+        let file = scratch.join("before");
+        std::fs::write(&file, text)?;
+        for primitive in cib.configuration.primitives() {
+            let mut command = Command::new(&self.released);
+            command.args(["--json", "explain", "--quick", &primitive.id, "--cib"]);
+            let output = command.arg(&file).output()?;
+            let answer: serde_json::Value =
+                serde_json::from_slice(&output.stdout).unwrap_or_default();
+            if answer["next"].as_array().is_some_and(|it| !it.is_empty()) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// The first state for which the released program plans no action.
@@ -138,10 +183,11 @@ impl Upgrade {
     }
 }
 
-/// The actions that this scheduler plans.
+/// The actions that this scheduler plans in a running cluster.
 fn planned(cib: &Cib) -> Vec<String> {
     let options = Options {
         now: decision_time(cib, None, NOW).unwrap_or(NOW),
+        own_rules: true,
         ..Options::default()
     };
     let actions = schedule(cib, &options).actions.into_iter();
