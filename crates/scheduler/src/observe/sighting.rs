@@ -13,7 +13,7 @@ use super::verdict::Call;
 use super::{Lapse, NodeState, Record, seconds};
 use crate::Options;
 use crate::definition::{self, Drift};
-use crate::resolve::{Catalog, NodeId, Role, UnitId};
+use crate::resolve::{Catalog, NodeId, Part, Role, UnitId};
 
 /// What one node knows of one unit.
 pub(super) struct Sighting<'c> {
@@ -135,7 +135,9 @@ fn sight<'c>(
         }
     };
     let is_managed = spec.managed && !state.maintenance && !catalog.cluster.lacks_fence_device();
-    if is_managed && results().any(is_outdated) {
+    // The address of a bundle's connection follows its container, so it changes without any correction.
+    let is_connection = catalog.unit(unit).part == Some(Part::Connection);
+    if is_managed && !is_connection && results().any(is_outdated) {
         (count.sum, lapse) = (0, Some(Lapse::ParametersChanged));
     }
 

@@ -89,6 +89,21 @@ impl Placer<'_> {
         self.spread(link, Scores::of(sites, -INF))
     }
 
+    /// 0 on the nodes where the dependent already runs beside a primary that has failed and is left alone, `-INFINITY` on the others.
+    /// Stopping the dependent would repair nothing.
+    fn stranded_with(&self, link: &Link) -> Scores {
+        let units = |scope| {
+            let units = self.catalog.scope(scope).units.iter();
+            units.map(|it| self.observed.unit(*it))
+        };
+        let applies = self.own_rules && link.primary_role.is_none();
+        let stranded = units(link.primary).filter(|it| applies && it.failed && !it.managed);
+        let nodes = stranded.flat_map(|it| &it.active).map(|it| it.0);
+        Scores::only(nodes.filter(|node| {
+            units(link.dependent).any(|it| !it.failed && it.role_on(*node) != Role::Stopped)
+        }))
+    }
+
     /// Adds the term for a primary that has been placed.
     pub(super) fn follow(&self, tally: &mut Tally, link: &Link) {
         let primary = self.catalog.scope(link.primary);
@@ -114,6 +129,7 @@ impl Placer<'_> {
             |tally: &Tally, term: &Scores| self.room.is_open(&tally.total.zip(term, score::add));
         let beside = self.beside(link);
         if link.score >= INF {
+            let beside = beside.zip(&self.stranded_with(link), Ord::max);
             if link.is_strict(self.catalog) || allows(tally, &beside) {
                 tally.add(cause, beside);
             }
@@ -125,7 +141,10 @@ impl Placer<'_> {
         if link.is_mandatory() || allows(tally, &whole) {
             tally.add(cause, whole);
         } else if link.primary_role.is_none() && link.attribute.is_none() {
-            // It can still avoid some instances of a clone.
+            // It can still avoid some instances of a clone, but does not move from one to another.
+            let current = self.catalog.scope(link.dependent).unit();
+            let current = current.and_then(|it| self.observed.unit(it).node());
+            sites.sort_by_key(|it| self.own_rules && Some(it.0) == current);
             for (node, _) in sites.drain(..) {
                 let term = Scores::one(node, link.score);
                 if allows(tally, &term) {

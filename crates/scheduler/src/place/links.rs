@@ -97,7 +97,11 @@ impl Links {
         for (index, written) in catalog.colocations.iter().enumerate() {
             // A group is there once its last member is; for anything less than "must", the first is enough.
             let primaries = items(catalog, written.primary, written.binds());
-            for dependent in items(catalog, written.dependent, false) {
+            let mut dependents = items(catalog, written.dependent, false);
+            if written.score.abs() < INF {
+                dependents.truncate(1);
+            }
+            for dependent in dependents {
                 let others = primaries.iter().filter(|it| **it != dependent);
                 all.extend(others.map(|primary| Link {
                     origin: Some(index),

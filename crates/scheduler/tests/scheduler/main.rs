@@ -26,3 +26,4 @@ mod rules;
 mod sequence;
 mod settling;
 mod times;
+mod upgrade;
