@@ -2,7 +2,7 @@
 //! What newcomers, rotating servers and clients say, and what a client gets to hear.
 
 use libfuzzer_sys::fuzz_target;
-use quorate_core::admin::{Request, Response};
+use quorate_core::api::admin::{Request, Response};
 use quorate_node::remote::role::{Operator, Role};
 
 fuzz_target!(|bytes: &[u8]| {

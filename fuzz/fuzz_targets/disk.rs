@@ -2,8 +2,8 @@
 //! A store whose checksums are right, and whose records and entries may be anything: another version's, or made by hand.
 
 use libfuzzer_sys::fuzz_target;
-use quorate_core::consensus::saved;
-use quorate_core::store::Saved;
+use quorate_core::engine::consensus::saved;
+use quorate_core::api::batch::Saved;
 
 const KEYS: [&str; 5] = ["disk", "starts", "hard", "configuration", "snapshot"];
 

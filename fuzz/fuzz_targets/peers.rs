@@ -4,14 +4,14 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use libfuzzer_sys::fuzz_target;
-use quorate_core::consensus::saved::founding_batch;
-use quorate_core::event::{AgentResult, Effect, Event, Link, Outcome};
-use quorate_core::ids::{Incarnation, Lineage, Millis, NodeName, Now, RaftId};
-use quorate_core::level::Level;
+use quorate_core::engine::consensus::saved::founding_batch;
+use quorate_core::api::event::{AgentResult, Effect, Event, Link, Outcome};
+use quorate_core::base::ids::{Incarnation, Lineage, Millis, NodeName, Now, RaftId};
+use quorate_core::base::level::Level;
 use quorate_core::node::Node;
-use quorate_core::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
-use quorate_core::store::Saved;
-use quorate_core::wire::{Body, Frame};
+use quorate_core::api::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
+use quorate_core::api::batch::Saved;
+use quorate_core::engine::wire::{Body, Frame};
 
 /// Frames of one input that are looked at.
 const FRAMES_MAX: usize = 300;

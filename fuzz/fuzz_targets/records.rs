@@ -2,8 +2,8 @@
 //! What the log's plain entries hold, and the engine's part of a snapshot: both come from peers.
 
 use libfuzzer_sys::fuzz_target;
-use quorate_core::consensus::saved::SnapshotContent;
-use quorate_core::wire::entry::Record;
+use quorate_core::engine::consensus::saved::SnapshotContent;
+use quorate_core::engine::wire::entry::Record;
 
 fuzz_target!(|bytes: &[u8]| {
     if let Ok(record) = Record::decode(bytes) {

@@ -2,8 +2,8 @@
 //! Frames of the engine between nodes, and log entries as they stand on the disk: what is read is written the same.
 
 use libfuzzer_sys::fuzz_target;
-use quorate_core::wire::Frame;
-use quorate_core::wire::entry::LogEntry;
+use quorate_core::engine::wire::Frame;
+use quorate_core::engine::wire::entry::LogEntry;
 
 fuzz_target!(|bytes: &[u8]| {
     if let Ok(frame) = Frame::decode(bytes) {

@@ -2,7 +2,7 @@
 //! understood and a changed parameter is noticed.
 
 use md5::{Digest as _, Md5};
-use quorate_core::event::{AgentCall, Digests};
+use quorate_core::api::event::{AgentCall, Digests};
 
 use crate::metadata::{Description, Parameter};
 

@@ -147,7 +147,7 @@ mod tests {
     fn the_parameters_of_monitors_do_what_the_table_of_options_says() {
         use quorate_model::options::{Effect, FENCING_PARAMETERS};
         let plan = |given: &[(&str, &str)]| {
-            let call = quorate_core::event::AgentCall {
+            let call = quorate_core::api::event::AgentCall {
                 agent: "fence_apc".to_owned(),
                 action: "monitor".to_owned(),
                 parameters: parameters(given),

@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_core::event::{AgentCall, AgentResult, Outcome};
-use quorate_core::ids::RunId;
-use quorate_core::reason::ExitReason;
+use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
+use quorate_core::api::reason::ExitReason;
+use quorate_core::base::ids::RunId;
 use quorate_model::crm::mask_said;
 use quorate_model::fence_agents::names;
 

@@ -18,7 +18,7 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use quorate_core::event::{AgentCall, AgentResult, KILLED_WITHIN_MS};
+use quorate_core::api::event::{AgentCall, AgentResult, KILLED_WITHIN_MS};
 use rustix::fs::{CWD, FileType, Mode};
 
 use crate::execute::{Finished, Invocation};

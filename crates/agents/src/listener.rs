@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU16;
 
-use quorate_core::event::AgentCall;
+use quorate_core::api::event::AgentCall;
 
 /// The kernel's number for the state LISTEN.
 const LISTEN: &str = "0A";

@@ -1,6 +1,6 @@
 //! Init scripts (`lsb:`).
 
-use quorate_core::event::AgentCall;
+use quorate_core::api::event::AgentCall;
 
 use crate::execute::{Invocation, OUTPUT_BYTES_MAX};
 use crate::surroundings::Surroundings;

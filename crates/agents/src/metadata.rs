@@ -24,7 +24,7 @@ const CACHE_ENTRIES_MAX: usize = 512;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MetadataError {
     /// There is no such agent on this machine.
-    #[error("{}", quorate_core::reason::ExitReason::NotInstalled { agent: agent.clone(), path: path.clone() })]
+    #[error("{}", quorate_core::api::reason::ExitReason::NotInstalled { agent: agent.clone(), path: path.clone() })]
     Missing {
         /// `class:provider:agent`.
         agent: String,

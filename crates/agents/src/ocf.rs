@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use quorate_core::event::AgentCall;
+use quorate_core::api::event::AgentCall;
 
 use crate::execute::{Invocation, OUTPUT_BYTES_MAX};
 use crate::installed;

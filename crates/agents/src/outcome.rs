@@ -1,7 +1,7 @@
 //! From how a program ended to what the core is told, in words an operator understands.
 
-use quorate_core::event::{AgentCall, AgentResult, Outcome};
-use quorate_core::reason::ExitReason;
+use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
+use quorate_core::api::reason::ExitReason;
 use quorate_model::crm::{mask_said, mask_values};
 
 use crate::digest;

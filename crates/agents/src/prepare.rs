@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use quorate_core::event::{AgentCall, AgentResult};
+use quorate_core::api::event::{AgentCall, AgentResult};
 
 use crate::execute::Invocation;
 use crate::metadata::{self, Description};

@@ -9,9 +9,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate_core::event::{AgentCall, AgentResult, Outcome};
-use quorate_core::ids::RunId;
-use quorate_core::reason::ExitReason;
+use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
+use quorate_core::api::reason::ExitReason;
+use quorate_core::base::ids::RunId;
 use rustix::process::{PidfdFlags, pidfd_open};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;

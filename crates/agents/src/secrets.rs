@@ -6,8 +6,8 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use md5::{Digest, Md5};
-use quorate_core::event::{AgentCall, AgentResult};
-use quorate_core::ids::base;
+use quorate_core::api::event::{AgentCall, AgentResult};
+use quorate_core::base::ids::base;
 use quorate_model::crm::mask_values;
 use quorate_model::stored_secrets::{self, PLACEHOLDER};
 

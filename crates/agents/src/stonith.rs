@@ -6,8 +6,8 @@
 
 use std::path::{Path, PathBuf};
 
-use quorate_core::devices::POWER_ONLY;
-use quorate_core::event::AgentCall;
+use quorate_core::api::event::AgentCall;
+use quorate_core::state::devices::POWER_ONLY;
 use quorate_model::fence_agents::Role;
 
 use crate::execute::{Invocation, OUTPUT_BYTES_MAX};

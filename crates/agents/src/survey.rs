@@ -1,7 +1,7 @@
 //! Reads from the installed agents what the cluster must know about a fence device. These functions block.
 
-use quorate_core::devices::Device;
-use quorate_core::event::AgentCall;
+use quorate_core::api::event::AgentCall;
+use quorate_core::state::devices::Device;
 use quorate_model::fence_agents::{Traits, names};
 
 use crate::execute::{Ended, Reaping, execute};

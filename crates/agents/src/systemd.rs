@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use futures_lite::StreamExt as _;
-use quorate_core::event::{AgentCall, AgentResult, Outcome};
-use quorate_core::reason::ExitReason;
+use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
+use quorate_core::api::reason::ExitReason;
 use zbus::proxy::CacheProperties;
 use zbus::zvariant::OwnedObjectPath;
 use zbus::{Connection, DBusError as _, Proxy};

@@ -13,8 +13,8 @@ use common::reason;
 use quorate_agents::execute::{Ended, Finished};
 use quorate_agents::journal::{self, RunDirectory};
 use quorate_agents::{Runner, Surroundings, outcome, processes};
-use quorate_core::event::{AgentCall, Outcome};
-use quorate_core::ids::RunId;
+use quorate_core::api::event::{AgentCall, Outcome};
+use quorate_core::base::ids::RunId;
 
 #[tokio::test]
 async fn missing_agent() {

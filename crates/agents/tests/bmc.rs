@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use common::Bench;
 use common::reason;
-use quorate_core::event::{AgentCall, AgentResult, Outcome};
+use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
 
 /// A controller whose power state is a file.
 struct Bmc {

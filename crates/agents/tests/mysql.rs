@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use common::Bench;
-use quorate_core::event::{AgentCall, Outcome};
+use quorate_core::api::event::{AgentCall, Outcome};
 
 #[tokio::test]
 async fn starts_is_watched_dies_and_is_found_dead() {

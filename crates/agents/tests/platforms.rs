@@ -11,7 +11,7 @@ use std::time::Duration;
 use common::Bench;
 use common::reason;
 use quorate_agents::processes;
-use quorate_core::event::{AgentCall, Outcome};
+use quorate_core::api::event::{AgentCall, Outcome};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, getpid, kill_process, pidfd_open};
 

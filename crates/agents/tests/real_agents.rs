@@ -7,8 +7,8 @@ use std::path::Path;
 
 use common::Bench;
 use quorate_agents::metadata;
-use quorate_core::event::{AgentCall, Outcome};
-use quorate_core::ids::RunId;
+use quorate_core::api::event::{AgentCall, Outcome};
+use quorate_core::base::ids::RunId;
 
 /// Says so loudly when the package is not there.
 fn installed(path: &str, package: &str) -> bool {

@@ -6,7 +6,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use common::Bench;
-use quorate_core::event::{AgentCall, AgentResult, Outcome};
+use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
 
 fn pairs(all: &[(&str, &str)]) -> Vec<(String, String)> {
     let owned = all.iter().map(|&(name, value)| (name.into(), value.into()));

@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use common::Bench;
 use common::reason;
 use quorate_agents::journal::RunDirectory;
-use quorate_core::event::{AgentCall, AgentResult, Outcome};
-use quorate_core::ids::RunId;
+use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
+use quorate_core::base::ids::RunId;
 use quorate_lab::{Lab, LabOptions};
 
 /// Says that this is the lab host.

@@ -5,8 +5,8 @@ mod common;
 use std::time::{Duration, Instant};
 
 use common::Bench;
-use quorate_core::event::Outcome;
-use quorate_core::ids::RunId;
+use quorate_core::api::event::Outcome;
+use quorate_core::base::ids::RunId;
 
 /// Leaves a process in a session of its own without the agent's environment, as `su -` does.
 const SERVICE: &str = "#!/bin/sh\ncase $1 in\n\

@@ -20,31 +20,32 @@ mod watchdog;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::controller::Controller;
-use crate::devices;
+use crate::api::event::{Effect, Event, LogLevel};
+use crate::api::evidence::FenceOutcome;
+use crate::api::members::MemberChange;
+use crate::api::message::Message;
+use crate::api::plan::Scheduler;
+use crate::api::reason::Halt;
+use crate::api::report::Report;
+use crate::api::start::{Start, Timing};
+use crate::base::bounds::DETECTION_MS_MAX;
+use crate::base::ids::{Incarnation, Lineage, LogIndex, Millis, NodeName, Now, Tag, Term};
+use crate::base::level::Level;
 #[cfg(not(test))]
 use crate::engine::Engine;
-use crate::engine::{EngineInput, EngineOutput, EngineStart, MemberChange, PairFencing, Settings};
-use crate::entry::{Entry, Report};
-use crate::event::{Effect, Event, LogLevel};
-use crate::executor::{Executor, Lease};
-use crate::fencing::{self, FencingCoordinator};
-use crate::ids::{Incarnation, Lineage, LogIndex, Millis, NodeName, Now, Tag, Term};
-use crate::level::Level;
-use crate::message::Message;
-use crate::outbox::{Outbox, Purpose, To};
-use crate::planner::Scheduler;
-use crate::reason::Halt;
-use crate::requests::{Origin, Requests};
-use crate::start::{Start, Timing};
-use crate::state::{ClusterState, FenceOutcome, MemberRole};
-use crate::world::{Contact, World};
+use crate::engine::{EngineInput, EngineOutput, EngineStart, PairFencing, Settings};
+use crate::manager::controller::Controller;
+use crate::manager::executor::{Executor, Lease};
+use crate::manager::fencing::{self, FencingCoordinator};
+use crate::manager::outbox::{Outbox, Purpose, To};
+use crate::manager::requests::{Origin, Requests};
+use crate::manager::world::{Contact, World};
+use crate::state::devices;
+use crate::state::entry::Entry;
+use crate::state::{ClusterState, MemberRole};
 #[cfg(test)]
 use tests::fake::Engine;
 use unlogged::Unlogged;
-
-/// The greatest `detection-time`, in milliseconds; whatever is above it counts as this.
-pub(crate) const DETECTION_MS_MAX: u64 = 600_000;
 
 /// Between two looks at everything while nothing but the engine's own traffic arrives.
 const LOOK_MS: u64 = 50;
@@ -75,7 +76,7 @@ pub struct Node {
     scheduler: Scheduler,
     requests: Requests,
     tags: BTreeMap<Tag, (Purpose, Millis)>,
-    commits: crate::timing::Timing,
+    commits: crate::base::timing::Timing,
     /// The leader's reports that wait until fewer proposals are on their way.
     gathered: BTreeMap<(NodeName, Incarnation), Vec<Report>>,
     next_tag: u64,
@@ -185,7 +186,7 @@ impl Node {
             scheduler,
             requests: Requests::of(start.incarnation.session),
             tags: BTreeMap::new(),
-            commits: crate::timing::Timing::default(),
+            commits: crate::base::timing::Timing::default(),
             gathered: BTreeMap::new(),
             next_tag: 1,
             member_tags: BTreeMap::new(),
@@ -453,11 +454,11 @@ impl Node {
         for (purpose, entry) in std::mem::take(&mut out.proposals) {
             had_any = true;
             if let Purpose::Answer { request, text } = &purpose
-                && crate::seeded::has(crate::seeded::Bug::AcknowledgedEarly)
+                && crate::base::seeded::has(crate::base::seeded::Bug::AcknowledgedEarly)
             {
                 let index = LogIndex(self.state.applied.0 + 1);
                 let text = text.clone();
-                let done = crate::admin::Response::Done { text, index };
+                let done = crate::api::admin::Response::Done { text, index };
                 next.answers.push((*request, done));
             }
             self.propose_in_turn(purpose, entry);
@@ -609,7 +610,7 @@ impl Node {
                 }
                 let lease = self.lease();
                 for order in orders {
-                    if crate::orders::is_ahead_of_log(&self.state, &order) {
+                    if crate::manager::orders::is_ahead_of_log(&self.state, &order) {
                         continue;
                     }
                     self.executor.order(order, lease, now, out);
@@ -692,7 +693,7 @@ impl Node {
         let option = |name: &str| {
             self.state
                 .option(name)
-                .and_then(crate::document::milliseconds)
+                .and_then(crate::state::document::milliseconds)
         };
         // What follows matters to a pair only: the other voter.
         let members = self.state.members.iter();
@@ -705,7 +706,7 @@ impl Node {
         self.is_pair = others.len() == 1;
         let peer = others.first().copied();
         let weight = |node: &NodeName| match others.len() {
-            1 => crate::weight::of_node(&self.state, node),
+            1 => crate::state::weight::of_node(&self.state, node),
             _ => 0,
         };
         // Whoever waits gives the other one the time for all devices that must have acted.
@@ -726,7 +727,7 @@ impl Node {
             own_weight: weight(&self.name),
             peer_weight: peer.map_or(0, weight),
             pair_fencing: peer.map_or(PairFencing::NoDevice, |peer| self.pair_fencing(peer)),
-            retries: crate::devices::retries(&self.state),
+            retries: crate::state::devices::retries(&self.state),
             watchdog_ms: self.counted_watchdog_ms(),
             is_replaceable: self.is_replaceable(),
         };

@@ -3,16 +3,32 @@
 //! It changes in `apply` only. Everything a new leader must know is here; nothing else may be remembered
 //! elsewhere and relied upon.
 
+pub mod apply;
+pub(crate) mod cut_off;
+pub mod dampening;
+pub mod devices;
+pub mod document;
+pub mod entry;
+pub mod facts;
+pub mod failures;
+pub mod instances;
+pub mod limits;
+pub mod marks;
+pub mod running;
+pub mod view;
+pub mod weight;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use minicbor::{Decode, Encode};
 use quorate_model::cib::Configuration;
 
-use crate::event::Digests;
-use crate::ids::{Boot, Incarnation, Lineage, LogIndex, NodeName, RaftId, Session, Term};
-use crate::level::Level;
-use crate::reason::Halt;
-use crate::shared::Shared;
+use crate::api::event::Digests;
+use crate::api::evidence::{Evidence, FenceOutcome};
+use crate::api::reason::Halt;
+use crate::base::ids::{Boot, Incarnation, Lineage, LogIndex, NodeName, RaftId, Session, Term};
+use crate::base::level::Level;
+use crate::base::shared::Shared;
 
 /// Entries of the fencing history that are kept.
 pub const FENCING_HISTORY_MAX: usize = 200;
@@ -427,24 +443,6 @@ pub struct Certificate {
     pub by: String,
 }
 
-/// What a fencing rests on.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-#[cbor(index_only)]
-pub enum Evidence {
-    /// The power state was read back as off.
-    #[n(0)]
-    PowerOff,
-    /// The device said so; it cannot read the power state back.
-    #[n(1)]
-    Device,
-    /// An operator vouches.
-    #[n(2)]
-    Operator,
-    /// It ran out of lease and watchdog time.
-    #[n(3)]
-    Watchdog,
-}
-
 /// A node that may be running a resource instance.
 #[derive(Debug, Clone, Default, PartialEq, Encode, Decode)]
 pub struct Holder {
@@ -569,14 +567,6 @@ impl OpRecord {
     }
 }
 
-impl Evidence {
-    /// The machine is off. One that was only cut off from its storage, or that ran out of its lease, may still speak.
-    #[must_use]
-    pub fn is_off(self) -> bool {
-        matches!(self, Self::PowerOff | Self::Operator)
-    }
-}
-
 /// One fencing.
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
 pub struct FenceRecord {
@@ -626,20 +616,6 @@ impl FenceRecord {
         let took_ms = i64::try_from(self.took_ms).unwrap_or(i64::MAX);
         self.wall_ms.saturating_sub(took_ms)
     }
-}
-
-/// How a fencing ended.
-#[derive(Debug, Clone, PartialEq, Encode, Decode)]
-pub enum FenceOutcome {
-    /// Confirmed.
-    #[n(0)]
-    Confirmed(#[n(0)] Evidence),
-    /// It failed, with the last device's words.
-    #[n(1)]
-    Failed(#[n(0)] String),
-    /// A boot spoke after its certificate: it had not been dead.
-    #[n(2)]
-    Refuted,
 }
 
 /// One transition in the ledger: what was done and why.
@@ -796,7 +772,7 @@ impl ClusterState {
             None => Err(SnapshotError::Empty),
             Some((&version, rest)) if (1..=speaks.0).contains(&u32::from(version)) => {
                 let mut state: Self = minicbor::decode(rest).map_err(SnapshotError::Damaged)?;
-                state.configuration = crate::document::derive(&state.document.text);
+                state.configuration = crate::state::document::derive(&state.document.text);
                 Ok(state)
             }
             Some((&version, _)) => Err(SnapshotError::Version {
@@ -825,7 +801,9 @@ impl ClusterState {
         let source = nodes.get(target)?.awaited_source(self.applied)?;
         let may_act = match self.node(source)?.presence {
             Presence::Lost => true,
-            Presence::Online => !crate::seeded::has(crate::seeded::Bug::SenderNotAwaited),
+            Presence::Online => {
+                !crate::base::seeded::has(crate::base::seeded::Bug::SenderNotAwaited)
+            }
             _ => false,
         };
         (may_act && nodes.contains_key(source)).then_some(source)
@@ -886,6 +864,6 @@ impl ClusterState {
     /// A cluster option as configured (the first set that has it).
     #[must_use]
     pub fn option(&self, name: &str) -> Option<&str> {
-        crate::document::option(&self.configuration, name)
+        crate::state::document::option(&self.configuration, name)
     }
 }

@@ -6,7 +6,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::PathBuf;
 
 use data_encoding::HEXLOWER;
-use quorate_core::ids::{Boot, Incarnation, Session};
+use quorate_core::base::ids::{Boot, Incarnation, Session};
 
 use crate::files::{self, FileError, Paths};
 use crate::pki::random;

@@ -2,7 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use quorate_core::ids::{Millis, Now};
+use quorate_core::base::ids::{Millis, Now};
 use rustix::time::{ClockId, clock_gettime};
 
 /// Milliseconds of `CLOCK_BOOTTIME`: monotonic, and counts the time that the host was suspended.

@@ -6,11 +6,11 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use quorate_core::event::{Event, FoundRun, Link, Part};
-use quorate_core::ids::{NodeName, RunId};
-use quorate_core::level::Level;
+use quorate_core::api::event::{Event, FoundRun, Link, Part};
+use quorate_core::api::start::{Identity as Member, Inventory, Start, Timing};
+use quorate_core::base::ids::{NodeName, RunId};
+use quorate_core::base::level::Level;
 use quorate_core::node::Node;
-use quorate_core::start::{Identity as Member, Inventory, Start, Timing};
 use tokio::net::TcpStream;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::Semaphore;
@@ -264,7 +264,7 @@ fn detection_ms(start: &Start, config: &NodeConfig) -> u64 {
     }
     let (node, _) = Node::start(start.clone(), clock::now());
     let configured = node.state().option("detection-time");
-    let configured = configured.and_then(quorate_core::document::milliseconds);
+    let configured = configured.and_then(quorate_core::state::document::milliseconds);
     configured.unwrap_or(config.timing.detection_ms)
 }
 
@@ -562,7 +562,7 @@ impl LinkEvents for Port {
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::ids::Incarnation;
+    use quorate_core::base::ids::Incarnation;
 
     use super::*;
     use crate::config;

@@ -4,8 +4,8 @@
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
-use quorate_core::event::{Effect, Event};
-use quorate_core::ids::{Millis, Now};
+use quorate_core::api::event::{Effect, Event};
+use quorate_core::base::ids::{Millis, Now};
 use quorate_core::node::Node;
 
 use crate::clock;

@@ -1,6 +1,6 @@
 //! The file that says whose member this node is: CBOR, and behind that its CRC-32.
 
-use quorate_core::start::Identity;
+use quorate_core::api::start::Identity;
 
 /// What is written.
 pub(crate) fn encode(identity: &Identity) -> Vec<u8> {
@@ -20,7 +20,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<Identity> {
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::ids::{Lineage, RaftId};
+    use quorate_core::base::ids::{Lineage, RaftId};
 
     use super::*;
 

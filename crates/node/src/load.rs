@@ -3,7 +3,7 @@
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
-use quorate_core::event::Event;
+use quorate_core::api::event::Event;
 
 /// The kernel updates the load average this often.
 const EVERY: Duration = Duration::from_secs(5);

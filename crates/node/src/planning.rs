@@ -6,8 +6,8 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc::{Sender, channel};
 
-use quorate_core::event::Event;
-use quorate_core::planner::{PlanRequest, Use};
+use quorate_core::api::event::Event;
+use quorate_core::api::plan::{PlanRequest, Use};
 
 /// The queues of the two threads, which end with them.
 pub(crate) struct Planning {
@@ -57,10 +57,11 @@ fn spawn(name: &str, events: Sender<Event>) -> std::io::Result<Sender<PlanReques
 mod tests {
     use std::sync::Barrier;
 
-    use quorate_core::event::Effect;
-    use quorate_core::ids::Term;
-    use quorate_core::outbox::Outbox;
-    use quorate_core::planner::{Plan, Planner};
+    use quorate_core::api::event::Effect;
+    use quorate_core::api::plan::Plan;
+    use quorate_core::base::ids::Term;
+    use quorate_core::manager::outbox::Outbox;
+    use quorate_core::manager::planner::Planner;
     use quorate_model::cib::Cib;
 
     use super::*;

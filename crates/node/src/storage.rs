@@ -7,10 +7,11 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
-use quorate_core::event::Event;
-use quorate_core::ids::{BatchId, NodeName};
-use quorate_core::start::Identity;
-use quorate_core::store::{self, Batch, Saved, Store, StoreError};
+use quorate_core::api::batch::{Batch, Saved};
+use quorate_core::api::event::Event;
+use quorate_core::api::start::Identity;
+use quorate_core::base::ids::{BatchId, NodeName};
+use quorate_core::engine::store::{self, Store, StoreError};
 use redb::backends::FileBackend;
 use rustix::fs::{Advice, fadvise};
 
@@ -170,8 +171,8 @@ mod tests {
     use std::sync::atomic::{AtomicBool, Ordering};
     use std::sync::{Arc, Mutex};
 
-    use quorate_core::store::StoreOp;
-    use quorate_core::store::faulty::FaultyDisk;
+    use quorate_core::api::batch::StoreOp;
+    use quorate_core::engine::store::faulty::FaultyDisk;
     use redb::StorageBackend;
 
     use super::*;

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use quorate_core::event::Event;
+use quorate_core::api::event::Event;
 
 /// Bytes that may wait; frames beyond are dropped, which the core takes for loss.
 const BYTES_MAX: usize = 64 << 20;

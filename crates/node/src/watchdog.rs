@@ -26,8 +26,8 @@ use std::os::fd::RawFd;
 use std::path::{Path, PathBuf};
 
 use quorate_agents::watchdog::{HardwareWatchdog, WatchdogDevice};
-use quorate_core::ids::Millis;
-use quorate_core::lease::{WATCHDOG_WAITS, watchdog_promise_ms};
+use quorate_core::base::ids::Millis;
+use quorate_core::base::lease::{WATCHDOG_WAITS, watchdog_promise_ms};
 
 use crate::config::NodeConfig;
 use crate::files::{self, Paths};

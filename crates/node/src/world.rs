@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::mpsc::Sender;
 
 use quorate_agents::{Runner, outcome};
-use quorate_core::admin::Response;
-use quorate_core::event::{Effect, Event, LogLevel};
-use quorate_core::ids::NodeName;
-use quorate_core::reason::WaitCode;
-use quorate_core::store::Batch;
+use quorate_core::api::admin::Response;
+use quorate_core::api::batch::Batch;
+use quorate_core::api::event::{Effect, Event, LogLevel};
+use quorate_core::api::reason::WaitCode;
+use quorate_core::base::ids::NodeName;
 use tokio::runtime::Handle;
 
 use crate::alert::Alerts;

@@ -8,10 +8,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_core::admin::{LocalView, Request, Response};
-use quorate_core::event::{Event, Link, Part};
-use quorate_core::ids::{NodeName, RaftId};
-use quorate_core::start::Identity;
+use quorate_core::api::admin::{LocalView, Request, Response};
+use quorate_core::api::event::{Event, Link, Part};
+use quorate_core::api::start::Identity;
+use quorate_core::base::ids::{NodeName, RaftId};
 use quorate_core::state::ClusterState;
 use quorate_node::clock;
 use quorate_node::config::{NodeConfig, Timing};

@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use quorate_core::api::event::{Link, Part, Peer};
+use quorate_core::api::reason::LogLine;
+use quorate_core::base::ids::NodeName;
+use quorate_core::base::level::Level;
 use quorate_core::engine::FRAME_BYTES_MAX;
-use quorate_core::event::{Link, Part, Peer};
-use quorate_core::ids::NodeName;
-use quorate_core::level::Level;
-use quorate_core::reason::LogLine;
 use quorate_node::clock;
 use quorate_node::files::Paths;
 use quorate_node::link::tls::{Identity, TlsConfigs, TlsHolder};

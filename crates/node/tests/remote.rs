@@ -6,9 +6,9 @@ use std::io::{Read, Write};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 
-use quorate_core::admin::{LocalView, Request, Response};
-use quorate_core::event::{Event, Link};
-use quorate_core::ids::{ClientId, NodeName};
+use quorate_core::api::admin::{LocalView, Request, Response};
+use quorate_core::api::event::{Event, Link};
+use quorate_core::base::ids::{ClientId, NodeName};
 use quorate_core::state::ClusterState;
 use quorate_node::clock;
 use quorate_node::link::tls::{Identity, TlsConfigs};
@@ -161,7 +161,7 @@ async fn a_connection_ends_with_what_let_it_in() {
     for stream in [&mut asks, &mut watches] {
         let said = receive(stream);
         assert!(
-            said.refusal() == Some(quorate_core::reason::RefusalCode::OperatorExpired),
+            said.refusal() == Some(quorate_core::api::reason::RefusalCode::OperatorExpired),
             "{said:?}"
         );
         assert_eq!(stream.read(&mut [0]).unwrap(), 0, "it is closed");

@@ -5,8 +5,8 @@ mod common;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use quorate_core::event::{Link, Part, Peer};
-use quorate_core::ids::NodeName;
+use quorate_core::api::event::{Link, Part, Peer};
+use quorate_core::base::ids::NodeName;
 use quorate_node::clock;
 use quorate_node::files::Paths;
 use quorate_node::join::Turn;

@@ -6,9 +6,9 @@ use std::net::ToSocketAddrs;
 use std::os::unix::net::UnixStream;
 use std::time::{Duration, Instant};
 
-use quorate_core::admin::{Request, Response};
-use quorate_core::ids::NodeName;
-use quorate_core::reason::RefusalCode;
+use quorate_core::api::admin::{Request, Response};
+use quorate_core::api::reason::RefusalCode;
+use quorate_core::base::ids::NodeName;
 use quorate_node::config::{PORT, complete_address};
 use quorate_node::remote::client::RemoteStream;
 
@@ -287,7 +287,7 @@ pub fn unexpected(response: &Response) -> Error {
 /// Nobody is asked to confirm what cannot be done.
 pub fn must_be_member(context: &Context, node: &str) -> Result<NodeName, Error> {
     let (state, _) = crate::view::fetch(context)?;
-    if let Some(member) = quorate_core::facts::member_named(&state, node) {
+    if let Some(member) = quorate_core::state::facts::member_named(&state, node) {
         return Ok(member.clone());
     }
     let names: Vec<&str> = state.members.keys().map(|name| name.0.as_str()).collect();

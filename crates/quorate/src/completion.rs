@@ -2,7 +2,7 @@
 
 use clap::{CommandFactory, FromArgMatches};
 use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate};
-use quorate_core::view::resource_ids;
+use quorate_core::state::view::resource_ids;
 
 use crate::context::{Context, Global};
 

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::path::Path;
 
-use quorate_core::admin::{LocalView, OnErrors, Request, Response};
+use quorate_core::api::admin::{LocalView, OnErrors, Request, Response};
 use quorate_core::state::ClusterState;
 use quorate_model::cib::{Configuration, Resource};
 use quorate_model::crm::{self, Differences, Document, EditError};

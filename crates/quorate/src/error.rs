@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use crate::context::Context;
 pub use code::ErrorCode;
-use quorate_core::reason::Refusal;
+use quorate_core::api::reason::Refusal;
 
 /// The exit codes, for the help text.
 pub const EXIT_CODES: &str = "Exit codes:\n  0  success\n  1  failed or refused\n  2  incorrect usage\n  3  the configuration \

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use quorate_core::facts::HOST_FACTS;
 use quorate_core::state::ClusterState;
+use quorate_core::state::facts::HOST_FACTS;
 use quorate_model::lint::{
     Account, AgentFact, AppArmorProfile, Facts, HostFacts, Member, PROGRAMS, Questions,
 };
@@ -507,7 +507,7 @@ rsc_defaults resource-stickiness=100
         let told = to_json(&told_by(beta.path())).to_string();
         let mut state = ClusterState::default();
         for (name, is_witness) in [("beta", false), ("gamma", true)] {
-            let name = quorate_core::ids::NodeName(name.into());
+            let name = quorate_core::base::ids::NodeName(name.into());
             let member = quorate_core::state::Member {
                 is_witness,
                 ..Default::default()

@@ -3,7 +3,7 @@
 use std::io::{Read, Write};
 use std::os::unix::net::{UnixListener, UnixStream};
 
-use quorate_core::admin::{LocalView, Request, Response};
+use quorate_core::api::admin::{LocalView, Request, Response};
 use quorate_core::state::ClusterState;
 
 use crate::context::Context;

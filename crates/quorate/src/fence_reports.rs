@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use quorate_agents::{Surroundings, survey};
-use quorate_core::devices::reported::{self, Reports};
-use quorate_core::devices::{self, Device};
-use quorate_core::ids::NodeName;
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
+use quorate_core::state::devices::reported::{self, Reports};
+use quorate_core::state::devices::{self, Device};
 use quorate_model::fence_agents::{Targets, Traits};
 
 /// More names than this in a plugin's list are not published. The plugin is still asked before each action.

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
-use quorate_core::admin::{Access, Lifetime, Request, Response};
-use quorate_core::facts::{HOST_FACTS, MISSED_AFTER_MS};
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{Access, Lifetime, Request, Response};
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::facts::{HOST_FACTS, MISSED_AFTER_MS};
 use quorate_model::services;
 use quorate_node::daemon::DeviceEvent;
 

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use quorate_core::admin::LocalView;
-use quorate_core::facts::{self, Quorum};
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::LocalView;
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::facts::{self, Quorum};
 use quorate_core::state::{ClusterState, MemberRole};
-use quorate_core::{devices, document};
+use quorate_core::state::{devices, document};
 use quorate_model::cib::{Cib, Primitive};
 use quorate_model::{crm, xml};
 use quorate_scheduler::converge;

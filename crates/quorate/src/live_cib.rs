@@ -4,9 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use quorate_core::admin::LocalView;
-use quorate_core::facts::{self, Quorum, member_named};
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::LocalView;
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::facts::{self, Quorum, member_named};
 use quorate_core::state::{ClusterState, MoveRecord};
 use quorate_model::cib::{Cib, Constraint, Extra, Location, Node, Rule, RulePart};
 use quorate_model::crm::constraint_id;

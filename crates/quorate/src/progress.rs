@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use quorate_core::facts::{Quorum, cib};
 use quorate_core::state::ClusterState;
+use quorate_core::state::facts::{Quorum, cib};
 use quorate_model::crm::MASK;
 use quorate_scheduler::converge::is_empty;
 use quorate_scheduler::plan::Plan;

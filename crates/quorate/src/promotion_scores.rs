@@ -1,6 +1,6 @@
 //! Promotion scores for a configuration that has no status: agents set them at run time, and without one nothing is promoted.
 
-use quorate_core::ids::base;
+use quorate_core::base::ids::base;
 use quorate_model::cib::{AttributeSet, Cib, Extra, Pair, Primitive, Resource, SetKind};
 use quorate_model::lint::is_promotable;
 

@@ -1,9 +1,9 @@
 //! What drives a machine: the production node, or in tests of the world something simpler.
 
-use quorate_core::event::{Effect, Event};
-use quorate_core::ids::{Millis, Now};
+use quorate_core::api::event::{Effect, Event};
+use quorate_core::api::start::Start;
+use quorate_core::base::ids::{Millis, Now};
 use quorate_core::node::Node;
-use quorate_core::start::Start;
 
 /// The code under test on one machine.
 pub trait Brain {

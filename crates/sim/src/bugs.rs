@@ -57,7 +57,7 @@ mod search {
     use std::sync::atomic::{AtomicU64, Ordering};
     use std::time::Instant;
 
-    use quorate_core::seeded;
+    use quorate_core::base::seeded;
     use quorate_sim::brain::Production;
     use quorate_sim::scenario::Scenario;
     use quorate_sim::shrink::shrink;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use quorate_core::admin::{LocalView, Request, Response};
-use quorate_core::event::{AgentCall, Effect, Event};
-use quorate_core::ids::{BatchId, LogIndex, Millis, NodeName, Now, RunId};
-use quorate_core::start::{Founder, Start};
+use quorate_core::api::admin::{LocalView, Request, Response};
+use quorate_core::api::batch::{Batch, StoreOp};
+use quorate_core::api::event::{AgentCall, Effect, Event};
+use quorate_core::api::start::{Founder, Start};
+use quorate_core::base::ids::{BatchId, LogIndex, Millis, NodeName, Now, RunId};
 use quorate_core::state::{ClusterState, Holder, Member, MemberRole};
-use quorate_core::store::{Batch, StoreOp};
 
 use crate::brain::{Brain, Maker};
 use crate::truth::Host;

@@ -7,9 +7,10 @@
 
 pub mod power;
 
-use quorate_core::ids::{BatchId, Lineage, NodeName, RaftId};
-use quorate_core::start::Identity;
-use quorate_core::store::{self, Batch, Saved, Store, StoreOp};
+use quorate_core::api::batch::{Batch, Saved, StoreOp};
+use quorate_core::api::start::Identity;
+use quorate_core::base::ids::{BatchId, Lineage, NodeName, RaftId};
+use quorate_core::engine::store::{self, Store};
 use redb::StorageBackend;
 
 use crate::network::{Lane, WAITING_MAX};
@@ -313,9 +314,9 @@ fn write(store: &mut Store, durable: &mut Saved, index: u64) -> Result<(), store
 mod tests {
     use std::sync::{Arc, Mutex};
 
-    use quorate_core::event::{AgentCall, Effect, Event, Outcome};
-    use quorate_core::ids::{Millis, Now, RunId};
-    use quorate_core::start::Start;
+    use quorate_core::api::event::{AgentCall, Effect, Event, Outcome};
+    use quorate_core::api::start::Start;
+    use quorate_core::base::ids::{Millis, Now, RunId};
 
     use super::*;
     use crate::brain::{Brain, Maker};

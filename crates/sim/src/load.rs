@@ -10,17 +10,17 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::fmt::Write;
 use std::time::Duration;
 
-use quorate_core::consensus::saved::founding_batch;
-use quorate_core::event::{AgentCall, AgentResult, Effect, Event, Link, Outcome};
-use quorate_core::ids::{
+use quorate_core::api::batch::Saved;
+use quorate_core::api::event::{AgentCall, AgentResult, Effect, Event, Link, Outcome};
+use quorate_core::api::plan::PlanRequest;
+use quorate_core::api::reason::LogLine;
+use quorate_core::api::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
+use quorate_core::base::ids::{
     Boot, Incarnation, Lineage, Millis, NodeName, Now, RaftId, RunId, Session,
 };
-use quorate_core::level::Level;
+use quorate_core::base::level::Level;
+use quorate_core::engine::consensus::saved::founding_batch;
 use quorate_core::node::Node;
-use quorate_core::planner::PlanRequest;
-use quorate_core::reason::LogLine;
-use quorate_core::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
-use quorate_core::store::Saved;
 
 use hand::{Hand, Learnt};
 

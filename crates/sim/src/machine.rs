@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
-use quorate_core::event::{AgentCall, AgentResult, Event, FoundRun, Outcome};
-use quorate_core::ids::{Boot, NodeName, RunId, Session};
-use quorate_core::level::Level;
-use quorate_core::start::Identity;
-use quorate_core::store::{Batch, Saved, StoreOp};
+use quorate_core::api::batch::{Batch, Saved, StoreOp};
+use quorate_core::api::event::{AgentCall, AgentResult, Event, FoundRun, Outcome};
+use quorate_core::api::start::Identity;
+use quorate_core::base::ids::{Boot, NodeName, RunId, Session};
+use quorate_core::base::level::Level;
 
 use crate::brain::Brain;
 use crate::disk::Disk;
@@ -300,5 +300,5 @@ pub enum Held {
     /// The end of an agent's run.
     RunEnds(u64),
     /// A write that was under way.
-    Written(u64, Result<quorate_core::ids::BatchId, String>),
+    Written(u64, Result<quorate_core::base::ids::BatchId, String>),
 }

@@ -19,7 +19,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use bugs::Bitten;
 use clap::{Parser, Subcommand};
-use quorate_core::seeded;
+use quorate_core::base::seeded;
 use quorate_sim::brain::Production;
 use quorate_sim::checkers::Violation;
 use quorate_sim::overheard;
@@ -397,7 +397,7 @@ impl Sim {
         if let Some(name) = self.bug.first() {
             let all = seeded::ALL;
             let found = all.into_iter().find(|(known, _)| known == name);
-            quorate_core::seeded::choose(found.map(|(_, bug)| bug));
+            quorate_core::base::seeded::choose(found.map(|(_, bug)| bug));
         }
     }
 

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
 
-use quorate_core::admin::Request;
-use quorate_core::consensus::saved::{SnapshotContent, SnapshotRecord};
-use quorate_core::entry::Entry;
-use quorate_core::event::{Effect, Event};
-use quorate_core::ids::{Millis, Now};
-use quorate_core::message::Message;
-use quorate_core::start::Start;
-use quorate_core::store::StoreOp;
-use quorate_core::wire::entry::{Content, LogEntry, Record};
-use quorate_core::wire::{Body, Frame};
+use quorate_core::api::admin::Request;
+use quorate_core::api::batch::StoreOp;
+use quorate_core::api::event::{Effect, Event};
+use quorate_core::api::message::Message;
+use quorate_core::api::start::Start;
+use quorate_core::base::ids::{Millis, Now};
+use quorate_core::engine::consensus::saved::{SnapshotContent, SnapshotRecord};
+use quorate_core::engine::wire::entry::{Content, LogEntry, Record};
+use quorate_core::engine::wire::{Body, Frame};
+use quorate_core::state::entry::Entry;
 
 use crate::brain::{Brain, Maker, Production};
 use crate::network::NetworkRates;

@@ -7,14 +7,14 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 use std::time::Duration;
 
-use quorate_core::consensus::saved::founding_batch;
+use quorate_core::api::batch::Saved;
+use quorate_core::api::event::{Effect, Link};
+use quorate_core::api::start::{Founder, Genesis, Identity};
+use quorate_core::base::ids::{Boot, Incarnation, Lineage, Millis, NodeName, RaftId, Session, Tag};
+use quorate_core::base::level::Level;
+use quorate_core::engine::consensus::saved::founding_batch;
+use quorate_core::engine::wire::{Body, Frame};
 use quorate_core::engine::{Engine, EngineInput, EngineOutput, EngineStart, Settings};
-use quorate_core::event::{Effect, Link};
-use quorate_core::ids::{Boot, Incarnation, Lineage, Millis, NodeName, RaftId, Session, Tag};
-use quorate_core::level::Level;
-use quorate_core::start::{Founder, Genesis, Identity};
-use quorate_core::store::Saved;
-use quorate_core::wire::{Body, Frame};
 
 /// One way through the network.
 const ONE_WAY_MS: u64 = 5;
@@ -183,8 +183,8 @@ impl<'c> World<'c> {
                 saved,
                 settings: Settings::default(),
                 speaks: Level::CURRENT,
-                log_entries_max: quorate_core::engine::LOG_ENTRIES_MAX,
-                state_bytes_max: quorate_core::wire::extent::DECODED_BYTES_MAX,
+                log_entries_max: quorate_core::base::bounds::LOG_ENTRIES_MAX,
+                state_bytes_max: quorate_core::base::bounds::DECODED_BYTES_MAX,
             };
             let (engine, outputs) =
                 Engine::start(start, world.now).expect("the founding state is whole");

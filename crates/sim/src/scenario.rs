@@ -496,8 +496,8 @@ impl Scenario {
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::document;
-    use quorate_core::facts::left_alone;
+    use quorate_core::state::document;
+    use quorate_core::state::facts::left_alone;
 
     use super::*;
 

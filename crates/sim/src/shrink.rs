@@ -243,9 +243,9 @@ fn named(fault: &mut Fault) -> Vec<&mut Host> {
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::event::{Effect, Event};
-    use quorate_core::ids::{Millis, Now};
-    use quorate_core::start::Start;
+    use quorate_core::api::event::{Effect, Event};
+    use quorate_core::api::start::Start;
+    use quorate_core::base::ids::{Millis, Now};
 
     use super::*;
     use crate::brain::{Brain, Production};

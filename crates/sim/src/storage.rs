@@ -7,11 +7,12 @@
 
 use std::rc::Rc;
 
-use quorate_core::consensus::saved::founding_batch;
-use quorate_core::ids::NodeName;
-use quorate_core::level::Level;
-use quorate_core::start::Identity;
-use quorate_core::store::{self, Batch, Saved, Store, StoreError};
+use quorate_core::api::batch::{Batch, Saved};
+use quorate_core::api::start::Identity;
+use quorate_core::base::ids::NodeName;
+use quorate_core::base::level::Level;
+use quorate_core::engine::consensus::saved::founding_batch;
+use quorate_core::engine::store::{self, Store, StoreError};
 
 use crate::disk::{Crash, Disk, Losses};
 
@@ -178,9 +179,9 @@ impl Storage {
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::ids::{BatchId, Lineage, RaftId};
-    use quorate_core::start::Genesis;
-    use quorate_core::store::StoreOp;
+    use quorate_core::api::batch::StoreOp;
+    use quorate_core::api::start::Genesis;
+    use quorate_core::base::ids::{BatchId, Lineage, RaftId};
 
     use super::*;
 

@@ -1,6 +1,6 @@
 //! Virtual time and the clocks that machines read it with.
 
-use quorate_core::ids::{Millis, Now};
+use quorate_core::base::ids::{Millis, Now};
 
 /// Microseconds of the world since its beginning.
 pub type Time = u64;

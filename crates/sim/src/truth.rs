@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_core::event::Outcome;
-use quorate_core::ids::{Boot, Session};
-use quorate_core::reason::HaltCode;
+use quorate_core::api::event::Outcome;
+use quorate_core::api::reason::HaltCode;
+use quorate_core::base::ids::{Boot, Session};
 use quorate_core::state::FenceRecord;
 
 use crate::time::{SECOND, Time};
@@ -87,7 +87,7 @@ pub struct Resource {
 /// The primitive that a resource is, or is an instance of: what operators call it.
 #[must_use]
 pub fn configured(resource: &str) -> &str {
-    quorate_core::ids::base(resource)
+    quorate_core::base::ids::base(resource)
 }
 
 /// A resource, or only what of it is promoted.

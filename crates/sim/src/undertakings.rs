@@ -3,7 +3,7 @@
 //!
 //! Drawn apart from the single faults: these go on meanwhile.
 
-use quorate_core::level::Level;
+use quorate_core::base::level::Level;
 
 use crate::rng::{Rate, Rng};
 use crate::scenario::{Fault, Operation, Shape, Step};

@@ -10,9 +10,10 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorate_core::ids::{BatchId, Lineage, NodeName, RaftId};
-use quorate_core::start::Identity;
-use quorate_core::store::{self, Batch, Saved, StoreOp};
+use quorate_core::api::batch::{Batch, Saved, StoreOp};
+use quorate_core::api::start::Identity;
+use quorate_core::base::ids::{BatchId, Lineage, NodeName, RaftId};
+use quorate_core::engine::store::{self};
 use quorate_sim::disk::Disk;
 use quorate_sim::honest;
 use redb::StorageBackend;

@@ -1,11 +1,11 @@
 //! The quiet phase finds out what a cluster lacks though everything may run: nodes that something is kept from, one thing each.
 
-use quorate_core::admin::{Access, Request};
-use quorate_core::event::{Effect, Event};
-use quorate_core::ids::{Millis, Now};
-use quorate_core::start::Start;
-use quorate_core::wire::raft_message::Kind;
-use quorate_core::wire::{Body, Frame};
+use quorate_core::api::admin::{Access, Request};
+use quorate_core::api::event::{Effect, Event};
+use quorate_core::api::start::Start;
+use quorate_core::base::ids::{Millis, Now};
+use quorate_core::engine::wire::raft_message::Kind;
+use quorate_core::engine::wire::{Body, Frame};
 use quorate_sim::brain::{Brain, Maker, Production};
 use quorate_sim::checkers::lag::Lag;
 use quorate_sim::network::NetworkRates;

@@ -1,6 +1,6 @@
 //! Numbers that depend on a seed alone.
 
-use quorate_core::rng::Rng;
+use quorate_core::base::rng::Rng;
 
 /// A source of them.
 pub struct Dice(Rng);

@@ -319,7 +319,7 @@ fn a_daemon_that_stays_away_is_fenced(victim: &Host, all: [&Host; 3]) {
     assert_ne!(active(all).0.name(), victim.name());
     let history = watcher.run(["quorate", "history", victim.name()]).unwrap();
     assert!(
-        history.contains(&quorate_core::reason::LossDetail::Daemon.to_string()),
+        history.contains(&quorate_core::api::reason::LossDetail::Daemon.to_string()),
         "{history}"
     );
 }

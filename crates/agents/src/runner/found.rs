@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use quorate_core::event::{AgentCall, AgentResult, FoundRun};
-use quorate_core::ids::RunId;
+use quorate_core::api::event::{AgentCall, AgentResult, FoundRun};
+use quorate_core::base::ids::RunId;
 
 use super::{Active, Runner, end_of, forget, given_up, lock, wait_for_exit};
 use crate::execute::Finished;

@@ -5,9 +5,9 @@ use std::io;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use quorate_core::event::{AgentCall, AgentResult, Outcome};
-use quorate_core::ids::RunId;
-use quorate_core::reason::ExitReason;
+use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
+use quorate_core::api::reason::ExitReason;
+use quorate_core::base::ids::RunId;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 

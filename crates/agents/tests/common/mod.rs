@@ -8,8 +8,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use quorate_agents::{Runner, Surroundings};
-use quorate_core::event::{AgentCall, AgentResult};
-use quorate_core::ids::RunId;
+use quorate_core::api::event::{AgentCall, AgentResult};
+use quorate_core::base::ids::RunId;
 
 /// The bench; its directory goes with it.
 pub struct Bench {
@@ -137,5 +137,5 @@ pub fn processes_with_argument(argument: &str) -> usize {
 
 /// The code of a result's exit reason.
 pub fn reason(result: &AgentResult) -> &'static str {
-    quorate_core::reason::ExitReason::read(&result.exit_reason).code()
+    quorate_core::api::reason::ExitReason::read(&result.exit_reason).code()
 }

@@ -3,8 +3,8 @@
 use std::process::Command;
 
 use quorate_agents::{Surroundings, programs};
-use quorate_core::devices::{self, Device};
-use quorate_core::event::AgentCall;
+use quorate_core::api::event::AgentCall;
+use quorate_core::state::devices::{self, Device};
 use quorate_model::diag::Code;
 use quorate_model::fence_agents::{Role, Traits};
 use quorate_model::lint::{self, AgentFact, Facts};
@@ -17,7 +17,7 @@ fn described(agent: &str) -> AgentMetadata {
 
 fn device(agent: &str, parameters: &str) -> Device {
     let text = format!("primitive f stonith:{agent} params {parameters}\n");
-    devices::all(&quorate_core::document::derive(&text)).remove(0)
+    devices::all(&quorate_core::state::document::derive(&text)).remove(0)
 }
 
 /// The arguments and the standard input of each program of a call.

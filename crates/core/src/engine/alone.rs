@@ -4,9 +4,9 @@
 //! node: it would lead beside them, with what it had then. Only they can tell, so they are asked first.
 
 use super::{Blocked, Engine};
-use crate::event::LogLevel;
-use crate::ids::{Millis, NodeName};
-use crate::wire::{Answer, Refusal};
+use crate::api::event::LogLevel;
+use crate::base::ids::{Millis, NodeName};
+use crate::engine::wire::{Answer, Refusal};
 
 /// What speaks against leading alone.
 #[derive(Debug, Default)]

@@ -1,16 +1,16 @@
 //! What goes into the engine and what comes out of it: the boundary that `core` needs of any ordered log
 //! with members, quorum and a leader.
 
-use crate::event::{Effect, Link};
-use crate::ids::{
-    BatchId, Boot, Incarnation, Lineage, LogIndex, Millis, NodeName, PairRequest, RaftId, Session,
-    Tag, Term,
+use crate::api::batch::Saved;
+use crate::api::event::{Effect, Link};
+use crate::api::members::{Member, MemberChange};
+use crate::api::reason::{Refusal, Wait};
+use crate::api::start::{Genesis, Identity};
+use crate::base::ids::{
+    BatchId, Boot, Incarnation, Lineage, LogIndex, Millis, NodeName, PairRequest, Tag, Term,
 };
-use crate::level::Level;
-use crate::reason::{Refusal, Wait};
-use crate::retries::Retries;
-use crate::start::{Genesis, Identity};
-use crate::store::Saved;
+use crate::base::level::Level;
+use crate::base::retries::Retries;
 
 /// Everything an engine needs to start.
 #[derive(Debug, Clone)]
@@ -189,48 +189,6 @@ pub enum EngineInput {
     },
 }
 
-/// A change of the members.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum MemberChange {
-    /// A new node (or one with a wiped disk) joins: it gets a fresh raft id and receives the log, without a vote.
-    /// An older member of the same name is removed first.
-    AddLearner {
-        /// Its name.
-        name: NodeName,
-        /// `host:port` for each link.
-        addresses: Vec<String>,
-        /// Whether it becomes a voter as soon as it has caught up.
-        promote: bool,
-    },
-    /// A caught-up learner gets its vote.
-    Promote {
-        /// Its name.
-        name: NodeName,
-    },
-    /// A voter that ended in good order, or is about to, keeps its place and its log without a vote, so that the others may go
-    /// on without it. It gets its vote back after its next start, when it has caught up.
-    Demote {
-        /// Its name.
-        name: NodeName,
-        /// The boot that it has ended in: refused if it has begun another one.
-        boot: Boot,
-        /// The session that has ended; `None`: the boot was fenced, and all its sessions with it.
-        session: Option<Session>,
-    },
-    /// The node leaves; its raft id is never used again.
-    Remove {
-        /// Its name.
-        name: NodeName,
-        /// It was confirmed to be off and was not seen since: nobody waits for its word (R2).
-        is_off: bool,
-    },
-    /// The level that the cluster runs at is held, or let go.
-    Level {
-        /// Held here, at most one below the present one; `None`: it rises by itself again.
-        hold: Option<Level>,
-    },
-}
-
 /// What the engine reports or wants. Outputs of one step are in order.
 #[derive(Debug, Clone)]
 // They live for one step only; boxing the largest would cost more than it saves.
@@ -388,34 +346,6 @@ pub enum ContactState {
     },
 }
 
-/// A member as all nodes know it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Member {
-    /// Its name.
-    pub name: NodeName,
-    /// Its number in the consensus library.
-    pub raft_id: RaftId,
-    /// Vote or none.
-    pub role: MemberRole,
-    /// `host:port` for each link.
-    pub addresses: Vec<String>,
-    /// The last life that is in the log.
-    pub incarnation: Option<Incarnation>,
-    /// The level that it spoke then.
-    pub speaks: Level,
-}
-
-/// Whether a member votes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum MemberRole {
-    /// It votes.
-    Voter,
-    /// It receives the log only.
-    Learner,
-    /// Removed by a confirmed power-off of a pair (R5); it comes back as a learner by itself once it is met again.
-    Returning,
-}
-
 impl Blocked {
     /// The removed voter whose word is awaited, if it is that.
     #[must_use]
@@ -488,7 +418,7 @@ mod tests {
     fn the_options_show_the_defaults_that_are_in_force() {
         let shown = |name| {
             let option = options::find(CLUSTER, name).expect("it is known");
-            crate::document::milliseconds(option.default).expect("a time")
+            crate::state::document::milliseconds(option.default).expect("a time")
         };
         let settings = Settings::default();
         assert_eq!(shown("fence-delay"), settings.fence_delay_ms);

@@ -4,19 +4,19 @@ use raft::eraftpb::{Message, MessageType};
 
 use super::begin::decode_content;
 use super::{Engine, EngineOutput, SnapshotInWork};
-use crate::consensus::Out;
-use crate::consensus::saved::{SnapshotContent, SnapshotRecord};
-use crate::event::{Effect, Link, LogLevel};
-use crate::ids::{LogIndex, Tag, Term};
-use crate::reason::{Halt, Refusal};
-use crate::roster;
-use crate::transfer::{Progress, SNAPSHOT_BYTES_MAX};
-use crate::wire::entry::{Change, ChangeKind, Content, LevelChange, LogEntry, Origin, Record};
-use crate::wire::raft_message::{Kind, RaftMessage};
-use crate::wire::{Body, Chunk, ChunkReceived};
+use crate::api::event::{Effect, Link, LogLevel};
+use crate::api::reason::{Halt, Refusal};
+use crate::base::ids::{LogIndex, Tag, Term};
+use crate::engine::consensus::Out;
+use crate::engine::consensus::saved::{SnapshotContent, SnapshotRecord};
+use crate::engine::roster;
+use crate::engine::transfer::{Progress, SNAPSHOT_BYTES_MAX};
+use crate::engine::wire::entry::{
+    Change, ChangeKind, Content, LevelChange, LogEntry, Origin, Record,
+};
+use crate::engine::wire::raft_message::{Kind, RaftMessage};
+use crate::engine::wire::{Body, Chunk, ChunkReceived};
 
-/// Entries before a snapshot is wanted, those included that are kept behind the last one, where nothing else is said.
-pub const LOG_ENTRIES_MAX: usize = 2_000;
 /// Bytes of the entries since the last snapshot before another one is wanted.
 const LOG_BYTES_MAX: usize = 8 << 20;
 /// Bytes that the log may take for the sake of those who are being sent a snapshot. Who needs more gets another one.

@@ -4,18 +4,18 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::alone::Alone;
 use super::{Concerned, Engine, EngineOutput, EngineStart, Proposed, Reported, Restored};
-use crate::consensus::saved::{self, SnapshotContent};
-use crate::consensus::{Consensus, Out};
-use crate::contact::{Contacts, Life};
-use crate::event::{Effect, Peer};
-use crate::ids::{LogIndex, Millis, NodeName};
-use crate::lease::{ExecutorLease, Succession};
-use crate::pair::Pair;
-use crate::rng::Rng;
-use crate::start::Founder;
-use crate::store::StoreError;
-use crate::transfer::Transfers;
-use crate::wire::entry::{Content, LogEntry};
+use crate::api::event::{Effect, Peer};
+use crate::api::start::Founder;
+use crate::base::ids::{LogIndex, Millis, NodeName};
+use crate::base::lease::{ExecutorLease, Succession};
+use crate::base::rng::Rng;
+use crate::engine::consensus::saved::{self, SnapshotContent};
+use crate::engine::consensus::{Consensus, Out};
+use crate::engine::contact::{Contacts, Life};
+use crate::engine::pair::Pair;
+use crate::engine::store::StoreError;
+use crate::engine::transfer::Transfers;
+use crate::engine::wire::entry::{Content, LogEntry};
 
 impl Engine {
     /// Starts from what the disk holds. The outputs come first, before any step.
@@ -75,7 +75,7 @@ impl Engine {
             due: now,
             rng,
             consensus,
-            roster: crate::roster::Roster::default(),
+            roster: crate::engine::roster::Roster::default(),
             voters: Vec::new(),
             started_in: BTreeMap::new(),
             contacts: Contacts::default(),
@@ -128,7 +128,7 @@ impl Engine {
             }
         }
         engine.ask_after_a_boot();
-        let is_reused = crate::seeded::has(crate::seeded::Bug::StartNumberReused);
+        let is_reused = crate::base::seeded::has(crate::base::seeded::Bug::StartNumberReused);
         let written = life.start - u64::from(is_reused);
         let mut out = std::mem::take(&mut engine.out);
         let batch = engine

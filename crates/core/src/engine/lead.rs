@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, btree_map};
 
 use super::{Blocked, Concerned, Engine, PairFencing, Proposed};
-use crate::consensus::saved::{self, DiskRecord};
-use crate::event::LogLevel;
-use crate::ids::{Lineage, Millis, NodeName, PairRequest};
-use crate::lease::lease_ms;
-use crate::pair::{Confirmed, View};
-use crate::roster::{Record as MemberRecord, Role};
-use crate::wire::entry::{
+use crate::api::event::LogLevel;
+use crate::base::ids::{Lineage, Millis, NodeName, PairRequest};
+use crate::base::lease::lease_ms;
+use crate::engine::consensus::saved::{self, DiskRecord};
+use crate::engine::pair::{Confirmed, View};
+use crate::engine::roster::{Record as MemberRecord, Role};
+use crate::engine::wire::entry::{
     Certificate, Change, ChangeKind, LevelChange, Origin, Pair as PairRecord, Record, Started,
 };
 
@@ -258,8 +258,8 @@ impl Engine {
             .is_some_and(|peer| self.contacts.is_lost(peer));
         let is_unmet = peer.is_some_and(|peer| self.contacts.life(&peer).is_none());
         let is_dropped = is_lost
-            && (crate::seeded::has(crate::seeded::Bug::AlwaysEligible)
-                || is_unmet && crate::seeded::has(crate::seeded::Bug::StartsAlone));
+            && (crate::base::seeded::has(crate::base::seeded::Bug::AlwaysEligible)
+                || is_unmet && crate::base::seeded::has(crate::base::seeded::Bug::StartsAlone));
         (!is_dropped).then_some(reason)
     }
 
@@ -267,7 +267,7 @@ impl Engine {
     pub(super) fn is_fenced_but_running(&self) -> bool {
         self.refusals
             .values()
-            .any(|(refusal, _)| *refusal == crate::wire::Refusal::Ghost)
+            .any(|(refusal, _)| *refusal == crate::engine::wire::Refusal::Ghost)
     }
 
     /// What the members do not agree on, or cannot do.
@@ -319,7 +319,7 @@ impl Engine {
     fn is_peer_lost(&self, peer: &NodeName) -> bool {
         self.contacts.is_lost(peer)
             || self.contacts.is_late(peer, self.now, 300)
-                && crate::seeded::has(crate::seeded::Bug::FencesTooEarly)
+                && crate::base::seeded::has(crate::base::seeded::Bug::FencesTooEarly)
     }
 
     fn view<'a>(&'a self, peer: &'a NodeName) -> View<'a> {
@@ -499,7 +499,7 @@ impl Engine {
             );
         }
         let own = self.roster.members.get(&self.id);
-        if own.is_some_and(crate::roster::Record::is_remote) {
+        if own.is_some_and(crate::engine::roster::Record::is_remote) {
             return Some("it is a remote member and has no vote".to_owned());
         }
         for (&id, record) in &self.roster.members {

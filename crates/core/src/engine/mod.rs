@@ -18,40 +18,46 @@ mod alone;
 pub mod api;
 mod apply;
 mod begin;
+pub mod consensus;
+pub mod contact;
 mod hung;
 mod lead;
 mod moved;
+pub mod pair;
 mod propose;
 mod receive;
 mod removed;
 mod report;
+pub mod roster;
+pub mod store;
 #[cfg(test)]
 pub(crate) mod tests;
+pub mod transfer;
+pub mod wire;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub use api::{
-    Blocked, ContactState, EngineInput, EngineOutput, EngineStart, Member, MemberChange,
-    MemberRole, PairFencing, Restored, Settings,
+    Blocked, ContactState, EngineInput, EngineOutput, EngineStart, PairFencing, Restored, Settings,
 };
-pub use apply::LOG_ENTRIES_MAX;
 
-use crate::consensus::saved::SnapshotContent;
-use crate::consensus::{Consensus, Out};
-use crate::contact::{Contacts, Life};
-use crate::event::{Effect, Link, LogLevel};
-use crate::ids::{BatchId, Boot, Lineage, LogIndex, Millis, NodeName, Session, Tag, Term};
-use crate::lease::{ExecutorLease, Succession, leader_lease_until, lease_ms};
-use crate::level::Level;
-use crate::pair::Pair;
-use crate::reason::{Halt, LogLine};
-use crate::rng::Rng;
-use crate::roster::Roster;
-use crate::start::Founder;
-use crate::store::StoreOp;
-use crate::transfer::Transfers;
-use crate::wire::entry::Pair as PairRecord;
-use crate::wire::{Body, Frame, Refusal, Removal, rehearsed};
+use crate::api::batch::StoreOp;
+use crate::api::event::{Effect, Link, LogLevel};
+use crate::api::members::{Member, MemberChange};
+use crate::api::reason::{Halt, LogLine};
+use crate::api::start::Founder;
+use crate::base::ids::{BatchId, Boot, Lineage, LogIndex, Millis, NodeName, Session, Tag, Term};
+use crate::base::lease::{ExecutorLease, Succession, leader_lease_until, lease_ms};
+use crate::base::level::Level;
+use crate::base::rng::Rng;
+use crate::engine::consensus::saved::SnapshotContent;
+use crate::engine::consensus::{Consensus, Out};
+use crate::engine::contact::{Contacts, Life};
+use crate::engine::pair::Pair;
+use crate::engine::roster::Roster;
+use crate::engine::transfer::Transfers;
+use crate::engine::wire::entry::Pair as PairRecord;
+use crate::engine::wire::{Body, Frame, Refusal, Removal, rehearsed};
 use alone::Alone;
 use hung::Writing;
 
@@ -325,7 +331,7 @@ impl Engine {
 
     /// The round trips to each peer, by link.
     #[must_use]
-    pub fn round_trips(&self) -> Vec<(NodeName, Vec<crate::timing::Timing>)> {
+    pub fn round_trips(&self) -> Vec<(NodeName, Vec<crate::base::timing::Timing>)> {
         self.contacts.round_trips()
     }
 
@@ -549,7 +555,7 @@ impl Engine {
             .contacts
             .probes(self.now, interval, slack, &mut self.rng)
         {
-            let body = Body::Probe(crate::wire::Probe {
+            let body = Body::Probe(crate::engine::wire::Probe {
                 nonce: due.nonce,
                 is_new: self.roster.members.is_empty(),
             });

@@ -4,8 +4,8 @@
 //! leader where it listens, and an entry tells all others.
 
 use super::Engine;
-use crate::contact::LINKS_MAX;
-use crate::wire::entry::{Addresses, Origin, Record};
+use crate::engine::contact::LINKS_MAX;
+use crate::engine::wire::entry::{Addresses, Origin, Record};
 
 /// The longest address: an IPv6 address with its zone and port.
 const ADDRESS_BYTES_MAX: usize = 128;

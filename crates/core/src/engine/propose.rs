@@ -1,14 +1,15 @@
 //! Proposals of the manager: entries and changes of the members.
 
-use super::{Engine, EngineOutput, MemberChange, PAYLOAD_BYTES_MAX};
-use crate::ids::{Boot, Incarnation, NodeName, Session, Tag};
-use crate::level::Level;
-use crate::reason::Refusal;
-use crate::roster::Role;
-use crate::wire::entry::{
+use super::{Engine, EngineOutput, PAYLOAD_BYTES_MAX};
+use crate::api::members::MemberChange;
+use crate::api::reason::Refusal;
+use crate::base::ids::{Boot, Incarnation, NodeName, Session, Tag};
+use crate::base::level::Level;
+use crate::engine::roster::Role;
+use crate::engine::wire::entry::{
     Certificate, Change, ChangeKind, Forget, LevelChange, Origin, Payload, Record,
 };
-use crate::wire::{Body, Forward};
+use crate::engine::wire::{Body, Forward};
 
 /// Proposals that await their answer.
 const PROPOSALS_MAX: usize = 4_096;

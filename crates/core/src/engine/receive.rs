@@ -1,15 +1,15 @@
 //! Frames of peers: who may say what.
 
 use super::{Concerned, Engine, EngineInput, EngineOutput};
-use crate::consensus::guard::Unfit;
-use crate::contact::Life;
-use crate::event::{Link, LogLevel};
-use crate::ids::{Boot, Millis, NodeName, RaftId};
-use crate::lease::lease_ms;
-use crate::reason::{self, Halt};
-use crate::start::Founder;
-use crate::wire::raft_message::{Kind, RaftMessage};
-use crate::wire::{Answer, Body, Chunk, Forward, Frame, Probe, Refusal, extent};
+use crate::api::event::{Link, LogLevel};
+use crate::api::reason::{self, Halt};
+use crate::api::start::Founder;
+use crate::base::ids::{Boot, Millis, NodeName, RaftId};
+use crate::base::lease::lease_ms;
+use crate::engine::consensus::guard::Unfit;
+use crate::engine::contact::Life;
+use crate::engine::wire::raft_message::{Kind, RaftMessage};
+use crate::engine::wire::{Answer, Body, Chunk, Forward, Frame, Probe, Refusal, extent};
 
 /// Whether a sender takes part.
 enum Standing {
@@ -457,10 +457,10 @@ impl Engine {
         &mut self,
         from: &NodeName,
         id: u64,
-        session: crate::ids::Session,
+        session: crate::base::ids::Session,
         forward: Forward,
     ) {
-        let origin = crate::wire::entry::Origin {
+        let origin = crate::engine::wire::entry::Origin {
             raft_id: id,
             session,
             tag: forward.tag,

@@ -4,12 +4,12 @@
 //! commit its own removal, and was started anew before it had that on disk. By its disk there are two voters still.
 
 use super::{Engine, EngineOutput};
-use crate::consensus::saved::{self, DiskRecord};
-use crate::event::{Link, LogLevel};
-use crate::ids::NodeName;
-use crate::reason::Wait;
-use crate::wire::entry::{Change, ChangeKind};
-use crate::wire::{Body, Removal};
+use crate::api::event::{Link, LogLevel};
+use crate::api::reason::Wait;
+use crate::base::ids::NodeName;
+use crate::engine::consensus::saved::{self, DiskRecord};
+use crate::engine::wire::entry::{Change, ChangeKind};
+use crate::engine::wire::{Body, Removal};
 
 impl Engine {
     /// This entry has removed this node, and was applied here.

@@ -1,10 +1,10 @@
 //! Telling the manager where this node stands, when that changes.
 
 use super::{Blocked, Engine, EngineOutput, PairFencing, Standing};
-use crate::ids::{NodeName, Term};
-use crate::reason::Wait;
-use crate::roster::{Departing, Record, Role};
-use crate::wire::Refusal;
+use crate::api::reason::Wait;
+use crate::base::ids::{NodeName, Term};
+use crate::engine::roster::{Departing, Record, Role};
+use crate::engine::wire::Refusal;
 
 /// Detection times after which a refusal that was not repeated is forgotten.
 const REFUSAL_LASTS: u64 = 5;

@@ -1,11 +1,11 @@
-//! The leader's timers for dampened attributes (`crate::dampening`). A new leader starts them again.
+//! The leader's timers for dampened attributes (`crate::state::dampening`). A new leader starts them again.
 
 use std::collections::BTreeMap;
 
-use crate::dampening::{REFRESH, delay_ms, pending};
-use crate::entry::Entry;
-use crate::ids::{Millis, NodeName};
-use crate::outbox::{Outbox, Purpose};
+use crate::base::ids::{Millis, NodeName};
+use crate::manager::outbox::{Outbox, Purpose};
+use crate::state::dampening::{REFRESH, delay_ms, pending};
+use crate::state::entry::Entry;
 
 use super::Node;
 

@@ -1,12 +1,12 @@
 //! An orderly end: everything is moved away or stopped first, then the log says that this node left.
 
-use crate::controller::votes;
-use crate::entry::{AttributeChange, Entry};
-use crate::event::{Effect, LogLevel};
-use crate::facts;
-use crate::ids::{Millis, NodeName, base};
-use crate::outbox::{Outbox, Purpose};
-use crate::reason::{ChangeEvent, Halt};
+use crate::api::event::{Effect, LogLevel};
+use crate::api::reason::{ChangeEvent, Halt};
+use crate::base::ids::{Millis, NodeName, base};
+use crate::manager::controller::votes;
+use crate::manager::outbox::{Outbox, Purpose};
+use crate::state::entry::{AttributeChange, Entry};
+use crate::state::facts;
 use crate::state::{MemberRole, Presence};
 
 use super::Node;
@@ -198,11 +198,12 @@ impl Node {
             return;
         }
         for request in &drain.requests {
-            let Some(crate::requests::Origin::Client(client)) = self.requests.close(*request)
+            let Some(crate::manager::requests::Origin::Client(client)) =
+                self.requests.close(*request)
             else {
                 continue;
             };
-            let response = crate::admin::Response::Done {
+            let response = crate::api::admin::Response::Done {
                 text: reason.to_string(),
                 index: self.state.applied,
             };

@@ -2,16 +2,17 @@
 
 use super::Node;
 use super::unlogged::{self, Unlogged};
-use crate::entry::Entry;
-use crate::event::AgentCall;
-use crate::executor::{Coordinator, Executor};
-use crate::fencing::{Context, FencingCoordinator, Finished, Waiter};
-use crate::ids::{Boot, LogIndex, NodeName, Term};
-use crate::outbox::{Outbox, Purpose};
-use crate::reason::{DeviceRefusal, FenceCause, Refusal};
-use crate::state::{Evidence, FenceOutcome, FenceRecord};
+use crate::api::event::AgentCall;
+use crate::api::evidence::{Evidence, FenceOutcome};
+use crate::api::reason::{DeviceRefusal, FenceCause, Refusal};
+use crate::base::ids::{Boot, LogIndex, NodeName, Term};
+use crate::manager::executor::{Coordinator, Executor};
+use crate::manager::fencing::{Context, FencingCoordinator, Finished, Waiter};
+use crate::manager::outbox::{Outbox, Purpose};
+use crate::state::FenceRecord;
+use crate::state::entry::Entry;
 
-/// What another node's coordinator wants of a device: the fields of [`crate::message::Message::RunDevice`].
+/// What another node's coordinator wants of a device: the fields of [`crate::api::message::Message::RunDevice`].
 pub(super) struct Asked {
     pub run: (u64, Term),
     pub call: AgentCall,
@@ -99,7 +100,7 @@ impl Node {
         &mut self,
         id: u64,
         term: Term,
-        result: &crate::event::AgentResult,
+        result: &crate::api::event::AgentResult,
         out: &mut Outbox,
     ) {
         if self.check_done(id, term, result, out) {
@@ -145,7 +146,7 @@ impl Node {
         Unlogged::remember(&finished.record, out);
         if self.controller.is_some() {
             self.with_controller(|controller, world| controller.fenced(&finished, world, out));
-        } else if !crate::seeded::has(crate::seeded::Bug::FencingUntold) {
+        } else if !crate::base::seeded::has(crate::base::seeded::Bug::FencingUntold) {
             self.unlogged.keep(finished.record);
             self.log_fencings(out);
         }
@@ -168,13 +169,13 @@ impl Node {
 }
 
 /// What whoever asked for a fencing is told.
-fn answer(record: &FenceRecord) -> crate::admin::Response {
+fn answer(record: &FenceRecord) -> crate::api::admin::Response {
     let (done, doing) = match record.is_on() {
         true => ("powered on", "powering on"),
         false => ("fenced", "fencing"),
     };
     match &record.outcome {
-        FenceOutcome::Confirmed(_) => crate::admin::Response::Done {
+        FenceOutcome::Confirmed(_) => crate::api::admin::Response::Done {
             text: format!("{} is {done}", record.target),
             index: LogIndex(0),
         },

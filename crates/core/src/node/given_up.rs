@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 
 use quorate_model::cib::Configuration;
 
-use crate::apply::unheard;
 use crate::engine::EngineInput;
+use crate::state::apply::unheard;
 use crate::state::{ClusterState, Presence, TicketRecord};
-use crate::{devices, facts};
+use crate::state::{devices, facts};
 
 use super::Node;
 

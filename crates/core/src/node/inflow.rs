@@ -1,18 +1,20 @@
 //! What comes out of the engine.
 
-use crate::admin::Response;
-use crate::apply::{self, Change};
-use crate::controller::{Controller, outlets};
-use crate::engine::{Blocked, ContactState, EngineInput, EngineOutput, MemberChange, Restored};
-use crate::entry::Entry;
-use crate::event::{Effect, LogLevel, Part, Peer};
-use crate::facts;
-use crate::ids::{Boot, LogIndex, NodeName, Tag, Term};
-use crate::message::Message;
-use crate::outbox::{Outbox, Purpose};
-use crate::reason::{ALERT_FENCING_REFUTED, ChangeEvent, FenceCause, LogLine, Refusal};
-use crate::running;
-use crate::state::{ClusterState, Evidence, FenceOutcome, FenceRecord, Presence};
+use crate::api::admin::Response;
+use crate::api::event::{Effect, LogLevel, Part, Peer};
+use crate::api::evidence::{Evidence, FenceOutcome};
+use crate::api::members::MemberChange;
+use crate::api::message::Message;
+use crate::api::reason::{ALERT_FENCING_REFUTED, ChangeEvent, FenceCause, LogLine, Refusal};
+use crate::base::ids::{Boot, LogIndex, NodeName, Tag, Term};
+use crate::engine::{Blocked, ContactState, EngineInput, EngineOutput, Restored};
+use crate::manager::controller::{Controller, outlets};
+use crate::manager::outbox::{Outbox, Purpose};
+use crate::state::apply::{self, Change};
+use crate::state::entry::Entry;
+use crate::state::facts;
+use crate::state::running;
+use crate::state::{ClusterState, FenceRecord, Presence};
 
 use super::Node;
 
@@ -376,7 +378,7 @@ impl Node {
     fn power_on_left_off(&mut self, out: &mut Outbox) {
         let mut fenced = Vec::new();
         self.with_controller(|controller, world| fenced = controller.left_off(world));
-        if !fenced.is_empty() && !crate::seeded::has(crate::seeded::Bug::LeftOff) {
+        if !fenced.is_empty() && !crate::base::seeded::has(crate::base::seeded::Bug::LeftOff) {
             self.with_fencing(|fencing, context, executor| {
                 fencing.power_on_left_off(fenced, context, executor, out);
             });

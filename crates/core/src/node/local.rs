@@ -5,16 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_scheduler::plan::ActionKind;
 
-use crate::apply::{is_failure, rc_and_status, record_history};
-use crate::cut_off;
+use crate::api::event::{AgentCall, Effect, LogLevel};
+use crate::base::ids::Millis;
 use crate::engine::Blocked;
-use crate::event::{AgentCall, Effect, LogLevel};
-use crate::executor::Lease;
-use crate::facts::{self, Quorum};
-use crate::ids::Millis;
-use crate::orders::{self, is_local, local_name};
-use crate::outbox::Outbox;
-use crate::runner::{Runner, Step, is_free, runs_on};
+use crate::manager::executor::Lease;
+use crate::manager::orders::{self};
+use crate::manager::outbox::Outbox;
+use crate::manager::runner::{Runner, Step, is_free, runs_on};
+use crate::state::apply::{is_failure, rc_and_status, record_history};
+use crate::state::cut_off;
+use crate::state::facts::{self, Quorum};
+use crate::state::marks::{is_local, local_name};
 use crate::state::{ClusterState, MemberRole, NodeStatus, OpRecord};
 
 use super::Node;
@@ -166,7 +167,7 @@ impl Node {
             Some(until) if self.leader.is_none() => until.clamp(earliest, now),
             _ => now,
         };
-        let is_forgotten = |_: &Wait| crate::seeded::has(crate::seeded::Bug::WaitsAnew);
+        let is_forgotten = |_: &Wait| crate::base::seeded::has(crate::base::seeded::Bug::WaitsAnew);
         let earlier = || self.local.remembered.filter(|wait| !is_forgotten(wait));
         let known = self.local.wait.or_else(earlier);
         let has_leader = self.leader.is_some();
@@ -247,7 +248,7 @@ impl Node {
     fn must_hold(&self, since: Millis) -> bool {
         let now = self.now.mono;
         if now.since(since) < self.patience_ms()
-            && !crate::seeded::has(crate::seeded::Bug::ElectionNotAwaited)
+            && !crate::base::seeded::has(crate::base::seeded::Bug::ElectionNotAwaited)
         {
             return true;
         }
@@ -255,7 +256,7 @@ impl Node {
             .blocked
             .iter()
             .any(|blocked| matches!(blocked, Blocked::FencingPeer { .. }));
-        let limit = crate::devices::timeout_ms(&self.state);
+        let limit = crate::state::devices::timeout_ms(&self.state);
         is_open && now.since(since) < limit
     }
 
@@ -263,9 +264,9 @@ impl Node {
     /// happened: it can wait for a second election, if the first one was disturbed.
     fn patience_ms(&self) -> u64 {
         let can_be_fenced = facts::is_fencing_enabled(&self.state)
-            && !crate::devices::levels(&self.state, &self.name).is_empty();
+            && !crate::state::devices::levels(&self.state, &self.name).is_empty();
         let patience = if can_be_fenced {
-            crate::lease::PATIENCE
+            crate::base::lease::PATIENCE
         } else {
             1
         };
@@ -293,7 +294,7 @@ impl Node {
         }
         let mut plan = cut_off::plan(&alone, &cib, wall_ms, self.scheduler);
         if plan.actions.iter().any(|action| !action.inputs.is_empty())
-            && crate::seeded::has(crate::seeded::Bug::LocalStopUnordered)
+            && crate::base::seeded::has(crate::base::seeded::Bug::LocalStopUnordered)
         {
             plan.actions
                 .iter_mut()
@@ -385,8 +386,8 @@ impl Node {
         let Some(node) = alone.nodes.get_mut(&self.name) else {
             return alone;
         };
-        if crate::seeded::has(crate::seeded::Bug::LocalStopForgets)
-            || crate::seeded::has(crate::seeded::Bug::UnrecordedForgotten)
+        if crate::base::seeded::has(crate::base::seeded::Bug::LocalStopForgets)
+            || crate::base::seeded::has(crate::base::seeded::Bug::UnrecordedForgotten)
         {
             return alone;
         }

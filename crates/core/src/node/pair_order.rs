@@ -5,15 +5,15 @@
 //! `quorate fence PEER`: this one power-off is done for the operator, by the same rules as any other (R2 to R5). The same
 //! command has a power-off that failed tried again at once.
 
-use crate::admin::{FenceAction, Response};
-use crate::devices;
+use crate::api::admin::{FenceAction, Response};
+use crate::api::reason::{FenceCause, NodeEvent, Refusal};
+use crate::base::ids::{Boot, NodeName, PairRequest};
+use crate::engine::pair;
 use crate::engine::{Blocked, EngineOutput, PairFencing};
-use crate::facts;
-use crate::fencing::{FenceRequest, Waiter};
-use crate::ids::{Boot, NodeName, PairRequest};
-use crate::outbox::Outbox;
-use crate::pair;
-use crate::reason::{FenceCause, NodeEvent, Refusal};
+use crate::manager::fencing::{FenceRequest, Waiter};
+use crate::manager::outbox::Outbox;
+use crate::state::devices;
+use crate::state::facts;
 
 use super::Node;
 

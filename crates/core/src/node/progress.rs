@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::admin::TransitionView;
-use crate::ids::{Millis, Term};
-use crate::level::Level;
-use crate::message::Message;
-use crate::outbox::{Outbox, To};
-use crate::runner::transition_of;
+use crate::api::admin::TransitionView;
+use crate::api::message::Message;
+use crate::base::ids::{Millis, Term};
+use crate::base::level::Level;
+use crate::manager::outbox::{Outbox, To};
+use crate::state::marks::transition_of;
 
 use super::Node;
 

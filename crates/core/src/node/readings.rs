@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::admin::{Reader, Response};
-use crate::devices;
-use crate::event::{AgentCall, AgentResult, Outcome};
-use crate::executor::Coordinator;
-use crate::ids::{Millis, NodeName, Term};
-use crate::message::Message;
-use crate::outbox::{Outbox, To};
-use crate::reason::{DeviceRefusal, Refusal};
+use crate::api::admin::{Reader, Response};
+use crate::api::event::{AgentCall, AgentResult, Outcome};
+use crate::api::message::Message;
+use crate::api::reason::{DeviceRefusal, Refusal};
+use crate::base::ids::{Millis, NodeName, Term};
+use crate::manager::executor::Coordinator;
+use crate::manager::outbox::{Outbox, To};
+use crate::state::devices;
 
 use super::Node;
 
@@ -49,7 +49,7 @@ impl Check {
 impl Node {
     /// Reads the power state of a node by each of its devices. What another machine can reach proves nothing.
     pub(super) fn check_power(&mut self, request: u64, node: &NodeName, out: &mut Outbox) {
-        let target = crate::facts::member_named(&self.state, &node.0).cloned();
+        let target = crate::state::facts::member_named(&self.state, &node.0).cloned();
         let target = target.unwrap_or_else(|| node.clone());
         let levels = devices::levels(&self.state, &target);
         if levels.is_empty() {

@@ -2,21 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use crate::admin::{LocalView, PeerView, Request, Response};
-use crate::apply::rc_and_status;
+use crate::api::admin::{LocalView, PeerView, Request, Response};
+use crate::api::event::Effect;
+use crate::api::evidence::FenceOutcome;
+use crate::api::reason::{FenceCause, NodeEvent, Refusal, Wait};
+use crate::api::start::{Founder, Identity};
+use crate::base::ids::{ClientId, Lineage, LogIndex, NodeName};
 #[cfg(not(test))]
 use crate::engine::Engine;
 use crate::engine::{Blocked, EngineInput};
-use crate::entry::Entry;
-use crate::event::Effect;
-use crate::executor::Lease;
-use crate::failures::is_found_running;
-use crate::ids::{ClientId, Lineage, LogIndex, NodeName};
-use crate::outbox::Outbox;
-use crate::reason::{FenceCause, NodeEvent, Refusal, Wait};
-use crate::requests::{Origin, Wanted};
-use crate::start::{Founder, Identity};
-use crate::state::FenceOutcome;
+use crate::manager::executor::Lease;
+use crate::manager::outbox::Outbox;
+use crate::manager::requests::{Origin, Wanted};
+use crate::state::apply::rc_and_status;
+use crate::state::entry::Entry;
+use crate::state::failures::is_found_running;
 
 use super::Node;
 #[cfg(test)]
@@ -136,7 +136,7 @@ impl Node {
                 .as_ref()
                 .map(Engine::last_entry)
                 .unwrap_or_default(),
-            timings: crate::timing::Timings {
+            timings: crate::base::timing::Timings {
                 commits: self.commits,
                 round_trips: self
                     .engine
@@ -213,7 +213,7 @@ impl Node {
     fn force(&mut self, named: &[NodeName], who: &str) -> Result<String, Box<Response>> {
         let mut lost = BTreeSet::new();
         for name in named {
-            lost.insert(crate::requests::member(&self.world(), name)?);
+            lost.insert(crate::manager::requests::member(&self.world(), name)?);
         }
         self.may_force(&lost)?;
         let old = self.state.lineage.0;
@@ -235,7 +235,7 @@ impl Node {
                 devices: vec![format!("confirmation by {who}")],
                 by: self.name.clone(),
                 reason: FenceCause::Confirmed.stored(),
-                outcome: FenceOutcome::Confirmed(crate::state::Evidence::Operator),
+                outcome: FenceOutcome::Confirmed(crate::api::evidence::Evidence::Operator),
                 wall_ms: self.now.wall_ms,
                 took_ms: 0,
                 is_ordered: true,

@@ -3,11 +3,12 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::event::Effect;
-use crate::executor::Executor;
-use crate::ids::{Boot, NodeName, Tag, Term};
-use crate::outbox::Outbox;
-use crate::state::{ClusterState, FenceOutcome, FenceRecord};
+use crate::api::event::Effect;
+use crate::api::evidence::FenceOutcome;
+use crate::base::ids::{Boot, NodeName, Tag, Term};
+use crate::manager::executor::Executor;
+use crate::manager::outbox::Outbox;
+use crate::state::{ClusterState, FenceRecord};
 
 /// So many are kept while no log takes them.
 const WAITING_MAX: usize = 64;
@@ -66,7 +67,7 @@ impl Unlogged {
 
     /// It waits for a leader.
     pub fn keep(&mut self, record: FenceRecord) {
-        crate::apply::make_room(&mut self.waiting, WAITING_MAX);
+        crate::state::apply::make_room(&mut self.waiting, WAITING_MAX);
         self.waiting.push_back(record);
     }
 
@@ -99,7 +100,7 @@ impl Unlogged {
             return false;
         }
         let is_news = !state.fencing.iter().any(|known| tells_of(known, &record))
-            && !crate::seeded::has(crate::seeded::Bug::OwnFencingUntold);
+            && !crate::base::seeded::has(crate::base::seeded::Bug::OwnFencingUntold);
         if is_news {
             self.keep(record);
         }
@@ -166,7 +167,7 @@ fn key(record: &FenceRecord) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state::Evidence;
+    use crate::api::evidence::Evidence;
 
     fn record(action: &str, outcome: FenceOutcome, wall_ms: i64) -> FenceRecord {
         FenceRecord {

@@ -5,13 +5,13 @@
 //! (`no-quorum-policy`); if it cannot do that in the watchdog's time, the watchdog resets it. Where a fence device
 //! confirms that the node is off nobody counts on its lease, and the watchdog only guards against a hanging daemon.
 
-use crate::devices;
-use crate::event::{Effect, LogLevel};
-use crate::facts;
-use crate::ids::Millis;
-use crate::lease::WATCHDOG_WAITS;
-use crate::outbox::Outbox;
+use crate::api::event::{Effect, LogLevel};
+use crate::base::ids::Millis;
+use crate::base::lease::WATCHDOG_WAITS;
+use crate::manager::outbox::Outbox;
 use crate::state::NodeStatus;
+use crate::state::devices;
+use crate::state::facts;
 
 use super::Node;
 
@@ -47,11 +47,12 @@ impl Node {
             now.plus(FREE_MS)
         };
         let is_hungry = until.plus(FREE_MS / 2) < now.plus(FREE_MS);
-        let until = if is_hungry && crate::seeded::has(crate::seeded::Bug::WatchdogAlwaysFed) {
-            now.plus(FREE_MS)
-        } else {
-            until
-        };
+        let until =
+            if is_hungry && crate::base::seeded::has(crate::base::seeded::Bug::WatchdogAlwaysFed) {
+                now.plus(FREE_MS)
+            } else {
+                until
+            };
         // Feeding a little further is worth no effect; feeding less is.
         let is_news = self
             .watchdog_until
@@ -132,7 +133,7 @@ impl Node {
     /// The longest watchdog's time that a recovery counts on: of nodes that no device can fence. Where every node has
     /// one, a new leader need not wait for watchdogs.
     pub(super) fn counted_watchdog_ms(&self) -> u64 {
-        let counted = |(name, node): (&crate::ids::NodeName, &crate::state::NodeStatus)| {
+        let counted = |(name, node): (&crate::base::ids::NodeName, &crate::state::NodeStatus)| {
             let watchdog_ms = node.watchdog_ms?;
             devices::levels(&self.state, name)
                 .is_empty()

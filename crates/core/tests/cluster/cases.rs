@@ -1,7 +1,7 @@
 //! What must hold of whole nodes.
 
 use super::*;
-use quorate_core::admin::{Lifetime, Switch};
+use quorate_core::api::admin::{Lifetime, Switch};
 use quorate_core::state::Presence;
 
 const WIKI: &str = "\

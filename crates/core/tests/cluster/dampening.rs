@@ -2,8 +2,8 @@
 
 use super::notifications::set;
 use super::*;
-use quorate_core::admin::{Access, Lifetime};
-use quorate_core::dampening::{REFRESH, delay_attribute};
+use quorate_core::api::admin::{Access, Lifetime};
+use quorate_core::state::dampening::{REFRESH, delay_attribute};
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 

@@ -1,6 +1,6 @@
 //! Disks that hang, and devices that guard disks alone.
 
-use quorate_core::reason::WaitCode;
+use quorate_core::api::reason::WaitCode;
 
 use super::*;
 
@@ -25,8 +25,8 @@ fn a_hung_disk_ends_no_service_that_the_other_one_cannot_take_over() {
     let request = Request::Attribute {
         node: "n1".into(),
         name: "rack".to_owned(),
-        access: quorate_core::admin::Access::Set("7".to_owned()),
-        lifetime: quorate_core::admin::Lifetime::Forever,
+        access: quorate_core::api::admin::Access::Set("7".to_owned()),
+        lifetime: quorate_core::api::admin::Lifetime::Forever,
         who: "ann".to_owned(),
     };
     cluster.ask("n1", request);

@@ -1,6 +1,6 @@
 //! The limit on operations that run on a node at once.
 
-use quorate_core::reason::Trigger;
+use quorate_core::api::reason::Trigger;
 
 use std::fmt::Write as _;
 
@@ -39,7 +39,7 @@ fn apply(cluster: &mut Cluster, text: String) {
     let request = Request::Apply {
         text,
         based_on: None,
-        errors: quorate_core::admin::OnErrors::Refuse,
+        errors: quorate_core::api::admin::OnErrors::Refuse,
         who: String::new(),
     };
     let answer = cluster.ask("n1", request);

@@ -11,17 +11,17 @@ mod promotion;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use quorate_core::admin::{Request, Response};
-use quorate_core::event::{AgentCall, AgentResult, Effect, Event, Link, Outcome};
-use quorate_core::ids::{
+use quorate_core::api::admin::{Request, Response};
+use quorate_core::api::batch::{Batch, Saved, StoreOp};
+use quorate_core::api::event::{AgentCall, AgentResult, Effect, Event, Link, Outcome};
+use quorate_core::api::reason::LogLine;
+use quorate_core::api::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
+use quorate_core::base::ids::{
     BatchId, Boot, ClientId, Incarnation, Lineage, Millis, NodeName, Now, RaftId, RunId, Session,
 };
-use quorate_core::level::Level;
+use quorate_core::base::level::Level;
 use quorate_core::node::Node;
-use quorate_core::reason::LogLine;
-use quorate_core::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
 use quorate_core::state::ClusterState;
-use quorate_core::store::{Batch, Saved, StoreOp};
 
 /// What arrives at a host.
 enum Arrival {
@@ -158,7 +158,8 @@ impl Cluster {
         let host = self.hosts.get_mut(name).expect("known host");
         host.session += 1;
         if host.saved == Saved::default() {
-            let founding = quorate_core::consensus::saved::founding_batch(&name.into(), &identity);
+            let founding =
+                quorate_core::engine::consensus::saved::founding_batch(&name.into(), &identity);
             save(&mut host.saved, founding);
         }
         let start = Start {

@@ -1,8 +1,8 @@
 //! Clones whose instances are told of each other, as agents of message brokers need it.
 
 use super::*;
-use quorate_core::admin::{Access, Lifetime, Switch};
-use quorate_core::facts::MISSED_AFTER_MS;
+use quorate_core::api::admin::{Access, Lifetime, Switch};
+use quorate_core::state::facts::MISSED_AFTER_MS;
 
 const BROKERS: &str = "\
 primitive mq ocf:test:mq op monitor interval=10s op monitor interval=11s role=Master

@@ -4,7 +4,7 @@ mod cases;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_core::event::AgentCall;
+use quorate_core::api::event::AgentCall;
 use quorate_model::options::{
     self, ALERT, CLUSTER, Effect, FENCING_PARAMETERS, KnownOption, META, OPERATION, OptionKind,
     Scope,

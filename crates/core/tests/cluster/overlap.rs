@@ -1,7 +1,7 @@
 //! News while an action runs that takes long: what has nothing to do with it goes on at once, what has waits.
 
 use super::*;
-use quorate_core::admin::{Lifetime, Switch};
+use quorate_core::api::admin::{Lifetime, Switch};
 
 const FENCING: &str = "\
 primitive st1 stonith:external/ipmi params hostname=n1

@@ -1,7 +1,7 @@
 //! Replicating agents set promotion scores in the middle of their operations, and act on what notifications announce.
 
 use super::*;
-use quorate_core::admin::{Lifetime, Switch};
+use quorate_core::api::admin::{Lifetime, Switch};
 
 const FENCING: &str = "\
 primitive st1 stonith:external/ipmi params hostname=n1

@@ -2,7 +2,7 @@
 
 use crate::demo::cluster::{Call, Quorate};
 use crate::host::Host;
-use quorate_core::reason::LogLine;
+use quorate_core::api::reason::LogLine;
 
 impl Quorate<'_> {
     /// What each host that is up has written since then (seconds since 1970), stamped with such times.

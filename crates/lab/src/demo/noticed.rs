@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use quorate_core::reason::{NodeEvent, WaitCode};
+use quorate_core::api::reason::{NodeEvent, WaitCode};
 use serde_json::Value;
 
 use crate::bmc::BmcMode;

@@ -2,8 +2,8 @@
 
 use std::os::unix::net::UnixStream;
 
-use quorate_core::ids::{Lineage, NodeName, RaftId};
-use quorate_core::start::{Founder, Genesis, Identity};
+use quorate_core::api::start::{Founder, Genesis, Identity};
+use quorate_core::base::ids::{Lineage, NodeName, RaftId};
 
 use crate::boot;
 use crate::clock;
@@ -184,7 +184,7 @@ mod tests {
 
     use quorate_agents::journal::{self, RunDirectory};
     use quorate_agents::outcome;
-    use quorate_core::event::AgentCall;
+    use quorate_core::api::event::AgentCall;
 
     use super::*;
 

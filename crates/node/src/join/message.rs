@@ -1,7 +1,7 @@
 //! What newcomer and cluster say to each other.
 
 use minicbor::{Decode, Encode};
-use quorate_core::start::Identity;
+use quorate_core::api::start::Identity;
 
 /// Version of this conversation.
 pub const VERSION: u32 = 1;

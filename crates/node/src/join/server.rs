@@ -4,12 +4,12 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use quorate_core::admin::{Request, Response};
-use quorate_core::document::milliseconds;
-use quorate_core::ids::{NodeName, RaftId};
-use quorate_core::reason::RefusalCode;
-use quorate_core::start::Founder;
+use quorate_core::api::admin::{Request, Response};
+use quorate_core::api::reason::RefusalCode;
+use quorate_core::api::start::Founder;
+use quorate_core::base::ids::{NodeName, RaftId};
 use quorate_core::state::ClusterState;
+use quorate_core::state::document::milliseconds;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
@@ -237,7 +237,7 @@ impl JoinDesk {
         let detection_ms = state.and_then(|state| milliseconds(state.option("detection-time")?));
         let gap = state
             .filter(|_| !request.is_witness)
-            .and_then(|state| quorate_core::devices::gap(state, &NodeName(name.clone())));
+            .and_then(|state| quorate_core::state::devices::gap(state, &NodeName(name.clone())));
         if let Some(gap) = &gap {
             tracing::warn!("Node {name}: {}. Fix: {}.", gap.why, gap.help);
         }
@@ -254,7 +254,7 @@ impl JoinDesk {
             detection_ms: detection_ms.unwrap_or(self.detection_ms),
             fencing_gap: gap
                 .filter(|_| {
-                    state.is_some_and(|state| state.level > quorate_core::level::Level::FIRST)
+                    state.is_some_and(|state| state.level > quorate_core::base::level::Level::FIRST)
                 })
                 .map(|gap| (gap.why, gap.help)),
         };

@@ -4,9 +4,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_core::event::Link;
-use quorate_core::ids::NodeName;
-use quorate_core::level::Level;
+use quorate_core::api::event::Link;
+use quorate_core::base::ids::NodeName;
+use quorate_core::base::level::Level;
 use rustls::pki_types::CertificateDer;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
@@ -236,7 +236,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::event::{Part, Peer};
+    use quorate_core::api::event::{Part, Peer};
     use rustls::pki_types::pem::PemObject;
 
     use super::super::HubOptions;

@@ -1,6 +1,6 @@
 //! Chunks on the wire: length (4 bytes), lane and last-mark (1 byte), checksum (4 bytes), payload.
 
-use quorate_core::level::Level;
+use quorate_core::base::level::Level;
 
 /// Longest payload of a chunk: what a probe may have to wait for.
 pub const CHUNK_BYTES_MAX: usize = 16 << 10;

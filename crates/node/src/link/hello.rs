@@ -4,7 +4,7 @@
 //! in common. The greeting itself comes before that: later versions add fields at its end, and change nothing else.
 
 use minicbor::{Decode, Encode};
-use quorate_core::level::Level;
+use quorate_core::base::level::Level;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use super::Problem;

@@ -5,10 +5,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use quorate_core::event::{Link, Part, Peer};
-use quorate_core::ids::NodeName;
-use quorate_core::level::Level;
-use quorate_core::reason::LogLine;
+use quorate_core::api::event::{Link, Part, Peer};
+use quorate_core::api::reason::LogLine;
+use quorate_core::base::ids::NodeName;
+use quorate_core::base::level::Level;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;

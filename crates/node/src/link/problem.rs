@@ -2,8 +2,8 @@
 
 use std::io;
 
-use quorate_core::event::Link;
-use quorate_core::level::Level;
+use quorate_core::api::event::Link;
+use quorate_core::base::level::Level;
 use rustls::{AlertDescription, CertificateError};
 
 use super::issuer::Replaced;

@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use quorate_core::event::{Link, Peer};
+use quorate_core::api::event::{Link, Peer};
 use rustls::pki_types::CertificateDer;
 
 use super::hub::Hub;

@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate_core::admin::{Request, Response};
-use quorate_core::event::Event;
-use quorate_core::ids::ClientId;
+use quorate_core::api::admin::{Request, Response};
+use quorate_core::api::event::Event;
+use quorate_core::base::ids::ClientId;
 use rustix::fs::{Gid, chown};
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};

@@ -1,6 +1,6 @@
 //! What each request needs, at one place, and what a remote client is.
 
-use quorate_core::admin::{Access, Request, Response};
+use quorate_core::api::admin::{Access, Request, Response};
 use quorate_core::state::ClusterState;
 use quorate_model::crm;
 
@@ -215,8 +215,8 @@ impl Operator {
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::admin::{Lifetime, LocalView, OnErrors};
-    use quorate_core::event::Digests;
+    use quorate_core::api::admin::{Lifetime, LocalView, OnErrors};
+    use quorate_core::api::event::Digests;
     use quorate_core::state::Holder;
 
     use super::*;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use quorate_core::admin::{Request, Response};
-use quorate_core::reason::Refusal;
+use quorate_core::api::admin::{Request, Response};
+use quorate_core::api::reason::Refusal;
 use quorate_core::state::ClusterState;
 use rustls::pki_types::CertificateDer;
 use tokio::io::AsyncWriteExt;

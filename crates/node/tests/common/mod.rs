@@ -2,8 +2,8 @@
 
 use std::sync::{Arc, OnceLock};
 
-use quorate_core::event::Link;
-use quorate_core::level::Level;
+use quorate_core::api::event::Link;
+use quorate_core::base::level::Level;
 use quorate_node::link::tls::{TlsConfigs, TlsHolder};
 use quorate_node::link::{Hub, HubOptions, LinkEvents};
 

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 
-use quorate_core::admin::{LocalView, Request, Response};
-use quorate_core::document::{as_crm, derive};
-use quorate_core::entry::{AttributeChange, Entry};
-use quorate_core::ids::{ClientId, Incarnation, Millis, NodeName, Now, Term};
-use quorate_core::outbox::{Outbox, Purpose};
-use quorate_core::requests::{Origin, Requests};
+use quorate_core::api::admin::{LocalView, Request, Response};
+use quorate_core::base::ids::{ClientId, Incarnation, Millis, NodeName, Now, Term};
+use quorate_core::manager::outbox::{Outbox, Purpose};
+use quorate_core::manager::requests::{Origin, Requests};
+use quorate_core::manager::world::World;
 use quorate_core::state::ClusterState;
-use quorate_core::world::World;
+use quorate_core::state::document::{as_crm, derive};
+use quorate_core::state::entry::{AttributeChange, Entry};
 use quorate_model::xml::{self, Element};
 
 use super::{CibFile, state};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use quorate_core::admin::LocalView;
-use quorate_core::document::is_true;
-use quorate_core::event::Digests;
-use quorate_core::ids::{LogIndex, NodeName, RaftId};
+use quorate_core::api::admin::LocalView;
+use quorate_core::api::event::Digests;
+use quorate_core::base::ids::{LogIndex, NodeName, RaftId};
+use quorate_core::state::document::is_true;
 use quorate_core::state::{
     ClusterState, Holder, Member, MemberRole, NodeStatus, OpRecord, Presence, ResourceRecord,
     TicketRecord,

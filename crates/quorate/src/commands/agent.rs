@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use quorate_agents::{Runner, Surroundings};
-use quorate_core::event::{AgentCall, AgentResult, Outcome};
-use quorate_core::facts::{self, Quorum};
-use quorate_core::ids::RunId;
-use quorate_core::{document, orders};
+use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
+use quorate_core::base::ids::RunId;
+use quorate_core::manager::orders;
+use quorate_core::state::document;
+use quorate_core::state::facts::{self, Quorum};
 use quorate_model::cib::Cib;
 use quorate_model::crm::{MASK, is_secret, mask_said};
 
@@ -210,7 +211,7 @@ fn call(cib: &Cib, now: i64, node: Option<&str>, args: &Args) -> Result<AgentCal
         set(&mut call.meta, "timeout", call.timeout_ms.to_string());
     }
     call.target.clone_from(&args.target);
-    let devices = quorate_core::devices::all(&cib.configuration);
+    let devices = quorate_core::state::devices::all(&cib.configuration);
     if devices
         .iter()
         .any(|it| it.id == args.resource && it.lists_its_targets())

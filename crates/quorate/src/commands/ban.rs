@@ -1,7 +1,7 @@
 //! `quorate ban RESOURCE [NODE]`.
 
-use quorate_core::admin::Request;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::Request;
+use quorate_core::base::ids::NodeName;
 
 use super::duration;
 use crate::client::{self, who};

@@ -1,8 +1,8 @@
 //! `quorate certificate`: whose this host's certificate is, and until when.
 
 use jiff::Timestamp;
-use quorate_core::admin::{Access, Lifetime, LocalView, Request, Response};
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{Access, Lifetime, LocalView, Request, Response};
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::{ClusterState, Member, NodeStatus, Presence};
 use quorate_node::clock;
 use quorate_node::files::Paths;
@@ -228,7 +228,7 @@ fn way_on(error: &RotationError, plan: &Plan) -> String {
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::ids::LogIndex;
+    use quorate_core::base::ids::LogIndex;
 
     use super::*;
     use crate::fake_daemon::{FakeDaemon, shows};

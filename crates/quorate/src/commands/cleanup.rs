@@ -1,7 +1,7 @@
 //! `quorate cleanup [RESOURCE]`: forget failures and probe again.
 
-use quorate_core::admin::Request;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::Request;
+use quorate_core::base::ids::NodeName;
 
 use crate::client::{self, who};
 use crate::context::Context;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use quorate_core::admin::{Request, Switch};
+use quorate_core::api::admin::{Request, Switch};
 use quorate_node::clock;
 use quorate_node::files;
 use quorate_node::pki::authority::Authority;

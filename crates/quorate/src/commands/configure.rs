@@ -3,7 +3,7 @@
 mod external;
 mod review;
 
-use quorate_core::ids::base;
+use quorate_core::base::ids::base;
 use std::path::{Path, PathBuf};
 
 use quorate_model::crm::{self, Document, OnExisting, Verb};
@@ -474,7 +474,7 @@ fn requote(word: &str) -> String {
 mod tests {
     use proptest::prelude::*;
     use quorate_agents::{Surroundings, stonith};
-    use quorate_core::event::AgentCall;
+    use quorate_core::api::event::AgentCall;
     use quorate_model::cib::SetKind;
 
     use super::*;
@@ -518,7 +518,7 @@ mod tests {
 
     /// What a fence agent reads when that device is asked for something.
     fn told_to_the_agent(text: &str, device: &str) -> String {
-        let configuration = quorate_core::document::derive(text);
+        let configuration = quorate_core::state::document::derive(text);
         let primitive = configuration.primitives().find(|p| p.id == device).unwrap();
         let sets = primitive.sets.iter();
         let pairs = sets

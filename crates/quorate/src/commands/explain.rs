@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use quorate_core::view::{leaves, resource_ids};
+use quorate_core::state::view::{leaves, resource_ids};
 use quorate_scheduler::event::{self, Event, FORMS, judge_quorum};
 use quorate_scheduler::explain::{Explanation, explain_only, without_each};
 

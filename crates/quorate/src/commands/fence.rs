@@ -4,9 +4,9 @@ mod check;
 
 use std::time::{Duration, Instant};
 
-use quorate_core::admin::{FenceAction, LocalView, Request};
-use quorate_core::facts::member_named;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{FenceAction, LocalView, Request};
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::facts::member_named;
 use quorate_core::state::{ClusterState, MemberRole};
 
 use crate::client::{self, Client, who};
@@ -210,7 +210,7 @@ pub fn hand_over_lead(context: &Context, node: &str, own: &str, patience: Durati
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::admin::Response;
+    use quorate_core::api::admin::Response;
 
     use super::*;
     use crate::fake_daemon::{FakeDaemon, shows};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_core::admin::{Access, Lifetime, LocalView, Request};
+use quorate_core::api::admin::{Access, Lifetime, LocalView, Request};
 use quorate_core::state::ClusterState;
 use quorate_galera::{Cluster, Member, Outcome, Phase};
 

@@ -1,6 +1,6 @@
 //! `quorate history`: what happened, and why.
 
-use quorate_core::view::leaves;
+use quorate_core::state::view::leaves;
 
 use super::duration;
 use crate::context::Context;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use quorate_core::document::TEXT_BYTES_MAX;
+use quorate_core::base::bounds::TEXT_BYTES_MAX;
 use quorate_node::config::{self, NodeConfig, Timing};
 use quorate_node::join::{InitPlan, init};
 

@@ -4,8 +4,8 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use quorate_core::admin::Request;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::Request;
+use quorate_core::base::ids::NodeName;
 use quorate_node::boot;
 use quorate_node::config::NodeConfig;
 
@@ -120,7 +120,7 @@ fn wait_for_end(context: &Context, limit: Duration) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use quorate_agents::journal::{self, RunDirectory};
-    use quorate_core::event::AgentCall;
+    use quorate_core::api::event::AgentCall;
 
     use super::*;
 

@@ -1,7 +1,7 @@
 //! `quorate maintenance on|off [NODE]`: leave resources alone. That of the whole cluster is its option `maintenance-mode`.
 
-use quorate_core::admin::{Request, Switch};
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{Request, Switch};
+use quorate_core::base::ids::NodeName;
 
 use crate::client::{self, who};
 use crate::configure::{Current, backups};

@@ -1,6 +1,6 @@
 //! `quorate online [NODE]`: let a node run resources again.
 
-use quorate_core::admin::{Lifetime, Request, Switch};
+use quorate_core::api::admin::{Lifetime, Request, Switch};
 
 use crate::client::{self, who};
 use crate::context::Context;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use quorate_core::admin::{Reader, Request, Response};
-use quorate_core::devices;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{Reader, Request, Response};
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
+use quorate_core::state::devices;
 
 use crate::client::{self, Client};
 use crate::context::Context;
@@ -124,7 +124,7 @@ primitive disk stonith:fence_scsi params pcmk_host_list=n1 meta provides=unfenci
         let reading = |device: &str, state: &str| Reading {
             device: device.to_owned(),
             state: state.to_owned(),
-            reader: quorate_core::admin::Reader::default(),
+            reader: quorate_core::api::admin::Reader::default(),
         };
         let said = |readings| match heard(&state, &n1, readings, &|_| String::new()) {
             Ok(said) => said,

@@ -1,8 +1,8 @@
 //! Whether a cluster is well enough to be broken on purpose, by a drill or by `fence check --reset`.
 
-use quorate_core::admin::LocalView;
-use quorate_core::devices;
-use quorate_core::facts::{self, Quorum};
+use quorate_core::api::admin::LocalView;
+use quorate_core::state::devices;
+use quorate_core::state::facts::{self, Quorum};
 use quorate_core::state::{ClusterState, MemberRole};
 use quorate_model::crm::MASK;
 use quorate_scheduler::plan::{Action, ActionKind};
@@ -172,7 +172,7 @@ fn refuse(why: &str, way_out: &str) -> Result<()> {
 mod tests {
     use super::*;
     use crate::view::tests::{bad_day, cluster};
-    use quorate_core::ids::NodeName;
+    use quorate_core::base::ids::NodeName;
 
     fn refusal((state, local): &(ClusterState, LocalView)) -> String {
         let refused = must_be_well(state, local, &Picture::new(state, local));

@@ -2,10 +2,10 @@
 
 use std::io::IsTerminal;
 
-use quorate_core::admin::{LocalView, Request};
-use quorate_core::facts::member_named;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{LocalView, Request};
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
+use quorate_core::state::facts::member_named;
 
 use crate::client::{self, who};
 use crate::context::Context;
@@ -39,7 +39,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     // Before anybody powers a server off for it.
     let own = state.members.get(&NodeName::from(local.name.as_str()));
     if own.is_some_and(|own| own.is_witness) {
-        return Err(quorate_core::reason::Refusal::RecoverOnWitness.into());
+        return Err(quorate_core::api::reason::Refusal::RecoverOnWitness.into());
     }
     let named = |name: &String| {
         let member = member_named(&state, name).cloned();
@@ -168,7 +168,7 @@ fn confirm(warning: &str, lost: &[NodeName]) -> Result<()> {
 mod tests {
     use super::*;
     use clap::Parser;
-    use quorate_core::ids::{LogIndex, Term};
+    use quorate_core::base::ids::{LogIndex, Term};
 
     #[derive(Parser)]
     struct Agent {

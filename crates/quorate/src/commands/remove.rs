@@ -1,6 +1,6 @@
 //! `quorate remove NODE`: take a member out of the cluster.
 
-use quorate_core::admin::Request;
+use quorate_core::api::admin::Request;
 
 use crate::client::{self, who};
 use crate::context::Context;

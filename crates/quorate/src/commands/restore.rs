@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
-use quorate_core::admin::Switch;
-use quorate_core::document;
-use quorate_core::facts::is_in_maintenance;
-use quorate_core::running::in_maintenance;
+use quorate_core::api::admin::Switch;
+use quorate_core::state::document;
+use quorate_core::state::facts::is_in_maintenance;
+use quorate_core::state::running::in_maintenance;
 
 use crate::configure::{Change, Current, apply, backups, read_backup, read_file};
 use crate::context::Context;

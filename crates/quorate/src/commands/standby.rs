@@ -2,10 +2,10 @@
 
 use std::io::IsTerminal;
 
-use quorate_core::admin::{Lifetime, Request, Switch};
-use quorate_core::devices;
-use quorate_core::facts::member_named;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{Lifetime, Request, Switch};
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::devices;
+use quorate_core::state::facts::member_named;
 
 use crate::client::{self, who};
 use crate::configure::{Current, Impact};

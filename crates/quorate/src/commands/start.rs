@@ -1,6 +1,6 @@
 //! `quorate start RESOURCE`: what was stopped by hand may run again.
 
-use quorate_core::admin::Switch;
+use quorate_core::api::admin::Switch;
 
 use crate::configure::{Wait, switch};
 use crate::context::Context;

@@ -1,6 +1,6 @@
 //! `quorate status`.
 
-use quorate_core::admin::Request;
+use quorate_core::api::admin::Request;
 
 use crate::client::Client;
 use crate::context::Context;

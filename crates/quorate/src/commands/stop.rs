@@ -1,6 +1,6 @@
 //! `quorate stop RESOURCE`: it stays stopped until it is started again.
 
-use quorate_core::admin::Switch;
+use quorate_core::api::admin::Switch;
 
 use crate::configure::{Wait, switch};
 use crate::context::Context;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_core::admin::{Request, Switch};
+use quorate_core::api::admin::{Request, Switch};
 use quorate_core::state::ClusterState;
 use quorate_model::cib::Constraint;
 use quorate_model::diag::nearest;

@@ -1,6 +1,6 @@
 //! `quorate token create`: what a further node needs to join.
 
-use quorate_core::admin::{Request, Response};
+use quorate_core::api::admin::{Request, Response};
 use quorate_node::clock;
 use quorate_node::config::NodeConfig;
 use quorate_node::files;

@@ -1,7 +1,7 @@
 //! `quorate version`.
 
-use quorate_core::admin::{LocalView, Request, Response};
-use quorate_core::level::Level;
+use quorate_core::api::admin::{LocalView, Request, Response};
+use quorate_core::base::level::Level;
 use quorate_core::state::{ClusterState, Member};
 
 use crate::client::{Client, unexpected, who};
@@ -124,7 +124,7 @@ fn json(version: &str, seen: Option<&(ClusterState, LocalView)>) -> serde_json::
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::ids::LogIndex;
+    use quorate_core::base::ids::LogIndex;
 
     use super::*;
     use crate::fake_daemon::{FakeDaemon, shows};

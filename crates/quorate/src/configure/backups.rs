@@ -6,9 +6,9 @@
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use quorate_core::admin::Switch;
-use quorate_core::running::in_maintenance;
+use quorate_core::api::admin::Switch;
 use quorate_core::state::ClusterState;
+use quorate_core::state::running::in_maintenance;
 use quorate_node::files;
 
 use super::{Current, read_backup, write_private};

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_core::apply::without_failures;
-use quorate_core::facts::{Quorum, cib, member_named};
-use quorate_core::failures::{corrected, refusals};
-use quorate_core::ids::{NodeName, base};
+use quorate_core::base::ids::{NodeName, base};
 use quorate_core::state::ClusterState;
+use quorate_core::state::apply::without_failures;
+use quorate_core::state::facts::{Quorum, cib, member_named};
+use quorate_core::state::failures::{corrected, refusals};
 use quorate_model::cib::{Configuration, Primitive, SetKind};
 use quorate_model::times;
 use quorate_scheduler::budget::{Fault, budget};
@@ -75,7 +75,7 @@ impl Impact {
     /// Plans a configuration against the present state.
     pub fn of(current: &Current, text: &str) -> Self {
         let mut state = current.state.clone();
-        state.configuration = quorate_core::document::derive(text);
+        state.configuration = quorate_core::state::document::derive(text);
         Self::after(current, state)
     }
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use quorate_core::admin::{Request, Response, Switch};
-use quorate_core::facts::{left_running, member_named};
-use quorate_core::ids::{NodeName, base};
-use quorate_core::running::{ask_for_restart, switched, to_restart};
+use quorate_core::api::admin::{Request, Response, Switch};
+use quorate_core::base::ids::{NodeName, base};
 use quorate_core::state::ClusterState;
+use quorate_core::state::facts::{left_running, member_named};
+use quorate_core::state::running::{ask_for_restart, switched, to_restart};
 use quorate_scheduler::plan::Plan;
 
 use super::{Current, Impact, backups};
@@ -138,7 +138,7 @@ enum Goal {
 
 impl Goal {
     fn is_reached(&self, state: &ClusterState, resource: &str, picture: &Picture) -> bool {
-        let leaves = quorate_core::view::leaves(&state.configuration, resource);
+        let leaves = quorate_core::state::view::leaves(&state.configuration, resource);
         let lines = picture.resources.iter();
         let mut lines = lines.filter(|line| leaves.contains(&line.id));
         let runs = |line: &ResourceLine| {
@@ -179,7 +179,7 @@ fn end(
     }
     context.note(said);
     let is_over = |state: &ClusterState, picture: &Picture, plan: &Plan| {
-        let leaves = quorate_core::view::leaves(&state.configuration, resource);
+        let leaves = quorate_core::state::view::leaves(&state.configuration, resource);
         let is_its = |id: &str| leaves.iter().any(|leaf| leaf == base(id));
         // A start may take minutes, and looks like nothing until it has ended.
         let mut due = plan
@@ -240,8 +240,8 @@ fn places(state: &ClusterState, resource: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::admin::LocalView;
-    use quorate_core::ids::{Boot, LogIndex, Term};
+    use quorate_core::api::admin::LocalView;
+    use quorate_core::base::ids::{Boot, LogIndex, Term};
     use quorate_core::state::{Holder, Presence};
 
     use super::*;
@@ -250,7 +250,9 @@ mod tests {
     #[test]
     fn what_may_be_running_still_is_not_stopped() {
         let mut state = ClusterState {
-            configuration: quorate_core::document::derive("primitive db ocf:heartbeat:mysql\n"),
+            configuration: quorate_core::state::document::derive(
+                "primitive db ocf:heartbeat:mysql\n",
+            ),
             ..ClusterState::default()
         };
         let node = NodeName::from("n1");

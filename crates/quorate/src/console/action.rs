@@ -1,8 +1,8 @@
 //! What an operator can do from a live display.
 
-use quorate_core::admin::{FenceAction, Lifetime, Request, Response, Switch};
-use quorate_core::ids::NodeName;
-use quorate_core::requests::preview;
+use quorate_core::api::admin::{FenceAction, Lifetime, Request, Response, Switch};
+use quorate_core::base::ids::NodeName;
+use quorate_core::manager::requests::preview;
 use quorate_core::state::Presence;
 use serde::{Deserialize, Serialize};
 
@@ -139,9 +139,9 @@ impl Action {
             // Forgetting a failure also forgets that the resource runs, until the probe.
             Self::Cleanup { resource } => {
                 let mut after = state.clone();
-                for leaf in quorate_core::view::leaves(&state.configuration, resource) {
+                for leaf in quorate_core::state::view::leaves(&state.configuration, resource) {
                     for node in state.nodes.keys() {
-                        quorate_core::apply::without_failures(&mut after, node, &leaf);
+                        quorate_core::state::apply::without_failures(&mut after, node, &leaf);
                     }
                 }
                 after

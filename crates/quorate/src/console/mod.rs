@@ -5,7 +5,7 @@ mod overview;
 
 use std::time::Duration;
 
-use quorate_core::admin::Request;
+use quorate_core::api::admin::Request;
 use quorate_core::state::ClusterState;
 
 pub use action::{Action, Preview};
@@ -31,7 +31,7 @@ pub fn fetch(context: &Context) -> Result<Current> {
 
 /// The latest operations of a resource or on a node, oldest first.
 pub fn operations(state: &ClusterState, name: &str) -> Vec<history::Happening> {
-    let mut names = quorate_core::view::leaves(&state.configuration, name);
+    let mut names = quorate_core::state::view::leaves(&state.configuration, name);
     names.push(name.to_owned());
     history::about(history::operations(state), &names)
 }

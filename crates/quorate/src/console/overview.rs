@@ -1,6 +1,6 @@
 //! The cluster at one moment, worded for a live display.
 
-use quorate_core::admin::LocalView;
+use quorate_core::api::admin::LocalView;
 use quorate_core::state::ClusterState;
 use serde::Serialize;
 

@@ -1,9 +1,9 @@
 //! The metrics that only Quorate has.
 
-use quorate_core::admin::LocalView;
-use quorate_core::event::Link;
-use quorate_core::reason::IncidentEvent;
-use quorate_core::timing::Timing;
+use quorate_core::api::admin::LocalView;
+use quorate_core::api::event::Link;
+use quorate_core::api::reason::IncidentEvent;
+use quorate_core::base::timing::Timing;
 
 use super::Page;
 use crate::view::links;

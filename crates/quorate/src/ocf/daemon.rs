@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_core::admin::{Access, Lifetime, LocalView, Request, Response};
-use quorate_core::ids::LogIndex;
+use quorate_core::api::admin::{Access, Lifetime, LocalView, Request, Response};
+use quorate_core::base::ids::LogIndex;
 use quorate_core::state::ClusterState;
 
 use super::call::{Failure, Outcome};

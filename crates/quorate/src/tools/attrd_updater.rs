@@ -1,9 +1,9 @@
 //! `attrd_updater`: attributes of nodes that live until the node leaves.
 
-use quorate_core::admin::{Access, Lifetime, Request};
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{Access, Lifetime, Request};
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
-use quorate_core::{dampening, document};
+use quorate_core::state::{dampening, document};
 
 use super::attribute::access;
 use super::cluster::{Cluster, Said, change, usage};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use quorate_core::admin::{Access, Lifetime, Request, Response, Switch};
-use quorate_core::facts;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{Access, Lifetime, Request, Response, Switch};
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
+use quorate_core::state::facts;
 use quorate_model::cib::SetKind;
 use quorate_model::crm;
 use quorate_model::pattern::Pattern;

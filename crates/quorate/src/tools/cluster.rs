@@ -2,9 +2,9 @@
 
 use std::process::ExitCode;
 
-use quorate_core::admin::{Access, LocalView, OnErrors, Request, Response};
-use quorate_core::document::as_crm;
+use quorate_core::api::admin::{Access, LocalView, OnErrors, Request, Response};
 use quorate_core::state::ClusterState;
+use quorate_core::state::document::as_crm;
 use quorate_model::crm::{self, Document};
 
 use crate::client::{Client, who};

@@ -1,7 +1,7 @@
 //! `corosync-quorumtool` and `corosync-cfgtool`: quorum, members and links in the layout that monitoring parses.
 
-use quorate_core::admin::LocalView;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::LocalView;
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::{ClusterState, Member, MemberRole};
 
 use super::cluster::{Cluster, FAILED, Said, usage};

@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_core::admin::{LocalView, Request};
-use quorate_core::state::{ClusterState, FenceOutcome};
+use quorate_core::api::admin::{LocalView, Request};
+use quorate_core::api::evidence::FenceOutcome;
+use quorate_core::state::ClusterState;
 
 use super::crm_mon_form::Form;
 use crate::client::Client;
@@ -299,8 +300,9 @@ fn run_script(script: &str, event: &Event, recipient: Option<&str>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_core::ids::{Boot, NodeName};
-    use quorate_core::state::{Evidence, FenceRecord, NodeStatus, OpRecord, ResourceRecord};
+    use quorate_core::api::evidence::Evidence;
+    use quorate_core::base::ids::{Boot, NodeName};
+    use quorate_core::state::{FenceRecord, NodeStatus, OpRecord, ResourceRecord};
 
     #[test]
     fn each_operation_is_told_once() {

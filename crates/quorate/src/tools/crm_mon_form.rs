@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_core::admin::LocalView;
+use quorate_core::api::admin::LocalView;
 use quorate_core::state::ClusterState;
 
 use super::output;

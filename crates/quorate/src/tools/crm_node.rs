@@ -1,7 +1,7 @@
 //! `crm_node`: who is there.
 
-use quorate_core::admin::{LocalView, Request};
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{LocalView, Request};
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::{ClusterState, Presence};
 
 use super::attribute::member;

@@ -9,8 +9,8 @@ mod queries;
 mod scene;
 mod why;
 
-use quorate_core::admin::{Request, Response};
-use quorate_core::document;
+use quorate_core::api::admin::{Request, Response};
+use quorate_core::state::document;
 
 pub(super) use failures::{Filter, cleanup, fail_counts};
 pub(super) use parameters::owners;

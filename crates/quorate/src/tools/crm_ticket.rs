@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use quorate_core::admin::{Request, Switch};
-use quorate_core::document::is_true;
+use quorate_core::api::admin::{Request, Switch};
+use quorate_core::state::document::is_true;
 use quorate_core::state::{ClusterState, TicketRecord};
 use quorate_model::cib::{Constraint, TicketConstraint};
 use quorate_model::xml;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use quorate_core::document::{is_true, option};
+use quorate_core::state::document::{is_true, option};
 use quorate_model::cib::{Configuration, Resource};
 use quorate_model::crm::{mask, mask_in_place};
 use quorate_model::diag::{Severity, Source, render};

@@ -1,7 +1,7 @@
 //! `crmadmin`: the leader, the members, and whether a node's daemon responds.
 
-use quorate_core::admin::LocalView;
-use quorate_core::facts::member_named;
+use quorate_core::api::admin::LocalView;
+use quorate_core::state::facts::member_named;
 use quorate_core::state::{ClusterState, Presence};
 
 use super::cluster::{Cluster, Said, usage};

@@ -1,6 +1,6 @@
 //! For tests of the views: what `crm_mon` prints for a given state.
 
-use quorate_core::admin::{LocalView, Request, Response};
+use quorate_core::api::admin::{LocalView, Request, Response};
 use quorate_core::state::ClusterState;
 
 use super::cluster::Cluster;

@@ -1,6 +1,6 @@
 //! A resource with the group, clone or bundle around it, and the attribute values that it inherits from them.
 
-use quorate_core::document::is_true;
+use quorate_core::state::document::is_true;
 use quorate_model::cib::{
     AttributeSet, CloneChild, CloneResource, Configuration, Group, Primitive, Resource, Rule,
     SetKind,

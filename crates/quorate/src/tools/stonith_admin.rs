@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use quorate_core::admin::{FenceAction, Request, Response};
-use quorate_core::devices::{self, Device};
-use quorate_core::facts::member_named;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{FenceAction, Request, Response};
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::devices::{self, Device};
+use quorate_core::state::facts::member_named;
 use quorate_core::state::{ClusterState, Presence};
 
 use super::cluster::{Cluster, FAILED, NO_SUCH, Said, change, usage};

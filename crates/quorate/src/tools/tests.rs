@@ -4,9 +4,9 @@ mod by_hand;
 mod monitoring;
 mod runbooks;
 
-use quorate_core::admin::{Access, Lifetime, LocalView, Request, Response};
-use quorate_core::facts::{self, Quorum};
-use quorate_core::ids::{LogIndex, NodeName, RaftId};
+use quorate_core::api::admin::{Access, Lifetime, LocalView, Request, Response};
+use quorate_core::base::ids::{LogIndex, NodeName, RaftId};
+use quorate_core::state::facts::{self, Quorum};
 use quorate_core::state::{
     ClusterState, Member, MemberRole, MoveRecord, NodeStatus, OpRecord, Presence, ResourceRecord,
 };
@@ -68,9 +68,11 @@ impl Cluster for Played {
             };
             if !self.state.moves.values().any(is_meant) {
                 let (resource, advice) = (resource.clone(), String::new());
-                return Err(
-                    quorate_core::reason::Refusal::NothingToClear { resource, advice }.into(),
-                );
+                return Err(quorate_core::api::reason::Refusal::NothingToClear {
+                    resource,
+                    advice,
+                }
+                .into());
             }
         }
         if let Request::Apply { text, based_on, .. } = request {

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_core::admin::LocalView;
-use quorate_core::facts::{Quorum, cib};
-use quorate_core::runner::is_free;
+use quorate_core::api::admin::LocalView;
+use quorate_core::manager::runner::is_free;
 use quorate_core::state::ClusterState;
+use quorate_core::state::facts::{Quorum, cib};
 
 use super::cluster::{Cluster, Said};
 

@@ -1,6 +1,6 @@
 //! Why `status` lists something as blocked: each cause with its stable code, its message and the next step.
 
-use quorate_core::reason::WaitCode;
+use quorate_core::api::reason::WaitCode;
 
 use super::picture::Blocked;
 

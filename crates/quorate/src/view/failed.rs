@@ -1,6 +1,6 @@
 //! Failed calls in words: what failed alike in several places is said once.
 
-use quorate_core::ids::base;
+use quorate_core::base::ids::base;
 
 use super::picture::{Blocked, Failure};
 use super::when;

@@ -1,6 +1,7 @@
 //! The fencing history as `crm_mon` and `stonith_admin` report it.
 
-use quorate_core::state::{ClusterState, Evidence, FenceOutcome, FenceRecord, Presence};
+use quorate_core::api::evidence::{Evidence, FenceOutcome};
+use quorate_core::state::{ClusterState, FenceRecord, Presence};
 
 use super::when;
 use super::xml::Element;

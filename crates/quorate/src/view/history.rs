@@ -1,9 +1,8 @@
 //! What happened, newest last: incidents with their timelines, transitions with reasons, fencing, operators' changes.
 
-use quorate_core::reason::{ChangeEvent, FenceCause, IncidentEvent, TransitionEnd, Trigger};
-use quorate_core::state::{
-    ClusterState, Evidence, FenceOutcome, FenceRecord, Incident, OpRecord, TransitionRecord,
-};
+use quorate_core::api::evidence::{Evidence, FenceOutcome};
+use quorate_core::api::reason::{ChangeEvent, FenceCause, IncidentEvent, TransitionEnd, Trigger};
+use quorate_core::state::{ClusterState, FenceRecord, Incident, OpRecord, TransitionRecord};
 use serde::Serialize;
 
 use super::when;

@@ -1,7 +1,7 @@
 //! Which members this node reaches, and over which links.
 
-use quorate_core::admin::LocalView;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::LocalView;
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::{ClusterState, Presence};
 
 /// Whether the node's daemon responds, as far as this node can tell.

@@ -23,8 +23,8 @@ pub mod xml;
 
 use std::time::{Duration, Instant};
 
-use quorate_core::admin::{LocalView, Request, Response};
-use quorate_core::ids::LogIndex;
+use quorate_core::api::admin::{LocalView, Request, Response};
+use quorate_core::base::ids::LogIndex;
 use quorate_core::state::ClusterState;
 
 use crate::client::{Client, unexpected};

@@ -1,10 +1,11 @@
 //! The picture of a cluster at one moment: what is blocked, nodes, resources, failures.
 
-use quorate_core::admin::LocalView;
-use quorate_core::facts::{self, Quorum};
-use quorate_core::ids::NodeName;
-use quorate_core::reason::{FenceCause, NodeEvent, WaitCode};
-use quorate_core::state::{ClusterState, FenceOutcome, MemberRole, NodeStatus, Presence};
+use quorate_core::api::admin::LocalView;
+use quorate_core::api::evidence::FenceOutcome;
+use quorate_core::api::reason::{FenceCause, NodeEvent, WaitCode};
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::facts::{self, Quorum};
+use quorate_core::state::{ClusterState, MemberRole, NodeStatus, Presence};
 use quorate_scheduler::standing::{self, Standing};
 use serde::Serialize;
 
@@ -263,7 +264,7 @@ impl Picture {
                 .map(|t| t.running.clone())
                 .unwrap_or_default(),
             is_maintenance: standing.settings.is_maintenance,
-            is_unprotected: !quorate_core::facts::is_fencing_enabled(state),
+            is_unprotected: !quorate_core::state::facts::is_fencing_enabled(state),
             nodes,
             orphans,
             controls: Controls::of(state, &standing),
@@ -440,7 +441,7 @@ fn failures(state: &ClusterState) -> Vec<Failure> {
                     status: quorate_scheduler::pacemaker::status_word(op.status).to_owned(),
                     call_id: op.call_id,
                     exit_reason: op.exit_reason.clone(),
-                    code: quorate_core::reason::ExitReason::read(&op.exit_reason).code(),
+                    code: quorate_core::api::reason::ExitReason::read(&op.exit_reason).code(),
                     at_ms: op.changed_wall_ms,
                     took_ms: op.took_ms,
                     output: op.output.clone(),
@@ -513,7 +514,7 @@ fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
             all.push(Cause::PlanBlocked { why, next_step }.blocks(what));
         }
     }
-    for (name, gap) in quorate_core::devices::gaps(state) {
+    for (name, gap) in quorate_core::state::devices::gaps(state) {
         let (why, next_step) = (&gap.why, &gap.help);
         all.push(
             Cause::NoFenceDevice {
@@ -615,7 +616,7 @@ fn without_a_node(
 fn not_yet_off(state: &ClusterState, name: &NodeName, lost_ms: i64) -> Option<Blocked> {
     // Without fencing it is only waited for: the cluster goes on by itself.
     let held: Vec<&str> = state.held_by(name).collect();
-    let is_blocked = !held.is_empty() && quorate_core::facts::is_fencing_enabled(state);
+    let is_blocked = !held.is_empty() && quorate_core::state::facts::is_fencing_enabled(state);
     let node = &name.0;
     is_blocked.then(|| {
         Cause::FencingSlow {
@@ -634,7 +635,7 @@ fn attempts<'a>(state: &'a ClusterState, name: &NodeName, count: u32) -> Attempt
         FenceOutcome::Failed(words) if record.target == *name => Some(words.as_str()),
         _ => None,
     });
-    let retries = quorate_core::devices::retries(state);
+    let retries = quorate_core::state::devices::retries(state);
     Attempts {
         count,
         last_error,

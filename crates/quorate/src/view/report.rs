@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use quorate_core::admin::LocalView;
-use quorate_core::facts::{self, Quorum, member_named};
-use quorate_core::ids::base;
+use quorate_core::api::admin::LocalView;
+use quorate_core::base::ids::base;
+use quorate_core::state::facts::{self, Quorum, member_named};
 use quorate_core::state::{ClusterState, OpRecord};
 use quorate_model::cib::Cib;
 use quorate_scheduler::standing::{FailCount, Resource};

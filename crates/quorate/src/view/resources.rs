@@ -56,7 +56,7 @@ pub fn lines(configuration: &Configuration) -> Vec<Line> {
                             && pair
                                 .value
                                 .as_deref()
-                                .is_some_and(quorate_core::document::is_true)
+                                .is_some_and(quorate_core::state::document::is_true)
                     })
                 };
                 let promotable = c.is_master_element || is_set("promotable");

@@ -5,11 +5,12 @@ mod treatment;
 
 use std::collections::BTreeMap;
 
-use quorate_core::admin::{LocalView, PeerView};
-use quorate_core::ids::{LogIndex, NodeName, RaftId};
+use quorate_core::api::admin::{LocalView, PeerView};
+use quorate_core::api::evidence::FenceOutcome;
+use quorate_core::base::ids::{LogIndex, NodeName, RaftId};
 use quorate_core::state::{
-    ChangeRecord, ClusterState, FenceOutcome, FenceRecord, Incident, Member, MemberRole,
-    MoveRecord, NodeStatus, OpRecord, Presence, ResourceRecord, TicketRecord, TransitionRecord,
+    ChangeRecord, ClusterState, FenceRecord, Incident, Member, MemberRole, MoveRecord, NodeStatus,
+    OpRecord, Presence, ResourceRecord, TicketRecord, TransitionRecord,
 };
 
 use super::picture::Picture;
@@ -125,7 +126,7 @@ pub(crate) fn bad_day() -> (ClusterState, LocalView) {
         .insert("db-mysql-p_last_failure_0".into(), failed.into());
     state.fencing.push_back(FenceRecord {
         target: "n1".into(),
-        boot: quorate_core::ids::Boot(7),
+        boot: quorate_core::base::ids::Boot(7),
         action: "reboot".into(),
         devices: vec!["ipmi-n1".into()],
         by: "n2".into(),
@@ -357,12 +358,12 @@ fn what_has_failed_and_is_about_to_start_again_is_not_blocked() {
 fn a_fence_device_that_hangs_is_no_reason_to_say_nothing() {
     let (mut state, local) = bad_day();
     let n1 = NodeName::from("n1");
-    let boot = quorate_core::ids::Boot(7);
+    let boot = quorate_core::base::ids::Boot(7);
     let holder = quorate_core::state::Holder {
         boot,
         action: "start".into(),
-        term: quorate_core::ids::Term(1),
-        index: quorate_core::ids::LogIndex(1),
+        term: quorate_core::base::ids::Term(1),
+        index: quorate_core::base::ids::LogIndex(1),
         is_open: false,
         source: None,
         brought: None,

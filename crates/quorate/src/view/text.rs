@@ -131,7 +131,10 @@ pub fn remarks(node: &NodeLine, picture: &Picture) -> String {
         remarks.push("catching up, not voting yet".to_owned());
     }
     for link in &node.links_down {
-        remarks.push(format!("LINK {} DOWN", quorate_core::event::Link(*link)));
+        remarks.push(format!(
+            "LINK {} DOWN",
+            quorate_core::api::event::Link(*link)
+        ));
     }
     if !node.is_online {
         if !node.reason.is_empty() {

@@ -4,10 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use quorate_core::devices;
-use quorate_core::document::is_true;
-use quorate_core::ids::{NodeName, base};
+use quorate_core::base::ids::{NodeName, base};
 use quorate_core::state::ClusterState;
+use quorate_core::state::devices;
+use quorate_core::state::document::is_true;
 use quorate_scheduler::standing::{Resource, Standing};
 use serde::Serialize;
 

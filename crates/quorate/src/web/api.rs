@@ -1,6 +1,6 @@
 //! What the page asks for, and the role that each call needs.
 
-use quorate_core::admin::{Request, Response};
+use quorate_core::api::admin::{Request, Response};
 use quorate_model::crm;
 use quorate_model::diag::{Severity, without_repeats};
 use quorate_node::remote::role::Role;

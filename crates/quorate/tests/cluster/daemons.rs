@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_core::reason::RefusalCode;
+use quorate_core::api::reason::RefusalCode;
 use serde_json::Value;
 
 /// Wide: what is awaited is awaited by its event, and machines that test are busy.

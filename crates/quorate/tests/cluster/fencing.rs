@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};
 
-use quorate_core::reason::ExitReason;
+use quorate_core::api::reason::ExitReason;
 use serde_json::Value;
 
 use crate::daemons::{LIMIT, Node, alone, join_by, start_after, state_of, where_is};

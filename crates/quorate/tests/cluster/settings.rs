@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use quorate_core::reason::LogLine;
+use quorate_core::api::reason::LogLine;
 
 use crate::daemons::{LIMIT, Node, alone, single, three};
 

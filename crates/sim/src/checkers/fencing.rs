@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_core::event::Outcome;
-use quorate_core::orders::is_local;
+use quorate_core::api::event::Outcome;
+use quorate_core::state::marks::is_local;
 
 use super::Checker;
 use super::steady::has_quorum;
@@ -226,7 +226,7 @@ mod tests {
         truth.machines[0].disturbed = truth.now;
         let starts = Fact::DaemonUp {
             host: Host(2),
-            session: quorate_core::ids::Session(1),
+            session: quorate_core::base::ids::Session(1),
         };
         for (keeps_members, is_wrong) in [(false, false), (true, true)] {
             truth.all_vote_since = keeps_members.then_some(0);

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use quorate_core::ids::Boot;
-use quorate_core::state::{Evidence, FENCING_HISTORY_MAX, FenceOutcome, FenceRecord};
+use quorate_core::api::evidence::{Evidence, FenceOutcome};
+use quorate_core::base::ids::Boot;
+use quorate_core::state::{FENCING_HISTORY_MAX, FenceRecord};
 
 use super::Checker;
 use crate::time::{Time, show};

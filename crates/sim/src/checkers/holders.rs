@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_core::event::Outcome;
+use quorate_core::api::event::Outcome;
 
 use super::Checker;
 use crate::truth::{Fact, Host, Truth};

@@ -106,7 +106,7 @@ pub(crate) mod bad_worlds {
 
     use super::*;
     use crate::truth::{Constraint, Demand, Host, Kind, Machine, Part, Resource, Stage};
-    use quorate_core::event::Outcome;
+    use quorate_core::api::event::Outcome;
 
     /// Three machines, a group of disk, address and database.
     pub fn world() -> Truth {

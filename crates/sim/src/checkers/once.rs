@@ -91,7 +91,7 @@ impl Once {
 mod tests {
     use super::super::bad_worlds::{begins, ends, world};
     use super::*;
-    use quorate_core::ids::{Boot, Session};
+    use quorate_core::base::ids::{Boot, Session};
 
     fn restarts(once: &mut Once) {
         let up = Fact::DaemonUp {

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_core::event::Outcome;
-use quorate_core::orders::is_local;
+use quorate_core::api::event::Outcome;
+use quorate_core::state::marks::is_local;
 
 use super::Checker;
 use crate::time::{SECOND, Time};

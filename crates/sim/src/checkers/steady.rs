@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_core::orders::is_local;
+use quorate_core::state::marks::is_local;
 
 use super::Checker;
 use crate::time::{SECOND, Time};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use quorate_core::orders::is_local;
-use quorate_core::reason::HaltCode;
+use quorate_core::api::reason::HaltCode;
+use quorate_core::state::marks::is_local;
 
 use super::Checker;
 use crate::time::{SECOND, Time};

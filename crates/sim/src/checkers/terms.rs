@@ -71,7 +71,7 @@ impl Checker for Terms {
 mod tests {
     use super::super::bad_worlds::{begins, world};
     use super::*;
-    use quorate_core::ids::Boot;
+    use quorate_core::base::ids::Boot;
 
     #[test]
     fn bites_on_two_leaders() {

@@ -143,7 +143,7 @@ impl Checker for Wishes {
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::ids::Session;
+    use quorate_core::base::ids::Session;
 
     use super::super::bad_worlds::{begins, world};
     use super::*;

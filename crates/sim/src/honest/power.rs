@@ -3,7 +3,7 @@
 use redb::StorageBackend;
 
 use super::{begin, entry, write};
-use quorate_core::store;
+use quorate_core::engine::store;
 
 /// A machine with a disk of its own.
 pub trait Machine {

@@ -7,15 +7,15 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use quorate_core::api::event::{Effect, Event};
+use quorate_core::api::message::Message;
+use quorate_core::api::start::Start;
+use quorate_core::base::ids::{LogIndex, Millis, NodeName, Now, Session};
+use quorate_core::base::level::Level;
 use quorate_core::engine::{Engine, EngineInput, EngineOutput, EngineStart, Settings};
-use quorate_core::entry::Entry;
-use quorate_core::event::{Effect, Event};
-use quorate_core::executor::{Executor, Lease};
-use quorate_core::ids::{LogIndex, Millis, NodeName, Now, Session};
-use quorate_core::level::Level;
-use quorate_core::message::Message;
-use quorate_core::outbox::{Outbox, To};
-use quorate_core::start::Start;
+use quorate_core::manager::executor::{Executor, Lease};
+use quorate_core::manager::outbox::{Outbox, To};
+use quorate_core::state::entry::Entry;
 
 /// The member.
 pub struct Hand {
@@ -43,8 +43,8 @@ impl Hand {
             saved: start.saved,
             settings: Settings::default(),
             speaks: start.speaks,
-            log_entries_max: quorate_core::engine::LOG_ENTRIES_MAX,
-            state_bytes_max: quorate_core::wire::extent::DECODED_BYTES_MAX,
+            log_entries_max: quorate_core::base::bounds::LOG_ENTRIES_MAX,
+            state_bytes_max: quorate_core::base::bounds::DECODED_BYTES_MAX,
         };
         let (engine, inbox) = Engine::start(start, now.mono).expect("the founding state is whole");
         let mut hand = Self {

@@ -200,7 +200,7 @@ mod tests {
             let (document, problems) = quorate_model::crm::parse(&fencing.configuration(&machines));
             assert!(problems.is_empty(), "{problems:?}");
             let configuration = quorate_model::crm::to_cib(&document);
-            let all = quorate_core::devices::all(&configuration);
+            let all = quorate_core::state::devices::all(&configuration);
             assert_eq!(
                 (all.len(), configuration.fencing_levels.len()),
                 (count, levels)
@@ -209,7 +209,7 @@ mod tests {
             let patterns = patterns.filter_map(|level| level.target_pattern.as_deref());
             assert_eq!(patterns.count() > 0, by_pattern);
             // The gate comes after the BMC, which has waited.
-            let waits = |device: &quorate_core::devices::Device| {
+            let waits = |device: &quorate_core::state::devices::Device| {
                 device.delay(&"n1".into()) == (1_000, 2_000)
             };
             assert!(all.iter().all(|device| device.unfences || waits(device)));

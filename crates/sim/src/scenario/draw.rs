@@ -481,7 +481,7 @@ mod tests {
     fn clocks_differ_by_what_leases_bear() {
         let (fast, slow) = (1_000_000 + DRIFT_PPM_MAX, 1_000_000 - DRIFT_PPM_MAX);
         let permille = (fast - slow) as f64 * 1_000.0 / slow as f64;
-        let bears = quorate_core::lease::DRIFT_PERMILLE as f64;
+        let bears = quorate_core::base::lease::DRIFT_PERMILLE as f64;
         assert!(
             (bears * 0.95..=bears).contains(&permille),
             "{permille} of {bears}"

@@ -1,6 +1,6 @@
 //! What operators do.
 
-use quorate_core::level::Level;
+use quorate_core::base::level::Level;
 
 use super::Rebuild;
 use crate::rng::{Rate, Rng};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use quorate_core::admin::{Access, Lifetime, Request};
-use quorate_core::event::{AgentCall, AgentResult, Digests, Event, Outcome};
-use quorate_core::ids::{NodeName, RunId};
+use quorate_core::api::admin::{Access, Lifetime, Request};
+use quorate_core::api::event::{AgentCall, AgentResult, Digests, Event, Outcome};
+use quorate_core::base::ids::{NodeName, RunId};
 
 use super::operator::Waits;
 use super::{Happening, World};

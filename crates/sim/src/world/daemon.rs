@@ -4,17 +4,17 @@ use std::collections::{BTreeSet, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
-use quorate_core::consensus::saved::{HARD_KEY, HardRecord};
-use quorate_core::engine::LOG_ENTRIES_MAX;
-use quorate_core::event::{Effect, Event, LogLevel};
-use quorate_core::ids::{BatchId, Incarnation, NodeName, RaftId, Session};
-use quorate_core::planner::ASIDE_FROM;
-use quorate_core::reason::LogLine;
-use quorate_core::reason::{Halt, HaltCode};
-use quorate_core::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
-use quorate_core::store::{Saved, StoreOp};
-use quorate_core::wire::raft_message::Kind;
-use quorate_core::wire::{Body, Frame};
+use quorate_core::api::batch::{Saved, StoreOp};
+use quorate_core::api::event::{Effect, Event, LogLevel};
+use quorate_core::api::reason::LogLine;
+use quorate_core::api::reason::{Halt, HaltCode};
+use quorate_core::api::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
+use quorate_core::base::bounds::ASIDE_FROM;
+use quorate_core::base::bounds::LOG_ENTRIES_MAX;
+use quorate_core::base::ids::{BatchId, Incarnation, NodeName, RaftId, Session};
+use quorate_core::engine::consensus::saved::{HARD_KEY, HardRecord};
+use quorate_core::engine::wire::raft_message::Kind;
+use quorate_core::engine::wire::{Body, Frame};
 
 use super::power::WATCHDOG_MS;
 use super::{Happening, World};
@@ -90,7 +90,7 @@ impl World<'_> {
             .collect();
         Identity {
             cluster: "sim".to_owned(),
-            lineage: quorate_core::ids::Lineage(1),
+            lineage: quorate_core::base::ids::Lineage(1),
             raft_id: RaftId(host.0 as u64 + 1),
             genesis: Some(Genesis {
                 founders,

@@ -1,8 +1,8 @@
 //! Fence devices: what they are asked for, what they do, and what they say.
 
-use quorate_core::event::{AgentCall, Outcome};
-use quorate_core::ids::NodeName;
-use quorate_core::reason::ALERT_FENCING_REFUTED;
+use quorate_core::api::event::{AgentCall, Outcome};
+use quorate_core::api::reason::ALERT_FENCING_REFUTED;
+use quorate_core::base::ids::NodeName;
 
 use super::agents::Course;
 use super::quiet::REACTION;

@@ -1,6 +1,6 @@
 //! A scenario's steps begin and heal.
 
-use quorate_core::event::Event;
+use quorate_core::api::event::Event;
 
 use super::{Happening, World};
 use crate::disk::Disk;
@@ -296,7 +296,7 @@ impl World<'_> {
         let held = std::mem::take(&mut self.racks[host.0].held);
         let tick_first = self.chance.below(2) == 0;
         if tick_first {
-            self.step(host, quorate_core::event::Event::Tick);
+            self.step(host, quorate_core::api::event::Event::Tick);
         }
         let powers = self.racks[host.0].powers;
         for held in held {
@@ -311,7 +311,7 @@ impl World<'_> {
             }
         }
         if !tick_first {
-            self.step(host, quorate_core::event::Event::Tick);
+            self.step(host, quorate_core::api::event::Event::Tick);
         }
     }
 

@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 
 use crate::checkers::lag::Lag;
-use quorate_core::ids::NodeName;
-use quorate_core::level::Level;
+use quorate_core::base::ids::NodeName;
+use quorate_core::base::level::Level;
 use quorate_core::state::{ClusterState, MemberRole};
 
 use super::World;

@@ -2,13 +2,13 @@
 
 use std::panic::catch_unwind;
 
-use quorate_core::admin::LocalView;
-use quorate_core::admin::{Lifetime, Request, Switch};
-use quorate_core::ids::NodeName;
-use quorate_core::level::Level;
-use quorate_core::reason::WaitCode;
+use quorate_core::api::admin::LocalView;
+use quorate_core::api::admin::{Lifetime, Request, Switch};
+use quorate_core::api::reason::WaitCode;
+use quorate_core::base::ids::NodeName;
+use quorate_core::base::level::Level;
+use quorate_core::engine::store::{self, StoreError};
 use quorate_core::state::ClusterState;
-use quorate_core::store::{self, StoreError};
 
 use super::{Happening, World};
 use crate::machine::Rack;

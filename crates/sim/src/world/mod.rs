@@ -17,12 +17,12 @@ mod wishes;
 
 use std::collections::BTreeMap;
 
-use quorate_core::admin::{Request, Switch};
-use quorate_core::event::{Event, Link};
-use quorate_core::ids::NodeName;
-use quorate_core::orders::is_local;
-use quorate_core::planner::{Plan, PlanId};
-use quorate_core::start::Identity;
+use quorate_core::api::admin::{Request, Switch};
+use quorate_core::api::event::{Event, Link};
+use quorate_core::api::plan::{Plan, PlanId};
+use quorate_core::api::start::Identity;
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::marks::is_local;
 
 use crate::brain::Maker;
 use crate::checkers::{self, Checker, Violation};
@@ -56,7 +56,7 @@ pub(crate) enum Happening {
     Written {
         host: Host,
         life: u64,
-        result: Result<quorate_core::ids::BatchId, String>,
+        result: Result<quorate_core::base::ids::BatchId, String>,
     },
     /// An agent's run ends (by itself, or because its time is over).
     RunEnds { host: Host, powers: u64, run: u64 },

@@ -1,7 +1,7 @@
 //! What operators do, as requests to a node or with their hands, and what takes it back.
 
-use quorate_core::admin::{FenceAction, Lifetime, OnErrors, Request, Switch};
-use quorate_core::event::Event;
+use quorate_core::api::admin::{FenceAction, Lifetime, OnErrors, Request, Switch};
+use quorate_core::api::event::Event;
 
 use super::World;
 use super::operator::{WHO, Waits, name};

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use quorate_core::admin::{Access, Lifetime, Request, Response, Switch};
-use quorate_core::event::Event;
-use quorate_core::ids::{ClientId, NodeName};
-use quorate_core::reason::{Refusal, RefusalCode};
-use quorate_core::start::Identity;
-use quorate_core::store::StoreError;
+use quorate_core::api::admin::{Access, Lifetime, Request, Response, Switch};
+use quorate_core::api::event::Event;
+use quorate_core::api::reason::{Refusal, RefusalCode};
+use quorate_core::api::start::Identity;
+use quorate_core::base::ids::{ClientId, NodeName};
+use quorate_core::engine::store::StoreError;
 
 use super::faults::LAG_MAX;
 use super::{Happening, World};

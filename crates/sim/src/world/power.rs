@@ -1,6 +1,6 @@
 //! Power, boots, watchdogs and BMCs.
 
-use quorate_core::ids::Boot;
+use quorate_core::base::ids::Boot;
 
 use super::{Happening, World};
 use crate::disk::{Crash, Losses};

@@ -1,8 +1,8 @@
 //! The quiet phase: all faults heal, an operator looks after the cluster, everything must run in time.
 
 use crate::checkers::lag::Lag;
-use quorate_core::admin::{Lifetime, Request, Switch};
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{Lifetime, Request, Switch};
+use quorate_core::base::ids::NodeName;
 
 use super::last_change::LastChange;
 use super::operations::ticket;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_core::ids::NodeName;
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::{FenceRecord, Holder, NodeStatus, ResourceRecord};
 
 use crate::truth::{Holdings, Host, Part};
@@ -64,7 +64,8 @@ fn is_unpromoted(id: &str, known: &ResourceRecord) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use quorate_core::state::{ClusterState, FenceOutcome};
+    use quorate_core::api::evidence::FenceOutcome;
+    use quorate_core::state::ClusterState;
 
     use super::*;
 
@@ -73,7 +74,7 @@ mod tests {
     fn parts_of_a_state_are_found_where_it_has_them() {
         let record = FenceRecord {
             target: "n2".into(),
-            boot: quorate_core::ids::Boot(7),
+            boot: quorate_core::base::ids::Boot(7),
             action: "off".to_owned(),
             devices: Vec::new(),
             by: "n1".into(),
@@ -84,7 +85,7 @@ mod tests {
             is_ordered: false,
         };
         let state = ClusterState {
-            applied: quorate_core::ids::LogIndex(9),
+            applied: quorate_core::base::ids::LogIndex(9),
             fencing: [record.clone()].into(),
             holders: [(
                 "web:1".to_owned(),

@@ -1,7 +1,7 @@
 //! Versions of the product side by side: which machine has which, and who changes that.
 
-use quorate_core::level::Level;
-use quorate_core::reason::Halt;
+use quorate_core::api::reason::Halt;
+use quorate_core::base::level::Level;
 
 use super::{Happening, World};
 use crate::time::MS;

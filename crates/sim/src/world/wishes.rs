@@ -1,7 +1,7 @@
 //! What operators have asked for, and were told is so: from then on, and until they ask for something else, the cluster is held to it.
 
-use quorate_core::admin::{FenceAction, Lifetime, Request, Switch};
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{FenceAction, Lifetime, Request, Switch};
+use quorate_core::base::ids::NodeName;
 
 use super::last_change::LastChange;
 use super::{Happening, World};

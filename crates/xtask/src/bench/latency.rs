@@ -4,8 +4,8 @@ use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
 use std::time::{Duration, Instant};
 
-use quorate_core::admin::{Access, Lifetime, Request, Response};
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{Access, Lifetime, Request, Response};
+use quorate_core::base::ids::NodeName;
 use quorate_lab::LabError;
 use quorate_lab::demo::Cluster;
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_core::reason::LogLine;
+use quorate_core::api::reason::LogLine;
 use quorate_lab::demo::{self, Cluster, Fencing, Quorate, SERVERS, Scenario, WITNESS};
 use quorate_lab::{Host, Lab, LabError, LabOptions, database};
 use serde_json::{Value, json};

@@ -3,18 +3,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::consensus::saved::founding_batch;
-use crate::engine::{
-    Blocked, ContactState, Engine, EngineInput, EngineOutput, EngineStart, MemberChange,
-    MemberRole, Restored, Settings,
+use crate::api::batch::{Batch, Saved};
+use crate::api::event::{Effect, Link, LogLevel};
+use crate::api::members::{MemberChange, MemberRole};
+use crate::api::start::{Founder, Genesis, Identity};
+use crate::base::ids::{
+    Boot, Incarnation, Lineage, Millis, NodeName, PairRequest, RaftId, Session, Tag,
 };
-use crate::event::{Effect, Link, LogLevel};
-use crate::ids::{Boot, Incarnation, Lineage, Millis, NodeName, PairRequest, RaftId, Session, Tag};
-use crate::level::Level;
-use crate::rng::Rng;
-use crate::start::{Founder, Genesis, Identity};
-use crate::store::{Batch, Saved};
-use crate::wire::{Body, Frame};
+use crate::base::level::Level;
+use crate::base::rng::Rng;
+use crate::engine::consensus::saved::founding_batch;
+use crate::engine::wire::{Body, Frame};
+use crate::engine::{
+    Blocked, ContactState, Engine, EngineInput, EngineOutput, EngineStart, Restored, Settings,
+};
 
 /// Two links, as in a real cluster.
 const LINKS: u8 = 2;
@@ -39,7 +41,7 @@ pub struct TestNode {
     pub restores: usize,
     /// How often its state was wanted for a snapshot.
     pub snapshots: usize,
-    pub halted: Option<crate::reason::HaltCode>,
+    pub halted: Option<crate::api::reason::HaltCode>,
     /// Errors that it told its host's log.
     pub errors: usize,
     /// The level that its version speaks.
@@ -322,8 +324,8 @@ impl Cluster {
             saved: node.disk.clone(),
             settings: self.settings,
             speaks: node.speaks,
-            log_entries_max: crate::engine::LOG_ENTRIES_MAX,
-            state_bytes_max: crate::wire::extent::DECODED_BYTES_MAX,
+            log_entries_max: crate::base::bounds::LOG_ENTRIES_MAX,
+            state_bytes_max: crate::base::bounds::DECODED_BYTES_MAX,
         };
         let (engine, outputs) = Engine::start(start, self.now).expect("the disk is whole");
         node.engine = Some(engine);

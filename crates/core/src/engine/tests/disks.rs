@@ -1,11 +1,13 @@
 //! A node of a pair comes back with a disk that is not its last one.
 
 use super::*;
+use crate::api::batch::Saved;
+use crate::api::members::MemberRole;
+use crate::base::ids::{Boot, Incarnation, Lineage, LogIndex, NodeName, Session};
+use crate::base::level::Level;
+use crate::engine::store::StoreError;
 use crate::engine::tests::cluster::names;
-use crate::engine::{Blocked, Engine, EngineInput, EngineStart, MemberRole};
-use crate::ids::{Boot, Incarnation, Lineage, LogIndex, NodeName, Session};
-use crate::level::Level;
-use crate::store::{Saved, StoreError};
+use crate::engine::{Blocked, Engine, EngineInput, EngineStart};
 
 /// Two that agree on each other: the leader and the other one.
 fn pair(seed: u64) -> (Cluster, NodeName, NodeName) {
@@ -80,7 +82,7 @@ fn is_told_to_go_on(cluster: &mut Cluster, name: &NodeName, off: &NodeName) {
     cluster.run_until("its lead", 2_000, |c| c.is_alone(name));
 }
 
-fn identity_of(cluster: &Cluster, name: &NodeName) -> crate::start::Identity {
+fn identity_of(cluster: &Cluster, name: &NodeName) -> crate::api::start::Identity {
     cluster.nodes[name].identity.clone()
 }
 
@@ -98,8 +100,8 @@ fn another_nodes_disk_is_not_started_from() {
         saved: cluster.nodes[&one].disk.clone(),
         settings: cluster.settings,
         speaks: Level::CURRENT,
-        log_entries_max: crate::engine::LOG_ENTRIES_MAX,
-        state_bytes_max: crate::wire::extent::DECODED_BYTES_MAX,
+        log_entries_max: crate::base::bounds::LOG_ENTRIES_MAX,
+        state_bytes_max: crate::base::bounds::DECODED_BYTES_MAX,
     };
     let refused = Engine::start(start, cluster.now).expect_err("it is not its own");
     assert!(

@@ -1,10 +1,11 @@
 //! Holes that a careless version has, each shown to be closed, and to be open without the rule that closes it.
 
 use super::*;
+use crate::api::members::{MemberChange, MemberRole};
+use crate::base::ids::{Lineage, NodeName, Tag};
+use crate::base::seeded::{Bug, Careless};
 use crate::engine::tests::cluster::{Answer, names};
-use crate::engine::{Blocked, EngineInput, MemberChange, MemberRole, Settings};
-use crate::ids::{Lineage, NodeName, Tag};
-use crate::seeded::{Bug, Careless};
+use crate::engine::{Blocked, EngineInput, Settings};
 
 /// The two that are not this one.
 fn others(of: &NodeName) -> (NodeName, NodeName) {

@@ -1,9 +1,10 @@
 //! Disks that take a write and never end it.
 
 use super::*;
+use crate::api::members::MemberChange;
+use crate::base::ids::{Lineage, NodeName};
 use crate::engine::tests::cluster::names;
-use crate::engine::{Blocked, EngineInput, MemberChange, Standing};
-use crate::ids::{Lineage, NodeName};
+use crate::engine::{Blocked, EngineInput, Standing};
 
 fn started(count: usize, seed: u64) -> (Cluster, NodeName) {
     let mut cluster = Cluster::new(count, seed);
@@ -74,7 +75,7 @@ fn of_a_pair_who_cannot_write_leaves_the_field_to_the_other() {
         cluster.run_until("the takeover", 10_000, |c| c.is_alone(&left));
         assert_eq!(
             cluster.nodes[&hung].halted,
-            Some(crate::reason::HaltCode::DiskHung)
+            Some(crate::api::reason::HaltCode::DiskHung)
         );
         cluster.commit(&left, b"alone");
     }
@@ -115,7 +116,7 @@ fn a_remote_member_that_cannot_write_leaves_the_field_too() {
     cluster.run_until("its end", 10_000, |c| !is_on(c, &remote));
     assert_eq!(
         cluster.nodes[&remote].halted,
-        Some(crate::reason::HaltCode::DiskHung)
+        Some(crate::api::reason::HaltCode::DiskHung)
     );
 }
 

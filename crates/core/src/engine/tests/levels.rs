@@ -1,10 +1,11 @@
 //! Versions side by side: the cluster runs at its lowest member's level, up and down.
 
 use super::*;
+use crate::api::members::MemberChange;
+use crate::base::ids::{NodeName, Tag};
+use crate::base::level::Level;
+use crate::engine::EngineInput;
 use crate::engine::tests::cluster::{Answer, names};
-use crate::engine::{EngineInput, MemberChange};
-use crate::ids::{NodeName, Tag};
-use crate::level::Level;
 
 /// Another version takes a node over.
 fn install(cluster: &mut Cluster, name: &NodeName, speaks: Level) {
@@ -79,7 +80,7 @@ fn a_node_that_goes_back_alone_says_so_and_stops() {
     cluster.run_until("it stops", 20_000, |c| c.node("n2").halted.is_some());
     assert_eq!(
         cluster.node("n2").halted,
-        Some(crate::reason::HaltCode::VersionTooOld)
+        Some(crate::api::reason::HaltCode::VersionTooOld)
     );
     // The others go on, and it comes back with the version that they have.
     cluster.commit(&"n1".into(), b"x");
@@ -114,7 +115,7 @@ fn who_cannot_read_the_leaders_snapshot_says_so_and_stops() {
     cluster.run_until("it stops", 20_000, |c| c.node("n3").halted.is_some());
     assert_eq!(
         cluster.node("n3").halted,
-        Some(crate::reason::HaltCode::VersionTooOld)
+        Some(crate::api::reason::HaltCode::VersionTooOld)
     );
 }
 

@@ -1,9 +1,10 @@
 use super::*;
+use crate::api::event::Link;
+use crate::api::members::{MemberChange, MemberRole};
+use crate::base::ids::{Incarnation, NodeName};
 use crate::engine::tests::cluster::{Answer, names};
-use crate::engine::{Blocked, ContactState, Engine, EngineInput, MemberChange, MemberRole};
-use crate::event::Link;
-use crate::ids::{Incarnation, NodeName};
-use crate::wire::{Body, Frame, Probe};
+use crate::engine::wire::{Body, Frame, Probe};
+use crate::engine::{Blocked, ContactState, Engine, EngineInput};
 
 fn add(name: &str) -> MemberChange {
     MemberChange::AddLearner {
@@ -496,7 +497,7 @@ fn two_thirds_gone_forced_recovery_makes_a_new_lineage() {
     cluster.run(3_000);
     assert!(cluster.leader().is_none());
     let force = |off: &[&str]| EngineInput::Force {
-        lineage: crate::ids::Lineage(8),
+        lineage: crate::base::ids::Lineage(8),
         off: off.iter().map(|name| (*name).into()).collect(),
     };
     cluster.step(&"n3".into(), force(&["n1"]));
@@ -512,7 +513,7 @@ fn two_thirds_gone_forced_recovery_makes_a_new_lineage() {
     cluster.stop(&"n3".into());
     cluster.power_on(&"n3".into());
     cluster.run_until("n3 alone again", 2_000, |c| c.leader() == Some("n3".into()));
-    assert_eq!(cluster.engine("n3").lineage(), crate::ids::Lineage(8));
+    assert_eq!(cluster.engine("n3").lineage(), crate::base::ids::Lineage(8));
 }
 
 /// One network after the other gets new addresses: each node is started with them, and the others hear of it over the link

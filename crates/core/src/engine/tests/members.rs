@@ -1,13 +1,14 @@
 //! Who becomes a member, or gets a vote, at a bad moment.
 
 use super::*;
+use crate::api::event::Link;
+use crate::api::members::{MemberChange, MemberRole};
+use crate::api::start::Founder;
+use crate::base::ids::{NodeName, RaftId, Tag};
+use crate::base::level::Level;
 use crate::engine::tests::cluster::{Answer, names};
-use crate::engine::{Engine, EngineInput, MemberChange, MemberRole};
-use crate::event::Link;
-use crate::ids::{NodeName, RaftId, Tag};
-use crate::level::Level;
-use crate::start::Founder;
-use crate::wire::{Body, Forward, Frame};
+use crate::engine::wire::{Body, Forward, Frame};
+use crate::engine::{Engine, EngineInput};
 
 /// Two that agree on each other: the leader and the other one.
 fn pair(seed: u64) -> (Cluster, NodeName, NodeName) {

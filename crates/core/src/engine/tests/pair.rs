@@ -1,7 +1,8 @@
 use super::*;
+use crate::api::members::{MemberChange, MemberRole};
+use crate::base::ids::NodeName;
 use crate::engine::tests::cluster::names;
-use crate::engine::{Blocked, ContactState, EngineInput, MemberChange, MemberRole, PairFencing};
-use crate::ids::NodeName;
+use crate::engine::{Blocked, ContactState, EngineInput, PairFencing};
 
 fn settled(seed: u64) -> (Cluster, NodeName, NodeName) {
     let mut cluster = Cluster::started(2, seed);
@@ -278,7 +279,7 @@ fn force_overrides_the_wait_and_the_old_lineage_is_refused() {
     cluster.step(
         &other,
         crate::engine::EngineInput::Force {
-            lineage: crate::ids::Lineage(99),
+            lineage: crate::base::ids::Lineage(99),
             off: vec![leader.clone()],
         },
     );

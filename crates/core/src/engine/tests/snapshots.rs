@@ -1,9 +1,10 @@
 //! Snapshots over links that are slow.
 
 use super::*;
+use crate::api::members::{MemberChange, MemberRole};
+use crate::base::ids::NodeName;
+use crate::engine::ContactState;
 use crate::engine::tests::cluster::names;
-use crate::engine::{ContactState, MemberChange, MemberRole};
-use crate::ids::NodeName;
 
 /// 1 Mbit/s.
 const SLOW_BYTES_PER_S: u64 = 125_000;

@@ -1,9 +1,10 @@
 //! Servers that are shut down one after the other: the last one serves on, and nobody goes on without it.
 
 use super::*;
+use crate::api::members::{MemberChange, MemberRole};
+use crate::base::ids::{Boot, NodeName, Tag};
 use crate::engine::tests::cluster::{Answer, names};
-use crate::engine::{Blocked, EngineInput, MemberChange, MemberRole};
-use crate::ids::{Boot, NodeName, Tag};
+use crate::engine::{Blocked, EngineInput};
 
 /// The vote of the last life that this leader has committed.
 fn demote(cluster: &Cluster, leader: &NodeName, name: &NodeName) -> MemberChange {
@@ -217,7 +218,7 @@ fn who_goes_on_alone_does_not_carry_out_its_own_removal() {
     cluster.stop(&leader);
     cluster.stop(&other);
     cluster.run(3_000);
-    let lineage = crate::ids::Lineage(8);
+    let lineage = crate::base::ids::Lineage(8);
     let off = vec![leader, other];
     cluster.step(&last, EngineInput::Force { lineage, off });
     for _ in 0..2 {
@@ -254,7 +255,7 @@ fn who_goes_on_alone_does_not_let_in_whom_the_others_were_about_to() {
         cluster.stop(name);
     }
     cluster.run(3_000);
-    let lineage = crate::ids::Lineage(8);
+    let lineage = crate::base::ids::Lineage(8);
     cluster.step(&last, EngineInput::Force { lineage, off });
     cluster.run_until("alone", 2_000, |c| c.leader().as_ref() == Some(&last));
     cluster.commit(&last, b"alone");
@@ -294,7 +295,7 @@ fn the_last_entry_tells_which_survivor_has_what_was_acknowledged() {
         "it is shorter"
     );
     assert!(ahead.last_entry() > behind.last_entry());
-    let (lineage, off) = (crate::ids::Lineage(8), vec![former.clone(), leader]);
+    let (lineage, off) = (crate::base::ids::Lineage(8), vec![former.clone(), leader]);
     cluster.stop(&former);
     cluster.run(3_000);
     cluster.step(heir, EngineInput::Force { lineage, off });

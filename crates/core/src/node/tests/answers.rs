@@ -2,7 +2,7 @@
 
 use super::handiwork::running;
 use super::*;
-use crate::admin::{Lifetime, Switch};
+use crate::api::admin::{Lifetime, Switch};
 
 fn cluster_with(more: &str) -> Cluster {
     running(&format!(

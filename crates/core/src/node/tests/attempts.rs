@@ -2,10 +2,11 @@
 
 use super::finds::{loses_quorum, silent};
 use super::*;
-use crate::admin::{FenceAction, Lifetime, Switch};
+use crate::api::admin::{FenceAction, Lifetime, Switch};
+use crate::api::evidence::{Evidence, FenceOutcome};
+use crate::base::seeded::{Bug, Careless};
 use crate::engine::{Blocked, PairFencing};
-use crate::seeded::{Bug, Careless};
-use crate::state::{Evidence, FenceOutcome, FenceRecord, Presence};
+use crate::state::{FenceRecord, Presence};
 
 pub(super) const DATABASE: &str = "\
 primitive db ocf:heartbeat:mysql op monitor interval=10s
@@ -145,7 +146,7 @@ fn whoever_sees_to_the_device_has_all_attempts_again() {
     let apply = |text: &str| Request::Apply {
         text: text.to_owned(),
         based_on: None,
-        errors: crate::admin::OnErrors::Refuse,
+        errors: crate::api::admin::OnErrors::Refuse,
         who: who(),
     };
     let mut cluster = given_up();
@@ -212,7 +213,7 @@ fn the_survivor_of_a_pair_tries_at_once_when_an_operator_asks() {
 /// The engine of n1 wants its peer powered off.
 pub(super) fn pair_fence(number: u64) -> EngineOutput {
     EngineOutput::PairFence {
-        request: crate::ids::PairRequest(number),
+        request: crate::base::ids::PairRequest(number),
         target: "n2".into(),
         boot: Boot(1),
         episode: 1,
@@ -436,7 +437,7 @@ fn nobody_counts_on_a_watchdog_because_the_device_was_deleted() {
     let request = Request::Apply {
         text: text.replace(line, ""),
         based_on: None,
-        errors: crate::admin::OnErrors::Refuse,
+        errors: crate::api::admin::OnErrors::Refuse,
         who: "ann".to_owned(),
     };
     let reply = cluster.ask("n2", request);
@@ -462,7 +463,7 @@ fn fencing_switched_off_after_a_loss_needs_an_operator_to_vouch() {
     let request = Request::Apply {
         text: format!("{DATABASE}property stonith-enabled=false\n"),
         based_on: None,
-        errors: crate::admin::OnErrors::Refuse,
+        errors: crate::api::admin::OnErrors::Refuse,
         who: "ann".to_owned(),
     };
     let reply = cluster.ask("n2", request);

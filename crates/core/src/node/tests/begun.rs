@@ -4,8 +4,8 @@ use super::attempts::{DATABASE, fence, pair_fence};
 use super::fencing::presence;
 use super::finds::{answers, loses_quorum, silent};
 use super::*;
-use crate::admin::FenceAction;
-use crate::admin::Switch;
+use crate::api::admin::FenceAction;
+use crate::api::admin::Switch;
 use crate::state::Presence;
 
 /// n1 has lost n2, and has it switched off in the place of its vote.
@@ -94,7 +94,7 @@ fn of_a_pair_the_one_whose_disk_takes_nothing_lets_the_other_one_act_first() {
 #[test]
 fn what_the_engine_has_no_use_for_any_more_is_not_done_when_the_disk_is_back() {
     let (mut cluster, noted) = waits_for_its_disk(DATABASE);
-    let request = crate::ids::PairRequest(1);
+    let request = crate::base::ids::PairRequest(1);
     cluster.inject("n1", EngineOutput::PairFenceCancelled { request });
     cluster.inject("n1", noted);
     cluster.run(20_000);
@@ -402,6 +402,6 @@ fn who_is_let_in_while_a_slow_device_is_still_at_it_is_powered_on_after_that() {
 #[test]
 #[should_panic = "assertion"]
 fn who_does_not_follow_the_next_boot_leaves_it_off() {
-    let _bug = crate::seeded::Careless::with(crate::seeded::Bug::NextBootLeftOff);
+    let _bug = crate::base::seeded::Careless::with(crate::base::seeded::Bug::NextBootLeftOff);
     it_is_powered_on_also_where_a_slow_device_has_ended_its_next_boot();
 }

@@ -1,8 +1,9 @@
 //! What must hold, case by case.
 
 use super::*;
-use crate::admin::{Access, Lifetime, OnErrors, Switch};
-use crate::state::{Evidence, FenceOutcome, Presence};
+use crate::api::admin::{Access, Lifetime, OnErrors, Switch};
+use crate::api::evidence::{Evidence, FenceOutcome};
+use crate::state::Presence;
 
 const WIKI: &str = "\
 primitive fs ocf:heartbeat:Filesystem op monitor interval=10s

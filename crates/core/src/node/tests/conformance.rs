@@ -12,11 +12,11 @@
 use super::attempts::DATABASE;
 use super::finds::{answers, finds_its_leader_again, loses_quorum, silent};
 use super::*;
-use crate::admin::{Lifetime, Switch};
+use crate::api::admin::{Lifetime, Switch};
+use crate::api::evidence::FenceOutcome;
+use crate::base::rng::Rng;
+use crate::base::seeded::{Bug, Careless};
 use crate::engine::tests::model::{A, B, Model, Node as Known, W, What, World, peer_of};
-use crate::rng::Rng;
-use crate::seeded::{Bug, Careless};
-use crate::state::FenceOutcome;
 
 const NAMES: [&str; 3] = ["n1", "n2", "w"];
 const MODEL: Model = Model::ALL_RULES;

@@ -4,7 +4,7 @@
 
 use super::finds::{GROUP, answers, finds_its_leader_again, loses_quorum, silent};
 use super::*;
-use crate::seeded::{Bug, Careless};
+use crate::base::seeded::{Bug, Careless};
 use crate::state::Presence;
 
 /// Seeds 20 and 59: a node without a quorum stopped an address under a database whose start its log did not have yet.
@@ -50,8 +50,8 @@ fn what_has_just_arrived_is_stopped() {
         cluster.hosts.get_mut("n1").expect("n1").applied = usize::MAX;
         let standby = Request::Standby {
             node: "n2".into(),
-            switch: crate::admin::Switch::On,
-            lifetime: crate::admin::Lifetime::Forever,
+            switch: crate::api::admin::Switch::On,
+            lifetime: crate::api::admin::Lifetime::Forever,
             who: "ann".to_owned(),
         };
         cluster.ask("w", standby);

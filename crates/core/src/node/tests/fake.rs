@@ -3,9 +3,9 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
+use crate::base::ids::{Lineage, LogIndex, Millis, NodeName, Term};
+use crate::engine::store::StoreError;
 use crate::engine::{EngineInput, EngineOutput, EngineStart};
-use crate::ids::{Lineage, LogIndex, Millis, NodeName, Term};
-use crate::store::StoreError;
 
 thread_local! {
     /// Whether the next engine has a lease from its first step on.
@@ -64,7 +64,7 @@ impl Engine {
         self.applied.get(peer).copied()
     }
 
-    pub fn round_trips(&self) -> Vec<(NodeName, Vec<crate::timing::Timing>)> {
+    pub fn round_trips(&self) -> Vec<(NodeName, Vec<crate::base::timing::Timing>)> {
         Vec::new()
     }
 

@@ -70,7 +70,7 @@ impl Cluster {
                     let is_too_long = payload.len() > PAYLOAD_BYTES_MAX;
                     let is_away = self.leader.is_none() || self.cut_off.contains(name);
                     if is_away || self.refuses.is_some() || is_too_long {
-                        let reason = crate::reason::Refusal::LogUnavailable;
+                        let reason = crate::api::reason::Refusal::LogUnavailable;
                         let dropped = EngineOutput::ProposalDropped {
                             tag,
                             reason,

@@ -2,9 +2,10 @@
 
 use super::attempts::fence;
 use super::*;
-use crate::admin::FenceAction;
+use crate::api::admin::FenceAction;
+use crate::api::evidence::FenceOutcome;
 use crate::engine::Blocked;
-use crate::state::{FenceOutcome, FenceRecord, Presence};
+use crate::state::{FenceRecord, Presence};
 
 const DATABASE: &str = "\
 primitive db ocf:heartbeat:mysql op monitor interval=10s
@@ -307,7 +308,7 @@ fn who_answers_the_leader_is_not_off() {
     let request = Request::confirm_fenced("r1".into(), "root".to_owned());
     let reply = cluster.ask("n2", request);
     let is_refused = reply.as_ref().and_then(Response::refusal)
-        == Some(crate::reason::RefusalCode::NodeResponds);
+        == Some(crate::api::reason::RefusalCode::NodeResponds);
     assert!(is_refused, "{reply:?}");
 }
 
@@ -363,7 +364,7 @@ fn fenced_for_quorum(devices: &str, dead: &str) -> (Cluster, String) {
     let since = Millis(cluster.now);
     cluster.inject("n1", contact("n2", ContactState::Lost { since }));
     let request = EngineOutput::PairFence {
-        request: crate::ids::PairRequest(1),
+        request: crate::base::ids::PairRequest(1),
         target: "n2".into(),
         boot: Boot(1),
         episode: 1,
@@ -588,7 +589,7 @@ fn a_late_record_powers_on_nothing_that_was_switched_off_since() {
         devices: vec!["ipmi".to_owned()],
         by: NodeName::from("w"),
         reason: "it was lost".to_owned(),
-        outcome: FenceOutcome::Confirmed(crate::state::Evidence::PowerOff),
+        outcome: FenceOutcome::Confirmed(crate::api::evidence::Evidence::PowerOff),
         wall_ms: cluster.clock("n1").wall_ms,
         took_ms: 10,
         is_ordered: false,

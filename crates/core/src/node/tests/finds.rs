@@ -1,8 +1,8 @@
 //! What the simulator found, each shown again in a few steps.
 
 use super::*;
-use crate::message::NodeInventory;
-use crate::seeded::{Bug, Careless};
+use crate::api::message::NodeInventory;
+use crate::base::seeded::{Bug, Careless};
 use crate::state::Presence;
 
 const CLONE: &str = "\
@@ -240,7 +240,7 @@ fn watchdogs_of_those_that_are_gone_do_not_matter() {
         status.watchdog_ms = Some(5_000);
     }
     let has = |state: &ClusterState| {
-        let cib = crate::facts::cib(state, crate::facts::Quorum::Lost, 0);
+        let cib = crate::state::facts::cib(state, crate::state::facts::Quorum::Lost, 0);
         let mut pairs = cib.configuration.options.iter().flat_map(|set| &set.pairs);
         pairs.any(|pair| pair.name == "have-watchdog")
     };
@@ -568,8 +568,8 @@ fn what_lies_under_a_forgotten_resource_waits_for_the_look_at_it() {
     };
     let standby = Request::Standby {
         node: NodeName::from("n1"),
-        switch: crate::admin::Switch::On,
-        lifetime: crate::admin::Lifetime::Forever,
+        switch: crate::api::admin::Switch::On,
+        lifetime: crate::api::admin::Lifetime::Forever,
         who: who(),
     };
     cluster.ask("n2", cleanup);

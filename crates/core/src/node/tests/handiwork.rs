@@ -131,7 +131,7 @@ fn what_was_moved_by_hand_to_where_it_once_failed_is_found() {
         cluster.run(30_000);
         let active = ["n1", "n2", "n3"].map(|node| cluster.active_on(node));
         assert_eq!(active.concat(), [id], "{more}");
-        assert!(crate::facts::to_probe(cluster.state(), &[]).is_empty());
+        assert!(crate::state::facts::to_probe(cluster.state(), &[]).is_empty());
     }
 }
 
@@ -196,7 +196,7 @@ fn what_is_left_alone_is_what_the_scheduler_leaves_alone() {
         ),
     ] {
         let cluster = running(&format!("{text}\n{NO_DEVICES}\n"));
-        let alone = crate::facts::left_alone(&cluster.state().configuration);
+        let alone = crate::state::facts::left_alone(&cluster.state().configuration);
         assert_eq!(alone.contains("db"), is_alone, "{text}");
         assert_eq!(cluster.active_on("n1").is_empty(), is_alone, "{text}");
     }

@@ -2,7 +2,7 @@
 
 use super::unfenced::{applies, elsewhere, hears_no_more, is_lost, maintenance};
 use super::*;
-use crate::admin::{OnErrors, Switch};
+use crate::api::admin::{OnErrors, Switch};
 
 fn running(text: &str) -> Cluster {
     let mut cluster = Cluster::new(&["n1", "n2"], &unfenced(text));
@@ -66,7 +66,7 @@ fn a_primitive_is_stopped_whose_name_a_cloned_group_has_taken() {
 #[test]
 fn without_a_clone_max_each_node_has_room_for_its_share() {
     let cluster = running(&cloned("clone-node-max=2"));
-    let is_surplus = |id| crate::orders::is_surplus(cluster.state(), id);
+    let is_surplus = |id| crate::state::instances::is_surplus(cluster.state(), id);
     assert_eq!(
         cluster.active_on("n1").len() + cluster.active_on("n2").len(),
         4
@@ -137,7 +137,8 @@ fn instances_have_numbers_where_the_scheduler_gives_them_some() {
     for (text, id) in [(by_default, "db"), (script, CLONED), (twice, "db")] {
         let cluster = running(&text);
         let active = cluster.active_on("n2");
-        let is_numbered = crate::orders::numbering(&cluster.state().configuration, id).is_some();
+        let is_numbered =
+            crate::state::instances::numbering(&cluster.state().configuration, id).is_some();
         assert_eq!(active.len(), 1, "{text}");
         assert_eq!(active[0].contains(':'), is_numbered, "{text}");
     }
@@ -180,6 +181,6 @@ fn a_promoted_instance_with_a_priority_outweighs_the_other_one() {
         "primitive {CLONED} ocf:sim:Process\nclone all {CLONED} meta promotable=true priority=5\n\
          location top all role=Promoted 100: n2"
     ));
-    let weight = |node: &str| crate::weight::of_node(cluster.state(), &node.into());
+    let weight = |node: &str| crate::state::weight::of_node(cluster.state(), &node.into());
     assert!(weight("n2") > weight("n1"));
 }

@@ -4,7 +4,7 @@ use super::finds::{GROUP, silent};
 use super::handiwork::{moves_by_hand, running};
 use super::unfenced::{applies, elsewhere, hears_no_more, is_lost, maintenance, with};
 use super::*;
-use crate::admin::Switch;
+use crate::api::admin::Switch;
 use crate::state::Presence;
 
 fn removal(node: &str) -> Request {

@@ -4,7 +4,7 @@ use super::attempts::fence;
 use super::fencing::{offs, waits_for_delay};
 use super::finds::loses_quorum;
 use super::*;
-use crate::admin::{Access, FenceAction, Lifetime, OnErrors, Switch};
+use crate::api::admin::{Access, FenceAction, Lifetime, OnErrors, Switch};
 use crate::engine::{Blocked, PairFencing};
 
 /// What an agent answers whose program is not there.
@@ -252,7 +252,7 @@ fn powers_off_in_maintenance(action: FenceAction) {
     assert_eq!(cluster.ask("n1", request), None);
     assert_eq!(pair_fencing(&cluster, "n1"), PairFencing::Ordered);
     let request = EngineOutput::PairFence {
-        request: crate::ids::PairRequest(1),
+        request: crate::base::ids::PairRequest(1),
         target: "n2".into(),
         boot: Boot(1),
         episode: 1,
@@ -261,7 +261,7 @@ fn powers_off_in_maintenance(action: FenceAction) {
     cluster.run(5_000);
     let told = cluster.trace.join("\n");
     assert_eq!(cluster.count("verdict true"), 1, "{told}");
-    let cause = crate::reason::FenceCause::Requested { who: "ann".into() };
+    let cause = crate::api::reason::FenceCause::Requested { who: "ann".into() };
     assert!(told.contains(&cause.to_string()), "{told}");
     let reply = cluster.replies.pop_back();
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");

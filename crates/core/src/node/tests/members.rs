@@ -2,11 +2,11 @@
 
 use super::attempts::fence;
 use super::*;
-use crate::admin::{Access, FenceAction, Lifetime, OnErrors};
+use crate::api::admin::{Access, FenceAction, Lifetime, OnErrors};
+use crate::api::reason::{Refusal, RefusalCode};
 use crate::engine::Blocked;
-use crate::outbox::Outbox;
-use crate::reason::{Refusal, RefusalCode};
-use crate::requests::{Origin, Requests};
+use crate::manager::outbox::Outbox;
+use crate::manager::requests::{Origin, Requests};
 
 const DATABASE: &str = "\
 primitive db ocf:heartbeat:mysql op monitor interval=10s
@@ -465,7 +465,10 @@ primitive st2 stonith:external/ipmi params hostname=n2
         let told = cluster.trace.join("\n");
         assert!(cluster.active_on("w").is_empty(), "{told}");
         assert_eq!(cluster.active_on("n1"), left, "{told}");
-        assert!(!crate::facts::takes_part(cluster.state(), &"w".into()));
+        assert!(!crate::state::facts::takes_part(
+            cluster.state(),
+            &"w".into()
+        ));
     }
 }
 
@@ -506,7 +509,7 @@ fn nobody_is_removed_while_another_one_is_being_switched_off() {
     cluster.slow.insert("st3 off".to_owned(), 5_000);
     cluster.ask(
         "n1",
-        super::attempts::fence("n3", crate::admin::FenceAction::Reboot),
+        super::attempts::fence("n3", crate::api::admin::FenceAction::Reboot),
     );
     let reply = cluster.ask("n1", remove("n2"));
     assert_eq!(

@@ -4,7 +4,7 @@
 use super::finds::{answers, silent};
 use super::unfenced::{applies, confirms, elsewhere, hears_no_more, is_lost};
 use super::*;
-use crate::seeded::{Bug, Careless};
+use crate::base::seeded::{Bug, Careless};
 
 /// No device can fence: a lost node stays lost until a test vouches for it.
 fn placed(node: &str) -> String {

@@ -41,25 +41,25 @@ mod watchdogs;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::admin::{Request, Response};
-use crate::engine::{
-    ContactState, EngineInput, EngineOutput, MESSAGE_BYTES_MAX, Member, MemberChange, MemberRole,
-    PAYLOAD_BYTES_MAX, Restored,
-};
-use crate::entry::Entry;
-use crate::event::{AgentCall, AgentResult, Effect, Event, FoundRun, Outcome};
-use crate::ids::{
+use crate::api::admin::{Request, Response};
+use crate::api::batch::Saved;
+use crate::api::event::{AgentCall, AgentResult, Effect, Event, FoundRun, Outcome};
+use crate::api::members::{Member, MemberChange, MemberRole};
+use crate::api::message::{Message, Order};
+use crate::api::plan::PlanRequest;
+use crate::api::reason::{FenceCause, LogLine, LossDetail, NodeEvent, RefusalCode};
+use crate::api::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
+use crate::base::ids::{
     Boot, ClientId, Incarnation, Lineage, LogIndex, Millis, NodeName, Now, PairRequest, RaftId,
     RunId, Session, Tag, Term,
 };
-use crate::level::Level;
-use crate::message::{Message, Order};
+use crate::base::level::Level;
+use crate::engine::{
+    ContactState, EngineInput, EngineOutput, MESSAGE_BYTES_MAX, PAYLOAD_BYTES_MAX, Restored,
+};
 use crate::node::Node;
-use crate::planner::PlanRequest;
-use crate::reason::{FenceCause, LogLine, LossDetail, NodeEvent, RefusalCode};
-use crate::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
 use crate::state::ClusterState;
-use crate::store::Saved;
+use crate::state::entry::Entry;
 
 /// A host.
 struct Host {
@@ -420,7 +420,7 @@ impl Cluster {
             return;
         };
         node.now = now;
-        let mut out = crate::outbox::Outbox::default();
+        let mut out = crate::manager::outbox::Outbox::default();
         node.inflow(output, &mut out);
         node.settle(&mut out);
         let effects = out.effects;

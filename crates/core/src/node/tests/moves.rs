@@ -49,7 +49,7 @@ fn a_ban_under_another_name_is_named() {
     let other = cluster.ask("n2", moves("address", Some("n2")));
     assert_eq!(
         other.and_then(|it| it.refusal()),
-        Some(crate::reason::RefusalCode::ConflictingMove)
+        Some(crate::api::reason::RefusalCode::ConflictingMove)
     );
     assert_eq!(
         told(&mut cluster, clear("db")),

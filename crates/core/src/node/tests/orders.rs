@@ -4,8 +4,9 @@ use super::attempts::fence;
 use super::fencing::{presence, with};
 use super::finds::{answers, silent};
 use super::*;
-use crate::admin::{FenceAction, OnErrors, Switch};
-use crate::state::{FenceOutcome, Presence};
+use crate::api::admin::{FenceAction, OnErrors, Switch};
+use crate::api::evidence::FenceOutcome;
+use crate::state::Presence;
 
 fn apply(cluster: &mut Cluster, text: &str) {
     let request = Request::Apply {

@@ -69,7 +69,7 @@ fn nothing_is_planned_without_a_result_that_the_log_has_refused() {
     cluster.cut_off.insert("n1".to_owned());
     cluster.run(600);
     let told = cluster.trace.join("\n");
-    let plans_stop = |line| matches!(line, LogLine::Planned { steps, .. } if steps.split("; ").next() == Some(&crate::told::deed("stop", &["fs"], "n1")));
+    let plans_stop = |line| matches!(line, LogLine::Planned { steps, .. } if steps.split("; ").next() == Some(&crate::manager::told::deed("stop", &["fs"], "n1")));
     assert!(!cluster.logged().any(plans_stop), "{told}");
     cluster.cut_off.clear();
     cluster.catch_up("n1");

@@ -3,7 +3,7 @@
 use super::attempts::fence;
 use super::fencing::{presence, with};
 use super::*;
-use crate::admin::FenceAction;
+use crate::api::admin::FenceAction;
 use crate::state::Presence;
 
 /// n1 has a board, and a gate that keeps all from the storage until it has let them in.
@@ -322,7 +322,7 @@ fn a_stopped_device_is_not_asked_again_to_power_on_what_runs() {
     cluster.run(2_000);
     cluster.power_on("n1");
     let (resource, who) = ("st1".to_owned(), String::new());
-    let switch = crate::admin::Switch::Off;
+    let switch = crate::api::admin::Switch::Off;
     cluster.ask(
         "n2",
         Request::Run {

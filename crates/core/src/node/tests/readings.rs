@@ -2,7 +2,7 @@
 
 use super::fencing::with;
 use super::*;
-use crate::admin::Reader;
+use crate::api::admin::Reader;
 
 fn read(cluster: &mut Cluster, asked: &str, node: &str) -> Option<Response> {
     let node = NodeName::from(node);

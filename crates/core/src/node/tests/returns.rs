@@ -1,7 +1,7 @@
 //! Nodes that left in good order: what becomes of what ran there, while they are away and when they are back.
 
 use super::*;
-use crate::admin::{Lifetime, Switch};
+use crate::api::admin::{Lifetime, Switch};
 use crate::state::Presence;
 
 const SERVICES: &str = "\
@@ -185,7 +185,8 @@ fn told_of_a_leader(has_dead_device: bool) -> Vec<(Boot, bool)> {
     assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
     let history = cluster.state().fencing.iter();
     let of_n1 = history.filter(|it| it.target.0 == "n1" && it.reason.contains("itself"));
-    let is_confirmed = |outcome: &_| matches!(outcome, crate::state::FenceOutcome::Confirmed(_));
+    let is_confirmed =
+        |outcome: &_| matches!(outcome, crate::api::evidence::FenceOutcome::Confirmed(_));
     of_n1
         .map(|it| (it.boot, is_confirmed(&it.outcome)))
         .collect()

@@ -4,8 +4,8 @@
 use super::finds::{GROUP, answers};
 use super::unfenced::{applies, confirms, elsewhere, hears_no_more, is_lost, with};
 use super::*;
-use crate::admin::Switch;
-use crate::seeded::{Bug, Careless};
+use crate::api::admin::Switch;
+use crate::base::seeded::{Bug, Careless};
 
 const UNFENCED: &str = "property stonith-enabled=false\n";
 const DB: &str = "primitive db ocf:sim:Database op monitor interval=10s\n";

@@ -2,7 +2,7 @@
 
 use super::fencing::{presence, with};
 use super::*;
-use crate::admin::Switch;
+use crate::api::admin::Switch;
 use crate::state::Presence;
 
 /// Nobody knows which nodes it means; that each outlet alone would do is the one thing that it does not say.

@@ -2,7 +2,7 @@
 
 use super::finds::{GROUP, silent};
 use super::*;
-use crate::admin::{OnErrors, Switch};
+use crate::api::admin::{OnErrors, Switch};
 use crate::state::Presence;
 
 const ALL: [&str; 3] = ["address", "db", "fs"];
@@ -547,7 +547,7 @@ fn an_operator_vouches_for_the_boot_that_he_was_shown() {
         let reply = cluster.ask(asked, confirm(1));
         assert!(
             reply.as_ref().and_then(Response::refusal)
-                == Some(crate::reason::RefusalCode::NodeRebooted),
+                == Some(crate::api::reason::RefusalCode::NodeRebooted),
             "{reply:?}"
         );
     }

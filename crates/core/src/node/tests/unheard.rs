@@ -3,7 +3,7 @@
 use super::finds::GROUP;
 use super::unfenced::{applies, confirms, elsewhere, hears_no_more, is_lost, maintenance, with};
 use super::*;
-use crate::admin::Switch;
+use crate::api::admin::Switch;
 
 const UNFENCED: &str = "property stonith-enabled=false\n";
 const ALL: [&str; 3] = ["address", "db", "fs"];

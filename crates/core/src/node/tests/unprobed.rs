@@ -2,7 +2,7 @@
 
 use super::finds::{GROUP, loses_quorum};
 use super::*;
-use crate::admin::{Lifetime, Switch};
+use crate::api::admin::{Lifetime, Switch};
 
 const NO_PROBES: &str = "property enable-startup-probes=false\n";
 

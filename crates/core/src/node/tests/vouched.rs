@@ -3,7 +3,7 @@
 
 use super::fencing::{presence, with};
 use super::*;
-use crate::admin::{FenceAction, Switch};
+use crate::api::admin::{FenceAction, Switch};
 use crate::state::Presence;
 
 const OUTLETS: &str = "fencing_topology n1: left,right\n";

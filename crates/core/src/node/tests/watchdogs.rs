@@ -1,7 +1,7 @@
 //! What watchdogs promise, and when nobody may count on them.
 
 use super::*;
-use crate::admin::OnErrors;
+use crate::api::admin::OnErrors;
 
 /// Three nodes with watchdogs and without fence devices; n1 runs a database.
 fn with(more: &str) -> Cluster {

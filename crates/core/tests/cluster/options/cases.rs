@@ -2,8 +2,8 @@
 //!
 //! Every configuration also has the resource `a`, which prefers `n2`, and a fence device `st-NODE` for each node.
 
-use quorate_core::admin::{Lifetime, OnErrors, Request, Switch};
-use quorate_core::event::Event;
+use quorate_core::api::admin::{Lifetime, OnErrors, Request, Switch};
+use quorate_core::api::event::Event;
 
 use crate::Cluster;
 

@@ -2,7 +2,7 @@
 
 use std::io::IsTerminal;
 
-use quorate_core::document;
+use quorate_core::state::document;
 use quorate_model::crm::{self, Document};
 use quorate_model::diag::{Severity, Source, render};
 use quorate_model::lint;

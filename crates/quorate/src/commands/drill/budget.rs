@@ -5,10 +5,11 @@
 
 use std::time::Duration;
 
-use quorate_core::facts::{self, Quorum};
-use quorate_core::ids::{NodeName, base};
-use quorate_core::state::{ClusterState, FenceOutcome, MemberRole};
-use quorate_core::{devices, document};
+use quorate_core::api::evidence::FenceOutcome;
+use quorate_core::base::ids::{NodeName, base};
+use quorate_core::state::facts::{self, Quorum};
+use quorate_core::state::{ClusterState, MemberRole};
+use quorate_core::state::{devices, document};
 use quorate_model::options::{self, CLUSTER};
 use quorate_scheduler::budget::Fault;
 use quorate_scheduler::converge::settle;

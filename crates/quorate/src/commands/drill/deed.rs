@@ -3,8 +3,8 @@
 use std::io::Read;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-use quorate_core::admin::{Lifetime, Request, Switch};
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{Lifetime, Request, Switch};
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
 use quorate_model::cib::{Primitive, SetKind};
 

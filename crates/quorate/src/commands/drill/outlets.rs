@@ -1,8 +1,8 @@
 //! How a machine loses its power: through every outlet that it has.
 
-use quorate_core::devices;
-use quorate_core::ids::NodeName;
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
+use quorate_core::state::devices;
 
 use crate::commands::power::Reading;
 
@@ -58,7 +58,7 @@ mod tests {
         let reading = |(device, state): &(&str, &str)| Reading {
             device: (*device).to_owned(),
             state: (*state).to_owned(),
-            reader: quorate_core::admin::Reader::default(),
+            reader: quorate_core::api::admin::Reader::default(),
         };
         all.iter().map(reading).collect()
     }

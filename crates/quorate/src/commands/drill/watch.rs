@@ -2,7 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_core::state::{ClusterState, FenceOutcome};
+use quorate_core::api::evidence::FenceOutcome;
+use quorate_core::state::ClusterState;
 
 use super::fault::{self, Drill, Expectation};
 use super::probe::{Client, Gaps, Probe};

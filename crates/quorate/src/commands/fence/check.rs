@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_core::admin::{FenceAction, Request};
-use quorate_core::devices;
-use quorate_core::facts::member_named;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{FenceAction, Request};
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::devices;
+use quorate_core::state::facts::member_named;
 
 use super::hand_over_lead;
 use crate::client::{Client, who};
@@ -337,7 +337,7 @@ fn reset_all(context: &Context, all: &mut [Checked], own: &str, patience: Durati
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_core::admin::Reader;
+    use quorate_core::api::admin::Reader;
 
     fn reading(device: &str, state: &str, readers: &[&str]) -> Reading {
         let mut readers = readers.iter().map(|name| NodeName::from(*name));

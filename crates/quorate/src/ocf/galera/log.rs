@@ -8,8 +8,9 @@
 //! | `ID-synced` | until a reboot | 1 while the server can be the writer |
 //! | `ID-seqno` | private | its last transaction, for display |
 
-use quorate_core::admin::Lifetime;
-use quorate_core::state::{ClusterState, Evidence, NodeStatus, Presence};
+use quorate_core::api::admin::Lifetime;
+use quorate_core::api::evidence::Evidence;
+use quorate_core::state::{ClusterState, NodeStatus, Presence};
 use quorate_galera::{Cluster, Host, LastWriter, Member, Record};
 use quorate_model::cib::{Primitive, SetKind};
 use serde::de::DeserializeOwned;

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use quorate_core::admin::Lifetime;
+use quorate_core::api::admin::Lifetime;
 use quorate_galera::{Cluster, History, Launch, Observation, Phase, Position, Step};
 
 use super::observer::{Observer, QUERY_LIMIT};

@@ -6,7 +6,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::Duration;
 
 use quorate_agents::processes::ProcessId;
-use quorate_core::admin::Request;
+use quorate_core::api::admin::Request;
 
 use super::log::{OwnRecord, Roster};
 use super::{RunFiles, record_process};

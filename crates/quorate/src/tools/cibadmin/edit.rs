@@ -1,6 +1,6 @@
 //! What each of `cibadmin`'s commands does to a tree of elements.
 
-use quorate_core::apply::add_score;
+use quorate_core::state::apply::add_score;
 
 use super::super::cib_tree::{self, Element, Place, at, at_mut, step};
 use super::super::cluster::{FAILED, NO_SUCH, Said};

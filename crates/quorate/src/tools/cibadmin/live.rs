@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_core::admin::{Access, Lifetime, Request, Response};
-use quorate_core::document::as_crm;
-use quorate_core::facts::member_named;
-use quorate_core::ids::NodeName;
-use quorate_core::running::known;
+use quorate_core::api::admin::{Access, Lifetime, Request, Response};
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::document::as_crm;
+use quorate_core::state::facts::member_named;
+use quorate_core::state::running::known;
 use quorate_core::state::{ClusterState, MoveRecord};
 use quorate_model::cib::{AttributeSet, Configuration, Constraint, Node, Pair, SetKind};
 use quorate_model::crm::{self, constraint_id};

@@ -1,6 +1,6 @@
 //! `crm node`.
 
-use quorate_core::ids::NodeName;
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
 use quorate_model::cib::SetKind;
 use quorate_model::crm::{MASK, is_secret};

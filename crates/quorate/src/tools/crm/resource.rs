@@ -1,6 +1,6 @@
 //! `crm resource`.
 
-use quorate_core::document::{is_true, milliseconds};
+use quorate_core::state::document::{is_true, milliseconds};
 use quorate_model::cib::{Configuration, Resource, SetKind};
 use quorate_model::crm::{self, Document};
 
@@ -134,7 +134,7 @@ fn expanded(configuration: &Configuration, names: &[&str]) -> Result<Vec<String>
                 );
             }
             None => {
-                lineage(configuration, quorate_core::ids::base(name))?;
+                lineage(configuration, quorate_core::base::ids::base(name))?;
                 ids.push(name.to_owned());
             }
         }
@@ -144,7 +144,7 @@ fn expanded(configuration: &Configuration, names: &[&str]) -> Result<Vec<String>
 
 pub fn lineage<'c>(configuration: &'c Configuration, id: &str) -> Result<Lineage<'c>> {
     Lineage::of(configuration, id).ok_or_else(|| {
-        let help = quorate_core::running::known(configuration, id)
+        let help = quorate_core::state::running::known(configuration, id)
             .err()
             .map(|refusal| refusal.help())
             .unwrap_or_default();

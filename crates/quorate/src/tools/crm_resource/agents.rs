@@ -1,7 +1,7 @@
 //! Commands that list agents, read their metadata, or run one on this host without the cluster.
 
-use quorate_core::event::{AgentCall, AgentResult, Outcome};
-use quorate_core::orders;
+use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
+use quorate_core::manager::orders;
 use quorate_model::cib::{Cib, Primitive, Resource};
 use quorate_model::crm::mask_said;
 

@@ -1,6 +1,6 @@
 //! `--constraints` and `--stack`: the location and colocation constraints of a resource.
 
-use quorate_core::ids::NodeName;
+use quorate_core::base::ids::NodeName;
 use quorate_model::cib::{Colocation, Configuration, Constraint, Location, ResourceSet, Rule};
 use quorate_model::pattern::Names;
 use quorate_scheduler::score;
@@ -65,7 +65,7 @@ pub fn links<'c>(configuration: &'c Configuration, colocation: &'c Colocation) -
     let is_sequential = |set: &ResourceSet| {
         set.sequential
             .as_deref()
-            .is_none_or(quorate_core::document::is_true)
+            .is_none_or(quorate_core::state::document::is_true)
     };
     for set in colocation.sets.iter().filter(|set| is_sequential(set)) {
         for pair in members(configuration, set).windows(2) {

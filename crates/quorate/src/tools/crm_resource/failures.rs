@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_core::admin::{Access, Lifetime, Request};
-use quorate_core::ids::{NodeName, base};
-use quorate_core::running::{ask_for_restart, to_restart};
+use quorate_core::api::admin::{Access, Lifetime, Request};
+use quorate_core::base::ids::{NodeName, base};
 use quorate_core::state::ClusterState;
-use quorate_core::{document, view};
+use quorate_core::state::running::{ask_for_restart, to_restart};
+use quorate_core::state::{document, view};
 
 use super::scene::Scene;
 use super::{request, timeout_ms};

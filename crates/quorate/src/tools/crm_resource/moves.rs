@@ -6,9 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use quorate_core::admin::Request;
-use quorate_core::ids::NodeName;
-use quorate_core::reason::RefusalCode;
+use quorate_core::api::admin::Request;
+use quorate_core::api::reason::RefusalCode;
+use quorate_core::base::ids::NodeName;
 use quorate_model::cib::{Constraint, Location, RulePart};
 use quorate_model::crm::OnExisting;
 use quorate_model::times;

@@ -1,7 +1,7 @@
 //! Reading and changing the definition of a resource: `--get-parameter`, `--set-parameter`, `--delete-parameter`,
 //! `--delete`.
 
-use quorate_core::ids::base;
+use quorate_core::base::ids::base;
 use quorate_model::cib::{Configuration, Constraint, Resource, SetKind};
 use quorate_model::crm::{self, Document};
 

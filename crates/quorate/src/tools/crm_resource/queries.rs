@@ -1,6 +1,6 @@
 //! Queries of the configured resources: lists, locations, definitions, operation history.
 
-use quorate_core::ids::base;
+use quorate_core::base::ids::base;
 use quorate_core::state::OpRecord;
 use quorate_model::cib::{Primitive, Resource};
 use quorate_model::crm;
@@ -166,7 +166,7 @@ fn expanded(primitive: &Primitive, template: &Primitive) -> Primitive {
 /// differ only in failures that a later start or stop has superseded.
 pub fn operations(scene: &Scene, is_all: bool) -> Result<Report, Said> {
     let leaves = match scene.resource {
-        Some(_) => Some(quorate_core::view::leaves(
+        Some(_) => Some(quorate_core::state::view::leaves(
             &scene.state.configuration,
             scene.lineage()?.item().id(),
         )),

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use quorate_core::admin::LocalView;
-use quorate_core::facts::{self, Quorum};
-use quorate_core::ids::NodeName;
-use quorate_core::running::known;
+use quorate_core::api::admin::LocalView;
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
+use quorate_core::state::facts::{self, Quorum};
+use quorate_core::state::running::known;
 use quorate_model::cib::{Cib, Rule, SetKind};
 use quorate_scheduler::resolve::{Agent, Clock, Condition, Subject};
 
@@ -63,7 +63,7 @@ impl Scene {
 
     /// The active instances of a resource, or of the primitives in it.
     pub fn active<'p>(&self, picture: &'p Picture, id: &str) -> Vec<&'p Active> {
-        let leaves = quorate_core::view::leaves(&self.state.configuration, id);
+        let leaves = quorate_core::state::view::leaves(&self.state.configuration, id);
         let lines = picture.resources.iter();
         let lines = lines.filter(|line| leaves.contains(&line.id));
         lines.flat_map(|line| &line.active).collect()

@@ -1,8 +1,8 @@
 //! `--why`: whether resources are running, and what prevents it.
 
-use quorate_core::document::is_true;
-use quorate_core::facts;
-use quorate_core::ids::base;
+use quorate_core::base::ids::base;
+use quorate_core::state::document::is_true;
+use quorate_core::state::facts;
 
 use super::scene::Scene;
 use crate::tools::cluster::Said;
@@ -107,8 +107,9 @@ fn settings(scene: &Scene, lineage: &Lineage<'_>) -> Vec<((&'static str, &'stati
 /// What else keeps a resource from running.
 fn obstacles(scene: &Scene, picture: &Picture, lineage: &Lineage<'_>) -> Vec<String> {
     let id = lineage.item().id();
-    let is_related =
-        |other: &str| quorate_core::view::go_together(&scene.state.configuration, id, base(other));
+    let is_related = |other: &str| {
+        quorate_core::state::view::go_together(&scene.state.configuration, id, base(other))
+    };
     let is_here = |node: &str| scene.node.as_ref().is_none_or(|named| named.0 == node);
     let blocked = picture.blocked.iter().filter(|it| is_related(&it.what));
     let mut found: Vec<String> = blocked

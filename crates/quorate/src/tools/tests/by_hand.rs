@@ -1,7 +1,7 @@
 //! What operators and their scripts ask of `crm_resource`.
 
-use quorate_core::admin::Request;
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::Request;
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::MoveRecord;
 
 use super::{Said, call, changes, check, played};

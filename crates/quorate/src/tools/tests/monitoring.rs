@@ -3,8 +3,9 @@
 use super::super::{attrd_updater, corosync, crmadmin, stonith_admin};
 use super::{Played, call, check, played};
 use crate::view::tests::schema;
-use quorate_core::ids::Boot;
-use quorate_core::state::{Evidence, FenceOutcome, FenceRecord, Presence};
+use quorate_core::api::evidence::{Evidence, FenceOutcome};
+use quorate_core::base::ids::Boot;
+use quorate_core::state::{FenceRecord, Presence};
 
 #[test]
 fn crmadmin_reports_the_leader_and_the_members() {

@@ -1,8 +1,8 @@
 //! The options of `crm_resource` and `crm_attribute` that runbooks use. The expected output is that of Pacemaker 2.1.5
 //! for the same configuration, except for the wording of reasons.
 
-use quorate_core::admin::{Access, Request};
-use quorate_core::ids::NodeName;
+use quorate_core::api::admin::{Access, Request};
+use quorate_core::base::ids::NodeName;
 use quorate_core::state::MoveRecord;
 
 use super::{Body, Played, call, played};

@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
-use quorate_core::admin::LocalView;
-use quorate_core::facts::{self, Quorum};
+use quorate_core::api::admin::LocalView;
+use quorate_core::state::facts::{self, Quorum};
 use quorate_core::state::{
     ClusterState, MoveRecord, OpRecord, Presence, ResourceRecord, TicketRecord,
 };

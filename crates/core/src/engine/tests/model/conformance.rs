@@ -21,15 +21,16 @@ use std::fmt::Display;
 use raft::eraftpb;
 
 use super::{Entry, Model, Node, Nodes, Proposal, Step, W, What, World, count, life, peer_of};
-use crate::consensus::memory_log::MemoryLog;
-use crate::consensus::saved;
+use crate::api::batch::Saved;
+use crate::api::members::MemberChange;
+use crate::base::ids::{Boot, Incarnation, NodeName, Tag};
+use crate::base::rng::Rng;
+use crate::base::seeded::{Bug, Careless};
+use crate::engine::consensus::memory_log::MemoryLog;
+use crate::engine::consensus::saved;
 use crate::engine::tests::cluster::{Cluster, names};
-use crate::engine::{Engine, EngineInput, MemberChange};
-use crate::ids::{Boot, Incarnation, NodeName, Tag};
-use crate::rng::Rng;
-use crate::seeded::{Bug, Careless};
-use crate::store::Saved;
-use crate::wire::entry::{ChangeKind, Content, LogEntry, Record};
+use crate::engine::wire::entry::{ChangeKind, Content, LogEntry, Record};
+use crate::engine::{Engine, EngineInput};
 
 /// The index of the founding snapshot: the model's logs begin behind it.
 const FOUNDED: u64 = 1;

@@ -1,0 +1,12 @@
+//! What a node receives and emits: events, effects, requests, messages and reasons. This layer uses only `base`.
+
+pub mod admin;
+pub mod batch;
+pub mod event;
+pub mod evidence;
+pub mod members;
+pub mod message;
+pub mod plan;
+pub mod reason;
+pub mod report;
+pub mod start;

@@ -1,0 +1,11 @@
+//! Identifiers, protocol levels, time and limits. This layer uses no other.
+
+pub mod bounds;
+pub mod ids;
+pub mod lease;
+pub mod level;
+pub mod retries;
+pub mod rng;
+pub mod seeded;
+pub mod shared;
+pub mod timing;

@@ -1,0 +1,16 @@
+//! Limits that more than one layer must agree on.
+
+/// The greatest `detection-time`, in milliseconds; whatever is above it counts as this.
+pub(crate) const DETECTION_MS_MAX: u64 = 600_000;
+
+/// The longest configuration, in bytes.
+pub const TEXT_BYTES_MAX: usize = 2 << 20;
+
+/// Entries before a snapshot is wanted, those included that are kept behind the last one, where nothing else is said.
+pub const LOG_ENTRIES_MAX: usize = 2_000;
+
+/// What a snapshot may take where the host has more. The state of a cluster that fits the greatest length fits this, too.
+pub const DECODED_BYTES_MAX: usize = 3 << 30;
+
+/// Members from which on plans are made beside the steps.
+pub const ASIDE_FROM: usize = 100;

@@ -1,0 +1,349 @@
+//! Fencing as the controller asks for it: inside a transition, and ahead of one.
+
+use std::collections::BTreeMap;
+
+use quorate_scheduler::plan::{ActionId, ActionKind};
+
+use crate::api::admin::FenceAction;
+use crate::api::event::LogLevel;
+use crate::api::evidence::{Evidence, FenceOutcome};
+use crate::api::reason::{FenceCause, NodeEvent, Trigger};
+use crate::base::ids::{Incarnation, NodeName};
+use crate::manager::fencing::{
+    FenceRequest, Finished, LeftOff, Waiter, stays_off, was_to_stay_off,
+};
+use crate::manager::orders;
+use crate::manager::outbox::{Outbox, Purpose};
+use crate::manager::runner::Step;
+use crate::manager::world::World;
+use crate::state::devices::{self, Device};
+use crate::state::entry::Entry;
+use crate::state::facts::{self, Quorum};
+use crate::state::{FenceRecord, Member, MemberRole, Presence};
+
+use super::Controller;
+use super::nodes::{doubts, is_rival};
+
+/// A machine that was fenced longer ago is not powered on any more: whoever has found it off may be at work on it.
+const LEFT_OFF_MS: u64 = 300_000;
+
+impl Controller {
+    /// The last fencings of machines that were to be rebooted and may be off still, or run on one of two outlets alone: that they are
+    /// to be powered on only the daemon knows that had them fenced, and it may have died.
+    pub fn left_off(&self, world: &World<'_>) -> Vec<LeftOff> {
+        if !self.may_dispatch || facts::is_in_maintenance(world.state) {
+            return Vec::new();
+        }
+        // What failed after it has changed nothing; but somebody wants it off.
+        let counts = |record: &&FenceRecord| {
+            let is_order = record.is_ordered && record.action == "off";
+            is_order || !matches!(record.outcome, FenceOutcome::Failed(_))
+        };
+        let records = world.state.fencing.iter().filter(counts);
+        let last: BTreeMap<&NodeName, &FenceRecord> =
+            records.map(|record| (&record.target, record)).collect();
+        let is_left_off = |record: &FenceRecord| {
+            let node = &record.target;
+            let answers = world.answers(node);
+            let is_back = answers.is_some_and(|life| life.boot != record.boot);
+            let has_several = || devices::rebooting(world.state, &record.devices).len() > 1;
+            let began = record.began_wall_ms();
+            record.action == "reboot"
+                && matches!(record.outcome, FenceOutcome::Confirmed(_))
+                && !stays_off(world.state, node, record.boot, began)
+                && world.now.wall_ms.abs_diff(record.wall_ms) < LEFT_OFF_MS
+                // One that came late says nothing of a later life, which an operator may have ended to work on the machine.
+                && (is_back || world.state.boot(node) == record.boot)
+                && match world.state.node(node).map(|status| status.presence) {
+                    // Whoever is doubted is about to be fenced once more.
+                    Some(Presence::Fenced) if !is_back => !doubts(world, node),
+                    Some(Presence::Fenced | Presence::Online) => has_several(),
+                    _ => false,
+                }
+        };
+        let left_off = |record: &FenceRecord| {
+            let mut devices = devices::rebooting(world.state, &record.devices);
+            // Another leader may have had its outlets switched off meanwhile, and died: then not even its board has power.
+            if world.answers(&record.target).is_none() {
+                let mut feeding = feeding(world, &record.target);
+                feeding.retain(|outlet| !devices.contains(outlet));
+                devices.extend(feeding);
+            }
+            LeftOff {
+                target: record.target.clone(),
+                boot: record.boot,
+                devices,
+                wait_ms: 0,
+            }
+        };
+        let last = last.into_values().filter(|record| is_left_off(record));
+        let mut left: Vec<LeftOff> = last.map(left_off).collect();
+        let records = world.state.fencing.iter().filter(|record| !record.is_on());
+        let newest: BTreeMap<&NodeName, &FenceRecord> =
+            records.map(|record| (&record.target, record)).collect();
+        for (target, record) in newest {
+            // Who was switched off on an operator's order is his to switch on.
+            let is_vouched = record.outcome == FenceOutcome::Confirmed(Evidence::Operator);
+            if record.is_ordered && !is_vouched {
+                continue;
+            }
+            if !left.iter().any(|left| left.target == *target) {
+                left.extend(half_off_since(world, record));
+            }
+        }
+        left
+    }
+
+    /// Those that an earlier leader had lost and that are back: where that leader is dead, it may have been when it had switched off one
+    /// of the outlets that feed them, of which no record says anything.
+    pub fn half_off(&mut self, world: &World<'_>) -> Vec<LeftOff> {
+        let nodes = std::mem::take(&mut self.taken_back).into_iter();
+        let mut members = world.state.members.iter();
+        let is_dead = |(name, member): (&NodeName, &Member)| {
+            member.role == MemberRole::Voter && name != world.name && world.answers(name).is_none()
+        };
+        let is_wanted = facts::is_fencing_enabled(world.state)
+            && !facts::is_in_maintenance(world.state)
+            && members.any(is_dead);
+        if !is_wanted {
+            return Vec::new();
+        }
+        nodes.filter_map(|target| outlets(world, target)).collect()
+    }
+
+    /// A fencing ended: the record goes into the log, and what waited goes on.
+    pub fn fenced(&mut self, finished: &Finished, world: &World<'_>, out: &mut Outbox) {
+        let record = &finished.record;
+        let target = &record.target;
+        self.fencing.remove(target);
+        let is_confirmed = matches!(record.outcome, FenceOutcome::Confirmed(_));
+        let mut is_awaited = false;
+        if let Some(runner) = &mut self.runner {
+            for waiter in &finished.waiters {
+                let Waiter::Action(name) = waiter else {
+                    continue;
+                };
+                let Some(id) = runner.find(name) else {
+                    continue;
+                };
+                is_awaited = true;
+                runner.set(
+                    id,
+                    if is_confirmed {
+                        Step::Done
+                    } else {
+                        Step::Failed
+                    },
+                );
+            }
+        }
+        let purpose = if is_awaited && is_confirmed {
+            Purpose::Own
+        } else {
+            Purpose::Record
+        };
+        out.propose(purpose, Entry::Fencing(record.clone()));
+        if is_confirmed && record.is_on() {
+            self.unfence_after.remove(target);
+        } else if is_confirmed {
+            self.fence_after.remove(target);
+            self.milestone(target, "fenced", world, out);
+        } else if world
+            .answers(target)
+            .is_some_and(|life| life.boot != record.boot)
+        {
+            // It came back while it was being fenced: no device failed. The power-off that was under way may still hit the
+            // new boot, and then nothing may hold the next fencing up.
+            self.fence_after.remove(target);
+        } else {
+            self.try_later(record, world, out);
+        }
+        if !is_awaited || !is_confirmed {
+            self.replan(&Trigger::FencingEnded {
+                node: target.clone(),
+            });
+        }
+    }
+
+    /// The devices did not do it. After so many attempts only time helps, or an operator: decision 0023.
+    fn try_later(&mut self, record: &FenceRecord, world: &World<'_>, out: &mut Outbox) {
+        let target = &record.target;
+        let retries = devices::retries(world.state);
+        let known = world.state.node(target);
+        let failures = known.map_or(1, |status| status.failures_with(record));
+        let until = world.now.mono.plus(retries.wait_ms(failures));
+        let held = if record.is_on() {
+            &mut self.unfence_after
+        } else {
+            &mut self.fence_after
+        };
+        held.insert(target.clone(), until);
+        if retries.are_spent(failures) {
+            let next = retries.told(failures);
+            let (what, way_out) = match (record.is_on(), record.devices.first()) {
+                (true, Some(device)) => ("Unfencing", format!("run `quorate cleanup {device}`")),
+                (true, None) => (
+                    "Unfencing",
+                    "start or configure its unfencing devices".to_owned(),
+                ),
+                _ => ("Fencing", format!("run `quorate fence {target}`")),
+            };
+            let text = format!(
+                "{what} {target} has failed {failures} times; {next}. To retry now, {way_out}."
+            );
+            out.log(LogLevel::Error, text);
+        }
+    }
+
+    /// Where the failed attempts count no more, nothing holds up the next one.
+    pub(super) fn try_anew(&mut self, node: &NodeName, world: &World<'_>) {
+        let status = world.state.node(node);
+        if status.is_none_or(|status| status.fence_failures == 0) {
+            self.fence_after.remove(node);
+        }
+        if status.is_none_or(|status| status.unfence_failures == 0) {
+            self.unfence_after.remove(node);
+        }
+    }
+
+    /// An operator vouched that it is off while a device was still trying: nothing waits for the device any more.
+    pub(super) fn needs_no_device(&mut self, node: &NodeName, world: &World<'_>) {
+        let status = world.state.node(node);
+        if status.is_none_or(|status| status.presence != Presence::Fenced) {
+            return;
+        }
+        // It may have been begun ahead of any transition.
+        self.fencing.remove(node);
+        let Some(runner) = &mut self.runner else {
+            return;
+        };
+        let is_its_fencing = |id: &ActionId| {
+            let action = runner.action(*id);
+            let target = action.node.as_deref();
+            action.kind == ActionKind::Fence
+                && target.and_then(|name| facts::member_named(world.state, name)) == Some(node)
+        };
+        let waiting: Vec<ActionId> = runner.running().filter(is_its_fencing).collect();
+        for id in waiting {
+            runner.set(id, Step::Done);
+        }
+    }
+
+    /// No pause after a failure holds it up, and this leader knows more of the loss than the log says: one that leads as
+    /// soon as it has started gives the node the time to answer.
+    pub(super) fn may_fence(&self, node: &NodeName, world: &World<'_>) -> bool {
+        let now = world.now.mono;
+        let has_listened = self.was_met(node, world) || now.since(self.began) >= world.detection_ms;
+        !is_rival(world, node)
+            && has_listened
+            && self.fence_after.get(node).is_none_or(|at| *at <= now)
+    }
+
+    /// Fencing does not wait for a transition to end, nor for older leases.
+    pub(super) fn fence_ahead(&mut self, world: &World<'_>, out: &mut Outbox) {
+        // Who answers this leader was lost to an earlier one: it is taken back in, not fenced along with another one.
+        let is_due = |controller: &Self, name: &NodeName| {
+            let node = world.state.node(name);
+            node.is_some_and(|node| {
+                node.presence == Presence::Lost
+                    && (world.answers(name).is_none()
+                        || !node.distrusted.is_empty()
+                        || crate::base::seeded::has(crate::base::seeded::Bug::AnsweringFenced))
+            }) && !controller.fencing.contains(name)
+                && controller.may_fence(name, world)
+        };
+        let is_fencing_due = world.state.nodes.keys().any(|name| is_due(self, name));
+        if !is_fencing_due || world.is_outstanding || !facts::is_fencing_enabled(world.state) {
+            return;
+        }
+        let cib = facts::cib(world.state, Quorum::Has, world.now.wall_ms);
+        let (options, is_aside) = (Self::options(world), world.plans_are_long);
+        let Some(plan) = self.fence_plans.recent(&cib, &options, is_aside, out) else {
+            return;
+        };
+        for action in plan.actions.iter().filter(|a| a.kind == ActionKind::Fence) {
+            let Some(target) = action
+                .node
+                .as_deref()
+                .and_then(|n| facts::member_named(world.state, n))
+            else {
+                continue;
+            };
+            if is_due(self, target) && self.fencing.insert(target.clone()) {
+                let waiter = Waiter::Action(String::new());
+                out.fences
+                    .push(fence_request(action, target, waiter, world));
+            }
+        }
+    }
+}
+
+/// Who is back since it was to be fenced, or an operator confirmed that it was off. One of its outlets may have been switched off of which no
+/// record says anything: by a leader that died, or by a device that said no, or whose command was ended. The machine runs on the other one alone.
+fn half_off_since(world: &World<'_>, record: &FenceRecord) -> Option<LeftOff> {
+    let is_back = |life: &Incarnation| life.boot != record.boot;
+    world.answers(&record.target).filter(is_back)?;
+    let is_recent = world.now.wall_ms.abs_diff(record.wall_ms) < LEFT_OFF_MS;
+    let left = outlets(world, record.target.clone()).filter(|_| is_recent)?;
+    Some(LeftOff {
+        wait_ms: devices::timeout_ms(world.state),
+        ..left
+    })
+}
+
+/// What feeds a node that answers, where that is more than one outlet.
+pub fn outlets(world: &World<'_>, target: NodeName) -> Option<LeftOff> {
+    let boot = world.answers(&target)?.boot;
+    let devices = feeding(world, &target);
+    (!devices.is_empty()).then_some(LeftOff {
+        target,
+        boot,
+        devices,
+        wait_ms: 0,
+    })
+}
+
+/// The outlets of a node, where it has more than one.
+fn feeding(world: &World<'_>, target: &NodeName) -> Vec<Device> {
+    let mut levels = devices::switches(world.state, target);
+    levels.retain(|level| level.len() > 1 && level.iter().all(Device::is_switched_back));
+    levels.into_iter().flatten().collect()
+}
+
+pub(super) fn fence_request(
+    action: &quorate_scheduler::plan::Action,
+    target: &NodeName,
+    waiter: Waiter,
+    world: &World<'_>,
+) -> FenceRequest {
+    let wanted = orders::meta_of(action, "stonith_action").unwrap_or("reboot");
+    let how = match (action.kind, wanted) {
+        (ActionKind::Unfence, _) | (_, "on") => FenceAction::On,
+        (_, "off" | "poweroff") => FenceAction::Off,
+        // Whoever doubts that it is off has that made sure, and no more.
+        _ if was_to_stay_off(world.state, target) => FenceAction::Off,
+        _ if crate::manager::fencing::was_ordered_off(world.state, target) => FenceAction::Off,
+        _ => FenceAction::Reboot,
+    };
+    // The policy knows only that it is gone; who recorded the loss knows more.
+    let lost = world
+        .state
+        .node(target)
+        .filter(|node| node.presence == Presence::Lost && !node.reason.is_empty());
+    FenceRequest {
+        target: target.clone(),
+        boot: world.state.boot(target),
+        action: how,
+        reason: lost.map_or_else(
+            || action.reason.text.clone(),
+            |node| {
+                FenceCause::Lost {
+                    event: NodeEvent::read(&node.reason),
+                }
+                .stored()
+            },
+        ),
+        waiter,
+        yields_ms: 0,
+    }
+}

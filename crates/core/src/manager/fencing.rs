@@ -1,0 +1,806 @@
+//! The fencing coordinator: powers a node off by its devices and reads the power state back.
+//!
+//! It serves the leader's transitions, operators and the engine of a pair (design rules R3 and R4), with or
+//! without quorum. Off is confirmed only by what the device reads back; a device that cannot read it back
+//! counts for recovery, never for quorum. Retries are bounded; what failed is said with the way out.
+
+pub mod begun;
+mod crossed;
+mod join;
+mod levels;
+mod power_on;
+mod reading;
+mod record;
+mod switch_on;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::api::admin::FenceAction;
+use crate::api::event::{AgentCall, AgentResult, LogLevel, Outcome};
+use crate::api::evidence::{Evidence, FenceOutcome};
+use crate::api::message::Message;
+use crate::api::reason::{DeviceRefusal, FenceCause};
+use crate::base::ids::{Boot, Millis, NodeName, Now, PairRequest, Term};
+use crate::manager::executor::{Coordinator, Executor};
+use crate::manager::outbox::{Outbox, To};
+use crate::state::devices::{self, Device};
+use crate::state::{ClusterState, FenceRecord};
+use begun::Notes;
+use power_on::PowerOn;
+pub use power_on::{LeftOff, stays_off, was_ordered_off, was_to_stay_off};
+use record::{doing, failed_outcome, finish, note_error};
+
+/// Between two readings of the power state.
+const POLL_MS: u64 = 300;
+/// How long a machine may take to be read as off after the device said so.
+const POLL_MAX_MS: u64 = 15_000;
+/// Between two askings of another node for the same run.
+const ASK_MS: u64 = 500;
+/// A delay that ends so much too late was not waited for.
+const LATE_MS: u64 = 500;
+/// How long the target has then to answer.
+const LOOK_MS: u64 = 1_000;
+/// How long who was overtaken by its fencing has to start; twice as long each time.
+const OVERTAKEN_MS: u64 = 5_000;
+/// After so long that it was overtaken does not count any more.
+const OVERTAKEN_FOR_MS: u64 = 600_000;
+/// Grace for a device's run on another node beyond its own timeout.
+const GRACE_MS: u64 = 2_000;
+
+/// Who waits for a fencing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Waiter {
+    /// An action of the running transition.
+    Action(String),
+    /// The engine of a pair.
+    Pair(PairRequest),
+    /// A request.
+    Request(u64),
+}
+
+/// A fencing that ended.
+#[derive(Debug, Clone)]
+pub struct Finished {
+    /// What goes into the log.
+    pub record: FenceRecord,
+    /// Who waited for it.
+    pub waiters: Vec<Waiter>,
+}
+
+/// What is to be fenced.
+#[derive(Debug, Clone)]
+pub struct FenceRequest {
+    /// Whom.
+    pub target: NodeName,
+    /// Which boot is to be ended.
+    pub boot: Boot,
+    /// How.
+    pub action: FenceAction,
+    /// Why.
+    pub reason: String,
+    /// Who waits.
+    pub waiter: Waiter,
+    /// Of a pair: how long the other one may act first if this node's disk stood still.
+    pub yields_ms: u64,
+}
+
+/// What the coordinator may look at.
+pub struct Context<'a> {
+    /// The replicated state as known here.
+    pub state: &'a ClusterState,
+    /// This node.
+    pub own: &'a NodeName,
+    /// Whether another node answers.
+    pub is_reachable: &'a dyn Fn(&NodeName) -> bool,
+    /// Somebody leads.
+    pub is_led: bool,
+    /// This node does, and its lease holds.
+    pub has_lease: bool,
+    /// The latest term that this node knows of.
+    pub term: Term,
+    /// Now.
+    pub now: Now,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    /// Before the device acts: its configured delay.
+    Delay { until: Millis },
+    /// Until this note is on disk; where that is not needed, for a moment at most.
+    Noting {
+        note: u64,
+        patience: Millis,
+        is_needed: bool,
+    },
+    /// `off` (or `on`, where only that was asked for) runs.
+    Acting,
+    /// The power state is being read.
+    Reading { since: Millis },
+    /// Between two readings.
+    Pause { since: Millis, until: Millis },
+}
+
+#[derive(Debug)]
+struct Job {
+    request: FenceRequest,
+    waiters: Vec<Waiter>,
+    levels: Vec<Vec<Device>>,
+    level: usize,
+    device: usize,
+    tries: u32,
+    /// So many attempts have failed before this one.
+    failures: u32,
+    phase: Phase,
+    run: u64,
+    overdue: Millis,
+    runner: NodeName,
+    /// Who had each device act last.
+    ran: BTreeMap<String, NodeName>,
+    /// Devices that have told a power state.
+    told: BTreeSet<String>,
+    /// Devices that have powered the target on, and say that it is off.
+    says_off: BTreeSet<String>,
+    /// The device's last answer to `off` was a success.
+    said_off: bool,
+    evidence: Evidence,
+    used: Vec<Device>,
+    /// Devices that have switched something off, or may have, and do not count: of levels given up, or without an answer.
+    switched_off: Vec<Device>,
+    /// All devices of the level have acted, and this one's power state is read once more.
+    reread: Option<usize>,
+    /// So often one of them was not off any more.
+    rounds: u32,
+    /// The node is let in again, by itself where it can.
+    is_unfencing: bool,
+    /// What an operator asked for last: no plan leaves off what he wants on.
+    ordered: Option<FenceAction>,
+    /// When he did, or when this began.
+    wanted: Millis,
+    /// The target answers whoever is to run its device, and is to be switched off all the same: who asked was asked once more.
+    is_sure: bool,
+    /// Its note is on disk, or was waited for.
+    is_noted: bool,
+    /// This daemon stood still while it waited for the delay's end, and waited once more.
+    looks_again: bool,
+    last_error: String,
+    began: Millis,
+    /// What the runner was asked for, until it has answered: the message may get lost.
+    asked: Option<Asked>,
+    /// The target did not answer when this began.
+    was_silent: bool,
+}
+
+/// A device's run that another node was asked for.
+#[derive(Debug, Clone)]
+struct Asked {
+    call: AgentCall,
+    /// The runner's boot: the run ends with it.
+    boot: Boot,
+    again: Millis,
+    /// The runner itself does not answer.
+    is_away: bool,
+}
+
+/// The coordinator.
+#[derive(Debug)]
+pub struct FencingCoordinator {
+    jobs: BTreeMap<NodeName, Job>,
+    power_ons: Vec<PowerOn>,
+    switching_on: crossed::SwitchingOn,
+    /// After the end of which boot each machine was last powered on from here, or is to be, and by which devices.
+    rebooted: BTreeMap<NodeName, (Boot, BTreeSet<String>)>,
+    /// How often in a row a machine was back in another boot while a device was still switching it off, and when it was last.
+    overtaken: BTreeMap<NodeName, (u32, Millis)>,
+    notes: Notes,
+    next_run: u64,
+    seed: u64,
+    /// Numbers of runs count within this: it is drawn for each life of the daemon.
+    term: Term,
+}
+
+impl FencingCoordinator {
+    /// A coordinator that has nothing to do but what an earlier life has left on disk.
+    #[must_use]
+    pub fn new(seed: u64, records: &BTreeMap<String, Vec<u8>>, now: Millis) -> Self {
+        Self {
+            jobs: BTreeMap::new(),
+            power_ons: Vec::new(),
+            switching_on: crossed::SwitchingOn::default(),
+            rebooted: BTreeMap::new(),
+            overtaken: BTreeMap::new(),
+            notes: Notes::read(records, now),
+            next_run: 1,
+            seed,
+            term: Term(seed),
+        }
+    }
+
+    /// Whether this node is being fenced.
+    #[must_use]
+    pub fn is_fencing(&self, target: &NodeName) -> bool {
+        self.jobs.contains_key(target)
+    }
+
+    /// Begins a fencing, or joins the one under way against the same boot.
+    pub fn request(
+        &mut self,
+        request: FenceRequest,
+        context: &Context<'_>,
+        executor: &mut Executor,
+        out: &mut Outbox,
+    ) -> Option<Finished> {
+        let request = self.join(request, context, out)?;
+        let target = request.target.clone();
+        let is_unfencing = join::is_unfencing(&request);
+        let what = doing(request.action, is_unfencing);
+        let level = match request.action {
+            FenceAction::On => LogLevel::Info,
+            FenceAction::Off | FenceAction::Reboot => LogLevel::Warn,
+        };
+        out.log(
+            level,
+            format!("{what} {target}: {}.", FenceCause::read(&request.reason)),
+        );
+        let wanted = match is_unfencing && self.is_going_off(&target, request.boot) {
+            true => Err("it is being fenced".to_owned()),
+            false => levels::wanted(context.state, &target, request.action, is_unfencing),
+        };
+        let (levels, last_error) = match wanted {
+            Ok(levels) => (levels, String::new()),
+            Err(why) => (Vec::new(), why),
+        };
+        let failures = reading::failures(context.state, &request);
+        let ordered = join::is_ordered(&request).then_some(request.action);
+        let waiters = vec![request.waiter.clone()];
+        let job = Job {
+            request,
+            waiters,
+            levels,
+            level: 0,
+            device: 0,
+            tries: 0,
+            failures,
+            phase: Phase::Delay {
+                until: context.now.mono,
+            },
+            run: 0,
+            overdue: Millis(u64::MAX),
+            runner: context.own.clone(),
+            ran: BTreeMap::new(),
+            told: BTreeSet::new(),
+            says_off: BTreeSet::new(),
+            said_off: false,
+            evidence: Evidence::PowerOff,
+            used: Vec::new(),
+            switched_off: Vec::new(),
+            reread: None,
+            rounds: 0,
+            is_unfencing,
+            ordered,
+            wanted: context.now.mono,
+            is_sure: false,
+            is_noted: false,
+            looks_again: false,
+            last_error,
+            began: context.now.mono,
+            asked: None,
+            was_silent: !(context.is_reachable)(&target),
+        };
+        if job.levels.is_empty() {
+            let text = format!("{what} {target} failed: {}.", job.last_error);
+            out.log(LogLevel::Error, text);
+            // What is under way against it goes on.
+            return Some(finish(&job, failed_outcome(&job), context));
+        }
+        // A newer boot replaces the job against an older one: what waits for that one fails.
+        let replaced = self.jobs.insert(target.clone(), job);
+        let ended = replaced.map(|mut old| {
+            if is_unfencing && old.request.action == FenceAction::On && !old.is_unfencing {
+                // Only who answers is let in: it is on.
+                return finish(&old, FenceOutcome::Confirmed(Evidence::Device), context);
+            }
+            // Its device may be at it still, and ends that boot then.
+            self.switch_back(&old, context, executor, out);
+            "superseded by another fencing request".clone_into(&mut old.last_error);
+            finish(&old, failed_outcome(&old), context)
+        });
+        self.begin_device(&target, context, executor, out);
+        ended
+    }
+
+    /// Waits for the configured delay, then acts.
+    fn begin_device(
+        &mut self,
+        target: &NodeName,
+        context: &Context<'_>,
+        executor: &mut Executor,
+        out: &mut Outbox,
+    ) {
+        let random = self.random();
+        let Some(job) = self.jobs.get_mut(target) else {
+            return;
+        };
+        let (base, spread) = current(job).delay(target);
+        let is_first = job.tries == 0 && job.level == 0;
+        let times = overtaken(&self.overtaken, target, context.now.mono);
+        let base = base.max(time_to_start_ms(job, times));
+        let delay = if is_first && job.request.action != FenceAction::On {
+            base + if spread == 0 {
+                0
+            } else {
+                random % (spread + 1)
+            }
+        } else {
+            0
+        };
+        job.tries += 1;
+        job.said_off = false;
+        if delay > 0 {
+            job.phase = Phase::Delay {
+                until: context.now.mono.plus(delay),
+            };
+            return;
+        }
+        self.act(target, context, executor, out);
+    }
+
+    fn random(&mut self) -> u64 {
+        self.seed = self.seed.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mut z = self.seed;
+        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        z ^ (z >> 31)
+    }
+
+    /// Runs an action of the current device on a node that may.
+    fn run(
+        &mut self,
+        target: &NodeName,
+        action: &str,
+        context: &Context<'_>,
+        executor: &mut Executor,
+        out: &mut Outbox,
+    ) {
+        let id = self.next_run;
+        let term = self.term;
+        let Some(job) = self.jobs.get_mut(target) else {
+            return;
+        };
+        let device = current(job).clone();
+        if action != "power-status" && devices::is_out_of_service(context.state, &device.id) {
+            // What it has switched off already it reads, and switches on again.
+            job.last_error = format!(
+                "{0} has since been stopped (run `quorate start {0}`)",
+                device.id
+            );
+            job.overdue = context.now.mono;
+            job.run = 0;
+            return;
+        }
+        let mut runners = match job.waiters.first() {
+            // Without quorum nobody else is asked.
+            Some(Waiter::Pair(_)) => vec![context.own.clone()],
+            _ => devices::runners(
+                context.state,
+                &device.id,
+                target,
+                context.own,
+                context.is_reachable,
+            ),
+        };
+        let is_there = target == context.own || (context.is_reachable)(target);
+        if job.is_unfencing {
+            runners.retain(|_| !device.registers_its_runner());
+            runners.splice(..0, is_there.then(|| target.clone()));
+        }
+        if runners.is_empty() {
+            job.last_error = format!("no online node is allowed to run {}", device.id);
+            job.overdue = context.now.mono;
+            job.run = 0;
+            return;
+        }
+        self.next_run += 1;
+        let before = match job.is_unfencing {
+            true => 0,
+            false => u64::from(job.failures) * u64::from(device.tries("off")),
+        };
+        let runner = reading::runner(job, action, runners, before);
+        let timeout_ms = devices::timeout_ms(context.state);
+        let is_power_on = action == "on" && !job.is_unfencing;
+        let call = match is_power_on {
+            true => device.power_on_call(target, timeout_ms),
+            false => device.call(target, action, timeout_ms),
+        };
+        job.run = id;
+        job.overdue = context.now.mono.plus(call.timeout_ms + GRACE_MS);
+        if is_power_on {
+            self.switching_on
+                .begins(id, target, job.overdue, context.now.mono);
+        }
+        job.runner.clone_from(&runner);
+        if runner == *context.own {
+            job.asked = None;
+            executor.run_device(id, term, Coordinator::Own, call, out);
+        } else {
+            job.asked = Some(Asked {
+                call: call.clone(),
+                boot: context.state.boot(&runner),
+                again: context.now.mono.plus(ASK_MS),
+                is_away: false,
+            });
+            let (is_sure, reboots) = (is_sure(job), reboots(job));
+            out.send(
+                To::Node(runner),
+                Message::RunDevice {
+                    id,
+                    term,
+                    call,
+                    is_sure,
+                    reboots,
+                    is_word: false,
+                    said_in: Some(context.term),
+                },
+            );
+        }
+    }
+
+    /// A device's run has ended.
+    pub fn device_done(
+        &mut self,
+        id: u64,
+        term: Term,
+        result: &AgentResult,
+        context: &Context<'_>,
+        executor: &mut Executor,
+        out: &mut Outbox,
+    ) -> Option<Finished> {
+        if term != self.term {
+            return None;
+        }
+        self.switching_on.ends(id, result.outcome, context.now.mono);
+        if self.power_on_done(id, result, context.now.mono, out) {
+            return None;
+        }
+        let target = self
+            .jobs
+            .iter()
+            .find(|(_, job)| job.run == id)
+            .map(|(target, _)| target.clone())?;
+        let job = self.jobs.get_mut(&target)?;
+        job.overdue = Millis(u64::MAX);
+        job.asked = None;
+        let is_success = result.outcome == Outcome::Exited(0);
+        let refusal = DeviceRefusal::read(&result.exit_reason);
+        let has_not_begun = refusal == DeviceRefusal::NotStarted;
+        if has_not_begun || (refusal == DeviceRefusal::TargetResponds && !is_sure(job)) {
+            job.is_sure |= !has_not_begun;
+            if job.phase == Phase::Acting && job.request.action != FenceAction::On {
+                // Its daemon may have been started anew since it had the device act. One that did nothing is switched on without harm.
+                let device = current(job).clone();
+                if !job.switched_off.contains(&device) {
+                    job.switched_off.push(device);
+                }
+                job.run = 0;
+            }
+            if let Some(over) = self.spare(&target, context, executor, out) {
+                return Some(over);
+            }
+            // Only who is to be switched off for a silence is spared.
+            match self.jobs.get(&target)?.phase {
+                Phase::Reading { .. } => {
+                    self.run(&target, "power-status", context, executor, out);
+                }
+                _ => self.act(&target, context, executor, out),
+            }
+            return None;
+        }
+        if switch_on::is_it(job) {
+            return self.was_switched_on(&target, result, context, executor, out);
+        }
+        match job.phase {
+            // Neither has a power state to read back.
+            Phase::Acting if job.is_unfencing || current(job).is_precondition() => {
+                if is_success {
+                    return self.next_in_level(&target, context, executor, out);
+                }
+                note_error(job, result);
+                self.try_again(&target, context, executor, out)
+            }
+            Phase::Acting => {
+                job.said_off = is_success;
+                if !is_success {
+                    note_error(job, result);
+                }
+                if is_success && crate::base::seeded::has(crate::base::seeded::Bug::NoReadBack) {
+                    return self.next_in_level(&target, context, executor, out);
+                }
+                // Whatever it said, the power state decides.
+                job.phase = Phase::Reading {
+                    since: context.now.mono,
+                };
+                self.run(&target, "power-status", context, executor, out);
+                None
+            }
+            Phase::Reading { since } => {
+                self.was_read(&target, since, result, context, executor, out)
+            }
+            Phase::Delay { .. } | Phase::Noting { .. } | Phase::Pause { .. } => None,
+        }
+    }
+
+    /// Asks again for a run of which nothing was heard; where its target answers meanwhile, only for word of it. Where the runner was away, too,
+    /// this node may have been cut off itself: whoever else comes back has a moment to answer first.
+    fn ask_again(&mut self, context: &Context<'_>, out: &mut Outbox) {
+        let term = self.term;
+        for (target, job) in &mut self.jobs {
+            let is_back = job.was_silent && (context.is_reachable)(target);
+            // Whoever was asked in vain before would begin only now.
+            let is_void = is_back
+                || begun::may_be_outdated(job, context)
+                || levels::is_from_before_a_maintenance(job, context.state);
+            let id = job.run;
+            let Some(asked) = job.asked.as_mut() else {
+                continue;
+            };
+            let was_away = asked.is_away;
+            asked.is_away = !(context.is_reachable)(&job.runner);
+            let is_just_back = was_away && !asked.is_away;
+            if !is_just_back && asked.again > context.now.mono {
+                continue;
+            }
+            asked.again = context.now.mono.plus(ASK_MS);
+            if is_just_back || asked.is_away {
+                continue;
+            }
+            let is_word = is_void && job.phase == Phase::Acting;
+            if is_word && job.request.action == FenceAction::On {
+                continue;
+            }
+            let call = asked.call.clone();
+            let runner = To::Node(job.runner.clone());
+            out.send(
+                runner,
+                Message::RunDevice {
+                    id,
+                    term,
+                    call,
+                    is_sure: is_sure(job),
+                    reboots: reboots(job),
+                    is_word,
+                    said_in: Some(context.term),
+                },
+            );
+        }
+    }
+
+    /// Time passed.
+    pub fn tick(
+        &mut self,
+        context: &Context<'_>,
+        executor: &mut Executor,
+        out: &mut Outbox,
+    ) -> Vec<Finished> {
+        let mut finished = Vec::new();
+        self.settle_begun(context, |target| executor.is_ending(target), out);
+        self.power_on_due(context, executor, out);
+        self.ask_again(context, out);
+        let targets: Vec<NodeName> = self.jobs.keys().cloned().collect();
+        for target in targets {
+            let Some(job) = self.jobs.get_mut(&target) else {
+                continue;
+            };
+            let now = context.now.mono;
+            let is_there = target == *context.own || (context.is_reachable)(&target);
+            if job.is_unfencing && !is_there {
+                finished.extend(self.not_let_in(&target, context, executor, out));
+                continue;
+            }
+            // It was silent once more at the delay's end, and was fenced for the silence before.
+            if matches!(job.phase, Phase::Delay { .. } | Phase::Noting { .. })
+                && !crate::base::seeded::has(crate::base::seeded::Bug::NextBootFenced)
+                && let Some(over) = self.spare(&target, context, executor, out)
+            {
+                finished.push(over);
+                continue;
+            }
+            let Some(job) = self.jobs.get_mut(&target) else {
+                continue;
+            };
+            match job.phase {
+                // This daemon stood still meanwhile: what it knows of its target is as old, and who answers has a moment to do so.
+                // Once: who stalls again and again would never fence anybody.
+                Phase::Delay { until }
+                | Phase::Noting {
+                    patience: until,
+                    is_needed: false,
+                    ..
+                } if until.plus(LATE_MS) <= now && !job.looks_again => {
+                    job.looks_again = true;
+                    job.phase = Phase::Delay {
+                        until: now.plus(LOOK_MS),
+                    };
+                }
+                // It was a leader's, which this node is no more: the next one may have seen to it already.
+                Phase::Delay { .. } if job.waiters.is_empty() => {
+                    let why = "this node is no longer the leader";
+                    finished.extend(self.leave_off(&target, why, context, executor, out));
+                }
+                Phase::Delay { until } if until <= now => {
+                    finished.extend(self.act_or_spare(&target, context, executor, out));
+                }
+                Phase::Noting {
+                    patience,
+                    is_needed: false,
+                    ..
+                } if patience <= now => {
+                    job.is_noted = true;
+                    finished.extend(self.act_or_spare(&target, context, executor, out));
+                }
+                Phase::Pause { since, until } if until <= now => {
+                    job.phase = Phase::Reading { since };
+                    self.run(&target, "power-status", context, executor, out);
+                }
+                Phase::Acting | Phase::Reading { .. }
+                    if job.overdue <= now || reading::has_lost_its_runner(job, context.state) =>
+                {
+                    job.overdue = Millis(u64::MAX);
+                    let is_open = job.phase == Phase::Acting && job.run != 0;
+                    if is_open
+                        && !crate::base::seeded::has(crate::base::seeded::Bug::UnansweredLeftOff)
+                    {
+                        // It may have acted, and whoever ran it died before it could tell.
+                        job.switched_off.push(current(job).clone());
+                    }
+                    job.run = 0;
+                    job.asked = None;
+                    if job.last_error.is_empty() {
+                        job.last_error = format!("no response from {}", job.runner);
+                    }
+                    finished.extend(self.try_again(&target, context, executor, out));
+                }
+                _ => {}
+            }
+        }
+        finished
+    }
+
+    /// When it needs the next tick.
+    #[must_use]
+    pub fn deadline(&self) -> Millis {
+        let jobs = self.jobs.values().map(|job| match job.phase {
+            Phase::Delay { until } | Phase::Pause { until, .. } => until,
+            Phase::Noting {
+                is_needed: true, ..
+            } => Millis(u64::MAX),
+            Phase::Noting { patience, .. } => patience,
+            Phase::Acting | Phase::Reading { .. } => job.overdue,
+        });
+        let asks = self.jobs.values().filter_map(|job| job.asked.as_ref());
+        jobs.chain(asks.map(|asked| asked.again))
+            .chain(self.power_ons.iter().filter_map(|on| on.again))
+            .chain(self.notes.deadline())
+            .min()
+            .unwrap_or(Millis(u64::MAX))
+    }
+
+    /// The target answers: a boot other than the one to be ended proves that one gone, and must not be powered
+    /// off in its place.
+    pub fn met(
+        &mut self,
+        target: &NodeName,
+        boot: Boot,
+        context: &Context<'_>,
+        executor: &mut Executor,
+        out: &mut Outbox,
+    ) -> Option<Finished> {
+        self.has_answered(target);
+        let job = self.jobs.get(target)?;
+        if job.request.action == FenceAction::On
+            || job.request.boot == boot
+            || crate::base::seeded::has(crate::base::seeded::Bug::NextBootFenced)
+        {
+            return None;
+        }
+        if job.phase == Phase::Acting {
+            let now = context.now.mono;
+            let times = overtaken(&self.overtaken, target, now) + 1;
+            self.overtaken.insert(target.clone(), (times, now));
+        }
+        self.leave_off(
+            target,
+            "the target has rebooted and is responding",
+            context,
+            executor,
+            out,
+        )
+    }
+
+    /// An operator has made sure that this boot is off: no device tries any more, lest it end the next one. Unless somebody
+    /// asked for just that, or a pair's quorum rests on what a device says.
+    pub fn vouched(
+        &mut self,
+        target: &NodeName,
+        boot: Boot,
+        context: &Context<'_>,
+        executor: &mut Executor,
+        out: &mut Outbox,
+    ) {
+        let is_over = |job: &Job| {
+            let is_for_a_plan = |waiter: &Waiter| matches!(waiter, Waiter::Action(_));
+            job.request.boot == boot
+                && job.request.action != FenceAction::On
+                && job.waiters.iter().all(is_for_a_plan)
+        };
+        if self.jobs.get(target).is_some_and(|job| !is_over(job)) {
+            return;
+        }
+        executor.spare(target, out);
+        if let Some(job) = self.jobs.remove(target) {
+            self.switch_back(&job, context, executor, out);
+            self.power_on_again(&job);
+        }
+    }
+
+    /// The engine of a pair has no use for it any more: what has not begun is left alone.
+    pub fn cancelled(
+        &mut self,
+        request: PairRequest,
+        context: &Context<'_>,
+        executor: &mut Executor,
+        out: &mut Outbox,
+    ) -> Option<Finished> {
+        let is_it = |job: &Job| {
+            job.waiters == [Waiter::Pair(request)]
+                && matches!(job.phase, Phase::Delay { .. } | Phase::Noting { .. })
+        };
+        let target = self.jobs.iter().find(|(_, job)| is_it(job))?.0.clone();
+        self.leave_off(
+            &target,
+            "fencing would no longer restore quorum",
+            context,
+            executor,
+            out,
+        )
+    }
+
+    /// The lead is lost: no action waits any longer. What a device has begun goes on.
+    pub fn forget_actions(&mut self) {
+        for job in self.jobs.values_mut() {
+            job.waiters
+                .retain(|waiter| !matches!(waiter, Waiter::Action(_)));
+        }
+    }
+}
+
+/// What was still being switched off when it was back has ended that boot, too. Where a boot takes as long as a fencing that would go on
+/// for ever: after so many times in a row it gets the time to start.
+fn time_to_start_ms(job: &Job, times: u32) -> u64 {
+    let is_for_silence = job.was_silent && job.device == 0;
+    let is_planned = matches!(job.waiters.as_slice(), [Waiter::Action(_)]);
+    match times.checked_sub(1) {
+        Some(before) if is_for_silence && is_planned => OVERTAKEN_MS << before.min(4),
+        _ => 0,
+    }
+}
+
+/// How often in a row that has happened lately.
+fn overtaken(all: &BTreeMap<NodeName, (u32, Millis)>, target: &NodeName, now: Millis) -> u32 {
+    let last = all.get(target);
+    last.filter(|(_, at)| now.since(*at) < OVERTAKEN_FOR_MS)
+        .map_or(0, |(times, _)| *times)
+}
+
+/// Whether the target is to be treated so although it answers somebody.
+fn is_sure(job: &Job) -> bool {
+    job.is_sure || !job.was_silent || job.request.action == FenceAction::On
+}
+
+/// The boot that is to end now, where another one is to follow.
+fn reboots(job: &Job) -> Option<Boot> {
+    let is_reboot = job.request.action == FenceAction::Reboot && job.phase == Phase::Acting;
+    is_reboot.then_some(job.request.boot)
+}
+
+fn current(job: &Job) -> &Device {
+    &job.levels[job.level][job.device]
+}

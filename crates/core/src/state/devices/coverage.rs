@@ -1,0 +1,79 @@
+//! Servers whose loss the cluster could not recover from, because nothing can fence them.
+
+use super::{Device, of, topology};
+use crate::api::reason::Wait;
+use crate::base::ids::NodeName;
+use crate::state::facts;
+use crate::state::{ClusterState, Member, MemberRole};
+
+/// Why a server is not protected, and the fix.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Gap {
+    /// The cause and its consequence.
+    pub why: String,
+    /// What the operator can do.
+    pub help: String,
+    /// The stable code.
+    pub code: &'static str,
+}
+
+impl From<Wait> for Gap {
+    fn from(wait: Wait) -> Self {
+        Self {
+            why: wait.to_string(),
+            help: wait.help(),
+            code: wait.code().as_str(),
+        }
+    }
+}
+
+/// All servers that are not protected.
+#[must_use]
+pub fn gaps(state: &ClusterState) -> Vec<(&NodeName, Gap)> {
+    let devices = of(state);
+    let servers = state.members.iter();
+    servers
+        .filter(|(_, member)| !member.is_witness)
+        .filter_map(|(name, _)| Some((name, gap_among(&devices, state, name)?)))
+        .collect()
+}
+
+/// The same for one server, which need not be a member yet.
+#[must_use]
+pub fn gap(state: &ClusterState, server: &NodeName) -> Option<Gap> {
+    gap_among(&of(state), state, server)
+}
+
+fn gap_among(devices: &[Device], state: &ClusterState, server: &NodeName) -> Option<Gap> {
+    let is_empty = state.configuration.primitives().next().is_none();
+    // A single node has no peer that could fence it or take over.
+    if is_empty || state.members.len() < 2 || !facts::is_fencing_enabled(state) {
+        return None;
+    }
+    let is_voter = |member: &Member| member.role == MemberRole::Voter;
+    let lasting = state.members.values().filter(|member| !member.is_remote);
+    let is_of_pair = lasting.count() == 2 && state.members.get(server).is_some_and(is_voter);
+    let status = state.node(server);
+    let has_watchdog = status.is_some_and(|status| status.watchdog_ms.is_some());
+    match topology::levels(devices, state, server) {
+        Err(_) if has_watchdog && !is_of_pair => None,
+        Err(why) => Some(
+            Wait::NotFenceable {
+                node: server.clone(),
+                why: why.to_string(),
+            }
+            .into(),
+        ),
+        Ok(levels) if is_of_pair && !levels.iter().any(|level| confirms_power_off(level)) => {
+            Some(Wait::NoPowerReading.into())
+        }
+        Ok(_) => None,
+    }
+}
+
+/// Rule R4: every power device of the level reads the power state back, and there is one.
+fn confirms_power_off(level: &[Device]) -> bool {
+    let switches = level.iter().filter(|device| device.switches_power());
+    let mut switches = switches.peekable();
+    switches.peek().is_some() && switches.all(|device| device.traits.reads_power)
+}
