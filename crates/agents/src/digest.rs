@@ -1,7 +1,6 @@
 //! Digests of a call's parameters, byte for byte as Pacemaker computes them, so that a history from there is
 //! understood and a changed parameter is noticed.
 
-use md5::{Digest as _, Md5};
 use quorate_core::api::event::{AgentCall, Digests};
 
 use crate::metadata::{Description, Parameter};
@@ -18,38 +17,13 @@ const NOT_PARAMETERS: [&str; 8] = [
     "",
 ];
 
-fn escaped(value: &str) -> String {
-    let mut text = String::with_capacity(value.len());
-    for char in value.chars() {
-        match char {
-            '<' => text.push_str("&lt;"),
-            '>' => text.push_str("&gt;"),
-            '&' => text.push_str("&amp;"),
-            '"' => text.push_str("&quot;"),
-            '\n' => text.push_str("\\n"),
-            '\r' => text.push_str("\\r"),
-            '\t' => text.push_str("\\t"),
-            other => text.push(other),
-        }
-    }
-    text
-}
-
 /// MD5 over the `parameters` element with its attributes sorted by name.
 #[must_use]
 pub fn of_parameters(parameters: &[(String, String)]) -> String {
     let mut sorted: Vec<&(String, String)> = parameters.iter().collect();
     sorted.sort_by(|a, b| a.0.cmp(&b.0));
-    // The blank before and the newline after belong to the format: old digests were made with them.
-    let mut text = String::from(" <parameters");
-    for (name, value) in sorted {
-        text.push_str(&format!(" {name}=\"{}\"", escaped(value)));
-    }
-    text.push_str("/>\n");
-    Md5::digest(text.as_bytes())
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect()
+    let pairs = sorted.iter().map(|it| (it.0.as_str(), it.1.as_str()));
+    quorate_scheduler::digest::of_sorted(pairs)
 }
 
 /// The parameters that count for `op-digest`.

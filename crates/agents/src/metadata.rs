@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use quorate_model::fence_agents::Traits;
+use quorate_model::truth::is_true;
 
 use crate::execute::{Ended, Finished, Invocation, Reaping, execute};
 use crate::surroundings::Surroundings;
@@ -400,10 +401,6 @@ fn service_metadata(agent: &str) -> String {
     )
 }
 
-fn is_true(value: Option<&str>) -> bool {
-    matches!(value, Some("1" | "true" | "yes" | "y" | "on"))
-}
-
 /// Understands metadata text. `agent` is named in errors.
 pub fn parse(agent: &str, text: &str) -> Result<Description, MetadataError> {
     let document = quorate_model::metadata::document(text).map_err(|error| {
@@ -431,11 +428,11 @@ pub fn parse(agent: &str, text: &str) -> Result<Description, MetadataError> {
             let content = node.children().find(|child| child.has_tag_name("content"));
             Parameter {
                 name: node.attribute("name").unwrap_or_default().to_owned(),
-                is_required: is_true(node.attribute("required")),
-                is_unique: is_true(node.attribute("unique")),
-                is_reloadable: is_true(node.attribute("reloadable")),
-                is_private: is_true(node.attribute("private")),
-                is_deprecated: is_true(node.attribute("deprecated"))
+                is_required: node.attribute("required").is_some_and(is_true),
+                is_unique: node.attribute("unique").is_some_and(is_true),
+                is_reloadable: node.attribute("reloadable").is_some_and(is_true),
+                is_private: node.attribute("private").is_some_and(is_true),
+                is_deprecated: node.attribute("deprecated").is_some_and(is_true)
                     || node
                         .children()
                         .any(|child| child.has_tag_name("deprecated")),

@@ -28,6 +28,7 @@ pub mod database;
 pub mod demo;
 mod disk;
 mod disk_trouble;
+pub mod drill;
 mod error;
 pub mod example;
 pub mod galera;

@@ -6,7 +6,7 @@ mod traits;
 pub use targets::{Targets, names, pairs};
 pub use traits::{Role, Traits, takes_target};
 
-use crate::metadata::is_true;
+use crate::truth::parse_bool;
 
 /// SBD's cluster-glue plugin. It reports success once its message is on the disk, whether or not the target's `sbd` daemon runs, so it is never used.
 pub const SBD_PLUGIN: &str = "external/sbd";
@@ -46,7 +46,7 @@ pub struct Unfit {
 pub fn unfit<'p>(agent: &str, value: impl Fn(&str) -> Option<&'p str>) -> Option<Unfit> {
     let has_any = |names: &[&str]| names.iter().any(|name| value(name).is_some());
     let missing_is_off = value("missing_as_off")
-        .and_then(is_true)
+        .and_then(parse_bool)
         .unwrap_or(agent == "fence_zvmip");
     let (why, help, would_lie) = match agent {
         "fence_sbd" => (

@@ -21,6 +21,7 @@ pub mod status;
 pub mod stored_secrets;
 pub mod text;
 pub mod times;
+pub mod truth;
 pub mod xml;
 
 /// The agents of the provider `quorate` that are part of the executable.

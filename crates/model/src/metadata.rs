@@ -160,16 +160,7 @@ fn text_of(node: Option<roxmltree::Node<'_, '_>>) -> String {
 
 fn flag(node: roxmltree::Node<'_, '_>, name: &str) -> bool {
     node.attribute(name)
-        .is_some_and(|value| is_true(value) == Some(true))
-}
-
-/// The truth of a word as Pacemaker and agents read it.
-pub fn is_true(word: &str) -> Option<bool> {
-    match word.to_ascii_lowercase().as_str() {
-        "true" | "yes" | "on" | "y" | "1" => Some(true),
-        "false" | "no" | "off" | "n" | "0" => Some(false),
-        _ => None,
-    }
+        .is_some_and(|value| crate::truth::is_true(value))
 }
 
 fn parameter(node: roxmltree::Node<'_, '_>) -> Option<Parameter> {

@@ -11,8 +11,8 @@ pub use cluster::CLUSTER;
 pub use fencing::FENCING_PARAMETERS;
 pub use resources::{ALERT, META, OPERATION};
 
-use crate::metadata::is_true;
 use crate::times;
+use crate::truth::parse_bool;
 
 /// What an option takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -177,7 +177,7 @@ impl OptionKind {
     /// What is wrong with a value, in words; `None` when it is good.
     pub fn objection(self, value: &str) -> Option<String> {
         let good = match self {
-            Boolean => is_true(value).is_some(),
+            Boolean => parse_bool(value).is_some(),
             Integer => value.trim().parse::<i64>().is_ok() || is_score(value),
             Score => is_score(value),
             Time => times::milliseconds(value).is_some() || value.eq_ignore_ascii_case("infinity"),

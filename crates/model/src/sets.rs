@@ -4,9 +4,9 @@
 //! has to read these exactly as the scheduler does.
 
 use crate::cib::{AttributeSet, CloneChild, Configuration, Pair, Primitive, Resource, SetKind};
-use crate::metadata::is_true;
 use crate::options::{self, OptionKind};
 use crate::times::milliseconds;
+use crate::truth::parse_bool;
 
 /// The set of cluster options that counts before all others.
 pub const BOOTSTRAP: &str = "cib-bootstrap-options";
@@ -49,7 +49,7 @@ impl Setting<'_> {
     #[must_use]
     pub fn differs_from(self, other: Setting<'_>) -> bool {
         match options::find(options::CLUSTER, self.name).map(|it| it.kind) {
-            Some(OptionKind::Boolean) => is_true(self.value) != is_true(other.value),
+            Some(OptionKind::Boolean) => parse_bool(self.value) != parse_bool(other.value),
             Some(OptionKind::Time) => milliseconds(self.value) != milliseconds(other.value),
             _ => self.value != other.value,
         }

@@ -2,6 +2,7 @@
 
 mod duplicates;
 mod element;
+mod escape;
 mod habits;
 mod import;
 pub(crate) mod pull;
@@ -12,5 +13,6 @@ pub mod write;
 
 pub use duplicates::duplicate_ids;
 pub use element::Element;
+pub use escape::{escape, escape_attribute};
 pub use import::import;
 pub(crate) use import::places;

@@ -1,5 +1,7 @@
 //! Scores: whole numbers with two infinities that absorb everything else.
 
+pub use quorate_model::truth::parse_bool;
+
 pub use quorate_model::score::{INF, Score, parse};
 
 /// Sum; minus infinity wins over plus infinity.
@@ -23,19 +25,6 @@ pub fn text(score: Score) -> String {
         "-INFINITY".to_owned()
     } else {
         score.to_string()
-    }
-}
-
-/// Pacemaker's truth: `true yes on y 1`; anything else is false or, where it is none of the words, `None`.
-#[must_use]
-pub fn parse_bool(text: &str) -> Option<bool> {
-    let is = |words: &[&str]| words.iter().any(|w| text.eq_ignore_ascii_case(w));
-    if is(&["true", "on", "yes", "y", "1"]) {
-        Some(true)
-    } else if is(&["false", "off", "no", "n", "0"]) {
-        Some(false)
-    } else {
-        None
     }
 }
 

@@ -2,6 +2,7 @@
 
 use quorate_model::cib::{AttributeSet, Configuration};
 pub use quorate_model::times::milliseconds;
+pub use quorate_model::truth::is_true;
 
 /// Derives the configuration. What is in error is left out: `apply` refused it or the operator forced it,
 /// and each node must derive the same.
@@ -37,15 +38,6 @@ pub fn value<'a>(set: &'a AttributeSet, name: &str) -> Option<&'a str> {
         .iter()
         .find(|pair| pair.name == name)
         .and_then(|pair| pair.value.as_deref())
-}
-
-/// A truth value as configurations write it.
-#[must_use]
-pub fn is_true(text: &str) -> bool {
-    matches!(
-        text.to_ascii_lowercase().as_str(),
-        "true" | "on" | "yes" | "y" | "1"
-    )
 }
 
 #[cfg(test)]

@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use quorate_model::xml::escape;
+
 use crate::demo::scenario::FaultResult;
 
 /// `{"faults": [...]}`.
@@ -170,11 +172,4 @@ fn timeline(result: &FaultResult, scale: f64) -> String {
         );
     }
     svg + "</svg>\n"
-}
-
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;")
-        .replace('"', "&quot;")
 }

@@ -6,10 +6,11 @@ use crate::cib::{Pair, SetKind};
 use crate::crm::is_secret;
 use crate::diag::{Code, Diagnostic, Severity, nearest};
 use crate::fence_agents::SBD_PLUGIN;
-use crate::metadata::{AgentMetadata, Parameter, ValueKind, is_true};
+use crate::metadata::{AgentMetadata, Parameter, ValueKind};
 use crate::options;
 use crate::stored_secrets::PLACEHOLDER;
 use crate::times;
+use crate::truth::parse_bool;
 use std::collections::BTreeMap;
 
 /// Agents that have a successor.
@@ -396,7 +397,7 @@ fn objection(parameter: &Parameter, value: &str) -> Option<String> {
         ValueKind::Integer if value.trim().parse::<i64>().is_err() => "an integer".to_owned(),
         // An agent that calls its cookie a truth value has described it wrongly; nobody means that.
         ValueKind::Boolean
-            if is_true(value).is_none()
+            if parse_bool(value).is_none()
                 && !parameter.name.contains("cookie")
                 && !parameter.name.contains("passw") =>
         {
@@ -431,14 +432,16 @@ fn has_form_of_default(parameter: &Parameter, value: &str) -> bool {
     match (&parameter.kind, unit(default), unit(value)) {
         _ if value == default => true,
         (ValueKind::Select(_), _, _) => false,
-        (ValueKind::Boolean, _, _) if is_true(default).is_some() => false,
+        (ValueKind::Boolean, _, _) if parse_bool(default).is_some() => false,
         (_, Some((usual, may_have_fraction)), Some((given, has_fraction))) => {
             let is_same_kind = usual == given
                 || is_size(usual) && is_size(given)
                 || !usual.is_empty() && is_time(default) && is_time(value);
             is_same_kind && (may_have_fraction || !has_fraction)
         }
-        _ => is_true(default).is_some() && unit(default).is_none() && is_true(value).is_some(),
+        _ => {
+            parse_bool(default).is_some() && unit(default).is_none() && parse_bool(value).is_some()
+        }
     }
 }
 

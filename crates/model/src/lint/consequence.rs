@@ -3,7 +3,7 @@
 use super::Linter;
 use super::view::View;
 use crate::cib::{AttributeSet, Operation};
-use crate::metadata::is_true;
+use crate::truth::parse_bool;
 
 impl Linter<'_> {
     /// The consequence of a timeout of the operation `name`, which has the entry `operation` if it is configured.
@@ -25,13 +25,13 @@ impl Linter<'_> {
             .meta("is-managed")
             .or_else(|| plain_value(&self.configuration.resource_defaults, "is-managed"));
         let fencing = self.cluster_option("stonith-enabled");
-        let is_enabled = fencing.is_none_or(|(value, _)| is_true(&value) != Some(false));
+        let is_enabled = fencing.is_none_or(|(value, _)| parse_bool(&value) != Some(false));
         let has_device = || {
             let mut devices = self.views.iter().filter(|view| view.is_fence_device());
             devices.any(|view| !view.is_template && !view.is_stopped(self.configuration))
         };
         let effect = match (name, on_fail.as_deref()) {
-            _ if is_managed.and_then(is_true) == Some(false) => "is treated as a failure",
+            _ if is_managed.and_then(parse_bool) == Some(false) => "is treated as a failure",
             (_, Some("ignore")) => "is killed, and the failure is ignored",
             (_, Some("block")) => "blocks the resource until it is cleaned up",
             ("stop", None | Some("stop" | "standby" | "demote")) | (_, Some("fence"))
@@ -55,7 +55,7 @@ impl Linter<'_> {
 
     fn start_failure_moves(&self, view: &View<'_>) -> bool {
         let fatal = self.cluster_option("start-failure-is-fatal");
-        let is_fatal = fatal.is_none_or(|(value, _)| is_true(&value) != Some(false));
+        let is_fatal = fatal.is_none_or(|(value, _)| parse_bool(&value) != Some(false));
         is_fatal && view.clone.is_none() && self.servers().len() != 1
     }
 }

@@ -6,7 +6,7 @@ use super::Linter;
 use super::view::pairs;
 use crate::cib::{CloneChild, Colocation, Constraint, Order, Resource, ResourceSet, SetKind};
 use crate::diag::{Code, Diagnostic};
-use crate::metadata::is_true;
+use crate::truth::parse_bool;
 
 /// Circles that are reported; the rest shows when these are gone.
 const CIRCLES_MAX: usize = 8;
@@ -262,7 +262,7 @@ impl Linter<'_> {
                         pairs(&clone.sets, SetKind::Meta)
                             .find(|pair| pair.name == "interleave")
                             .and_then(|pair| pair.value.as_deref())
-                            .and_then(is_true)
+                            .and_then(parse_bool)
                             .unwrap_or(false),
                     ),
                     _ => None,
@@ -304,7 +304,7 @@ impl Linter<'_> {
         }
         let is_opt_in = self
             .cluster_option("symmetric-cluster")
-            .is_some_and(|(value, _)| is_true(&value) == Some(false));
+            .is_some_and(|(value, _)| parse_bool(&value) == Some(false));
         let has_patterns = self.configuration.constraints.iter().any(|constraint| {
             matches!(constraint, Constraint::Location(c) if c.pattern.is_some() || !c.sets.is_empty())
         });
@@ -521,7 +521,11 @@ impl Graph {
             return;
         }
         for (at, set) in order.sets.iter().enumerate() {
-            let in_row = set.sequential.as_deref().and_then(is_true).unwrap_or(true);
+            let in_row = set
+                .sequential
+                .as_deref()
+                .and_then(parse_bool)
+                .unwrap_or(true);
             if in_row {
                 for two in set.members.windows(2) {
                     self.before(&two[0], &two[1], &order.id);
@@ -536,7 +540,11 @@ impl Graph {
             } else {
                 set.members.iter().collect()
             };
-            let next_in_row = next.sequential.as_deref().and_then(is_true).unwrap_or(true);
+            let next_in_row = next
+                .sequential
+                .as_deref()
+                .and_then(parse_bool)
+                .unwrap_or(true);
             let begins: Vec<&String> = if next_in_row {
                 next.members.first().into_iter().collect()
             } else {

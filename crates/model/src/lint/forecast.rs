@@ -3,8 +3,8 @@
 use super::Linter;
 use super::view::View;
 use crate::diag::{Code, Diagnostic};
-use crate::metadata::is_true;
 use crate::times;
+use crate::truth::parse_bool;
 use std::collections::BTreeMap;
 
 /// From here on an orderly move is worth a remark.
@@ -69,7 +69,7 @@ impl Linter<'_> {
     fn stops_that_fence(&mut self, default: u64) {
         let is_off = self
             .cluster_option("stonith-enabled")
-            .is_some_and(|(value, _)| is_true(&value) == Some(false));
+            .is_some_and(|(value, _)| parse_bool(&value) == Some(false));
         // A device that is stopped is not asked, nor is a template.
         let has_device = self.views.iter().any(|view| {
             view.is_fence_device() && !view.is_template && !view.is_stopped(self.configuration)

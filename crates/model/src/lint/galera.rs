@@ -6,8 +6,8 @@ use super::Linter;
 use super::view::{View, pairs};
 use crate::cib::{Pair, SetKind};
 use crate::diag::{Code, Diagnostic, Severity};
-use crate::metadata::is_true;
 use crate::services::refused_timers;
+use crate::truth::parse_bool;
 
 /// The servers that a `gcomm://` address names.
 pub(super) fn servers(address: &str) -> Vec<&str> {
@@ -273,7 +273,7 @@ impl Linter<'_> {
     fn made_by_accident(&self, view: &View<'_>) -> Option<Diagnostic> {
         let pair = view.parameter("enable_creation")?;
         let id = &view.primitive.id;
-        (pair.value.as_deref().and_then(is_true) == Some(true)).then(|| {
+        (pair.value.as_deref().and_then(parse_bool) == Some(true)).then(|| {
             Diagnostic::new(
                 Code::EmptyDatabase,
                 format!("`{id}` creates an empty database if it finds none"),

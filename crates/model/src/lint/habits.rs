@@ -4,8 +4,8 @@ use super::Linter;
 use super::view::pairs;
 use crate::cib::{Constraint, Pair, SetKind};
 use crate::diag::{Code, Diagnostic, Severity, Span, nearest};
-use crate::metadata::is_true;
 use crate::times;
+use crate::truth::parse_bool;
 
 /// Agents whose place is every node: they measure it, or serve what is asked on each.
 const ON_EVERY_NODE: &[(&str, &str)] = &[
@@ -302,7 +302,7 @@ impl Linter<'_> {
         }
         if let Some((_, id)) = self
             .cluster_option("maintenance-mode")
-            .filter(|(value, _)| is_true(value) == Some(true))
+            .filter(|(value, _)| parse_bool(value) == Some(true))
         {
             found.push(
                 Diagnostic::new(
@@ -317,8 +317,8 @@ impl Linter<'_> {
             );
         }
         for view in self.views.iter().filter(|view| !view.is_template) {
-            let is_left = view.meta("is-managed").and_then(is_true) == Some(false)
-                || view.meta("maintenance").and_then(is_true) == Some(true);
+            let is_left = view.meta("is-managed").and_then(parse_bool) == Some(false)
+                || view.meta("maintenance").and_then(parse_bool) == Some(true);
             if is_left {
                 let id = &view.primitive.id;
                 found.push(

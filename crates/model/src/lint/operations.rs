@@ -4,9 +4,10 @@ use super::view::View;
 use super::{AgentFact, Linter};
 use crate::cib::{Configuration, Operation};
 use crate::diag::{Code, Diagnostic, Severity, nearest};
-use crate::metadata::{is_true, role_word};
+use crate::metadata::role_word;
 use crate::options;
 use crate::times;
+use crate::truth::parse_bool;
 
 /// Pacemaker's timeout where nothing says another.
 const DEFAULT_TIMEOUT_MS: u64 = 20_000;
@@ -88,7 +89,7 @@ impl Linter<'_> {
                 });
             }
         }
-        let is_managed = view.meta("is-managed").and_then(is_true).unwrap_or(true);
+        let is_managed = view.meta("is-managed").and_then(parse_bool).unwrap_or(true);
         if view.is_template
             || !is_managed
             || operations.iter().any(|operation| recurring(&operation))

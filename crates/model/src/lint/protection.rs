@@ -6,7 +6,7 @@ use super::view::View;
 use crate::cib::Constraint;
 use crate::diag::{Code, Diagnostic, Severity, Span};
 use crate::fence_agents::Targets;
-use crate::metadata::is_true;
+use crate::truth::parse_bool;
 
 /// Both names of the option that switches fencing.
 impl Linter<'_> {
@@ -36,7 +36,7 @@ impl Linter<'_> {
         let has_third = self.facts.members.len() > 2;
         match &fencing {
             None => self.fencing_undecided(has_device),
-            Some((value, id)) if is_true(value) == Some(false) => {
+            Some((value, id)) if parse_bool(value) == Some(false) => {
                 let span = id.and_then(|id| self.spans.get(id, ""));
                 self.fencing_off(span, members == 2 && !has_third);
             }
@@ -44,7 +44,7 @@ impl Linter<'_> {
         }
         let is_off = fencing
             .as_ref()
-            .is_some_and(|(value, _)| is_true(value) == Some(false));
+            .is_some_and(|(value, _)| parse_bool(value) == Some(false));
         if !has_device && !is_off {
             let diagnostic = match stopped.first() {
                 Some(first) => Diagnostic::new(Code::NoFenceDevice, format!("all fence devices are stopped: {}", stopped.join(", ")))

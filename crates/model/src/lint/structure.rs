@@ -4,7 +4,8 @@ use super::Linter;
 use super::view::pairs;
 use crate::cib::{CloneChild, CloneResource, Constraint, Resource, SetKind};
 use crate::diag::{Code, Diagnostic, Severity};
-use crate::metadata::{AgentMetadata, is_true};
+use crate::metadata::AgentMetadata;
+use crate::truth::parse_bool;
 use std::collections::BTreeMap;
 
 /// Agents that only write down what they are notified of.
@@ -46,7 +47,7 @@ impl Linter<'_> {
             };
             let reacts = joins_brokers
                 || view.is_promotable() && self.metadata(view).is_some_and(has_action);
-            if !reacts || view.meta("notify").and_then(is_true) == Some(true) {
+            if !reacts || view.meta("notify").and_then(parse_bool) == Some(true) {
                 continue;
             }
             let cause = if joins_brokers {

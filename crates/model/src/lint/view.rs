@@ -4,7 +4,7 @@ use crate::cib::{
     AttributeSet, CloneChild, CloneResource, Configuration, Group, Operation, Pair, Primitive,
     Resource, SetKind,
 };
-use crate::metadata::is_true;
+use crate::truth::parse_bool;
 use std::collections::BTreeMap;
 
 /// A primitive, its group, clone and template.
@@ -78,7 +78,7 @@ pub(crate) fn views(configuration: &Configuration) -> Vec<View<'_>> {
 pub fn is_promotable(clone: &CloneResource) -> bool {
     let mut pairs = pairs(&clone.sets, SetKind::Meta);
     let is_said = pairs.any(|pair| {
-        pair.name == "promotable" && pair.value.as_deref().and_then(is_true) == Some(true)
+        pair.name == "promotable" && pair.value.as_deref().and_then(parse_bool) == Some(true)
     });
     clone.is_master_element || is_said
 }

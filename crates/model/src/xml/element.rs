@@ -1,10 +1,12 @@
 //! An owned, editable XML tree, for tools that work on elements and not on their meaning.
 
+use std::fmt::Display;
+
 use super::pull::{Pull, Step};
 use super::read::{ReadError, ReadResult, TEXT_BYTES_MAX};
-use super::write::escape;
+use super::{escape, escape_attribute};
 
-/// An element with its attributes and child elements. Comments and text are not kept.
+/// An element with its attributes and child elements. Reading keeps neither comments nor text.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Element {
     /// Its name.
@@ -13,6 +15,8 @@ pub struct Element {
     pub attributes: Vec<(String, String)>,
     /// What it contains.
     pub children: Vec<Element>,
+    /// Text that is written in place of the children.
+    pub content: Option<String>,
 }
 
 impl Element {
@@ -59,7 +63,7 @@ impl Element {
 
     /// The element with this attribute set.
     #[must_use]
-    pub fn with(mut self, name: &str, value: impl Into<String>) -> Self {
+    pub fn with(mut self, name: &str, value: impl Display) -> Self {
         self.set(name, value);
         self
     }
@@ -69,6 +73,33 @@ impl Element {
     pub fn containing(mut self, children: impl IntoIterator<Item = Element>) -> Self {
         self.children.extend(children);
         self
+    }
+
+    /// The element with this attribute set, if it has a value.
+    #[must_use]
+    pub fn maybe(self, name: &str, value: Option<impl Display>) -> Self {
+        match value {
+            Some(value) => self.with(name, value),
+            None => self,
+        }
+    }
+
+    /// The element with this child added.
+    #[must_use]
+    pub fn with_child(self, child: Element) -> Self {
+        self.containing([child])
+    }
+
+    /// The element with this text in it.
+    #[must_use]
+    pub fn with_content(mut self, text: impl Into<String>) -> Self {
+        self.content = Some(text.into());
+        self
+    }
+
+    /// The element, unless it has no children.
+    pub fn unless_empty(self) -> Option<Self> {
+        (!self.children.is_empty()).then_some(self)
     }
 
     /// A copy without the children.
@@ -97,10 +128,10 @@ impl Element {
     }
 
     /// Sets an attribute; an existing one keeps its position.
-    pub fn set(&mut self, name: &str, value: impl Into<String>) {
+    pub fn set(&mut self, name: &str, value: impl Display) {
         match self.attributes.iter_mut().find(|(known, _)| known == name) {
-            Some((_, old)) => *old = value.into(),
-            None => self.attributes.push((name.to_owned(), value.into())),
+            Some((_, old)) => *old = value.to_string(),
+            None => self.attributes.push((name.to_owned(), value.to_string())),
         }
     }
 
@@ -149,10 +180,15 @@ impl Element {
             && children.all(|(own, other)| own.is_equivalent(other))
     }
 
-    /// As indented text, one element a line.
+    /// As indented text. Each start tag is on one line, because agents grep them.
     pub fn text(&self) -> String {
+        self.text_at(0)
+    }
+
+    /// The same for an element inside this many others.
+    pub fn text_at(&self, depth: usize) -> String {
         let mut text = String::new();
-        self.write(0, &mut text);
+        self.write(depth, &mut text);
         text
     }
 
@@ -160,9 +196,10 @@ impl Element {
         let indent = "  ".repeat(depth);
         text.extend([&indent, "<", &self.name]);
         for (name, value) in &self.attributes {
-            text.extend([" ", name, "=\""]);
-            escape(value, text);
-            text.push('"');
+            text.extend([" ", name, "=\"", &escape_attribute(value), "\""]);
+        }
+        if let Some(content) = &self.content {
+            return text.extend([">", &escape(content), "</", &self.name, ">\n"]);
         }
         if self.children.is_empty() {
             text.push_str("/>\n");

@@ -96,22 +96,6 @@ fn named(id: &str) -> Option<&str> {
 
 static NOTHING: Extra = Extra::new();
 
-/// A value as it stands between double quotes.
-pub(super) fn escape(value: &str, text: &mut String) {
-    for c in value.chars() {
-        match c {
-            '&' => text.push_str("&amp;"),
-            '<' => text.push_str("&lt;"),
-            '>' => text.push_str("&gt;"),
-            '"' => text.push_str("&quot;"),
-            '\n' => text.push_str("&#10;"),
-            '\r' => text.push_str("&#13;"),
-            '\t' => text.push_str("&#9;"),
-            c => text.push(c),
-        }
-    }
-}
-
 struct Out {
     text: String,
     open: Vec<String>,
@@ -146,7 +130,7 @@ impl Out {
             self.text.push(' ');
             self.text.push_str(name);
             self.text.push_str("=\"");
-            escape(value, &mut self.text);
+            self.text.push_str(&super::escape_attribute(value));
             self.text.push('"');
         }
         self.open.push(name.to_owned());

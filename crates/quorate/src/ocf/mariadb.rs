@@ -57,7 +57,7 @@ fn create_if_missing(call: &Call) -> Outcome {
     if call.path("datadir").join("mysql").is_dir() {
         return Ok(());
     }
-    if quorate_model::metadata::is_true(&call.get("enable_creation")) != Some(true) {
+    if quorate_model::truth::parse_bool(&call.get("enable_creation")) != Some(true) {
         let reason =
             format!("{datadir} contains no database; check that its file system is mounted");
         return Err(Failure::new(Code::NotInstalled, reason));

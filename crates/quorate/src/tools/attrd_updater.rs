@@ -59,9 +59,9 @@ fn query(state: &ClusterState, name: &str, node: Option<&str>, output: &Output) 
         })
         .map(|(host, value)| {
             let element = Element::new("attribute")
-                .attr("name", name)
-                .attr("value", value)
-                .attr("host", host);
+                .with("name", name)
+                .with("value", value)
+                .with("host", host);
             let line = format!("name=\"{name}\" host=\"{host}\" value=\"{value}\"\n");
             output.either(line, &element).out
         })

@@ -61,9 +61,9 @@ fn answer(given: &Given, output: &Output, cluster: &mut dyn Cluster) -> Result<S
         "status" => {
             let (node, word) = controller(&state, &local, argument)?;
             let element = Element::new("crmd")
-                .attr("node_name", node)
-                .attr("state", word)
-                .attr("result", "ok");
+                .with("node_name", node)
+                .with("state", word)
+                .with("result", "ok");
             let long = format!("Controller on {node} in state {word}: ok");
             (word, long, element)
         }
@@ -71,7 +71,7 @@ fn answer(given: &Given, output: &Output, cluster: &mut dyn Cluster) -> Result<S
             let leader = local.leader.as_ref().ok_or_else(|| {
                 Said::failed(TIMEOUT, "the cluster has no leader; see: quorate status")
             })?;
-            let element = Element::new("dc").attr("node_name", leader);
+            let element = Element::new("dc").with("node_name", leader);
             let long = format!("Designated Controller is: {leader}");
             (leader.0.as_str(), long, element)
         }
@@ -79,9 +79,9 @@ fn answer(given: &Given, output: &Output, cluster: &mut dyn Cluster) -> Result<S
             let at = when::iso(local.wall_ms);
             let long = format!("Status of pacemakerd: 'Quorate is running' (last updated {at})");
             let element = Element::new("pacemakerd")
-                .attr("sys_from", "quorate")
-                .attr("state", "running")
-                .attr("last_updated", at);
+                .with("sys_from", "quorate")
+                .with("state", "running")
+                .with("last_updated", at);
             ("running", long, element)
         }
         _ => return nodes(&state, argument, given, output),
@@ -144,8 +144,8 @@ fn nodes(state: &ClusterState, types: &str, given: &Given, output: &Output) -> R
             (_, true) => format!("export {name}={id}\n"),
             _ => format!("{kind} node: {name} ({id})\n"),
         };
-        let node = Element::new("node").attr("type", in_schema);
-        list = list.child(node.attr("name", name).attr("id", id));
+        let node = Element::new("node").with("type", in_schema);
+        list = list.with_child(node.with("name", name).with("id", id));
     }
     if text.is_empty() && !given.has("quiet") {
         text.push_str("No nodes configured\n");

@@ -65,7 +65,7 @@ impl Output {
     /// A successful answer in the requested format.
     pub fn either(&self, text: impl Into<String>, element: &Element) -> Said {
         match self.format {
-            Format::Xml => Said::out(element.document()),
+            Format::Xml => Said::out(element.text_at(1)),
             _ => Said::out(text),
         }
     }
@@ -118,12 +118,12 @@ pub(super) fn version(tool: &str, arguments: &[String]) -> String {
         return format!("{}\n", cluster::version());
     }
     let version = Element::new("version")
-        .attr("program", "Quorate")
-        .attr("version", PACEMAKER_VERSION)
-        .attr("author", "The Quorate project")
-        .attr("build", env!("CARGO_PKG_VERSION"))
-        .attr("features", "");
-    envelope(&request(tool, arguments), &version.document(), 0, "")
+        .with("program", "Quorate")
+        .with("version", PACEMAKER_VERSION)
+        .with("author", "The Quorate project")
+        .with("build", env!("CARGO_PKG_VERSION"))
+        .with("features", "");
+    envelope(&request(tool, arguments), &version.text_at(1), 0, "")
 }
 
 /// The answer as a document. The errors of a failure move into it; warnings stay on standard error.
@@ -143,15 +143,17 @@ pub fn request(tool: &str, arguments: &[String]) -> String {
 
 /// `<pacemaker-result>` around `body`, with the exit code and one `<error>` for each line of `errors`.
 pub fn envelope(request: &str, body: &str, code: u8, errors: &str) -> String {
-    let errors = errors.lines().map(|line| Element::new("error").text(line));
+    let errors = errors
+        .lines()
+        .map(|line| Element::new("error").with_content(line));
     let status = Element::new("status")
-        .attr("code", code)
-        .attr("message", message(code))
-        .children(Element::new("errors").children(errors).unless_empty());
+        .with("code", code)
+        .with("message", message(code))
+        .containing(Element::new("errors").containing(errors).unless_empty());
     xml::root(
         "pacemaker-result",
         &[("api-version", API_VERSION), ("request", request)],
-        &format!("{body}{}", status.document()),
+        &format!("{body}{}", status.text_at(1)),
     )
 }
 

@@ -43,7 +43,7 @@ impl Report {
     /// Puts the XML elements so far into `parent`.
     #[must_use]
     pub fn inside(mut self, parent: Element) -> Self {
-        self.xml = vec![parent.children(std::mem::take(&mut self.xml))];
+        self.xml = vec![parent.containing(std::mem::take(&mut self.xml))];
         self
     }
 }
@@ -61,7 +61,7 @@ impl From<Said> for Report {
 
 /// An element with these attributes.
 pub fn element(name: &'static str, attributes: &[(&'static str, &str)]) -> Element {
-    let add = |element: Element, (name, value): &(&'static str, &str)| element.attr(name, value);
+    let add = |element: Element, (name, value): &(&'static str, &str)| element.with(name, value);
     attributes.iter().fold(Element::new(name), add)
 }
 
@@ -75,7 +75,7 @@ pub fn deliver(
     let output = Output::of(given)?;
     let said = command().map(|report| Said {
         out: match output.is_xml() {
-            true => report.xml.iter().map(Element::document).collect(),
+            true => report.xml.iter().map(|it| it.text_at(1)).collect(),
             false => report.text,
         },
         err: report.warning,

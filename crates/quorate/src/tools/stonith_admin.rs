@@ -227,11 +227,11 @@ fn list(
 ) -> Said {
     let items = names
         .iter()
-        .map(|name| Element::new("item").attr("name", item).text(name));
+        .map(|name| Element::new("item").with("name", item).with_content(name));
     let element = Element::new("list")
-        .attr("name", name)
-        .attr("count", names.len())
-        .children(items);
+        .with("name", name)
+        .with("count", names.len())
+        .containing(items);
     output.either(counted(given, names, noun), &element)
 }
 
@@ -260,7 +260,7 @@ fn metadata(given: &Given, output: &Output) -> Result<Said, Said> {
         .map_err(|e| Said::failed(NO_SUCH, e.to_string()))?;
     Ok(output.either(
         format!("{}\n", text.trim_end()),
-        &Element::new("metadata").text(&*text),
+        &Element::new("metadata").with_content(&*text),
     ))
 }
 
@@ -291,9 +291,9 @@ fn history(state: &ClusterState, node: &str, given: &Given, output: &Output) -> 
         ),
     };
     let element = Element::new("list")
-        .attr("name", "fencing history")
-        .attr("count", shown.len())
-        .children(shown.iter().map(FenceEvent::element));
+        .with("name", "fencing history")
+        .with("count", shown.len())
+        .containing(shown.iter().map(FenceEvent::element));
     output.either(text, &element)
 }
 
@@ -306,8 +306,8 @@ fn last(state: &ClusterState, node: &str, given: &Given, output: &Output) -> Sai
         Some(event) => output.either(
             format!("Node {node} last fenced at: {}\n", when::ctime(event.at_ms)),
             &Element::new("last-fenced")
-                .attr("target", node)
-                .attr("when", when::iso(event.at_ms)),
+                .with("target", node)
+                .with("when", when::iso(event.at_ms)),
         ),
         None if output.is_xml() => Said::nothing(),
         None => Said::out(format!("Node {node} has never been fenced\n")),

@@ -17,7 +17,7 @@ pub fn draw(report: &Report<'_>) -> String {
     let picture = &report.picture;
     let items = instances::all(picture);
     let list = |section, name, children: Vec<Element>| {
-        let element = Element::new(name).children(children).unless_empty();
+        let element = Element::new(name).containing(children).unless_empty();
         element.filter(|_| report.has(section))
     };
     let head = [
@@ -38,7 +38,7 @@ pub fn draw(report: &Report<'_>) -> String {
             picture.failures.iter().map(failure).collect(),
         ),
         Element::new("fence_history")
-            .children(events.iter().map(FenceEvent::element))
+            .containing(events.iter().map(FenceEvent::element))
             .unless_empty(),
         list(
             Section::Tickets,
@@ -51,57 +51,57 @@ pub fn draw(report: &Report<'_>) -> String {
             controls.bans.iter().map(ban).collect(),
         ),
     ];
-    let mut out: String = head.iter().flatten().map(Element::document).collect();
+    let mut out: String = head.iter().flatten().map(|it| it.text_at(1)).collect();
     if report.has(Section::Attributes) {
         out += &pacemaker::section_xml(&report.cib(), picture.at_ms / 1000, Attributes::Attributes);
     }
-    out.extend(tail.iter().flatten().map(Element::document));
+    out.extend(tail.iter().flatten().map(|it| it.text_at(1)));
     out
 }
 
 fn summary(report: &Report<'_>) -> Option<Element> {
     let (picture, counts) = (&report.picture, report.counts);
     let settings = &picture.standing.settings;
-    let mut leader = Element::new("current_dc").attr("present", picture.leader.is_some());
+    let mut leader = Element::new("current_dc").with("present", picture.leader.is_some());
     if let Some(name) = &picture.leader {
         leader = leader
-            .attr("version", env!("CARGO_PKG_VERSION"))
-            .attr("name", name)
-            .attr("id", node_id(picture, name))
-            .attr("with_quorum", picture.has_quorum);
+            .with("version", env!("CARGO_PKG_VERSION"))
+            .with("name", name)
+            .with("id", node_id(picture, name))
+            .with("with_quorum", picture.has_quorum);
     }
     let (changed_ms, user, host) = report.last_change();
     let last_change = Element::new("last_change")
-        .attr("time", when::ctime(changed_ms))
-        .attr("user", user)
-        .attr("client", "quorate")
-        .attr("origin", host);
+        .with("time", when::ctime(changed_ms))
+        .with("user", user)
+        .with("client", "quorate")
+        .with("origin", host);
     let resources = Element::new("resources_configured")
-        .attr("number", counts.instances)
-        .attr("disabled", counts.disabled)
-        .attr("blocked", counts.blocked);
+        .with("number", counts.instances)
+        .with("disabled", counts.disabled)
+        .with("blocked", counts.blocked);
     let options = Element::new("cluster_options")
-        .attr("stonith-enabled", !picture.is_unprotected)
-        .attr("symmetric-cluster", settings.is_symmetric)
-        .attr("no-quorum-policy", settings.no_quorum_policy)
-        .attr("maintenance-mode", picture.is_maintenance)
-        .attr("stop-all-resources", settings.stops_all)
-        .attr("stonith-timeout-ms", settings.fencing_timeout_ms)
-        .attr("priority-fencing-delay-ms", settings.priority_delay_ms);
+        .with("stonith-enabled", !picture.is_unprotected)
+        .with("symmetric-cluster", settings.is_symmetric)
+        .with("no-quorum-policy", settings.no_quorum_policy)
+        .with("maintenance-mode", picture.is_maintenance)
+        .with("stop-all-resources", settings.stops_all)
+        .with("stonith-timeout-ms", settings.fencing_timeout_ms)
+        .with("priority-fencing-delay-ms", settings.priority_delay_ms);
     let parts = [
         (
             Section::Stack,
-            Element::new("stack").attr("type", "quorate"),
+            Element::new("stack").with("type", "quorate"),
         ),
         (Section::Leader, leader),
         (
             Section::Times,
-            Element::new("last_update").attr("time", when::ctime(picture.at_ms)),
+            Element::new("last_update").with("time", when::ctime(picture.at_ms)),
         ),
         (Section::Times, last_change),
         (
             Section::Counts,
-            Element::new("nodes_configured").attr("number", counts.nodes),
+            Element::new("nodes_configured").with("number", counts.nodes),
         ),
         (Section::Counts, resources),
         (Section::Options, options),
@@ -110,7 +110,7 @@ fn summary(report: &Report<'_>) -> Option<Element> {
         .into_iter()
         .filter(|(section, _)| report.has(*section));
     Element::new("summary")
-        .children(selected.map(|(_, element)| element))
+        .containing(selected.map(|(_, element)| element))
         .unless_empty()
 }
 
@@ -130,11 +130,11 @@ fn nodes(report: &Report<'_>, items: &[Item<'_>]) -> Element {
         let here = primitives.iter().filter(is_here);
         let element = node(report, line, here.clone().count());
         match report.selection.by_node {
-            true => element.children(here.map(|item| primitive(&report.picture, item))),
+            true => element.containing(here.map(|item| primitive(&report.picture, item))),
             false => element,
         }
     });
-    Element::new("nodes").children(nodes)
+    Element::new("nodes").containing(nodes)
 }
 
 fn node(report: &Report<'_>, line: &NodeLine, running: usize) -> Element {
@@ -143,20 +143,20 @@ fn node(report: &Report<'_>, line: &NodeLine, running: usize) -> Element {
     let is_expected =
         status.is_some_and(|node| matches!(node.presence, Presence::Online | Presence::Lost));
     Element::new("node")
-        .attr("name", &line.name)
-        .attr("id", node_id(picture, &line.name))
-        .attr("online", line.is_online)
-        .attr("standby", modes.is_standby)
-        .attr("standby_onfail", modes.is_standby_on_fail)
-        .attr("maintenance", modes.is_maintenance)
-        .attr("pending", line.state == "pending")
-        .attr("unclean", line.is_unclean)
-        .attr("health", modes.health)
-        .attr("shutdown", modes.is_shutting_down)
-        .attr("expected_up", is_expected)
-        .attr("is_dc", picture.leader.as_ref() == Some(&line.name))
-        .attr("resources_running", running)
-        .attr("type", if line.is_remote { "remote" } else { "member" })
+        .with("name", &line.name)
+        .with("id", node_id(picture, &line.name))
+        .with("online", line.is_online)
+        .with("standby", modes.is_standby)
+        .with("standby_onfail", modes.is_standby_on_fail)
+        .with("maintenance", modes.is_maintenance)
+        .with("pending", line.state == "pending")
+        .with("unclean", line.is_unclean)
+        .with("health", modes.health)
+        .with("shutdown", modes.is_shutting_down)
+        .with("expected_up", is_expected)
+        .with("is_dc", picture.leader.as_ref() == Some(&line.name))
+        .with("resources_running", running)
+        .with("type", if line.is_remote { "remote" } else { "member" })
 }
 
 /// The element `<resources>`.
@@ -166,14 +166,14 @@ pub fn resources(report: &Report<'_>, items: &[Item<'_>]) -> Element {
         !report.selection.by_node || item.primitives().iter().any(|one| one.active.is_empty())
     };
     let listed = items.iter().filter(is_listed);
-    Element::new("resources").children(listed.filter_map(|item| resource(report, item)))
+    Element::new("resources").containing(listed.filter_map(|item| resource(report, item)))
 }
 
 /// The element of one resource, if the report includes it.
 pub fn resource(report: &Report<'_>, item: &Item<'_>) -> Option<Element> {
     let line = item.line;
     let management = item.management();
-    let collective = |name| Element::new(name).attr("id", &item.id);
+    let collective = |name| Element::new(name).with("id", &item.id);
     let element = match line.kind {
         "primitive" => {
             let is_shown = item.active.is_empty()
@@ -184,25 +184,25 @@ pub fn resource(report: &Report<'_>, item: &Item<'_>) -> Option<Element> {
             return is_shown.then(|| primitive(&report.picture, item));
         }
         "group" => collective("group")
-            .attr("number_resources", item.children.len())
-            .attr("managed", management.is_managed)
-            .attr("disabled", item.is_held_back()),
+            .with("number_resources", item.children.len())
+            .with("managed", management.is_managed)
+            .with("disabled", item.is_held_back()),
         "clone" => collective("clone")
-            .attr("multi_state", line.is_promotable)
-            .attr("unique", line.is_unique)
-            .attr("managed", management.is_managed)
-            .attr("disabled", item.is_held_back())
-            .attr("failed", item.is_failed())
-            .attr("failure_ignored", management.is_failure_ignored)
+            .with("multi_state", line.is_promotable)
+            .with("unique", line.is_unique)
+            .with("managed", management.is_managed)
+            .with("disabled", item.is_held_back())
+            .with("failed", item.is_failed())
+            .with("failure_ignored", management.is_failure_ignored)
             .maybe("target_role", line.restrictions.target_role),
         _ => collective("bundle")
-            .attr("type", "podman")
-            .attr("image", "")
-            .attr("unique", false)
-            .attr("managed", management.is_managed)
-            .attr("failed", false),
+            .with("type", "podman")
+            .with("image", "")
+            .with("unique", false)
+            .with("managed", management.is_managed)
+            .with("failed", false),
     };
-    let element = element.children(
+    let element = element.containing(
         item.children
             .iter()
             .filter_map(|child| resource(report, child)),
@@ -223,34 +223,34 @@ fn primitive(picture: &Picture, item: &Item<'_>) -> Element {
         .filter(|role| *role != "Promoted");
     let nodes = item.active.iter().map(|active| {
         Element::new("node")
-            .attr("name", &active.node)
-            .attr("id", node_id(picture, &active.node))
-            .attr("cached", !active.is_uncertain)
+            .with("name", &active.node)
+            .with("id", node_id(picture, &active.node))
+            .with("cached", !active.is_uncertain)
     });
     Element::new("resource")
-        .attr("id", &item.id)
-        .attr("resource_agent", &line.spec)
-        .attr("role", first.map_or("Stopped", |active| &active.role))
+        .with("id", &item.id)
+        .with("resource_agent", &line.spec)
+        .with("role", first.map_or("Stopped", |active| &active.role))
         .maybe("target_role", target_role)
-        .attr("active", first.is_some())
-        .attr("orphaned", item.is_orphan)
-        .attr("blocked", management.is_blocked)
-        .attr("managed", management.is_managed)
-        .attr("failed", item.is_failed())
-        .attr("failure_ignored", management.is_failure_ignored)
-        .attr("nodes_running_on", item.active.len())
+        .with("active", first.is_some())
+        .with("orphaned", item.is_orphan)
+        .with("blocked", management.is_blocked)
+        .with("managed", management.is_managed)
+        .with("failed", item.is_failed())
+        .with("failure_ignored", management.is_failure_ignored)
+        .with("nodes_running_on", item.active.len())
         .maybe("pending", first.and_then(|active| active.pending.as_ref()))
         .maybe("locked_to", line.restrictions.locked_to.as_ref())
-        .children(nodes)
+        .containing(nodes)
 }
 
 fn node_history(report: &Report<'_>) -> Element {
     let nodes = report.histories().into_iter().map(|(name, histories)| {
         Element::new("node")
-            .attr("name", name)
-            .children(histories.iter().map(resource_history))
+            .with("name", name)
+            .containing(histories.iter().map(resource_history))
     });
-    Element::new("node_history").children(nodes)
+    Element::new("node_history").containing(nodes)
 }
 
 fn resource_history(history: &History<'_>) -> Element {
@@ -259,62 +259,62 @@ fn resource_history(history: &History<'_>) -> Element {
         .map(|count| count.last)
         .filter(|last| *last > 0);
     Element::new("resource_history")
-        .attr("id", history.id)
-        .attr("orphan", history.is_orphan)
-        .attr("migration-threshold", history.threshold.max(0))
+        .with("id", history.id)
+        .with("orphan", history.is_orphan)
+        .with("migration-threshold", history.threshold.max(0))
         .maybe("fail-count", history.fail_count.map(|count| count.count))
         .maybe(
             "last-failure",
             last_failure.map(|at| when::ctime(at.saturating_mul(1000))),
         )
-        .children(history.operations.iter().copied().map(operation))
+        .containing(history.operations.iter().copied().map(operation))
 }
 
 fn operation(op: &OpRecord) -> Element {
     let is_probe = op.operation == "monitor" && op.interval_ms == 0;
     Element::new("operation_history")
-        .attr("call", op.call_id)
-        .attr("task", if is_probe { "probe" } else { &op.operation })
-        .attr("rc", op.rc)
-        .attr("rc_text", pacemaker::exit_word(op.rc))
+        .with("call", op.call_id)
+        .with("task", if is_probe { "probe" } else { &op.operation })
+        .with("rc", op.rc)
+        .with("rc_text", pacemaker::exit_word(op.rc))
         .maybe(
             "interval",
             (op.interval_ms > 0).then(|| format!("{}ms", op.interval_ms)),
         )
-        .attr("last-rc-change", when::ctime(op.changed_wall_ms))
-        .attr("exec-time", format!("{}ms", op.took_ms))
+        .with("last-rc-change", when::ctime(op.changed_wall_ms))
+        .with("exec-time", format!("{}ms", op.took_ms))
 }
 
 fn failure(failure: &Failure) -> Element {
     Element::new("failure")
-        .attr("op_key", &failure.key)
-        .attr("node", &failure.node)
-        .attr("exitstatus", &failure.result)
-        .attr("exitreason", &failure.exit_reason)
-        .attr("exitcode", failure.rc.max(0))
-        .attr("call", failure.call_id)
-        .attr("status", &failure.status)
-        .attr("last-rc-change", when::iso(failure.at_ms))
-        .attr("queued", 0)
-        .attr("exec", failure.took_ms)
-        .attr("interval", failure.interval_ms)
-        .attr("task", &failure.operation)
+        .with("op_key", &failure.key)
+        .with("node", &failure.node)
+        .with("exitstatus", &failure.result)
+        .with("exitreason", &failure.exit_reason)
+        .with("exitcode", failure.rc.max(0))
+        .with("call", failure.call_id)
+        .with("status", &failure.status)
+        .with("last-rc-change", when::iso(failure.at_ms))
+        .with("queued", 0)
+        .with("exec", failure.took_ms)
+        .with("interval", failure.interval_ms)
+        .with("task", &failure.operation)
 }
 
 fn ticket(ticket: &Ticket) -> Element {
     Element::new("ticket")
-        .attr("id", &ticket.id)
-        .attr("status", ticket.status())
-        .attr("standby", ticket.is_standby)
+        .with("id", &ticket.id)
+        .with("status", ticket.status())
+        .with("standby", ticket.is_standby)
         .maybe("last-granted", ticket.last_granted_ms.map(when::ctime))
 }
 
 fn ban(ban: &Ban) -> Element {
     Element::new("ban")
-        .attr("id", &ban.id)
-        .attr("resource", &ban.resource)
-        .attr("node", &ban.node)
-        .attr("weight", ban.score)
-        .attr("promoted-only", ban.is_promoted_only)
-        .attr("master_only", ban.is_promoted_only)
+        .with("id", &ban.id)
+        .with("resource", &ban.resource)
+        .with("node", &ban.node)
+        .with("weight", ban.score)
+        .with("promoted-only", ban.is_promoted_only)
+        .with("master_only", ban.is_promoted_only)
 }

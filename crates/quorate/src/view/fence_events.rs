@@ -160,11 +160,11 @@ impl FenceEvent {
             Status::Failed(reason) => ("failed", Some(reason)),
         };
         Element::new("fence_event")
-            .attr("action", &self.action)
-            .attr("target", &self.target)
-            .attr("client", self.client)
-            .attr("origin", &self.origin)
-            .attr("status", status)
+            .with("action", &self.action)
+            .with("target", &self.target)
+            .with("client", self.client)
+            .with("origin", &self.origin)
+            .with("status", status)
             // The controld agent greps for this.
             .maybe(
                 "extended-status",

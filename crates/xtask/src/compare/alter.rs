@@ -1,8 +1,8 @@
 //! What an operator changes in a configuration: constraints, options, meta attributes.
 
-use super::element::Element;
 use super::happen::{random_of, set_pair};
 use crate::dice::Dice;
+use quorate_model::xml::Element;
 
 const SCORES: [&str; 8] = [
     "INFINITY",
@@ -29,7 +29,7 @@ pub fn alter(cib: &mut Element, dice: &mut Dice) {
 }
 
 fn constraints(cib: &mut Element) -> &mut Element {
-    cib.child("configuration").child("constraints")
+    cib.section("configuration").section("constraints")
 }
 
 fn remove_constraint(cib: &mut Element, dice: &mut Dice) {
@@ -58,7 +58,7 @@ fn change_constraint(cib: &mut Element, dice: &mut Dice) {
             "loss-policy",
             dice.pick(&["stop", "demote", "fence", "freeze"]),
         ),
-        _ if one.get("score").is_some() => one.set("score", dice.pick(&SCORES)),
+        _ if one.attribute("score").is_some() => one.set("score", dice.pick(&SCORES)),
         _ => random_of(one, "rule", dice, &mut |rule| rule.set("score", "INFINITY")),
     }
 }
@@ -72,16 +72,16 @@ struct Named {
 }
 
 fn named(cib: &mut Element) -> Vec<Named> {
-    let resources = cib.child("configuration").child("resources");
+    let resources = cib.section("configuration").section("resources");
     let mut out = Vec::new();
     for (top, resource) in resources.children.iter().enumerate() {
-        if resource.name == "template" || resource.get("class") == Some("stonith") {
+        if resource.name == "template" || resource.attribute("class") == Some("stonith") {
             continue;
         }
         let promotable = resource.name == "master"
             || resource.name == "clone" && resource.text().contains("name=\"promotable\"");
         let mut add = |element: &Element| {
-            out.extend(element.get("id").map(|id| Named {
+            out.extend(element.attribute("id").map(|id| Named {
                 id: id.to_owned(),
                 top,
                 promotable,
@@ -107,8 +107,8 @@ fn add_constraint(cib: &mut Element, dice: &mut Dice) {
     let made = match dice.below(4) {
         _ if a.top == b.top => {
             let mut nodes = Vec::new();
-            let list = &cib.child("configuration").child("nodes").children;
-            nodes.extend(list.iter().filter_map(|n| n.get("uname")));
+            let list = &cib.section("configuration").section("nodes").children;
+            nodes.extend(list.iter().filter_map(|n| n.attribute("uname")));
             if nodes.is_empty() {
                 return;
             }
@@ -177,7 +177,7 @@ fn option(cib: &mut Element, dice: &mut Dice) {
         ("enable-startup-probes", "false"),
         ("symmetric-cluster", "false"),
     ]);
-    let options = cib.child("configuration").child("crm_config");
+    let options = cib.section("configuration").section("crm_config");
     if options.children.is_empty() {
         options
             .children
@@ -186,7 +186,7 @@ fn option(cib: &mut Element, dice: &mut Dice) {
     let set = &mut options.children[0];
     let newer = name.replace("stonith-", "fencing-");
     set.children
-        .retain(|p| p.get("name") != Some(name) && p.get("name") != Some(&newer));
+        .retain(|p| p.attribute("name") != Some(name) && p.attribute("name") != Some(&newer));
     set.children.push(
         Element::new("nvpair")
             .with("id", format!("altered-{name}"))
@@ -197,7 +197,7 @@ fn option(cib: &mut Element, dice: &mut Dice) {
 
 /// What a node knows of a resource is cleaned up.
 fn forget(cib: &mut Element, dice: &mut Dice) {
-    random_of(cib.child("status"), "lrm_resources", dice, &mut |known| {
+    random_of(cib.section("status"), "lrm_resources", dice, &mut |known| {
         if !known.children.is_empty() {
             let at = known.children.len() / 2;
             known.children.remove(at);
@@ -209,9 +209,9 @@ fn operation(cib: &mut Element, dice: &mut Dice) {
     let policy = *dice.pick(&[
         "ignore", "block", "stop", "restart", "standby", "fence", "demote",
     ]);
-    random_of(cib.child("configuration"), "op", dice, &mut |op| {
-        let promoted = matches!(op.get("role"), Some("Master" | "Promoted"));
-        if policy != "demote" || op.get("name") == Some("promote") || promoted {
+    random_of(cib.section("configuration"), "op", dice, &mut |op| {
+        let promoted = matches!(op.attribute("role"), Some("Master" | "Promoted"));
+        if policy != "demote" || op.attribute("name") == Some("promote") || promoted {
             op.set("on-fail", policy);
         }
     });
@@ -241,7 +241,7 @@ fn meta(cib: &mut Element, dice: &mut Dice) {
         ("bundle", "target-role", "Stopped"),
         ("bundle", "is-managed", "false"),
     ]);
-    random_of(cib.child("configuration"), kind, dice, &mut |owner| {
+    random_of(cib.section("configuration"), kind, dice, &mut |owner| {
         set_pair(owner, "meta_attributes", name, Some(value));
     });
 }

@@ -1,7 +1,7 @@
 //! What happens to a random cluster between two decisions.
 
-use super::element::Element;
 use crate::dice::Dice;
+use quorate_model::xml::Element;
 
 /// Does something to it; several things, sometimes.
 pub fn happen(cib: &mut Element, dice: &mut Dice) {
@@ -32,13 +32,13 @@ pub fn attributes(cib: &mut Element, dice: &mut Dice) {
             .with("id", "T")
             .with("granted", dice.chance(60))
             .with("standby", dice.chance(20));
-        let tickets = Element::new("tickets").holding([ticket]);
-        cib.child("status").children.push(tickets);
+        let tickets = Element::new("tickets").containing([ticket]);
+        cib.section("status").children.push(tickets);
     }
 }
 
 fn states(cib: &mut Element) -> Vec<&mut Element> {
-    let status = cib.child("status");
+    let status = cib.section("status");
     status
         .children
         .iter_mut()
@@ -96,14 +96,14 @@ fn lose_node(cib: &mut Element, dice: &mut Dice) {
 }
 
 fn transient(state: &mut Element, name: &str, value: &str) {
-    let id = state.get("id").unwrap_or_default().to_owned();
+    let id = state.attribute("id").unwrap_or_default().to_owned();
     let set_id = format!("status-{id}");
-    let all = state.child("transient_attributes");
+    let all = state.section("transient_attributes");
     all.set("id", &id);
-    let set = all.child("instance_attributes");
+    let set = all.section("instance_attributes");
     set.set("id", &set_id);
     let pair_id = format!("{set_id}-{}", name.replace(['#', ':'], "."));
-    set.children.retain(|p| p.get("name") != Some(name));
+    set.children.retain(|p| p.attribute("name") != Some(name));
     set.children.push(
         Element::new("nvpair")
             .with("id", pair_id)
@@ -114,7 +114,7 @@ fn transient(state: &mut Element, name: &str, value: &str) {
 
 /// An operation fails and is counted, as the cluster does it.
 fn fail(cib: &mut Element, dice: &mut Dice) {
-    let now = cib.get("execution-date").and_then(|t| t.parse().ok());
+    let now = cib.attribute("execution-date").and_then(|t| t.parse().ok());
     let now: i64 = now.unwrap_or(super::NOW);
     let (rc, status) = *dice.pick(&[
         (1, 0),
@@ -137,15 +137,18 @@ fn fail(cib: &mut Element, dice: &mut Dice) {
         return;
     };
     let mut failed = None;
-    let histories = state.child("lrm").child("lrm_resources");
+    let histories = state.section("lrm").section("lrm_resources");
     if histories.children.is_empty() {
         return;
     }
     let at = n % histories.children.len();
     let history = &mut histories.children[at];
-    let id = history.get("id").unwrap_or_default().to_owned();
+    let id = history.attribute("id").unwrap_or_default().to_owned();
     let interval = if operation == "monitor" {
-        let mut recurring = history.children.iter().filter_map(|o| o.get("interval"));
+        let mut recurring = history
+            .children
+            .iter()
+            .filter_map(|o| o.attribute("interval"));
         recurring.rfind(|i| *i != "0").unwrap_or("0").to_owned()
     } else {
         "0".to_owned()
@@ -153,8 +156,8 @@ fn fail(cib: &mut Element, dice: &mut Dice) {
     let runs = history
         .children
         .iter()
-        .any(|o| o.get("rc-code") == Some("0"));
-    let promotes = |o: &Element| matches!(o.get("operation"), Some("promote" | "demote"));
+        .any(|o| o.attribute("rc-code") == Some("0"));
+    let promotes = |o: &Element| matches!(o.attribute("operation"), Some("promote" | "demote"));
     let operation = match operation {
         "promote" | "demote" if !history.children.iter().any(promotes) => "stop",
         other => other,
@@ -167,7 +170,7 @@ fn fail(cib: &mut Element, dice: &mut Dice) {
     let calls = history
         .children
         .iter()
-        .filter_map(|o| o.get("call-id")?.parse::<i64>().ok());
+        .filter_map(|o| o.attribute("call-id")?.parse::<i64>().ok());
     let call = calls.max().unwrap_or(0) + 1;
     let result = Element::new("lrm_rsc_op")
         .with("id", format!("{id}_last_failure_0"))
@@ -195,10 +198,14 @@ fn fail(cib: &mut Element, dice: &mut Dice) {
     if operation != "monitor" {
         let mut last = result.clone();
         last.set("id", format!("{id}_last_0"));
-        history.children.retain(|o| o.get("id") != last.get("id"));
+        history
+            .children
+            .retain(|o| o.attribute("id") != last.attribute("id"));
         history.children.push(last);
     }
-    history.children.retain(|o| o.get("id") != result.get("id"));
+    history
+        .children
+        .retain(|o| o.attribute("id") != result.attribute("id"));
     history.children.push(result);
     failed.replace((id, operation.to_owned(), interval));
     if let Some((id, operation, interval)) = failed {
@@ -220,10 +227,10 @@ fn other_result(cib: &mut Element, dice: &mut Dice) {
     let rc = *dice.pick(&[0, 0, 1, 2, 5, 7, 7, 8, 9, 190, 191]);
     random_of(cib, "lrm_rsc_op", dice, &mut |op| {
         // Only a monitor finds what it was not sent for.
-        let id = op.get("id").unwrap_or_default();
+        let id = op.attribute("id").unwrap_or_default();
         let stateful = id.starts_with('c') && id[1..].starts_with(|c: char| c.is_ascii_digit());
         let promoted = matches!(rc, 8 | 9 | 191);
-        if rc < 2 || op.get("operation") == Some("monitor") && (stateful || !promoted) {
+        if rc < 2 || op.attribute("operation") == Some("monitor") && (stateful || !promoted) {
             op.set("rc-code", rc);
         }
     });
@@ -235,14 +242,14 @@ fn pending(cib: &mut Element, dice: &mut Dice) {
         op.set("rc-code", 193);
         op.set("op-status", -1);
         op.set("call-id", -1);
-        if !task.is_empty() && op.get("interval") == Some("0") {
+        if !task.is_empty() && op.attribute("interval") == Some("0") {
             op.set("operation", task);
         }
     });
 }
 
 pub fn set_pair(owner: &mut Element, kind: &str, name: &str, value: Option<&str>) {
-    let owner_id = owner.get("id").unwrap_or_default().to_owned();
+    let owner_id = owner.attribute("id").unwrap_or_default().to_owned();
     let at = owner.children.iter().position(|c| c.name == kind);
     let at = at.unwrap_or_else(|| {
         let set = Element::new(kind).with("id", format!("of-{owner_id}-{kind}"));
@@ -250,10 +257,10 @@ pub fn set_pair(owner: &mut Element, kind: &str, name: &str, value: Option<&str>
         0
     });
     let set = &mut owner.children[at];
-    set.children.retain(|p| p.get("name") != Some(name));
+    set.children.retain(|p| p.attribute("name") != Some(name));
     if let Some(value) = value {
         let plain = name.replace('#', ".");
-        let id = format!("{}-{plain}-x", set.get("id").unwrap_or_default());
+        let id = format!("{}-{plain}-x", set.attribute("id").unwrap_or_default());
         set.children.push(
             Element::new("nvpair")
                 .with("id", id)
@@ -280,7 +287,7 @@ fn meta(cib: &mut Element, dice: &mut Dice) {
     if name == "clone-max" && kind != "clone" {
         return;
     }
-    random_of(cib.child("configuration"), kind, dice, &mut |owner| {
+    random_of(cib.section("configuration"), kind, dice, &mut |owner| {
         set_pair(owner, "meta_attributes", name, value);
     });
 }
@@ -293,13 +300,13 @@ fn node_attribute(cib: &mut Element, dice: &mut Dice) {
         ("a", "1"),
         ("#health-x", "red"),
     ]);
-    random_of(cib.child("configuration"), "node", dice, &mut |node| {
+    random_of(cib.section("configuration"), "node", dice, &mut |node| {
         set_pair(node, "instance_attributes", name, Some(value));
     });
 }
 
 fn ids(at: &Element, out: &mut Vec<String>) {
-    out.extend(at.get("id").map(str::to_owned));
+    out.extend(at.attribute("id").map(str::to_owned));
     at.children.iter().for_each(|c| ids(c, out));
 }
 
@@ -307,17 +314,19 @@ fn mentions(at: &Element, names: &[String]) -> bool {
     let fields = ["rsc", "with-rsc", "first", "then"];
     let own = fields
         .iter()
-        .filter_map(|f| at.get(f))
+        .filter_map(|f| at.attribute(f))
         .any(|v| names.iter().any(|n| n == v));
-    let reference =
-        at.name == "resource_ref" && at.get("id").is_some_and(|v| names.iter().any(|n| n == v));
+    let reference = at.name == "resource_ref"
+        && at
+            .attribute("id")
+            .is_some_and(|v| names.iter().any(|n| n == v));
     own || reference || at.children.iter().any(|c| mentions(c, names))
 }
 
 /// Taken out of the configuration while its history stays.
 fn drop_resource(cib: &mut Element, dice: &mut Dice) {
-    let configuration = cib.child("configuration");
-    let resources = configuration.child("resources");
+    let configuration = cib.section("configuration");
+    let resources = configuration.section("resources");
     if resources.children.len() < 2 {
         return;
     }
@@ -325,17 +334,18 @@ fn drop_resource(cib: &mut Element, dice: &mut Dice) {
     let gone = resources.children.remove(at);
     let mut names = Vec::new();
     ids(&gone, &mut names);
-    let constraints = configuration.child("constraints");
+    let constraints = configuration.section("constraints");
     constraints.children.retain(|c| !mentions(c, &names));
 }
 
 fn parameter(cib: &mut Element, dice: &mut Dice) {
     random_of(
-        cib.child("configuration"),
+        cib.section("configuration"),
         "primitive",
         dice,
         &mut |owner| {
-            if owner.get("class") == Some("ocf") && owner.get("type") != Some("remote") {
+            if owner.attribute("class") == Some("ocf") && owner.attribute("type") != Some("remote")
+            {
                 set_pair(owner, "instance_attributes", "fake", Some("changed"));
             }
         },
@@ -344,7 +354,7 @@ fn parameter(cib: &mut Element, dice: &mut Dice) {
 
 fn promotion(cib: &mut Element, dice: &mut Dice) {
     let mut clones = Vec::new();
-    each(cib.child("configuration"), "clone", &mut clones);
+    each(cib.section("configuration"), "clone", &mut clones);
     let mut names = Vec::new();
     for clone in clones {
         let mut primitives = Vec::new();
@@ -352,7 +362,7 @@ fn promotion(cib: &mut Element, dice: &mut Dice) {
         names.extend(
             primitives
                 .iter()
-                .filter_map(|p| p.get("id").map(str::to_owned)),
+                .filter_map(|p| p.attribute("id").map(str::to_owned)),
         );
     }
     if names.is_empty() {

@@ -1,7 +1,7 @@
 //! Random clusters: a few resources of every kind, with constraints between them.
 
-use super::element::Element;
 use crate::dice::Dice;
+use quorate_model::xml::Element;
 
 mod constraints;
 mod hosts;
@@ -74,7 +74,7 @@ impl<'d> Maker<'d> {
                     .with("value", v)
             })
             .collect();
-        Some(Element::new(kind).with("id", id).holding(pairs))
+        Some(Element::new(kind).with("id", id).containing(pairs))
     }
 
     fn metas(&mut self, list: &[(&str, &[&str], usize)]) -> Vec<(String, String)> {
@@ -98,11 +98,11 @@ impl<'d> Maker<'d> {
         resources.append(&mut self.templates);
         let tags = self.tags();
         let constraints = self.constraints();
-        let mut configuration = Element::new("configuration").holding([
-            Element::new("crm_config").holding(options),
-            Element::new("nodes").holding(nodes),
-            Element::new("resources").holding(resources),
-            Element::new("constraints").holding(constraints),
+        let mut configuration = Element::new("configuration").containing([
+            Element::new("crm_config").containing(options),
+            Element::new("nodes").containing(nodes),
+            Element::new("resources").containing(resources),
+            Element::new("constraints").containing(constraints),
         ]);
         let defaults = self.metas(&[
             ("resource-stickiness", &["100", "1", "INFINITY"], 30),
@@ -112,7 +112,7 @@ impl<'d> Maker<'d> {
         if let Some(set) = self.set("meta_attributes", &defaults) {
             configuration
                 .children
-                .push(Element::new("rsc_defaults").holding([set]));
+                .push(Element::new("rsc_defaults").containing([set]));
         }
         configuration.children.extend(tags);
         let states: Vec<Element> = self
@@ -130,7 +130,7 @@ impl<'d> Maker<'d> {
             .with("admin_epoch", 0)
             .with("have-quorum", quorum)
             .with("dc-uuid", 1)
-            .holding([configuration, Element::new("status").holding(states)])
+            .containing([configuration, Element::new("status").containing(states)])
     }
 
     fn options(&mut self) -> Option<Element> {
@@ -244,7 +244,7 @@ impl<'d> Maker<'d> {
                     let group = self.group(n);
                     let members = group.children.iter().filter(|c| c.name == "primitive");
                     let members = members
-                        .filter_map(|c| c.get("id").map(str::to_owned))
+                        .filter_map(|c| c.attribute("id").map(str::to_owned))
                         .collect();
                     self.tops.push(Top {
                         id: format!("g{n}"),
@@ -358,7 +358,8 @@ impl<'d> Maker<'d> {
             }
         }
         if !ops.is_empty() {
-            out.children.push(Element::new("operations").holding(ops));
+            out.children
+                .push(Element::new("operations").containing(ops));
         }
         out
     }
@@ -461,7 +462,7 @@ fn state(id: usize, name: &str) -> Element {
         .with("join", "member")
         .with("expected", "member")
         .with("crm-debug-origin", "x")
-        .holding([Element::new("lrm")
+        .containing([Element::new("lrm")
             .with("id", id)
-            .holding([Element::new("lrm_resources")])])
+            .containing([Element::new("lrm_resources")])])
 }

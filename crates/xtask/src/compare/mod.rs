@@ -5,10 +5,10 @@
 //! needs. With `--from` the clusters are recorded ones, and their configuration is changed, too. Where the installed version of the peer differs from its current one, so may we.
 
 mod alter;
-mod element;
 mod happen;
 mod make;
 mod order;
+mod shrink;
 mod upgrade;
 
 pub use upgrade::Upgrade;
@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 use crate::dice::Dice;
-use element::Element;
+use quorate_model::xml::Element;
 use quorate_scheduler::Options;
 use quorate_scheduler::pacemaker::{Request, simulate};
 
@@ -189,7 +189,7 @@ impl Compare {
         files.sort();
         let at = usize::try_from(seed).ok()? % files.len().max(1);
         let mut cib = element(&std::fs::read_to_string(files.get(at)?).ok()?)?;
-        if cib.get("execution-date").is_none() {
+        if cib.attribute("execution-date").is_none() {
             cib.set("execution-date", NOW);
         }
         // In older ones the installed version looks for fail counts by their older names.
@@ -262,7 +262,7 @@ fn shrink(found: &mut Difference, cib: Element, scratch: &Path, worker: usize) {
     let still = |less: &Element| {
         decide(&less.text(), scratch, worker).and_then(|both| both.difference()) == wanted
     };
-    found.case = Some(cib.shrunk(still, TRIES_MAX));
+    found.case = Some(shrink::shrunk(cib, still, TRIES_MAX));
 }
 
 /// Both answers to one state.
@@ -455,20 +455,5 @@ fn decide(text: &str, scratch: &Path, worker: usize) -> Option<Both> {
 }
 
 fn element(text: &str) -> Option<Element> {
-    fn of(node: roxmltree::Node<'_, '_>) -> Element {
-        Element {
-            name: node.tag_name().name().to_owned(),
-            attributes: node
-                .attributes()
-                .map(|a| (a.name().to_owned(), a.value().to_owned()))
-                .collect(),
-            children: node
-                .children()
-                .filter(roxmltree::Node::is_element)
-                .map(of)
-                .collect(),
-        }
-    }
-    let document = roxmltree::Document::parse(text).ok()?;
-    Some(of(document.root_element()))
+    Element::parse(text).ok()
 }

@@ -280,11 +280,7 @@ fn open_set(word: &Word) -> Open {
 
 /// Flags that say the default are dropped: brackets mean the opposite.
 fn set_flag(set: &mut ResourceSet, name: &str, value: &str) {
-    let is_true = matches!(
-        value.to_ascii_lowercase().as_str(),
-        "true" | "yes" | "on" | "1"
-    );
-    let flag = (!is_true).then(|| value.to_owned());
+    let flag = (!crate::truth::is_true(value)).then(|| value.to_owned());
     match name {
         "sequential" => set.sequential = flag,
         "require-all" => set.require_all = flag,

@@ -3,7 +3,7 @@
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use quorate_scheduler::budget::Fault as Budgeted;
 
-pub(super) use quorate_lab::demo::{Expectation, Fault as Drill};
+pub(super) use quorate_lab::drill::{Expectation, Fault as Drill};
 
 /// Reads a drill's name.
 pub(super) fn parser() -> impl TypedValueParser<Value = Drill> {

@@ -25,9 +25,14 @@ pub fn query(command: &str, argument: &str) -> Result<Report, Said> {
                 list: &'static str,
                 attributes: &[(&'static str, &str)],
                 item: &'static str| {
-        let items = names.iter().map(|name| element(item, &[]).text(name));
+        let items = names
+            .iter()
+            .map(|name| element(item, &[]).with_content(name));
         let text = names.iter().map(|name| format!("{name}\n")).collect();
-        Ok(Report::new(text, element(list, attributes).children(items)))
+        Ok(Report::new(
+            text,
+            element(list, attributes).containing(items),
+        ))
     };
     match command {
         "list-standards" => {
@@ -69,7 +74,7 @@ pub fn query(command: &str, argument: &str) -> Result<Report, Said> {
             let text = agent(argument)?
                 .metadata()
                 .map_err(|why| Said::failed(NO_SUCH, why))?;
-            let xml = element("metadata", &[]).text(&text);
+            let xml = element("metadata", &[]).with_content(&text);
             Ok(Report::new(format!("{}\n", text.trim_end()), xml))
         }
     }
@@ -254,14 +259,14 @@ fn execute(command: &str, mut call: AgentCall, given: &Given) -> Result<Report, 
     let overrides =
         overrides.map(|(name, value)| element("override", &[("name", name), ("value", value)]));
     let content = [
-        element("overrides", &[]).children(overrides),
+        element("overrides", &[]).containing(overrides),
         element("agent-status", &status),
     ];
     Ok(Report {
         code: u8::try_from(code).unwrap_or(FAILED),
         ..Report::new(
             text,
-            element("resource-agent-action", &attributes).children(content),
+            element("resource-agent-action", &attributes).containing(content),
         )
     })
 }

@@ -57,8 +57,8 @@ pub fn get(scene: &Scene, given: &Given) -> Result<Report, Said> {
     let Some(value) = found else {
         return Ok(Report::warning(format!("`{name}` is not set for {id}")));
     };
-    let item = element("item", &[("name", name)]).text(value);
-    let xml = element("list", &[("name", "attributes"), ("count", "1")]).child(item);
+    let item = element("item", &[("name", name)]).with_content(value);
+    let xml = element("list", &[("name", "attributes"), ("count", "1")]).with_child(item);
     Ok(Report::new(format!("{value}\n"), xml))
 }
 

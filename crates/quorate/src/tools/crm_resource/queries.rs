@@ -64,12 +64,12 @@ pub fn instances(scene: &Scene) -> Report {
             names.extend(ids().map(|id| format!("{id}:{number}")));
         }
     }
-    let item = |name: &String| element("item", &[("name", "resource")]).text(name);
+    let item = |name: &String| element("item", &[("name", "resource")]).with_content(name);
     let attributes = [
         ("name", "resource names"),
         ("count", &names.len().to_string()),
     ];
-    let xml = element("list", &attributes).children(names.iter().map(item));
+    let xml = element("list", &attributes).containing(names.iter().map(item));
     Report::new(names.iter().map(|name| format!("{name}\n")).collect(), xml)
 }
 
@@ -105,7 +105,7 @@ pub fn locate(scene: &Scene, is_quiet: bool) -> Result<Report, Said> {
         let state = is_promoted.then_some(("state", "promoted"));
         report
             .xml
-            .push(element("node", state.as_slice()).text(node));
+            .push(element("node", state.as_slice()).with_content(node));
     }
     if listed.is_empty() && !is_quiet {
         report.warning = format!("resource {named} is NOT running");
@@ -139,8 +139,8 @@ pub fn definition(scene: &Scene, is_expanded: bool) -> Result<Report, Said> {
         text += &format!("{}\t({}):\t {place}\n", primitive.id, primitive.line.spec);
     }
     let xml = element("resource_config", &[])
-        .children(item.and_then(|item| crm_mon_xml::resource(&status, item)))
-        .child(element("xml", &[]).text(&definition));
+        .containing(item.and_then(|item| crm_mon_xml::resource(&status, item)))
+        .with_child(element("xml", &[]).with_content(&definition));
     Ok(Report::new(
         format!("{text}Resource XML:\n{definition}"),
         xml,

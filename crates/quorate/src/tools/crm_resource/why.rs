@@ -58,15 +58,15 @@ pub fn show(scene: &Scene) -> Result<Report, Said> {
             ("running", if is_running { "true" } else { "false" }),
         ];
         attributes.extend(node.map(|node| ("host", node)));
-        resources.push(element("resource", &attributes).children(last_check.clone()));
+        resources.push(element("resource", &attributes).containing(last_check.clone()));
     }
     let reason = element("reason", &[]);
     let xml = match (&scene.resource, node) {
         (Some(_), Some(node)) => reason
             .maybe("running_on", runs(ids[0]).then_some(node))
-            .children(last_check),
-        (Some(_), None) => reason.attr("running", runs(ids[0])).children(last_check),
-        (None, _) => reason.child(element("resources", &[]).children(resources)),
+            .containing(last_check),
+        (Some(_), None) => reason.with("running", runs(ids[0])).containing(last_check),
+        (None, _) => reason.with_child(element("resources", &[]).containing(resources)),
     };
     Ok(Report::new(text, xml))
 }

@@ -79,7 +79,7 @@ impl Maker<'_> {
             if who.promotable && self.dice.chance(50) {
                 rule.set("role", "Master");
             }
-            return Some(out.holding([rule]));
+            return Some(out.containing([rule]));
         }
         out.set("node", self.node());
         out.set("score", score);
@@ -140,7 +140,7 @@ impl Maker<'_> {
                 *self.dice.pick(&["Mandatory", "Optional", "Serialize"]),
             );
         }
-        if self.dice.chance(25) && out.get("kind") != Some("Serialize") {
+        if self.dice.chance(25) && out.attribute("kind") != Some("Serialize") {
             out.set("symmetrical", "false");
         }
         let actions = |top: &Top| -> &'static [&'static str] {
@@ -187,7 +187,7 @@ impl Maker<'_> {
                 set.set("sequential", "false");
             }
             sets.push(
-                set.holding(
+                set.containing(
                     part.iter()
                         .map(|t| Element::new("resource_ref").with("id", &t.id)),
                 ),
@@ -206,7 +206,7 @@ impl Maker<'_> {
                 *self.dice.pick(&["Optional", "Serialize", "Mandatory"]),
             );
         }
-        Some(out.holding(sets))
+        Some(out.containing(sets))
     }
 
     fn ticket(&mut self) -> Option<Element> {

@@ -74,7 +74,8 @@ impl Maker<'_> {
             .with("id", format!("{id}-m"))
             .with("name", "monitor")
             .with("interval", "30s");
-        out.children.push(Element::new("operations").holding([op]));
+        out.children
+            .push(Element::new("operations").containing([op]));
         out
     }
 

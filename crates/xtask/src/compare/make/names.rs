@@ -10,14 +10,16 @@ impl Maker<'_> {
         }
         let some = self.tops.iter().take(1 + self.dice.below(3));
         let references = some.map(|t| Element::new("obj_ref").with("id", &t.id));
-        let tag = Element::new("tag").with("id", "tagged").holding(references);
+        let tag = Element::new("tag")
+            .with("id", "tagged")
+            .containing(references);
         self.groups.push("tagged".to_owned());
-        Some(Element::new("tags").holding([tag]))
+        Some(Element::new("tags").containing([tag]))
     }
 
     /// Takes the class and some of the rest of a primitive into a template.
     pub(super) fn move_into_template(&mut self, primitive: &mut Element) {
-        let id = format!("template-{}", primitive.get("id").unwrap_or_default());
+        let id = format!("template-{}", primitive.attribute("id").unwrap_or_default());
         let mut template = Element::new("template").with("id", &id);
         let all = std::mem::take(&mut primitive.attributes).into_iter();
         let (own, taken): (Vec<_>, Vec<_>) = all.partition(|(name, _)| name == "id");

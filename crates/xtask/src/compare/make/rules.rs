@@ -41,7 +41,7 @@ impl Maker<'_> {
         if parts.len() > 1 && self.dice.chance(50) {
             out.set("boolean-op", "or");
         }
-        out.holding(parts)
+        out.containing(parts)
     }
 
     fn expression(&mut self, id: &str) -> Element {
@@ -80,11 +80,11 @@ impl Maker<'_> {
         for (name, value) in *self.dice.pick(&DATES) {
             out.set(name, value);
         }
-        let ends = out.get("operation") == Some("in_range") && out.get("end").is_none();
+        let ends = out.attribute("operation") == Some("in_range") && out.attribute("end").is_none();
         if ends {
             let (unit, amount) = *self.dice.pick(&[("weeks", "1"), ("hours", "1")]);
             let duration = Element::new("duration").with("id", format!("{id}-d"));
-            return out.holding([duration.with(unit, amount)]);
+            return out.containing([duration.with(unit, amount)]);
         }
         out
     }
@@ -95,6 +95,6 @@ impl Maker<'_> {
         Element::new("date_expression")
             .with("id", id)
             .with("operation", "date_spec")
-            .holding([spec.with(name, value)])
+            .containing([spec.with(name, value)])
     }
 }
