@@ -159,8 +159,7 @@ fn text_of(node: Option<roxmltree::Node<'_, '_>>) -> String {
 }
 
 fn flag(node: roxmltree::Node<'_, '_>, name: &str) -> bool {
-    node.attribute(name)
-        .is_some_and(|value| crate::truth::is_true(value))
+    node.attribute(name).is_some_and(crate::truth::is_true)
 }
 
 fn parameter(node: roxmltree::Node<'_, '_>) -> Option<Parameter> {

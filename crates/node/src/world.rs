@@ -139,7 +139,7 @@ impl World for Shell {
                         local.wait_codes.push(code.as_str().to_owned());
                     };
                     self.notice.get().into_iter().for_each(|(concern, help)| {
-                        add(WaitCode::Certificate, (concern.to_string(), help))
+                        add(WaitCode::Certificate, (concern.to_string(), help));
                     });
                     refused(self.hub.refusals()).for_each(|it| add(WaitCode::LinkRejected, it));
                     left_behind(&self.hub)

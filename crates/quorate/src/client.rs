@@ -12,9 +12,9 @@ use quorate_core::base::ids::NodeName;
 use quorate_node::config::{PORT, complete_address};
 use quorate_node::remote::client::RemoteStream;
 
-use crate::cib_file::{self, CibFile};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit};
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit};
+use crate::compat::cib_file::{self, CibFile};
 
 /// Longest response that a client accepts.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
@@ -148,7 +148,7 @@ impl Client {
                     if let Response::Done { text, .. } = &response
                         && !matches!(request, Request::Token { .. })
                     {
-                        crate::output::done(text);
+                        crate::cli::output::done(text);
                     }
                     return accepted(response);
                 }
@@ -299,7 +299,7 @@ pub fn must_be_member(context: &Context, node: &str) -> Result<NodeName, Error> 
 }
 
 /// Asks for a change and tells what was done.
-pub fn change(context: &Context, request: &Request) -> crate::error::Result {
+pub fn change(context: &Context, request: &Request) -> crate::cli::error::Result {
     match Client::connect(context)?.ask(request)? {
         Response::Done { text, index } => {
             if context.json {

@@ -27,11 +27,13 @@ use serde_json::json;
 pub use impact::Impact;
 pub use running::{Wait, restart, switch};
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader;
 use crate::client::{Client, unexpected, who};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
+use crate::host::facts;
 use crate::inputs::unmarked;
-use crate::{facts, reader, view};
+use crate::view;
 
 /// What the cluster has now.
 pub struct Current {
@@ -293,7 +295,7 @@ pub fn apply(context: &Context, current: &Current, change: &Change) -> Result {
                 println!("{text}");
             }
             if change.wait {
-                return crate::progress::until_settled(context, index.0);
+                return crate::cli::progress::until_settled(context, index.0);
             }
             Ok(Exit::Done)
         }

@@ -6,7 +6,7 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use quorate_core::api::admin::{LocalView, Request, Response};
 use quorate_core::state::ClusterState;
 
-use crate::context::Context;
+use crate::cli::context::Context;
 
 /// Answers for as long as it is there.
 pub struct FakeDaemon {

@@ -14,9 +14,9 @@ use quorate_scheduler::converge;
 use quorate_scheduler::faults::Surroundings;
 use quorate_scheduler::pacemaker::decision_time;
 
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::reader::Source;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader::Source;
 use crate::view;
 
 /// Links that a node is supposed to have where nothing says otherwise.

@@ -4,59 +4,43 @@
 
 // First, so that its macros replace the standard ones in all other modules.
 #[macro_use]
-mod output;
+mod cli;
 
-mod cib_file;
 mod client;
 mod commands;
-mod completion;
+mod compat;
 mod configure;
-mod console;
-mod context;
-mod error;
-mod facts;
 #[cfg(test)]
 mod fake_daemon;
-mod fence_reports;
-mod host_facts;
+mod host;
 mod inputs;
-mod lines;
-mod live_cib;
 #[cfg(test)]
 mod manual;
-mod metrics;
 mod ocf;
-mod option_files;
-mod progress;
 mod promotion_scores;
-mod reader;
 mod site_files;
-mod ticker;
-mod tools;
-mod top;
 mod view;
-mod web;
 
 use std::process::ExitCode;
 
 use clap::Parser;
 
-use crate::context::Context;
+use crate::cli::context::Context;
 
 /// High-availability cluster manager: keeps services running when a machine fails.
 #[derive(Debug, Parser)]
-#[command(name = "quorate", version, max_term_width = 110, after_help = error::EXIT_CODES)]
+#[command(name = "quorate", version, max_term_width = 110, after_help = cli::error::EXIT_CODES)]
 struct Cli {
     #[command(flatten)]
-    global: context::Global,
+    global: cli::context::Global,
     #[command(subcommand)]
     command: commands::Command,
 }
 
 fn main() -> ExitCode {
-    output::watch();
+    cli::output::watch();
     let code = run();
-    output::flush();
+    cli::output::flush();
     code
 }
 
@@ -67,7 +51,7 @@ fn run() -> ExitCode {
     let name = arguments
         .first()
         .map_or("quorate", |path| path.rsplit('/').next().unwrap_or(path));
-    if let Some(tool) = tools::by_name(name) {
+    if let Some(tool) = compat::by_name(name) {
         return tool(&arguments[1..]);
     }
     // Between the daemon and an agent: started by the daemon only.
@@ -80,11 +64,11 @@ fn run() -> ExitCode {
         return ocf::run(&arguments[2..]);
     }
     if arguments.get(1).is_some_and(|a| a == "tool")
-        && let Some(tool) = arguments.get(2).and_then(|name| tools::by_name(name))
+        && let Some(tool) = arguments.get(2).and_then(|name| compat::by_name(name))
     {
         return tool(&arguments[3..]);
     }
-    completion::answer_shell();
+    cli::completion::answer_shell();
     let cli = Cli::parse_from(arguments);
     let context = Context::new(cli.global);
     match cli.command.run(&context) {

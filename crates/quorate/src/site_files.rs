@@ -10,9 +10,9 @@ use quorate_site::site::Site;
 use quorate_site::up::Access;
 use quorate_site::{Problem, ProblemKind};
 
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader::Source;
 use crate::configure::{read_file, replace, write_new_private};
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::reader::Source;
 
 impl From<Problem> for Error {
     fn from(problem: Problem) -> Self {

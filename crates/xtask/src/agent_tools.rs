@@ -37,31 +37,31 @@ pub const PAGE: &str = "docs/reference/agent-tools.md";
 const ANSWERS: [(&str, &str, &str); 17] = [
     (
         "attrd_updater",
-        "tools/tests.rs",
+        "compat/tests.rs",
         "attrd_updater_reads_any_node",
     ),
     (
         "cibadmin",
-        "tools/tests.rs",
+        "compat/tests.rs",
         "cibadmin_shows_what_agents_look_for",
     ),
     (
         "crm_attribute",
-        "tools/tests.rs",
+        "compat/tests.rs",
         "rabbitmq_reads_and_sets_its_attributes",
     ),
-    ("crm_attribute", "tools/tests.rs", "options_of_the_cluster"),
+    ("crm_attribute", "compat/tests.rs", "options_of_the_cluster"),
     (
         "crm_attribute",
-        "tools/tests.rs",
+        "compat/tests.rs",
         "capacities_and_needs_decide_where_a_resource_runs",
     ),
     (
         "crm_master",
-        "tools/tests.rs",
+        "compat/tests.rs",
         "crm_master_scores_the_resource_that_it_is_called_for",
     ),
-    ("crm_mon", "tools/crm_mon.rs", "what_cluster_mon_starts"),
+    ("crm_mon", "compat/crm_mon.rs", "what_cluster_mon_starts"),
     (
         "crm_mon",
         "view/tests.rs",
@@ -77,20 +77,20 @@ const ANSWERS: [(&str, &str, &str); 17] = [
         "view/tests.rs",
         "galera_counts_the_members_of_a_pair",
     ),
-    ("crm_node", "tools/tests.rs", "crm_node_tells_who_is_there"),
+    ("crm_node", "compat/tests.rs", "crm_node_tells_who_is_there"),
     (
         "crm_resource",
-        "tools/tests.rs",
+        "compat/tests.rs",
         "crm_resource_locates_and_reads",
     ),
     (
         "crm_resource",
-        "tools/tests.rs",
+        "compat/tests.rs",
         "crm_resource_sets_parameters_and_takes_them_out",
     ),
     (
         "crm_resource",
-        "tools/tests.rs",
+        "compat/tests.rs",
         "capacities_and_needs_decide_where_a_resource_runs",
     ),
     (
@@ -100,12 +100,12 @@ const ANSWERS: [(&str, &str, &str); 17] = [
     ),
     (
         "ocf_promotion_score",
-        "tools/tests.rs",
+        "compat/tests.rs",
         "galera_reads_bare_values_and_sets_its_score",
     ),
     (
         "pacemakerd",
-        "tools/tests.rs",
+        "compat/tests.rs",
         "pacemakerd_has_a_version_and_no_daemon",
     ),
 ];

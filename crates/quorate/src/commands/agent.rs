@@ -12,9 +12,9 @@ use quorate_model::cib::Cib;
 use quorate_model::crm::{MASK, is_secret, mask_said};
 
 use super::directories::Directories;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::reader::Source;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader::Source;
 use crate::{inputs, view};
 
 /// Arguments.

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use quorate_model::crm::OnExisting;
 
+use crate::cli::context::Context;
+use crate::cli::error::Result;
 use crate::configure::{Change, Current, apply, kept, read_file, unreadable};
-use crate::context::Context;
-use crate::error::Result;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

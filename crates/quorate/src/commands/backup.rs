@@ -8,9 +8,9 @@ use quorate_core::state::ClusterState;
 use quorate_model::crm;
 use serde_json::json;
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::configure::{Current, backups, write_private};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view::when;
 
 /// Arguments.

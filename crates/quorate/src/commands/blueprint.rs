@@ -7,9 +7,9 @@ use quorate_site::blueprint::{Host, OpenStack};
 use quorate_site::secrets::{self, Secrets};
 use quorate_site::site::Site;
 
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::reader::Source;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader::Source;
 use crate::site_files::create_all;
 
 /// Arguments.

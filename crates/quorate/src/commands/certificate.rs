@@ -12,9 +12,9 @@ use quorate_node::renewal;
 use quorate_node::rotation::client::{self as rotation, Participant, Plan, RotationError};
 
 use super::directories::Directories;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{self, Client};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view;
 
 /// Arguments.

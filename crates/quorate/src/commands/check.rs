@@ -15,13 +15,15 @@ use quorate_node::config::NodeConfig;
 use quorate_site::site::Site;
 use serde_json::{Value, json};
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader;
+use crate::cli::ticker::Ticker;
 use crate::configure::replace;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
+use crate::host::{facts, option_files};
 use crate::inputs::Inputs;
 use crate::site_files::{NewSecrets, SiteFiles};
-use crate::ticker::Ticker;
-use crate::{facts, option_files, reader, view};
+use crate::view;
 use quorate_scheduler::faults::{Depth, matrix_with_progress};
 
 /// Arguments.

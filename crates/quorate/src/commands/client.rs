@@ -9,10 +9,10 @@ use quorate_node::pki::authority::Authority;
 use quorate_node::remote::role::Role;
 
 use super::directories::Directories;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{change, who};
 use crate::configure::write_new_private;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view;
 
 /// Arguments.

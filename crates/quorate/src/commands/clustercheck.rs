@@ -11,10 +11,10 @@ use quorate_proxy::server;
 use quorate_proxy::verdict::Policy;
 use serde_json::json;
 
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::option_files;
-use crate::reader::Source;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader::Source;
+use crate::host::option_files;
 
 /// Serve a load balancer's health check: 200 if the local Galera server is available, otherwise 503
 /// with the reason.

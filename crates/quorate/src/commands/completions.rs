@@ -2,9 +2,9 @@
 
 use clap_complete::env::{Bash, EnvCompleter, Fish, Zsh};
 
-use crate::completion::VARIABLE;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::completion::VARIABLE;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

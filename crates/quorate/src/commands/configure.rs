@@ -11,10 +11,10 @@ use serde_json::json;
 
 use self::external::Program;
 use super::show::shown;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader::Source;
 use crate::configure::{Change, Current, Impact, apply, read_file, unreadable, write_private};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::reader::Source;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use quorate_node::config;
 use quorate_node::files::Paths;
 
-use crate::error::{Error, ErrorCode};
+use crate::cli::error::{Error, ErrorCode};
 
 /// The three directories.
 #[derive(Debug, Clone, clap::Args)]

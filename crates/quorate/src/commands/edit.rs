@@ -4,10 +4,10 @@ use std::io::IsTerminal;
 use std::path::Path;
 use std::process::Command;
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader::Source;
 use crate::configure::{Change, Current, apply, kept};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::reader::Source;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -6,13 +6,13 @@ use quorate_core::state::view::{leaves, resource_ids};
 use quorate_scheduler::event::{self, Event, FORMS, judge_quorum};
 use quorate_scheduler::explain::{Explanation, explain_only, without_each};
 
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::ticker::Ticker;
 use crate::inputs::Inputs;
-use crate::lines::Lines;
-use crate::ticker::Ticker;
 use crate::view::explanation::{Report, Scene};
 use crate::view::history;
+use crate::view::lines::Lines;
 use crate::view::picture::Picture;
 
 /// Arguments.

@@ -9,9 +9,9 @@ use quorate_core::base::ids::NodeName;
 use quorate_core::state::facts::member_named;
 use quorate_core::state::{ClusterState, MemberRole};
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{self, Client, who};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view;
 
 use super::power;

@@ -6,9 +6,9 @@ use quorate_core::api::admin::{Access, Lifetime, LocalView, Request};
 use quorate_core::state::ClusterState;
 use quorate_galera::{Cluster, Member, Outcome, Phase};
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{Client, who};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::ocf::galera::log::Roster;
 use crate::view::{self, galera::Galera};
 

@@ -3,8 +3,8 @@
 use quorate_core::state::view::leaves;
 
 use super::duration;
-use crate::context::Context;
-use crate::error::{Exit, Result};
+use crate::cli::context::Context;
+use crate::cli::error::{Exit, Result};
 use crate::view::{self, history};
 
 /// Arguments.

@@ -9,10 +9,10 @@ use quorate_site::site::Site;
 use quorate_site::up::Remote;
 use serde_json::json;
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader::Source;
 use crate::configure::{read_file, to_crm};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::reader::Source;
 use crate::site_files::{AccessArgs, create_all};
 
 const COROSYNC_FILE: &str = "/etc/corosync/corosync.conf";

@@ -7,10 +7,10 @@ use quorate_node::config::{self, NodeConfig, Timing};
 use quorate_node::join::{InitPlan, init};
 
 use super::directories::Directories;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::facts;
-use crate::reader::Source;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader::Source;
+use crate::host::facts;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -6,8 +6,8 @@ use quorate_node::join::{JoinError, JoinPlan, join};
 use quorate_node::pki::token::Token;
 
 use super::directories::{Directories, complete, host_name};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

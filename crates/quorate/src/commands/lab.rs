@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use quorate_lab::{BmcMode, Lab, LabError, LabOptions, Link, example};
 
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -10,9 +10,9 @@ use quorate_node::boot;
 use quorate_node::config::NodeConfig;
 
 use super::directories::Directories;
+use crate::cli::context::{Context, SOCKET};
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{Client, who};
-use crate::context::{Context, SOCKET};
-use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -3,10 +3,10 @@
 use quorate_core::api::admin::{Request, Switch};
 use quorate_core::base::ids::NodeName;
 
+use crate::cli::context::Context;
+use crate::cli::error::Result;
 use crate::client::{self, who};
 use crate::configure::{Current, backups};
-use crate::context::Context;
-use crate::error::Result;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

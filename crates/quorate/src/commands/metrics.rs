@@ -1,8 +1,8 @@
 //! `quorate metrics`.
 
-use crate::context::Context;
-use crate::error::{Exit, Result};
-use crate::{console, metrics};
+use crate::cli::context::Context;
+use crate::cli::error::{Exit, Result};
+use crate::view::{console, metrics};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

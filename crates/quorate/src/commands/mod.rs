@@ -64,8 +64,8 @@ pub mod up;
 pub mod version;
 pub mod web;
 
-use crate::context::Context;
-use crate::error::Result;
+use crate::cli::context::Context;
+use crate::cli::error::Result;
 
 macro_rules! verbs {
     ($($(#[$meta:meta])* $variant:ident => $module:ident;)*) => {

@@ -2,9 +2,9 @@
 
 use quorate_core::api::admin::{Lifetime, Request, Switch};
 
+use crate::cli::context::Context;
+use crate::cli::error::Result;
 use crate::client::{self, who};
-use crate::context::Context;
-use crate::error::Result;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

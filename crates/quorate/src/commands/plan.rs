@@ -7,11 +7,11 @@ use serde_json::json;
 
 use super::apply::update;
 use super::check::diagnostic_json;
+use crate::cli::context::Context;
+use crate::cli::error::{Exit, Result};
 use crate::configure::{
     Change, Current, Impact, kept, masked_diff, new_findings, read_file, unmasked,
 };
-use crate::context::Context;
-use crate::error::{Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

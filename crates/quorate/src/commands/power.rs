@@ -7,9 +7,9 @@ use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
 use quorate_core::state::devices;
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{self, Client};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// For what comes on top of the devices' own time: their queue, the way to another node.
 const MARGIN: Duration = Duration::from_secs(60);

@@ -4,9 +4,9 @@ use quorate_model::crm::{Document, OnExisting};
 use quorate_model::options::{self, CLUSTER};
 use serde_json::{Map, Value, json};
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::configure::{Change, Current, apply};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -7,7 +7,7 @@ use quorate_core::state::{ClusterState, MemberRole};
 use quorate_model::crm::MASK;
 use quorate_scheduler::plan::{Action, ActionKind};
 
-use crate::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::view::picture::{NodeLine, Picture};
 
 /// Refuses while anything is not as it should be: what breaks then may have nowhere to go.

@@ -7,9 +7,9 @@ use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
 use quorate_core::state::facts::member_named;
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{self, who};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view;
 
 use super::power;

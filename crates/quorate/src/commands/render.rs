@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use quorate_site::render;
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::configure::write_new_private;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::site_files::{NewSecrets, SiteFiles, unwritable};
 
 /// Arguments.

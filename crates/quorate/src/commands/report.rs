@@ -12,9 +12,9 @@ use quorate_site::up::Remote;
 use serde_json::json;
 
 use super::duration;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::configure::Current;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::site_files::AccessArgs;
 use crate::view::{history, when};
 
@@ -55,7 +55,7 @@ pub fn run(args: Args, context: &Context) -> Result {
             "--since must be longer ago than --until",
         );
     }
-    let current = crate::console::fetch(context)?;
+    let current = crate::view::console::fetch(context)?;
     let ago = |ms: u64| current.local.wall_ms.saturating_sub_unsigned(ms).max(0);
     let (from_ms, to_ms) = (ago(args.since), ago(args.until.unwrap_or(0)));
     let name = format!(

@@ -3,9 +3,9 @@
 use quorate_core::api::admin::Request;
 use quorate_core::base::ids::NodeName;
 
+use crate::cli::context::Context;
+use crate::cli::error::Result;
 use crate::client::{self, who};
-use crate::context::Context;
-use crate::error::Result;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

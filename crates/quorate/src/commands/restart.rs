@@ -1,8 +1,8 @@
 //! `quorate restart RESOURCE`: stop and start, both done by the cluster.
 
+use crate::cli::context::Context;
+use crate::cli::error::Result;
 use crate::configure::{Wait, restart};
-use crate::context::Context;
-use crate::error::Result;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

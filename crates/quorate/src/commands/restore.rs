@@ -7,9 +7,9 @@ use quorate_core::state::document;
 use quorate_core::state::facts::is_in_maintenance;
 use quorate_core::state::running::in_maintenance;
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Result};
 use crate::configure::{Change, Current, apply, backups, read_backup, read_file};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

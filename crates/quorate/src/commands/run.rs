@@ -5,9 +5,10 @@ use std::time::{Duration, Instant};
 use quorate_node::daemon::{self, DaemonOptions};
 
 use super::directories::Directories;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::{facts, tools};
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::compat;
+use crate::host::facts;
 
 /// A daemon that ended so soon will do so again.
 const BRIEF: Duration = Duration::from_secs(5);
@@ -56,7 +57,7 @@ fn serve(args: Args) -> Result {
         device_events,
         paths: args.directories.paths(),
         supervisor: vec!["/proc/self/exe".into(), "agent-supervise".into()],
-        tools: tools::list().map(str::to_owned).collect(),
+        tools: compat::list().map(str::to_owned).collect(),
         program,
     };
     let others = facts::other_managers_here();
@@ -67,7 +68,7 @@ fn serve(args: Args) -> Result {
             Vec::from_iter(others).join(" ")
         ));
     }
-    crate::host_facts::keep_told(options.paths.socket(), used_devices);
+    crate::host::host_facts::keep_told(options.paths.socket(), used_devices);
     let begun = Instant::now();
     let ended = daemon::run(&options);
     let is_clean = ended.as_ref().is_ok_and(|ending| ending.is_clean);

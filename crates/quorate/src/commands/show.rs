@@ -6,9 +6,9 @@ use quorate_model::diag::nearest;
 use quorate_model::xml::write;
 use serde_json::json;
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::configure::Current;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -12,11 +12,11 @@ use quorate_scheduler::pacemaker::{
     DotDetail, Format, Injection, Outcome, Request, decision_time, inject, simulate,
 };
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader::Source;
 use crate::configure::write_private;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::inputs::{Inputs, clock};
-use crate::reader::Source;
 use crate::view::xml::escape;
 use output::Output;
 

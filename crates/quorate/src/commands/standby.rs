@@ -7,10 +7,10 @@ use quorate_core::base::ids::NodeName;
 use quorate_core::state::devices;
 use quorate_core::state::facts::member_named;
 
+use crate::cli::context::Context;
+use crate::cli::error::Result;
 use crate::client::{self, who};
 use crate::configure::{Current, Impact};
-use crate::context::Context;
-use crate::error::Result;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -2,9 +2,9 @@
 
 use quorate_core::api::admin::Switch;
 
+use crate::cli::context::Context;
+use crate::cli::error::Result;
 use crate::configure::{Wait, switch};
-use crate::context::Context;
-use crate::error::Result;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -2,9 +2,9 @@
 
 use quorate_core::api::admin::Request;
 
+use crate::cli::context::Context;
+use crate::cli::error::{Exit, Result};
 use crate::client::Client;
-use crate::context::Context;
-use crate::error::{Exit, Result};
 use crate::view::picture::Picture;
 use crate::view::{self, text};
 

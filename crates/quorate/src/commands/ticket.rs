@@ -7,9 +7,9 @@ use quorate_core::state::ClusterState;
 use quorate_model::cib::Constraint;
 use quorate_model::diag::nearest;
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{self, who};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view;
 
 /// Arguments.

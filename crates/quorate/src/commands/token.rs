@@ -10,9 +10,9 @@ use quorate_node::pki::token::Token;
 use quorate_node::pki::{authority, random};
 
 use super::directories::Directories;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{Client, who};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

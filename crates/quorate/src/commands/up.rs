@@ -8,8 +8,8 @@ use std::time::Instant;
 use quorate_site::up::{Change, Operator, Options, Progress, up};
 use serde_json::json;
 
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::site_files::{AccessArgs, NewSecrets, SiteFiles};
 
 /// Arguments.

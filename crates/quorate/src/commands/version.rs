@@ -4,9 +4,9 @@ use quorate_core::api::admin::{LocalView, Request, Response};
 use quorate_core::base::level::Level;
 use quorate_core::state::{ClusterState, Member};
 
+use crate::cli::context::Context;
+use crate::cli::error::{Exit, Result};
 use crate::client::{Client, unexpected, who};
-use crate::context::Context;
-use crate::error::{Exit, Result};
 use crate::view;
 
 /// Arguments.

@@ -7,9 +7,9 @@ use std::path::PathBuf;
 use quorate_node::remote::role::Role;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::web::{self, users};
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::view::web::{self, users};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -12,7 +12,7 @@ use quorate_core::state::running::in_maintenance;
 use quorate_node::files;
 
 use super::{Current, read_backup, write_private};
-use crate::error::{Error, ErrorCode, Result};
+use crate::cli::error::{Error, ErrorCode, Result};
 
 /// Backups that are kept of each cluster.
 const BACKUPS_MAX: usize = 100;
@@ -36,7 +36,7 @@ pub fn of_revision(state: &ClusterState, revision: u64) -> PathBuf {
 /// Keeps what the cluster has now; its oldest backups go.
 pub fn keep(current: &Current) -> std::result::Result<(), String> {
     // A change to a CIB file is not a change of any cluster.
-    if crate::cib_file::is_selected() {
+    if crate::compat::cib_file::is_selected() {
         return Ok(());
     }
     let document = &current.state.document;

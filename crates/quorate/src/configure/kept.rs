@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::merge::{self, Merged};
 use super::{Current, write_new_private, write_private};
-use crate::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 
 /// Where the text is that another one was made from.
 fn base(path: &Path) -> PathBuf {

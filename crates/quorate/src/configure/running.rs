@@ -10,10 +10,10 @@ use quorate_core::state::running::{ask_for_restart, switched, to_restart};
 use quorate_scheduler::plan::Plan;
 
 use super::{Current, Impact, backups};
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::progress;
 use crate::client::{Client, unexpected, who};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::progress;
 use crate::view::picture::{Picture, ResourceLine};
 
 /// Whether to stay until it has happened.
@@ -173,7 +173,7 @@ fn end(
     said: &str,
     wait: Wait,
 ) -> Result {
-    if wait == Wait::No || crate::cib_file::is_selected() {
+    if wait == Wait::No || crate::compat::cib_file::is_selected() {
         context.say(said);
         return Ok(Exit::Done);
     }

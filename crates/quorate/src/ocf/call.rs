@@ -46,8 +46,8 @@ impl Failure {
     }
 }
 
-impl From<crate::error::Error> for Failure {
-    fn from(error: crate::error::Error) -> Self {
+impl From<crate::cli::error::Error> for Failure {
+    fn from(error: crate::cli::error::Error) -> Self {
         Self::error(error)
     }
 }

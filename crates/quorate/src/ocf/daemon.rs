@@ -7,8 +7,8 @@ use quorate_core::base::ids::LogIndex;
 use quorate_core::state::ClusterState;
 
 use super::call::{Failure, Outcome};
+use crate::cli::context::Context;
 use crate::client::{Client, unexpected};
-use crate::context::Context;
 
 const LIMIT: Duration = Duration::from_secs(3);
 /// A follower applies an entry within milliseconds, which is sooner than a watch would report it.

@@ -22,7 +22,7 @@ use super::cause::Cause;
 use super::history::{self, Happening};
 use super::picture::{Failure, MoveLine, Picture};
 use super::resources;
-use crate::lines::{Line, Lines};
+use crate::view::lines::{Line, Lines};
 
 /// Happenings that are shown, the last ones.
 const HISTORY_MAX: usize = 5;

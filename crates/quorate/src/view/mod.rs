@@ -2,6 +2,7 @@
 
 pub mod activity;
 pub mod cause;
+pub mod console;
 pub mod crm_mon;
 pub mod crm_mon_parts;
 pub mod crm_mon_xml;
@@ -11,13 +12,17 @@ pub mod fence_events;
 pub mod galera;
 pub mod history;
 pub mod instances;
+pub mod lines;
 pub mod links;
 pub mod matrix;
+pub mod metrics;
 pub mod picture;
 pub mod report;
 pub mod resources;
 pub mod text;
+pub mod top;
 pub mod treatment;
+pub mod web;
 pub mod when;
 pub mod xml;
 
@@ -27,9 +32,9 @@ use quorate_core::api::admin::{LocalView, Request, Response};
 use quorate_core::base::ids::LogIndex;
 use quorate_core::state::ClusterState;
 
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{Client, unexpected};
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Asks the daemon of this host for the state.
 pub fn fetch(context: &Context) -> Result<(ClusterState, LocalView)> {

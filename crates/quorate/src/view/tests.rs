@@ -190,7 +190,7 @@ fn zoneless(text: &str) -> String {
 
 /// What `crm_mon` prints for these arguments, with the fixtures' times as `DATE`.
 fn crm_mon(view: &(ClusterState, LocalView), line: &str) -> String {
-    let text = crate::tools::fixed::crm_mon(view, line);
+    let text = crate::compat::fixed::crm_mon(view, line);
     let times = [0, NOW, NOW - 3000, NOW - 60_000].into_iter();
     let forms = times.flat_map(|at| {
         [super::when::iso, super::when::date, super::when::ctime].map(|form| form(at))

@@ -6,11 +6,11 @@ use std::process::{Command, Stdio};
 use quorate_model::crm::{self, Document, Statement, Verb};
 
 use super::logical_lines;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::cli::reader::Source;
 use crate::commands::edit::run_editor;
 use crate::commands::show::shown;
 use crate::configure::{to_crm, write_new_private};
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::reader::Source;
 
 /// What changes the text.
 #[derive(Debug, Clone, Copy)]

@@ -9,9 +9,9 @@ use quorate_model::lint;
 use quorate_model::options::{self, CLUSTER};
 
 use super::usage;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::configure::{Current, inherited};
-use crate::error::{Error, ErrorCode, Exit, Result};
-use crate::facts;
+use crate::host::facts;
 
 /// Checks the whole text as `quorate check` does, and prints warnings and errors. Errors make it fail.
 pub fn verify(current: &Current, text: &str) -> Result<()> {

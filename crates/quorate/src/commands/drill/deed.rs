@@ -11,10 +11,10 @@ use quorate_model::cib::{Primitive, SetKind};
 use super::fault::Drill;
 use super::outlets;
 use super::resource::{self, Place};
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::who;
 use crate::commands::power;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view::picture::Picture;
 
 /// How the shell on another host is reached where nothing was said.

@@ -25,9 +25,9 @@ use self::watch::{Seen, Watch};
 
 pub(super) use self::watch::wait_whole;
 use super::ready;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::Client;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view::{self, picture::Picture};
 
 /// A drill gives up after a day, whatever the timeouts allow.

@@ -9,7 +9,7 @@ use super::fault::{self, Drill, Expectation};
 use super::probe::{Client, Gaps, Probe};
 use super::problem::Problem;
 use super::resource::{self, Place};
-use crate::context::Context;
+use crate::cli::context::Context;
 use crate::view::{self, picture::Picture};
 
 /// How long a drill waits for its effect to begin.

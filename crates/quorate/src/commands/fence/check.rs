@@ -8,12 +8,12 @@ use quorate_core::state::devices;
 use quorate_core::state::facts::member_named;
 
 use super::hand_over_lead;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{Client, who};
 use crate::commands::drill::wait_whole;
 use crate::commands::power::{self, Reading};
 use crate::commands::ready;
-use crate::context::Context;
-use crate::error::{Error, ErrorCode, Exit, Result};
 use crate::view::{self, picture::Picture};
 
 /// What the devices say about one node.

@@ -6,9 +6,9 @@ use quorate_scheduler::pacemaker::Format;
 use serde_json::json;
 
 use super::write;
-use crate::context::Context;
-use crate::error::{Error, Result};
-use crate::tools::output::envelope;
+use crate::cli::context::Context;
+use crate::cli::error::{Error, Result};
+use crate::compat::output::envelope;
 
 /// Form and place of the answer.
 #[derive(Debug, Clone, clap::Args)]

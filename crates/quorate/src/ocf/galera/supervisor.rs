@@ -10,8 +10,8 @@ use quorate_core::api::admin::Request;
 
 use super::log::{OwnRecord, Roster};
 use super::{RunFiles, record_process};
+use crate::cli::context::Context;
 use crate::client::Client;
-use crate::context::Context;
 use crate::ocf::call::{Call, Failure, Outcome, remove_file};
 use crate::ocf::daemon::Snapshot;
 use crate::ocf::server::{self, ProcessEvent};
@@ -35,7 +35,7 @@ pub struct Supervisor<'c> {
 
 /// Sends each state of the cluster, across restarts of the daemon.
 fn watch(events: &Sender<Event>) {
-    let follow = || -> crate::error::Result<()> {
+    let follow = || -> crate::cli::error::Result<()> {
         let mut client = Client::connect(&Context::of_tool())?;
         client.send(&Request::Watch)?;
         while events

@@ -5,7 +5,7 @@ use quorate_scheduler::explain::explain;
 
 use super::{Report, Scene};
 use crate::inputs::Inputs;
-use crate::lines::Lines;
+use crate::view::lines::Lines;
 
 const TEXT: &str = "\
 node a

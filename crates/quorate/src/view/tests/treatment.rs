@@ -11,7 +11,7 @@ use quorate_core::state::{
 use super::super::picture::Picture;
 use super::super::text;
 use super::{NOW, bad_day, cluster, crm_mon, op, zoneless};
-use crate::tools::fixed;
+use crate::compat::fixed;
 
 const CONFIGURATION: &str = "\
 primitive plain ocf:heartbeat:Dummy op monitor interval=10s meta migration-threshold=1

@@ -1,0 +1,94 @@
+//! The terminal view. Threads wait for the daemon and the keyboard, so a hung daemon never blocks a key.
+
+mod draw;
+mod screen;
+
+use std::io;
+use std::sync::mpsc::{self, Sender};
+
+use ratatui::crossterm::event::{self, Event, KeyEventKind};
+
+use crate::cli::context::Context;
+use crate::cli::error::Result;
+use crate::client::who;
+use crate::commands::explain;
+use crate::view::console;
+use crate::view::history;
+use screen::{Dialog, Input, Job, Screen};
+
+pub fn run(context: &Context) -> io::Result<()> {
+    let mut terminal = ratatui::try_init()?;
+    let outcome = show(&mut terminal, context);
+    ratatui::restore();
+    outcome
+}
+
+fn show(terminal: &mut ratatui::DefaultTerminal, context: &Context) -> io::Result<()> {
+    let (sender, inputs) = mpsc::channel();
+    let (own, updates) = (context.clone(), sender.clone());
+    std::thread::spawn(move || {
+        console::follow(&own, |update| {
+            updates.send(Input::Update(update.map(Box::new))).is_ok()
+        });
+    });
+    let keys = sender.clone();
+    std::thread::spawn(move || read_keys(&keys));
+    let has_colour = std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
+    let mut screen = Screen::default();
+    loop {
+        terminal.draw(|frame| draw::screen(frame, &mut screen, has_colour))?;
+        for input in inputs.recv().into_iter().chain(inputs.try_iter()) {
+            match screen.handle(input) {
+                None => {}
+                Some(Job::Quit) => return Ok(()),
+                Some(job) => {
+                    let (context, sender, number) =
+                        (context.clone(), sender.clone(), screen.job_number);
+                    std::thread::spawn(move || {
+                        let dialog = carry_out(job, &context)
+                            .unwrap_or_else(|error| Dialog::text("Error", error.lines()));
+                        let _ = sender.send(Input::Answer(number, dialog));
+                    });
+                }
+            }
+        }
+    }
+}
+
+fn read_keys(sender: &Sender<Input>) {
+    loop {
+        let input = match event::read() {
+            Ok(Event::Key(key)) if key.kind == KeyEventKind::Press => Input::Key(key),
+            Ok(_) => Input::Resized,
+            Err(_) => Input::TerminalClosed,
+        };
+        let is_last = matches!(input, Input::TerminalClosed);
+        if sender.send(input).is_err() || is_last {
+            return;
+        }
+    }
+}
+
+fn carry_out(job: Job, context: &Context) -> Result<Dialog> {
+    Ok(match job {
+        Job::Explain(resource) => Dialog::text(
+            format!("Why {resource} is where it is"),
+            explain::live_text(context, &resource)?,
+        ),
+        Job::Operations(name) => {
+            let state = console::fetch(context)?.state;
+            let mut operations = console::operations(&state, &name);
+            operations.reverse();
+            Dialog::text(
+                format!("Operations of {name}, with the output of failures"),
+                history::text(&operations),
+            )
+        }
+        Job::Preview(action) => {
+            let preview = action.preview(&console::fetch(context)?)?;
+            Dialog::confirm(preview, action)
+        }
+        Job::Perform(action) => Dialog::text("Done", action.perform(context, &who())?),
+        Job::Quit => Dialog::default(),
+    })
+}
