@@ -185,7 +185,11 @@ pub fn run(args: Args, context: &Context) -> Result {
     let seen = carry_out(&deed, &via, &watch)?;
     let whole = match args.no_wait {
         true => None,
-        false => Some(wait_whole(context, Duration::from_secs(args.back_within))),
+        false => Some(wait_whole(
+            context,
+            Duration::from_secs(args.back_within),
+            |_| true,
+        )),
     };
     Ok(report(
         context,

@@ -241,10 +241,12 @@ fn is_busy(picture: &Picture) -> bool {
     !picture.running.is_empty() || active().any(|active| active.pending.is_some())
 }
 
-/// Waits until every node is back and nothing needs attention; what is missing where it takes too long.
+/// Waits until every node is back and nothing needs attention; what is missing where it takes too long. `is_after_fault` rejects
+/// a state from before the fault, which this node may still have.
 pub(in crate::commands) fn wait_whole(
     context: &Context,
     patience: Duration,
+    is_after_fault: impl Fn(&ClusterState) -> bool,
 ) -> Result<Duration, String> {
     let begun = Instant::now();
     loop {
@@ -261,6 +263,7 @@ pub(in crate::commands) fn wait_whole(
                         Some("`quorate status` reports a problem".to_owned())
                     }
                     None if is_busy(&picture) => Some("actions are still running".to_owned()),
+                    None if !is_after_fault(&state) => Some("the node has not rebooted".to_owned()),
                     None => None,
                 }
             }

@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use quorate_core::api::admin::{FenceAction, Request};
 use quorate_core::base::ids::NodeName;
-use quorate_core::state::devices;
 use quorate_core::state::facts::member_named;
+use quorate_core::state::{ClusterState, devices};
 
 use super::hand_over_lead;
 use crate::cli::context::Context;
@@ -306,16 +306,20 @@ fn reset_all(context: &Context, all: &mut [Checked], own: &str, patience: Durati
         hand_over_lead(context, &one.node, own, patience)?;
         let begun = Instant::now();
         let node = NodeName(one.node.clone());
-        let request = Request::fence(node, FenceAction::Reboot, who());
+        let boot = |state: &ClusterState| state.node(&node).map(|it| it.incarnation.boot);
+        let before = boot(&view::fetch(context)?.0);
+        let request = Request::fence(node.clone(), FenceAction::Reboot, who());
         let mut client = Client::connect(context)?;
         client.timeout(Some(patience));
         client.ask(&request)?;
-        one.reset = Some(match wait_whole(context, patience) {
-            Ok(_) => Ok(begun.elapsed().as_secs_f64()),
-            Err(problem) => Err(format!(
-                "the cluster did not recover after the reset: {problem}"
-            )),
-        });
+        one.reset = Some(
+            match wait_whole(context, patience, |state| boot(state) != before) {
+                Ok(_) => Ok(begun.elapsed().as_secs_f64()),
+                Err(problem) => Err(format!(
+                    "the cluster did not recover after the reset: {problem}"
+                )),
+            },
+        );
         match &one.reset {
             Some(Ok(seconds)) if !context.json => {
                 println!("{} was reset and returned after {seconds:.0} s", one.node);
