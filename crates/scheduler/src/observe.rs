@@ -1,6 +1,6 @@
 //! Second stage: what the status section means.
 //!
-//! Each history is read by itself, with one table ([`verdict`]) that says what a result means. The readings are then combined:
+//! Each history is read by itself, with one table (`verdict`) that says what a result means. The readings are then combined:
 //! first those of cluster nodes, which tell whether remote nodes and guests are up, then theirs.
 
 mod counts;

@@ -9,7 +9,7 @@ const PLACES_MAX: usize = 3;
 
 /// The findings with each repeated note or warning once, at the position of its first occurrence.
 ///
-/// Errors are all kept, and so are warnings that repeat no more than [`PLACES_MAX`] times.
+/// Errors are all kept, and so are warnings that repeat no more than `PLACES_MAX` times.
 pub fn without_repeats(found: &[Diagnostic]) -> Vec<Diagnostic> {
     let mut groups: BTreeMap<_, Vec<usize>> = BTreeMap::new();
     for (index, d) in found.iter().enumerate() {

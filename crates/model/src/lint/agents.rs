@@ -330,7 +330,8 @@ impl Linter<'_> {
         let mut seen: BTreeMap<(String, String, String), (String, Option<String>)> =
             BTreeMap::new();
         let mut found = Vec::new();
-        for view in self.views.iter().filter(|view| !view.is_template) {
+        // In Quorate's own agents, `unique` only marks what a reload cannot change.
+        for view in (self.views.iter()).filter(|view| !view.is_template && !view.is_native()) {
             let (Some(name), Some(metadata)) = (view.agent(), self.metadata(view)) else {
                 continue;
             };

@@ -65,7 +65,7 @@ pub struct Agent {
     pub name: &'static str,
     pub summary: &'static str,
     pub parameters: &'static [&'static [Parameter]],
-    /// The parameters that change without a restart. With any, the agent has the action `reload-agent`.
+    /// The parameters that change without a restart. With any, the agent has the action `reload`.
     pub reloadable: &'static [&'static str],
     /// The advised timeout of start and stop, in seconds.
     pub timeout_s: u32,
@@ -90,12 +90,14 @@ impl Agent {
             self.name,
             described(self.summary)
         );
+        // The DTD of `ocf-tester` lacks `reloadable` and `reload-agent`. With `reload`, `unique` marks what needs a restart.
+        let needs_restart = |name| !self.reloadable.is_empty() && !self.reloadable.contains(name);
         for Parameter(name, default, text) in self.all_parameters() {
             let _ = writeln!(
                 xml,
-                r#"<parameter name="{name}" required="{}" reloadable="{}">{}<content type="string" default="{}"/></parameter>"#,
+                r#"<parameter name="{name}" required="{}" unique="{}">{}<content type="string" default="{}"/></parameter>"#,
                 u8::from(default.is_none()),
-                u8::from(self.reloadable.contains(name)),
+                u8::from(needs_restart(name)),
                 described(text),
                 escape(default.unwrap_or_default())
             );
@@ -103,7 +105,7 @@ impl Agent {
         let timeout_s = self.timeout_s;
         let reload = match self.reloadable {
             [] => "",
-            _ => "<action name=\"reload-agent\" timeout=\"20s\"/>\n",
+            _ => "<action name=\"reload\" timeout=\"20s\"/>\n",
         };
         xml + &format!(
             r#"</parameters>
@@ -149,7 +151,7 @@ impl Call {
         }
         let is_missing = |it: &&Parameter| it.1.is_none() && self.get(it.0).is_empty();
         // A probe or a stop must work with any parameters: its failure would cause fencing.
-        if matches!(action, "start" | "reload-agent" | "validate-all")
+        if matches!(action, "start" | "reload" | "validate-all")
             && let Some(Parameter(name, ..)) = self.agent.all_parameters().find(is_missing)
         {
             return Err(Failure::new(

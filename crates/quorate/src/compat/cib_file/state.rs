@@ -1,4 +1,4 @@
-//! The cluster state that a CIB describes: the reverse of [`live_cib`](crate::compat::live_cib).
+//! The cluster state that a CIB describes: the reverse of [`live_cib`].
 
 use std::collections::BTreeMap;
 

@@ -73,7 +73,7 @@ pub const AGENT: Agent = Agent {
         "start" => Some(start(call)),
         "stop" => Some(stop(call)),
         "monitor" | "status" => Some(monitor(call)),
-        "validate-all" | "reload-agent" => Some(validate(call)),
+        "validate-all" | "reload" => Some(validate(call)),
         "supervise" => Some(member::supervise(call)),
         _ => None,
     },
