@@ -76,3 +76,24 @@ location db-first db 100: n1
     assert_eq!(cluster.count("san off"), 0, "{told}");
     assert_eq!(cluster.count("db start n2"), 1, "{told}");
 }
+
+#[test]
+fn a_witness_without_access_to_the_disks_is_not_unfenced() {
+    let text = "\
+primitive db ocf:heartbeat:mysql op monitor interval=10s
+primitive san stonith:fence_mpath params pcmk_host_map=\"n1:1;n2:2\" meta provides=unfencing
+location san-not-on-witness san -inf: w
+location db-first db 100: n1
+";
+    let mut cluster = Cluster::new(&["n1", "n2", "w"], text);
+    cluster.run(20_000);
+    let told = cluster.text();
+    assert_eq!(cluster.active_on("n1"), ["db"], "{told}");
+    let unfenced = cluster
+        .state("n1")
+        .fencing
+        .iter()
+        .map(|it| it.target.0.as_str());
+    let unfenced = std::collections::BTreeSet::from_iter(unfenced);
+    assert_eq!(Vec::from_iter(unfenced), ["n1", "n2"], "{told}");
+}

@@ -252,7 +252,10 @@ fn around_unfencing(
     let requires = spec.requires == Requires::Unfencing;
     match task {
         Task::Change(Phase::Stop) if requires => {
-            (layout.graph).edge_as(Firmness::Advisory, vertex, unfence, Relation::Unfencing);
+            // Of every node: the first one to be unfenced reserves the disks, and this one's writes fail until it has a key too.
+            for unfence in fences.unfence.iter().flatten() {
+                (layout.graph).edge_as(Firmness::Advisory, vertex, *unfence, Relation::Unfencing);
+            }
         }
         Task::Probe(_) | Task::Change(Phase::Start) | Task::MigrateTo(_)
             if requires || spec.provides_unfencing =>

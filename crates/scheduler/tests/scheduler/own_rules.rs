@@ -639,3 +639,20 @@ fn and_that_one_keeps_its_colocation_with_the_interleaved_one() {
     assert_eq!(starts("db"), starts("base"), "{}", show(&plan));
     assert_ne!(starts("db"), [0, 0, 0]);
 }
+
+/// The first node to be unfenced reserves the disks, and the writes of one that has no key yet fail.
+#[test]
+fn what_runs_on_a_node_without_a_key_stops_before_any_node_is_unfenced() {
+    let plan = plan(
+        "property stonith-enabled=true\nprimitive gate stonith:fence_scsi params pcmk_host_list=\"a b\" meta provides=unfencing\n\
+         primitive p ocf:x:D\n",
+        &[("a", &[("p", "start", 0, "")]), ("b", &[])],
+    );
+    let stop = places(&plan, ActionKind::Stop, "p", "a")[0];
+    let is_unfencing = |place: &usize| plan.actions[*place].kind == ActionKind::Unfence;
+    let unfencings: Vec<usize> = (0..plan.actions.len()).filter(is_unfencing).collect();
+    assert_eq!(unfencings.len(), 2, "{}", show(&plan));
+    for unfencing in unfencings {
+        assert!(before(&plan, stop, unfencing), "{}", show(&plan));
+    }
+}

@@ -1,4 +1,4 @@
-//! Unfencing that an agent's metadata requires although the configuration has no `provides=unfencing`.
+//! Which nodes the scheduler unfences: also where only an agent's metadata requires it, but not where there is nothing to unfence.
 
 use quorate_model::cib::{Cib, SetKind};
 
@@ -16,7 +16,8 @@ pub(super) fn add(cib: &mut Cib, state: &ClusterState) {
     let is_implied =
         |device: &&Device| device.unfences && !device.declares_unfencing && !device.is_stopped;
     let implied: Vec<&String> = all.iter().filter(is_implied).map(|it| &it.id).collect();
-    if implied.is_empty() || !super::is_fencing_enabled(state) {
+    let is_declared = all.iter().any(|device| device.declares_unfencing);
+    if (implied.is_empty() && !is_declared) || !super::is_fencing_enabled(state) {
         return;
     }
     set_meta(
@@ -24,7 +25,6 @@ pub(super) fn add(cib: &mut Cib, state: &ClusterState) {
         ("provides", "unfencing"),
         |primitive| implied.contains(&&primitive.id),
     );
-    let is_declared = all.iter().any(|device| device.declares_unfencing);
     for node in &mut cib.status.nodes {
         let name = NodeName::from(node.uname.as_str());
         if state.node(&name).map(|status| status.presence) != Some(Presence::Online) {
@@ -32,11 +32,17 @@ pub(super) fn add(cib: &mut Cib, state: &ClusterState) {
         }
         let gates = devices::unfencing_among(&all, &name);
         let is_unfenced = state.nodes[&name].transient.contains_key(UNFENCED);
-        if may_be_cut_off(state, &name, &gates) {
+        let is_witness = state.members.get(&name).is_some_and(|it| it.is_witness);
+        let needs_nothing = match is_declared {
+            // A witness has no access to the disks, and every device is probed there too.
+            true => is_witness && gates.is_empty(),
+            false => has_access(state, &name, &gates),
+        };
+        if !implied.is_empty() && may_be_cut_off(state, &name, &gates) {
             for set in &mut node.transient {
                 set.pairs.retain(|pair| pair.name != UNFENCED);
             }
-        } else if !is_unfenced && !is_declared && has_access(state, &name, &gates) {
+        } else if !is_unfenced && needs_nothing {
             let id = format!("status-{}-unfenced", node.id);
             let mut set = empty_set(SetKind::Instance, id.clone());
             set.pairs.push(pair_of(&id, UNFENCED, "1"));
