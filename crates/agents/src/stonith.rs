@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use quorate_core::api::event::AgentCall;
 use quorate_core::state::devices::POWER_ONLY;
-use quorate_model::fence_agents::Role;
+use quorate_model::fence_agents::{Role, SBD_AGENT};
 
 use crate::execute::{Invocation, OUTPUT_BYTES_MAX};
 use crate::fence_device::Device;
@@ -90,6 +90,7 @@ impl<'a> Kind<'a> {
     #[must_use]
     pub fn has_power_state(self) -> bool {
         matches!(self, Self::FenceAgent(_) | Self::External("ipmi"))
+            && self != Self::FenceAgent(SBD_AGENT)
     }
 }
 
@@ -265,6 +266,17 @@ fn fence_agent_steps(
         },
         reading,
     };
+    if call.agent == SBD_AGENT && call.target.is_some() {
+        // Only `reboot` always waits until the target must have been reset. `off` succeeds at once if the message is there already.
+        return match call.action.as_str() {
+            "off" | "reboot" => {
+                let mut step = one("reboot", Reading::Success);
+                step.job.input = fence_agent_input(call, device, agent, "reboot");
+                Ok(vec![step])
+            }
+            _ => Err("SBD can only reset a node: it cannot read or restore its power".to_owned()),
+        };
+    }
     Ok(match call.action.as_str() {
         "power-status" | "status" if call.target.is_some() => {
             let reading = match agent.map(switches_power) {

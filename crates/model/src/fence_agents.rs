@@ -8,8 +8,12 @@ pub use traits::{Role, Traits, takes_target};
 
 use crate::truth::parse_bool;
 
-/// SBD's cluster-glue plugin. It reports success once its message is on the disk, whether or not the target's `sbd` daemon runs, so it is never used.
+/// SBD's cluster-glue plugin, which is never used.
 pub const SBD_PLUGIN: &str = "external/sbd";
+
+/// SBD's fence agent. It reports success whether or not the target reads the message, so it is used only against a node that has reported a
+/// running `sbd` daemon. Its `status` reads the message back, not the power state.
+pub const SBD_AGENT: &str = "fence_sbd";
 
 /// Whether the value of `pcmk_reboot_action`, or of the deprecated `action`, leaves a fenced machine off.
 #[must_use]
@@ -27,9 +31,6 @@ pub const TARGETS: [&str; 6] = [
     "port",
     "plug",
 ];
-
-/// What to use instead of SBD.
-pub const SBD_HELP: &str = "use a power fence device; with three or more voters, a hardware watchdog on every server also works (`watchdog` in node.toml) and needs no shared disk";
 
 /// Why a device cannot do its work as it is configured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,9 +50,9 @@ pub fn unfit<'p>(agent: &str, value: impl Fn(&str) -> Option<&'p str>) -> Option
         .and_then(parse_bool)
         .unwrap_or(agent == "fence_zvmip");
     let (why, help, would_lie) = match agent {
-        "fence_sbd" => (
-            "it reports \"off\" as soon as the message is on the disk, but the node may run until its watchdog expires",
-            SBD_HELP,
+        SBD_AGENT if value("method").is_some_and(|it| !it.eq_ignore_ascii_case("cycle")) => (
+            "with this `method` it reports success as soon as the message is on the disk, but the node may run until its watchdog expires",
+            "remove `method`",
             true,
         ),
         _ if missing_is_off && !has_any(&TARGETS) => (
@@ -103,7 +104,8 @@ mod tests {
             assert_eq!(verdict(agent, &[]), Some(would_lie), "{agent}");
             assert_eq!(verdict(agent, &[remedy]), None, "{agent}");
         }
-        assert_eq!(verdict("fence_sbd", &["pcmk_host_list"]), Some(true));
+        assert_eq!(verdict("fence_sbd", &["pcmk_host_list"]), None);
+        assert_eq!(verdict("fence_sbd", &["method"]), Some(true));
         assert_eq!(verdict("fence_kdump", &["pcmk_host_list"]), Some(false));
         assert_eq!(verdict("fence_ipmilan", &[]), None);
         assert_eq!(verdict("fence_ipmilan", &["missing_as_off"]), Some(true));

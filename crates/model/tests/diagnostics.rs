@@ -155,6 +155,12 @@ fn facts() -> Facts {
         .into(),
         ocf_agents: None,
         other_managers: ["pacemaker.service".to_owned()].into(),
+        storage: quorate_model::lint::StorageFacts {
+            mounts: [("/srv/db".to_owned(), "/dev/db/vol".to_owned())].into(),
+            boot_lists: Some(Vec::new()),
+            exposed_paths: vec!["/dev/sdb".to_owned()],
+            ..Default::default()
+        },
     });
     facts.hosts.push(HostFacts {
         node: "n2".to_owned(),

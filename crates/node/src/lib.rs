@@ -28,7 +28,7 @@ pub mod renewal;
 mod reserve;
 pub mod rotation;
 pub mod storage;
-mod virtual_machine;
+pub mod virtual_machine;
 mod waiting;
 pub mod watchdog;
 mod world;

@@ -99,6 +99,13 @@ fn fence_agents_are_used_as_their_metadata_says() {
 
         if agent == "fence_sbd" {
             assert!(!device.can_fence(&n2));
+            let off = commands(&device.call(&n2, "off", 1_000));
+            assert!(
+                off.len() == 1 && off[0].contains("action=reboot "),
+                "{off:?}"
+            );
+            let status = device.call(&n2, "power-status", 1_000);
+            assert!(programs(&Surroundings::default(), &status).is_err());
             continue;
         }
         let off = device.call(&n2, "off", 1_000);

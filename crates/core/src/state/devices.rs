@@ -11,7 +11,7 @@ use quorate_model::cib::{
     AttributeSet, CloneChild, Configuration, Constraint, Primitive, Resource, SetKind,
 };
 use quorate_model::fence_agents::{
-    Role, SBD_PLUGIN, TARGETS, Targets, Traits, is_off_action, pairs, unfit,
+    Role, SBD_AGENT, SBD_PLUGIN, TARGETS, Targets, Traits, is_off_action, pairs, unfit,
 };
 
 use crate::api::event::AgentCall;
@@ -100,7 +100,8 @@ impl Device {
     /// It switches the power, and after a reboot that is to be on again.
     #[must_use]
     pub fn is_switched_back(&self) -> bool {
-        self.switches_power() && !self.stays_off()
+        // SBD resets a machine, and has nothing to switch on.
+        self.switches_power() && !self.stays_off() && self.agent != SBD_AGENT
     }
 
     /// It lets in the machine on which it runs, whatever target it is given: the agents that say `on_target` of themselves.
@@ -341,6 +342,14 @@ fn device(
     if let Some(nodes) = reports.and_then(|reports| reports.targets(&device)) {
         device.targets = Targets::Listed(nodes);
     }
+    if device.agent == SBD_AGENT {
+        let disks = find(&device.parameters, "devices").unwrap_or_default();
+        let watching = reports
+            .into_iter()
+            .flat_map(|reports| reports.watching(disks));
+        let nodes = watching.filter(|node| device.targets.include(node));
+        device.targets = Targets::Listed(nodes.map(str::to_owned).collect());
+    }
     Some(device)
 }
 
@@ -573,11 +582,31 @@ mod tests {
         }
     }
 
-    /// Its `off` had run out of time, its `status` read the message on the disk, and that counted as a machine without power.
     #[test]
-    fn a_poison_pill_is_not_taken_for_a_power_state() {
-        let text = "primitive st stonith:fence_sbd params devices=/dev/a pcmk_host_map=n1:n1\n";
-        assert!(all(&document::derive(text))[0].is_for_others(&"n1".into()));
+    fn sbd_fences_only_a_node_that_watches_the_same_disks() {
+        let text = "primitive st stonith:fence_sbd params devices=\"/dev/a, /dev/b\" pcmk_host_list=\"n1 n2 n3\"\n";
+        let mut state = ClusterState {
+            configuration: document::derive(text),
+            ..ClusterState::default()
+        };
+        for (node, disks) in [
+            ("n1", "/dev/b;/dev/a"),
+            ("n2", "/dev/a"),
+            ("n4", "/dev/a;/dev/b"),
+        ] {
+            let status = state.nodes.entry(node.into()).or_default();
+            status
+                .transient
+                .insert(reported::SBD_DISKS.into(), disks.into());
+        }
+        let fenceable = |state: &ClusterState| {
+            ["n1", "n2", "n3", "n4"].map(|node| !levels(state, &node.into()).is_empty())
+        };
+        // A node of level 1 would take the agent's `status` for a power state.
+        assert_eq!(fenceable(&state), [false; 4]);
+        state.level = Level::SECOND;
+        assert_eq!(fenceable(&state), [true, false, false, false]);
+        assert!(!of(&state)[0].is_switched_back());
     }
 
     #[test]

@@ -96,8 +96,8 @@ codes! {
     FencingOff, "fencing-off", Warning, "Fencing is disabled. After a network failure, a resource may be active on two nodes (split brain), which corrupts shared data. In addition, two servers without a third voter cannot survive a node failure, because the remaining node has no quorum. Configure a fence device and set `stonith-enabled=true`.";
     NoFenceDevice, "no-fence-device", Error, "Fencing is enabled, but no fence device is configured or all are stopped. When a node fails, its resources stay blocked. Add or start a fence device.";
     UnfitDevice, "unfit-device", Error, "Quorate fences a node by powering it off and then verifying the power state. The agent cannot do that with these parameters. If it could report a running node as off, this is an error and the device is never used.";
-    SbdUnsupported, "sbd-unsupported", Error, "SBD relies on the sbd daemon, which runs with Corosync and Pacemaker. Without that daemon a node ignores the reset message, so Quorate never uses this device. Use a power fence device or hardware watchdogs.";
-    PairWithoutPowerFencing, "pair-without-power-fencing", Error, "In a two-node cluster, the surviving node gains quorum only after a fence device confirms that the other node is powered off. Fabric devices and agents without a power status cannot confirm that. Add a power device or a witness.";
+    SbdUnsupported, "sbd-unsupported", Error, "Quorate supports SBD through fence_sbd only, and never uses the external/sbd plugin. Use fence_sbd with the same disks, and enable quorate-sbd.service on every server.";
+    PairWithoutPowerFencing, "pair-without-power-fencing", Error, "In a two-node cluster, the surviving node gains quorum only after a fence device confirms that the other node is powered off. Fabric devices, SBD and agents without a power status cannot confirm that. Add a power device or a witness.";
     DeprecatedFenceAction, "deprecated-fence-action", Note, "The cluster selects the action of a fence agent. `action=off` is treated as `pcmk_reboot_action=off`. Other values are ignored.";
     FenceTargetIgnored, "fence-target-ignored", Warning, "The agent controls only the machine at its address, but the device is used for several nodes. Fencing another node would power off the wrong machine. Define one device per node.";
     HeuristicAlone, "heuristic-alone", Warning, "A heuristic agent tests a condition but does not fence. It has an effect only in a fencing level that also contains a real fence device.";
@@ -184,6 +184,9 @@ codes! {
     // The host.
     OtherManager, "other-manager", Error, "Pacemaker or Corosync is running or enabled on the host. Two cluster managers would start, stop and fence the same machines. Put Pacemaker in maintenance mode, then disable both services.";
     StartedByInit, "started-by-init", Error, "The cluster manages this service, but the init system also starts it. After a reboot it can be active on two nodes and corrupt shared data. Disable the unit on every node.";
+    VolumeGroupAtBoot, "volume-group-at-boot", Warning, "The cluster manages this volume group, but LVM also activates it at boot. After a reboot it is active on two nodes. Turn its autoactivation off.";
+    MountedAtBoot, "mounted-at-boot", Warning, "The cluster manages this file system, but /etc/fstab also mounts it. After a reboot it can be mounted on two nodes and be corrupted. Remove the line, or add noauto.";
+    SinglePathsExposed, "single-paths-exposed", Warning, "LVM's filter accepts the single paths of a multipath device. LVM can then activate a volume group on one path, which does not fail over. Reject the paths in global_filter.";
     UidDiffers, "uid-differs", Error, "File ownership on a shared disk is stored as numeric IDs. The account must exist with the same UID and GID on every node.";
     AppArmor, "apparmor-data-directory", Error, "The AppArmor profile of the database server does not allow access to the data directory, so the start fails with \"permission denied\". Add the directory to the profile on every node.";
     MissingProgram, "missing-program", Error, "An agent requires a program that is not installed on the host.";

@@ -296,6 +296,18 @@ impl Code {
                 "mariadb.service is enabled",
                 "node n1\nprimitive db mysql params datadir=/d\n",
             ),
+            Code::VolumeGroupAtBoot => OnHost(
+                "lvm.conf does not limit autoactivation",
+                "node n1\nprimitive vg LVM-activate params vgname=db vg_access_mode=system_id\n",
+            ),
+            Code::MountedAtBoot => OnHost(
+                "/etc/fstab mounts /srv/db",
+                "node n1\nprimitive fs Filesystem params device=/dev/db/vol directory=/srv/db fstype=ext4\n",
+            ),
+            Code::SinglePathsExposed => OnHost(
+                "lvm.conf has no filter, and /dev/sdb is a path of a multipath device",
+                "node n1\nprimitive vg LVM-activate params vgname=db vg_access_mode=system_id\n",
+            ),
             Code::UidDiffers => OnHost(
                 "the UID of mysql is 107 on n1 and 112 on n2",
                 "node n1\nnode n2\nprimitive db mysql params datadir=/d\n",

@@ -59,7 +59,8 @@ const FABRIC_SWITCHES: [&str; 5] = [
     "fence_ifmib",
     "fence_sanbox2",
 ];
-const WITHOUT_STATUS: [&str; 4] = [
+const WITHOUT_STATUS: [&str; 5] = [
+    super::SBD_AGENT,
     "fence_kdump",
     "fence_ovh",
     "fence_rcd_serial",
@@ -108,7 +109,7 @@ impl Traits {
         Self {
             role: if is_fabric { Role::Fabric } else { Role::Power },
             unfences_locally: on.is_some_and(|on| on.is_on_target),
-            reads_power: !is_fabric && has("reboot") && has("status"),
+            reads_power: !is_fabric && has("reboot") && has("status") && agent != super::SBD_AGENT,
             port_is_outlet: !metadata.parameter("port").is_some_and(is_network_port),
             may_be_heuristic: !is_fabric && has("off") && !has("status") && !takes_target(metadata),
             is_plugin: false,

@@ -55,6 +55,8 @@ pub struct HostFacts {
     pub ocf_agents: Option<BTreeSet<String>>,
     /// Units of another cluster manager that run, or that init starts at boot.
     pub other_managers: BTreeSet<String>,
+    /// Its storage settings.
+    pub storage: super::StorageFacts,
 }
 
 /// A member of the running cluster.
@@ -229,8 +231,21 @@ pub(super) fn paths<'a>(view: &View<'a>) -> Vec<(&'a crate::cib::Pair, &'a str)>
         if let Some(pair) = view.parameter(name)
             && let Some(path) = pair.value.as_deref().filter(|path| path.starts_with('/'))
         {
-            found.push((pair, path));
+            // A script's value is a command line.
+            let program = path.split(' ').next().filter(|_| name.ends_with("_script"));
+            found.push((pair, program.unwrap_or(path)));
         }
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_password_script_may_have_arguments() {
+        let text =
+            "primitive f stonith:fence_ipmilan params password_script=\"/bin/cat /etc/secret\"\n";
+        let paths = super::questions(crate::crm::parse(text).0.configuration()).paths;
+        assert_eq!(Vec::from_iter(paths), ["/bin/cat"]);
+    }
 }

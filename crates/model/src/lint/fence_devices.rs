@@ -5,7 +5,7 @@ use super::view::View;
 use crate::cib::{FencingLevel, SetKind};
 use crate::diag::{Code, Diagnostic, Span};
 use crate::fence_agents::{
-    Role, SBD_HELP, SBD_PLUGIN, Targets, Traits, is_off_action, takes_target, unfit,
+    Role, SBD_AGENT, SBD_PLUGIN, Targets, Traits, is_off_action, takes_target, unfit,
 };
 use crate::pattern::Pattern;
 use crate::sets::Setting;
@@ -16,6 +16,7 @@ pub(super) struct Device<'a> {
     pub targets: Targets,
     pub is_stopped: bool,
     traits: Traits,
+    is_sbd: bool,
     /// The cluster refuses to use it. That has its own finding.
     is_refused: bool,
 }
@@ -64,6 +65,7 @@ impl<'a> Linter<'a> {
             targets: Targets::of(agent, traits, value),
             is_stopped: view.is_stopped(self.configuration),
             traits,
+            is_sbd: agent == SBD_AGENT,
             is_refused: agent == SBD_PLUGIN || unfit(agent, value).is_some_and(|it| it.would_lie),
         }
     }
@@ -152,6 +154,9 @@ impl<'a> Linter<'a> {
         }
         let Some(device) = blamed else { return };
         let label = match device.traits.role {
+            _ if device.is_sbd => {
+                "SBD infers the peer's reset from a timeout, and cannot read its power state"
+            }
             Role::Fabric => "isolates a node but does not power it off",
             Role::Power | Role::Heuristic => "cannot report the power state",
         };
@@ -185,10 +190,10 @@ impl<'a> Linter<'a> {
     fn sbd(&self, view: &View<'a>) -> Option<Diagnostic> {
         let id = &view.primitive.id;
         (view.agent_type() == SBD_PLUGIN).then(|| {
-            Diagnostic::new(Code::SbdUnsupported, format!("`{id}` uses SBD, which Quorate does not support"))
+            Diagnostic::new(Code::SbdUnsupported, format!("`{id}` uses the external/sbd plugin, which Quorate does not support"))
                 .at(self.spans.near(id, "class"), "this device is never used")
-                .because("SBD requires the sbd package, a watchdog, a shared disk, and the sbd daemon, which runs only with Corosync and Pacemaker; without that daemon a fenced node keeps running")
-                .help(SBD_HELP)
+                .because("the plugin relies on an sbd daemon that runs with Corosync and Pacemaker")
+                .help("use `stonith:fence_sbd params devices=DISK`, and on every server: systemctl enable --now quorate-sbd")
                 .about(id)
         })
     }

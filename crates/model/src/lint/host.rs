@@ -17,11 +17,12 @@ impl Linter<'_> {
             self.apparmor(host, &mut found);
         }
         self.accounts(&mut found);
+        self.storage(&mut found);
         self.found.append(&mut found);
     }
 
     /// The names of the hosts where it is so; what is alike on several is one finding.
-    fn hosts_where(&self, is_so: impl Fn(&HostFacts) -> bool) -> Option<Vec<&str>> {
+    pub(super) fn hosts_where(&self, is_so: impl Fn(&HostFacts) -> bool) -> Option<Vec<&str>> {
         let hosts = self.facts.hosts.iter().filter(|host| is_so(host));
         let names: Vec<&str> = hosts.map(|host| host.node.as_str()).collect();
         (!names.is_empty()).then_some(names)
@@ -108,6 +109,9 @@ impl Linter<'_> {
                 found.push(diagnostic.about(id.clone()));
             }
             for (pair, path) in paths(view) {
+                if self.is_provided(path) {
+                    continue;
+                }
                 let Some(hosts) = self.hosts_where(|host| host.missing_paths.contains(path)) else {
                     continue;
                 };

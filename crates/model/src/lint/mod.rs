@@ -22,6 +22,7 @@ mod patterns;
 mod places;
 mod protection;
 mod settings;
+mod storage;
 mod structure;
 mod values;
 mod view;
@@ -30,6 +31,7 @@ pub use facts::{
     Account, AgentFact, AppArmorProfile, Facts, HostFacts, Member, PROGRAMS, Questions, questions,
 };
 pub(crate) use operations::default_timeout_ms;
+pub use storage::{StorageFacts, filter_accepts};
 pub(crate) use view::{View, views};
 pub use view::{agent_name, is_promotable};
 

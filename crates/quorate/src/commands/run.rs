@@ -68,7 +68,11 @@ fn serve(args: Args) -> Result {
             Vec::from_iter(others).join(" ")
         ));
     }
-    crate::host::host_facts::keep_told(options.paths.socket(), used_devices);
+    crate::host::host_facts::keep_told(
+        options.paths.socket(),
+        options.paths.node_config(),
+        used_devices,
+    );
     let begun = Instant::now();
     let ended = daemon::run(&options);
     let is_clean = ended.as_ref().is_ok_and(|ending| ending.is_clean);

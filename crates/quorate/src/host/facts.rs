@@ -75,6 +75,7 @@ fn host(root: &Path, questions: &Questions) -> HostFacts {
             .collect(),
         ocf_agents: None,
         other_managers: other_managers(root),
+        storage: super::storage::gather(root),
     }
 }
 
@@ -350,6 +351,7 @@ pub fn to_json(host: &HostFacts) -> Value {
         "missing_paths": host.missing_paths,
         "ocf_agents": host.ocf_agents,
         "other_managers": host.other_managers,
+        "storage": super::storage::to_json(&host.storage),
     })
 }
 
@@ -408,6 +410,7 @@ fn of_text(text: &str, name: &str, help: &str) -> Result<HostFacts> {
         missing_paths: texts("missing_paths"),
         ocf_agents: value["ocf_agents"].is_array().then(|| texts("ocf_agents")),
         other_managers: texts("other_managers"),
+        storage: super::storage::from_json(&value["storage"]),
     })
 }
 
@@ -538,7 +541,7 @@ rsc_defaults resource-stickiness=100
         #[test]
         fn what_a_peer_says_of_itself_is_read_as_far_as_it_goes(
             key in proptest::sample::select(vec![
-                "accounts", "apparmor", "enabled_units", "missing_paths", "ocf_agents", "other_managers",
+                "accounts", "apparmor", "enabled_units", "missing_paths", "ocf_agents", "other_managers", "storage",
             ]),
             value in proptest::sample::select(vec![
                 "null", "-1", "1e99", "\"\"", "[]", "{}", "[null,1]", "[{\"file\":7}]", "{\"a\":{\"uid\":-1}}", "{\"a\":7}",

@@ -1,13 +1,14 @@
 //! The daemon publishes what this host's fence agents report about themselves: their metadata, and the nodes that plugins list.
 
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 use quorate_agents::{Surroundings, survey};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
 use quorate_core::state::devices::reported::{self, Reports};
 use quorate_core::state::devices::{self, Device};
-use quorate_model::fence_agents::{Targets, Traits};
+use quorate_model::fence_agents::{SBD_AGENT, Targets, Traits};
 
 /// More names than this in a plugin's list are not published. The plugin is still asked before each action.
 const LIST_BYTES_MAX: usize = 32 << 10;
@@ -19,9 +20,37 @@ pub struct Reporter {
     lists: BTreeMap<String, Vec<String>>,
     /// What was last logged about this node's own protection.
     gap: Option<devices::Gap>,
+    /// Why SBD cannot fence this node, as last logged.
+    sbd_problem: Option<&'static str>,
+    /// The path of node.toml.
+    settings: PathBuf,
 }
 
 impl Reporter {
+    /// For the node with this node.toml.
+    pub fn new(settings: PathBuf) -> Self {
+        Self {
+            settings,
+            ..Self::default()
+        }
+    }
+
+    /// The disks on which this host obeys SBD's messages.
+    fn sbd_disks(&mut self, state: &ClusterState) -> Option<String> {
+        let settings = quorate_node::config::NodeConfig::read(&self.settings);
+        let counts = settings.ok().and_then(|settings| settings.watchdog_counts);
+        let watched = super::sbd::watched(Path::new("/"), counts);
+        let is_used = devices::all(&state.configuration)
+            .iter()
+            .any(|it| it.agent == SBD_AGENT);
+        let problem = watched.as_ref().err().copied().filter(|_| is_used);
+        if let Some(why) = problem.filter(|_| problem != self.sbd_problem) {
+            quorate_node::log::warn(&format!("SBD cannot fence this node: {why}."));
+        }
+        self.sbd_problem = problem;
+        watched.ok()
+    }
+
     /// The attributes of this node to set (`Some`) or delete. Plugins that were `started` here since the last call list their nodes again.
     pub fn changes(
         &mut self,
@@ -36,6 +65,9 @@ impl Reporter {
             .filter(|name| reported::is_report(name))
             .map(|name| (name.clone(), None))
             .collect();
+        if let Some(disks) = self.sbd_disks(state) {
+            changes.insert(reported::SBD_DISKS.to_owned(), Some(disks));
+        }
         let reports = Reports::of(state);
         let mut lists = BTreeMap::new();
         for device in devices::all(&state.configuration) {

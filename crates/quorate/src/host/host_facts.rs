@@ -24,7 +24,7 @@ const RETRY: Duration = Duration::from_secs(2);
 const BYTES_MAX: usize = 64 << 10;
 
 /// Keeps the cluster informed until the daemon drops its end of `devices`.
-pub fn keep_told(socket: PathBuf, devices: Receiver<DeviceEvent>) {
+pub fn keep_told(socket: PathBuf, settings: PathBuf, devices: Receiver<DeviceEvent>) {
     let context = Context {
         json: false,
         socket,
@@ -32,7 +32,7 @@ pub fn keep_told(socket: PathBuf, devices: Receiver<DeviceEvent>) {
         remote: None,
     };
     let tell_all = move || {
-        let mut reporter = Reporter::default();
+        let mut reporter = Reporter::new(settings);
         let mut started = Vec::new();
         loop {
             let pause = if tell(&context, &mut reporter, &std::mem::take(&mut started)).is_some() {

@@ -4,3 +4,5 @@ pub mod facts;
 pub mod fence_reports;
 pub mod host_facts;
 pub mod option_files;
+mod sbd;
+mod storage;

@@ -74,7 +74,7 @@ fn each_file_has_its_finding() {
             "quorate join --witness",
         ),
         ("fence-new-names", vec![], ""),
-        ("external-sbd", vec!["error[sbd-unsupported]"], "Corosync"),
+        ("external-sbd", vec!["error[sbd-unsupported]"], "fence_sbd"),
         (
             "cib-secret",
             vec!["warning[missing-secret]"],

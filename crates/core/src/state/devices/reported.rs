@@ -3,15 +3,19 @@
 //! The core runs no program, so each daemon reads the agents' metadata and the host lists of plugins, and publishes the result in transient
 //! node attributes. It publishes only what differs from what the cluster assumes anyway.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_model::crm::is_secret;
 use quorate_model::fence_agents::{Traits, names};
 
 use super::Device;
+use crate::base::level::Level;
 use crate::state::ClusterState;
 
 const PREFIX: &str = "#fence-";
+
+/// The attribute that holds the disks that the node's `sbd` daemon watches.
+pub const SBD_DISKS: &str = "#fence-sbd";
 
 /// Whether a node attribute is such a report.
 #[must_use]
@@ -40,7 +44,13 @@ pub fn targets_attribute(device: &Device) -> String {
 
 /// The reports of all nodes, by attribute.
 #[derive(Debug, Default)]
-pub struct Reports<'s>(BTreeMap<&'s str, Vec<&'s str>>);
+pub struct Reports<'s>(BTreeMap<&'s str, Vec<Report<'s>>>);
+
+#[derive(Debug)]
+struct Report<'s> {
+    node: &'s str,
+    value: &'s str,
+}
 
 impl<'s> Reports<'s> {
     /// Collects them.
@@ -51,11 +61,16 @@ impl<'s> Reports<'s> {
             std::ops::Bound::Included(PREFIX),
             std::ops::Bound::Unbounded,
         );
-        for node in state.nodes.values() {
-            let attributes = node.transient.range::<str, _>(from);
+        for (node, status) in &state.nodes {
+            let attributes = status.transient.range::<str, _>(from);
             for (name, value) in attributes.take_while(|(name, _)| is_report(name)) {
-                all.0.entry(name).or_default().push(value);
+                let node = &node.0;
+                all.0.entry(name).or_default().push(Report { node, value });
             }
+        }
+        // A node of that level would take the agent's `status` for a power state.
+        if state.level == Level::FIRST {
+            all.0.remove(SBD_DISKS);
         }
         all
     }
@@ -64,8 +79,19 @@ impl<'s> Reports<'s> {
     #[must_use]
     pub fn traits(&self, agent: &str) -> Traits {
         let reports = self.0.get(traits_attribute(agent).as_str());
-        let reported = reports.into_iter().flatten().copied().map(Traits::parse);
+        let reported = reports
+            .into_iter()
+            .flatten()
+            .map(|it| Traits::parse(it.value));
         reported.max().unwrap_or_else(|| Traits::assumed(agent))
+    }
+
+    /// The nodes whose `sbd` daemon watches exactly these disks.
+    pub(super) fn watching(&self, disks: &str) -> impl Iterator<Item = &'s str> {
+        let disks = BTreeSet::from_iter(names(disks));
+        let reports = self.0.get(SBD_DISKS).into_iter().flatten();
+        let is_same = move |it: &&Report<'s>| BTreeSet::from_iter(names(it.value)) == disks;
+        reports.filter(is_same).map(|it| it.node)
     }
 
     /// The nodes that a plugin lists on any node. It is asked again before each action.
@@ -75,7 +101,7 @@ impl<'s> Reports<'s> {
             return None;
         }
         let lists = self.0.get(targets_attribute(device).as_str())?;
-        let nodes = lists.iter().copied().flat_map(names);
+        let nodes = lists.iter().flat_map(|it| names(it.value));
         Some(nodes.map(str::to_owned).collect())
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use quorate_model::cib::{FencingLevel, Node, SetKind};
-use quorate_model::fence_agents::Role;
+use quorate_model::fence_agents::{Role, SBD_AGENT};
 use quorate_model::pattern::Pattern;
 
 use super::Device;
@@ -30,10 +30,32 @@ pub enum NoLevels {
         "none of its fencing levels is usable: each has only heuristics, or a device that is stopped, undefined or for other nodes"
     )]
     Devices,
+    /// Only SBD could fence it.
+    #[error(
+        "it has not reported an sbd daemon that watches the disks of {0} (its log says why: `journalctl -u quorate -g SBD`)"
+    )]
+    NoSbdDaemon(String),
 }
 
 /// The levels for a node, in order. Without a topology that is for it each device that can fence it is a level of its own.
 pub(super) fn levels(
+    devices: &[Device],
+    state: &ClusterState,
+    target: &NodeName,
+) -> Result<Vec<Vec<Device>>, NoLevels> {
+    let is_server = state.members.get(target).is_none_or(|it| !it.is_witness);
+    let sbd = devices
+        .iter()
+        .find(|it| is_server && it.agent == SBD_AGENT && !it.can_fence(target));
+    usable_levels(devices, state, target).map_err(|why| match (why, sbd) {
+        (NoLevels::NoDevice | NoLevels::Devices, Some(sbd)) => {
+            NoLevels::NoSbdDaemon(sbd.id.clone())
+        }
+        (why, _) => why,
+    })
+}
+
+fn usable_levels(
     devices: &[Device],
     state: &ClusterState,
     target: &NodeName,

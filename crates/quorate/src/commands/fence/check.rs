@@ -8,6 +8,8 @@ use quorate_core::state::facts::member_named;
 use quorate_core::state::{ClusterState, devices};
 
 use super::hand_over_lead;
+use quorate_model::fence_agents::SBD_AGENT;
+
 use crate::cli::context::Context;
 use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{Client, who};
@@ -230,10 +232,23 @@ pub(super) fn run(
         let without = devices::levels(&state, target)
             .is_empty()
             .then(|| devices::why_none(&state, target));
-        let readings = match without {
+        let mut readings = match without {
             Some(_) => Vec::new(),
             None => power::read(context, &state, target)?,
         };
+        // SBD has no power state. It is among the node's levels only while the node reports a daemon that obeys it.
+        for device in devices::of(&state)
+            .iter()
+            .filter(|it| it.agent == SBD_AGENT)
+        {
+            if let Some(index) = readings.iter().position(|it| it.device == device.id) {
+                readings.remove(index);
+                context.note(&format!(
+                    "{}: {node} watches the SBD disks; only --reset tests that",
+                    device.id
+                ));
+            }
+        }
         let one = Checked {
             // It may have gone, or come, while the devices took their time.
             is_there: is_there(context, &node)?,
