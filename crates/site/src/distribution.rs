@@ -21,6 +21,12 @@ pub struct Distribution {
     pub controller_packages: &'static [&'static str],
     /// Galera's arbitrator.
     pub arbitrator_packages: &'static [&'static str],
+    /// Packages for a server with shared disks.
+    pub storage_packages: &'static [&'static str],
+    /// The initramfs of the running kernel, and the command that rebuilds it.
+    pub initramfs: (&'static str, &'static str),
+    /// SBD's settings.
+    pub sbd_file: &'static str,
     /// RabbitMQ.
     pub broker_packages: &'static [&'static str],
     /// Packages of the OpenStack services that `up` can run.
@@ -76,6 +82,21 @@ dpkg --configure -a && apt-get update -q && apt-get install -q -y --no-install-r
             "memcached",
         ],
         arbitrator_packages: &["galera-arbitrator-4"],
+        storage_packages: &[
+            "mariadb-server",
+            "lvm2",
+            "multipath-tools",
+            "kpartx",
+            "parted",
+            "sg3-utils",
+            "e2fsprogs",
+            "procps",
+        ],
+        initramfs: (
+            "/boot/initrd.img-$(uname -r)",
+            "update-initramfs -u -k $(uname -r)",
+        ),
+        sbd_file: "/etc/default/sbd",
         broker_packages: &["rabbitmq-server"],
         service_packages: &[
             (
@@ -115,6 +136,19 @@ dpkg --configure -a && apt-get update -q && apt-get install -q -y --no-install-r
             "memcached",
         ],
         arbitrator_packages: &["galera-3"],
+        storage_packages: &[
+            "mariadb",
+            "mariadb-client",
+            "lvm2",
+            "multipath-tools",
+            "kpartx",
+            "parted",
+            "sg3_utils",
+            "e2fsprogs",
+            "procps",
+        ],
+        initramfs: ("/boot/initrd-$(uname -r)", "dracut --force"),
+        sbd_file: "/etc/sysconfig/sbd",
         broker_packages: &["rabbitmq-server"],
         service_packages: &[
             (

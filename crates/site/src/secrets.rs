@@ -162,14 +162,16 @@ pub fn line(name: &str, value: &str) -> String {
 }
 
 fn generated_names(site: &Site) -> Vec<String> {
-    if site.controllers().is_empty() {
-        return Vec::new();
-    }
-    let fixed = [DATABASE_ROOT, BROKER_COOKIE, BROKER_PASSWORD].map(String::from);
+    let fixed: &[&str] = match site.storage {
+        Some(_) => &[DATABASE_ROOT],
+        None if site.controllers().is_empty() => return Vec::new(),
+        None => &[DATABASE_ROOT, BROKER_COOKIE, BROKER_PASSWORD],
+    };
+    let fixed = fixed.iter().map(|name| (*name).to_owned());
     let databases = site.services.keys().map(|name| format!("mariadb.{name}"));
     let users = site.running_services().into_iter();
     let users = users.map(|recipe| format!("keystone.{}", crate::render::identity_user(recipe)));
-    fixed.into_iter().chain(databases).chain(users).collect()
+    fixed.chain(databases).chain(users).collect()
 }
 
 pub(crate) fn random<const N: usize>() -> [u8; N] {

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, ToSocketAddrs};
 use std::path::PathBuf;
 
-use quorate_site::blueprint::{Host, OpenStack};
+use quorate_site::blueprint::{Blueprint, Host};
 use quorate_site::secrets::{self, Secrets};
 use quorate_site::site::Site;
 
@@ -17,12 +17,32 @@ use crate::site_files::create_all;
 pub struct Args {
     /// What the site runs.
     kind: Kind,
-    /// The controllers, each as NAME or NAME=ADDRESS.
-    #[arg(long, required = true, value_delimiter = ',', value_name = "HOSTS")]
+    /// For `openstack`: the controllers, each as NAME or NAME=ADDRESS.
+    #[arg(
+        long,
+        required_if_eq("kind", "openstack"),
+        value_delimiter = ',',
+        value_name = "HOSTS"
+    )]
     controllers: Vec<String>,
-    /// A third host for two controllers, as NAME or NAME=ADDRESS.
+    /// For `openstack`: a third host for two controllers, as NAME or NAME=ADDRESS.
     #[arg(long, value_name = "HOST")]
     tiebreaker: Option<String>,
+    /// For `shared-disk-mysql`: the servers, each as NAME or NAME=ADDRESS.
+    #[arg(long, required_if_eq("kind", "shared-disk-mysql"), value_delimiter = ',', value_name = "HOSTS", conflicts_with_all = ["controllers", "tiebreaker"])]
+    servers: Vec<String>,
+    /// For `shared-disk-mysql`: a third host that only votes, as NAME or NAME=ADDRESS.
+    #[arg(long, value_name = "HOST", conflicts_with = "controllers")]
+    witness: Option<String>,
+    /// For `shared-disk-mysql`: the WWIDs of the shared disks, as `/lib/udev/scsi_id -g /dev/sdX` prints them.
+    #[arg(
+        long,
+        required_if_eq("kind", "shared-disk-mysql"),
+        value_delimiter = ',',
+        value_name = "WWIDS",
+        conflicts_with = "controllers"
+    )]
+    disks: Vec<String>,
     /// The virtual address of the database and the APIs.
     #[arg(long, value_name = "ADDRESS")]
     vip: Ipv4Addr,
@@ -47,13 +67,17 @@ pub struct Args {
 enum Kind {
     /// Galera, HAProxy, RabbitMQ, Memcached, Keystone and Nova.
     Openstack,
+    /// MariaDB on LVM and multipath, on disks that the servers share.
+    SharedDiskMysql,
 }
 
 /// Writes the two files.
 pub fn run(args: Args, context: &Context) -> Result {
-    let Kind::Openstack = args.kind;
-    let controllers = args.controllers.iter().map(|host| (host, false));
-    let all = controllers.chain(args.tiebreaker.iter().map(|host| (host, true)));
+    let servers = args.controllers.iter().chain(&args.servers);
+    let third = args.tiebreaker.iter().chain(&args.witness);
+    let all = servers
+        .map(|host| (host, false))
+        .chain(third.map(|host| (host, true)));
     let mut unresolved = Vec::new();
     let mut hosts = Vec::new();
     for (number, (text, is_tiebreaker)) in (11..=u8::MAX).zip(all) {
@@ -70,7 +94,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         });
     }
     let secrets_path = args.output.with_extension("secrets.toml");
-    let blueprint = OpenStack {
+    let blueprint = Blueprint {
         hosts,
         address: args.vip,
         networks: args.heartbeat,
@@ -81,7 +105,11 @@ pub fn run(args: Args, context: &Context) -> Result {
             .display()
             .to_string(),
     };
-    let (name, text) = (args.output.display().to_string(), blueprint.text());
+    let name = args.output.display().to_string();
+    let text = match args.kind {
+        Kind::Openstack => blueprint.openstack(),
+        Kind::SharedDiskMysql => blueprint.shared_disk_mysql(&args.disks),
+    };
     let site =
         Site::parse(&name, &text).map_err(|problem| Error::from(problem).exit(Exit::Usage))?;
     let mut steps = Vec::new();

@@ -23,6 +23,9 @@ pub struct Args {
     /// Take over from a running Pacemaker cluster without restarting its resources.
     #[arg(long)]
     adopt: bool,
+    /// Erase this shared disk although it is not empty. A disk that `up` has already prepared is left as it is.
+    #[arg(long, value_name = "WWID")]
+    format: Vec<String>,
     #[command(flatten)]
     access: AccessArgs,
 }
@@ -46,6 +49,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         access: args.access.into(),
         is_plan: args.plan,
         adopts: args.adopt,
+        format: args.format,
         program,
     };
     let terminal = Terminal {

@@ -20,12 +20,14 @@ pub struct Part {
 /// The whole configuration, in the order in which it is applied. `own` is the text of the site's `configuration` file.
 pub fn parts(site: &Site, secrets: &Secrets, own: Option<&str>) -> Vec<Part> {
     let mut text = fencing(site);
-    if !site.controllers().is_empty() {
-        text += &format!(
-            "property site-options: stonith-enabled=true detection-time={}ms\n",
-            site.detection_ms
-        );
-        text += &(galera(site) + &entry(site) + &brokers(site, secrets));
+    let options = format!(
+        "property site-options: stonith-enabled=true detection-time={}ms\n",
+        site.detection_ms
+    );
+    if let Some(storage) = &site.storage {
+        text += &(options + &super::shared_disk::configuration(site, storage));
+    } else if !site.controllers().is_empty() {
+        text += &(options + &galera(site) + &entry(site) + &brokers(site, secrets));
     }
     text += own.unwrap_or_default();
     let name = "cluster";
@@ -57,7 +59,18 @@ fn fencing(site: &Site) -> String {
             quote::double(&setting_text(value).unwrap_or_default())
         )
     };
-    let parameters: String = fencing.parameters.iter().map(parameter).collect();
+    let mut parameters = fencing.parameters.clone();
+    // By default a dead BMC is tried for two minutes before the next level.
+    if (site.storage.as_ref()).is_some_and(|it| it.reservations || it.sbd.is_some()) {
+        for (name, value) in [
+            ("pcmk_off_retries", "1"),
+            ("pcmk_off_timeout", "20s"),
+            ("pcmk_status_timeout", "10s"),
+        ] {
+            parameters.entry(name.to_owned()).or_insert(value.into());
+        }
+    }
+    let parameters: String = parameters.iter().map(parameter).collect();
     for host in fenced_hosts(site) {
         let _ = write!(
             text,

@@ -74,6 +74,18 @@ pub fn provider_options(site: &Site, host: &str) -> String {
     )
 }
 
+/// Lines for the site's options, and for these defaults.
+pub fn own_options(site: &Site, defaults: &[&str]) -> String {
+    let names = defaults.iter().map(|name| (*name).to_owned());
+    let names = names.chain(site.mariadb.keys().map(|name| normalized(name)));
+    let mut lines = String::new();
+    for name in std::collections::BTreeSet::from_iter(names) {
+        let value = option(site, &name).unwrap_or_default();
+        let _ = writeln!(lines, "{name} = {}", quote::double(&value));
+    }
+    lines
+}
+
 pub fn server(site: &Site, host: &str) -> [File; 3] {
     let (table, address) = (site.distribution(), site.address_of(host));
     let mut options = format!(
@@ -96,12 +108,7 @@ wsrep_provider_options = {provider_options}
         members = site.controllers().join(","),
         provider_options = provider_options(site, host),
     );
-    let names = DEFAULTS.iter().map(|(name, _)| (*name).to_owned());
-    let names = names.chain(site.mariadb.keys().map(|name| normalized(name)));
-    for name in std::collections::BTreeSet::from_iter(names) {
-        let value = option(site, &name).unwrap_or_default();
-        let _ = writeln!(options, "{name} = {}", quote::double(&value));
-    }
+    options += &own_options(site, &DEFAULTS.map(|(name, _)| name));
     let client = format!(
         "[client]\nuser = {CHECK_USER}\nsocket = {}\n",
         table.database_socket

@@ -5,6 +5,7 @@ mod cluster;
 mod database;
 mod proxy;
 mod services;
+pub(crate) mod shared_disk;
 
 pub use cluster::{Part, parts};
 pub(crate) use database::{CHECK_USER, DATA_DIRECTORY, ERROR_LOG, is_reserved_option};
@@ -33,7 +34,7 @@ pub struct File {
     pub group: String,
     /// Its permissions.
     pub mode: u32,
-    /// The units that must restart when it changes. The database, which has no unit, is `galera`.
+    /// The units that must restart when it changes. The database, which has no unit, goes by its resource's name.
     pub restarts: Vec<String>,
     /// The whole content is a secret.
     pub is_secret: bool,
@@ -99,6 +100,9 @@ pub fn files(site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
         files.extend(proxy::files(site, host));
         files.extend(services::files(site, secrets, host));
     }
+    if let (Role::Server, Some(storage)) = (role, &site.storage) {
+        files.extend(shared_disk::files(site, storage, host));
+    }
     if role.has_broker() {
         files.extend(broker::files(site, secrets, host));
     }
@@ -115,7 +119,15 @@ pub(crate) mod names {
     pub const CACHE: &str = "memcached";
     pub const BROKER: &str = "rabbitmq-server";
     pub const ADDRESS: &str = "address";
-    pub const ALL: [&str; 8] = [
+    pub const VOLUME_GROUP: &str = "db-lvm";
+    pub const DATABASE: &str = "db-mysql";
+    pub const DATABASE_GROUP: &str = "db";
+    pub const MULTIPATH: &str = "multipathd";
+    pub const SBD: &str = "quorate-sbd";
+    /// The resources whose failed start `up` retries.
+    pub const ALL: [&str; 10] = [
+        VOLUME_GROUP,
+        DATABASE,
         GALERA,
         WRITER,
         ROUTE,
@@ -190,6 +202,31 @@ mod tests {
         assert_eq!(findings(&example()), none);
         let three = example().replace("\"tiebreaker\"", "\"controller\"");
         assert_eq!(findings(&three), none);
+    }
+
+    #[test]
+    fn a_site_with_shared_disks_passes_check_with_every_fencing_level() {
+        let plain = crate::blueprint::tests::shared_disk_example();
+        let all = plain
+            .replace("reservations = false", "reservations = true")
+            .replace("# sbd = \"WWID\"", "sbd = \"3600b\"")
+            .replace("# watchdog = ", "watchdog = ");
+        for (text, levels) in [(plain, 0), (all, 6)] {
+            let (site, secrets) = inputs(&text);
+            let whole = format!("node s1\nnode s2\n{}", parts(&site, &secrets, None)[0].text);
+            let member = |name: &str| lint::Member {
+                name: name.into(),
+                is_witness: name == "w",
+            };
+            let facts = Facts {
+                members: ["s1", "s2", "w"].map(member).into(),
+                ..Facts::default()
+            };
+            let (document, mut found) = lint::check(&whole, &facts);
+            found.retain(|finding| finding.severity != Severity::Note);
+            assert!(found.is_empty(), "{found:#?}");
+            assert_eq!(document.configuration().fencing_levels.len(), levels);
+        }
     }
 
     #[test]

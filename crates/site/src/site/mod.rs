@@ -1,5 +1,6 @@
 //! The site file: its keys and their defaults.
 
+pub(crate) mod storage;
 mod validate;
 
 use std::collections::BTreeMap;
@@ -30,9 +31,14 @@ pub struct Site {
     pub secrets: Option<String>,
     /// A file with more cluster configuration, relative to the site file.
     pub configuration: Option<String>,
+    /// The watchdog device of each server of a site with shared disks.
+    pub(crate) watchdog: Option<String>,
+    /// Whether others may rely on it, in place of the hosts' own judgment.
+    pub(crate) watchdog_counts: Option<bool>,
     /// The hosts by name.
     pub hosts: BTreeMap<String, Host>,
     pub(crate) fencing: Option<Fencing>,
+    pub(crate) storage: Option<storage::Storage>,
     #[serde(default)]
     pub(crate) mariadb: BTreeMap<String, toml::Value>,
     #[serde(default)]
@@ -74,7 +80,7 @@ pub enum Role {
     Controller,
     /// A vote, Galera's arbitrator and a broker.
     Tiebreaker,
-    /// What the `configuration` file places on it.
+    /// The database on shared disks, and what the `configuration` file places on it.
     Server,
     /// A vote.
     Witness,
@@ -222,6 +228,10 @@ impl Site {
         self.names(|role| role == Role::Controller)
     }
 
+    pub(crate) fn servers(&self) -> Vec<&str> {
+        self.names(|role| role == Role::Server)
+    }
+
     pub(crate) fn tiebreakers(&self) -> Vec<&str> {
         self.names(|role| role == Role::Tiebreaker)
     }
@@ -235,7 +245,7 @@ impl Site {
         self.hosts[host].address.unwrap_or(Ipv4Addr::UNSPECIFIED)
     }
 
-    /// The virtual address; validation ensures that a site with controllers has one.
+    /// The virtual address; validation ensures that a site with a database has one.
     pub(crate) fn virtual_address(&self) -> Ipv4Addr {
         self.address.unwrap_or(Ipv4Addr::UNSPECIFIED)
     }

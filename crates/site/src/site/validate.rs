@@ -21,6 +21,7 @@ impl Site {
         })?;
         site.validate_cluster(&source)?;
         site.validate_hosts(&source)?;
+        site.validate_shared_disk(&source)?;
         site.validate_control_plane(&source)?;
         site.validate_services(&source)?;
         Ok(site)
@@ -114,8 +115,127 @@ impl Site {
         source.check_settings(&["fencing", "parameters"], &fencing.parameters)
     }
 
+    fn validate_shared_disk(&self, source: &Source<'_>) -> Result<()> {
+        let Some(storage) = &self.storage else {
+            return source.require(
+                self.watchdog.is_none() && self.watchdog_counts.is_none(),
+                &["watchdog"],
+                "`up` sets the watchdog only in a site with [storage]",
+                "set it in /etc/quorate/node.toml on each host",
+            );
+        };
+        let at = |key| ["storage", key];
+        source.require(
+            self.servers().len() >= 2 && self.brokers().is_empty(),
+            &["hosts"],
+            "a site with [storage] needs at least two servers, and has no controller or tiebreaker",
+            "use the roles `server` and `witness`",
+        )?;
+        let disks: Vec<&String> = storage.all_disks().collect();
+        for (index, wwid) in disks.iter().enumerate() {
+            let key = if index < storage.disks.len() {
+                "disks"
+            } else {
+                "sbd"
+            };
+            source.require(
+                !wwid.contains('/') && !disks[..index].contains(wwid),
+                &at(key),
+                &format!("`{wwid}` is a path, or is listed twice"),
+                "name each disk once by its WWID, which `/lib/udev/scsi_id -g /dev/sdX` prints",
+            )?;
+            source.check_name(&at(key), wwid, "-_.")?;
+        }
+        source.require(
+            !storage.disks.is_empty(),
+            &at("disks"),
+            "the site has no shared disk",
+            "add disks = [\"WWID\"]",
+        )?;
+        source.check_name(&at("volume_group"), &storage.volume_group, "-_")?;
+        source.check_name(&at("volume"), &storage.volume, "-_")?;
+        let paths = [
+            (&at("directory")[..], Some(&storage.directory)),
+            (&["watchdog"], self.watchdog.as_ref()),
+        ];
+        for (key, path) in paths
+            .into_iter()
+            .filter_map(|(key, path)| Some((key, path?)))
+        {
+            source.check_name(key, path, "-_./")?;
+            let is_plain = path.starts_with('/')
+                && path[1..]
+                    .split('/')
+                    .all(|part| !part.is_empty() && !part.starts_with('.'));
+            source.require(
+                is_plain,
+                key,
+                &format!("`{path}` is not a plain absolute path"),
+                "begin it with a slash, and end it without one",
+            )?;
+        }
+        source.require(
+            (1..60_000).contains(&storage.mysql_id),
+            &at("mysql_id"),
+            "`mysql_id` must be between 1 and 59999",
+            "use a number that is free on every server",
+        )?;
+        source.require(
+            (5..=120).contains(&storage.sbd_timeout_s),
+            &at("sbd_timeout_s"),
+            "`sbd_timeout_s` must be between 5 and 120",
+            "use more than multipath needs to change paths",
+        )?;
+        source.require(
+            storage.sbd.is_none() || self.watchdog.is_some(),
+            &at("sbd"),
+            "SBD needs a watchdog",
+            "add watchdog = \"/dev/watchdog\" above the first table",
+        )?;
+        let has_bmcs = self.fencing.is_some() || self.configuration.is_some();
+        source.require(
+            has_bmcs || storage.reservations || self.watchdog.is_some(),
+            &["storage"],
+            "the site has no fencing, so two servers could write to the disks at once",
+            "add a [fencing] table, `reservations`, `sbd` or `watchdog`",
+        )?;
+        source.require(
+            has_bmcs || self.hosts.len() > 2,
+            &["hosts"],
+            "one of two hosts continues alone only after it has read its peer's power as off, which reservations, SBD and watchdogs cannot do",
+            "add a [fencing] table, or a host with role = \"witness\"",
+        )?;
+        for (name, _) in self.services.iter().filter(|(_, service)| service.run) {
+            source.require(
+                false,
+                &["services", name, "run"],
+                "`up` runs OpenStack services only on controllers",
+                "remove `run`; the service still gets its databases and its account",
+            )?;
+        }
+        self.validate_database(source)
+    }
+
+    fn validate_database(&self, source: &Source<'_>) -> Result<()> {
+        source.require(
+            self.address.is_some(),
+            &["address"],
+            "the site has no virtual address",
+            "add address = \"…\" above the first table, with an unused address on the hosts' network",
+        )?;
+        source.check_settings(&["mariadb"], &self.mariadb)?;
+        self.mariadb.keys().try_for_each(|key| {
+            source.require(
+                !crate::render::is_reserved_option(key),
+                &["mariadb", key],
+                &format!("`{key}` cannot be changed: the cluster depends on its value"),
+                "remove the line",
+            )
+        })
+    }
+
     fn validate_control_plane(&self, source: &Source<'_>) -> Result<()> {
-        if self.brokers().is_empty() && self.services.is_empty() {
+        if self.storage.is_some() || self.brokers().is_empty() && self.services.is_empty() {
             return Ok(());
         }
         let tiebreakers = self.tiebreakers().len();
@@ -125,7 +245,7 @@ impl Site {
             "a control plane needs at least three controllers, or two controllers and one tiebreaker",
             "Galera and RabbitMQ need a majority after the loss of one host",
         )?;
-        for host in self.names(|role| role == Role::Server) {
+        for host in self.servers() {
             source.require(
                 false,
                 &["hosts", host, "role"],
@@ -133,27 +253,13 @@ impl Site {
                 "make it a controller; a `configuration` file can add resources to controllers too",
             )?;
         }
-        source.require(
-            self.address.is_some(),
-            &["address"],
-            "the site has no virtual address",
-            "add address = \"…\" above the first table, with an unused address on the controllers' network",
-        )?;
+        self.validate_database(source)?;
         source.require(
             self.fencing.is_some() || self.configuration.is_some(),
             &["fencing"],
             "the site has no fencing",
             "add a [fencing] table, or define fence devices in a `configuration` file",
         )?;
-        source.check_settings(&["mariadb"], &self.mariadb)?;
-        for key in self.mariadb.keys() {
-            source.require(
-                !crate::render::is_reserved_option(key),
-                &["mariadb", key],
-                &format!("`{key}` cannot be changed: the cluster depends on its value"),
-                "remove the line",
-            )?;
-        }
         let rabbitmq = &self.rabbitmq;
         source.check_text(&["rabbitmq", "vhost"], &rabbitmq.vhost)?;
         source.check_text(&["rabbitmq", "user"], &rabbitmq.user)?;
@@ -326,6 +432,30 @@ mod tests {
             ("vhost = \"openstack\"", "vhost = \"a\\nb\""),
             ("\"nova_api\"", "\"nova`api\""),
             ("\"nova_api\"", "\"keystone\""),
+        ] {
+            let line = line_number(&good, good.find(right).expect(right));
+            let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
+            let place = format!("site.toml:{line}: ");
+            assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");
+        }
+    }
+
+    #[test]
+    fn each_mistake_in_a_site_with_shared_disks_is_reported_at_its_line() {
+        let good = crate::blueprint::tests::shared_disk_example();
+        for (right, wrong) in [
+            ("[\"3600a\"]", "[\"/dev/sdb\"]"),
+            ("[\"3600a\"]", "[\"3600a\", \"3600a\"]"),
+            ("[\"3600a\"]", "[\"$(reboot)\"]"),
+            ("[\"3600a\"]", "[]"),
+            ("\"db-vg\"", "\"db vg\""),
+            ("\"80%\"", "\"80\""),
+            ("\"/dbmnt\"", "\"/\""),
+            ("\"/dbmnt\"", "\"/a/../etc\""),
+            ("mysql_id = 306", "mysql_id = 0"),
+            ("# sbd = \"WWID\"", "sbd = \"3600b\""),
+            ("# sbd = \"WWID\"", "sbd = \"3600a\""),
+            ("[\"nova\"]", "[\"mysql\"]"),
         ] {
             let line = line_number(&good, good.find(right).expect(right));
             let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();

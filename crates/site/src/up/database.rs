@@ -203,13 +203,15 @@ SELECT 'grant', CONCAT(User, '@', Host), Db FROM mysql.db WHERE Select_priv = 'Y
 
 pub fn accounts(run: &Run<'_>, lead: &str, passwords: Passwords) -> Result<()> {
     let missing = || Ok(statements(run, &sql(run, lead, INVENTORY)?, passwords));
-    let name = match passwords {
-        Passwords::AlsoOld => "databases and accounts",
-        Passwords::OnlyCurrent => "old database passwords",
+    // A site with shared disks runs no services that would need both passwords for a while.
+    let is_second_pass = passwords == Passwords::OnlyCurrent && run.site.storage.is_none();
+    let name = match is_second_pass {
+        false => "databases and accounts",
+        true => "old database passwords",
     };
     let check = || {
         let mut missing: Vec<(String, String)> = missing()?;
-        if run.is_plan && passwords == Passwords::OnlyCurrent {
+        if run.is_plan && is_second_pass {
             let earlier = statements(run, &sql(run, lead, INVENTORY)?, Passwords::AlsoOld);
             missing.retain(|statement| !earlier.contains(statement));
         }
@@ -259,7 +261,7 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
         missing.push((format!("drop {account}"), format!("DROP USER {account}")));
     }
     let check = format!("'{CHECK_USER}'@'localhost'");
-    if !accounts.contains_key(check.as_str()) {
+    if run.site.storage.is_none() && !accounts.contains_key(check.as_str()) {
         missing.push((
             format!("add {CHECK_USER}"),
             format!("CREATE USER {check} IDENTIFIED VIA unix_socket"),

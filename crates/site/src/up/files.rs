@@ -23,16 +23,21 @@ pub fn write(run: &Run<'_>, host: &str) -> Result<()> {
     if files.is_empty() {
         return Ok(());
     }
+    write_these(run, &Step::new(host, "files"), &files)
+}
+
+pub fn write_these(run: &Run<'_>, step: &Step<'_>, files: &[File]) -> Result<()> {
+    let host = step.host;
     let check = || {
-        let outdated = find_outdated(run, host, &files)?;
+        let outdated = find_outdated(run, host, files)?;
         if run.is_plan {
             let units = outdated.iter().flat_map(|o| &o.file.restarts);
             restart::note_planned(run, host, units.collect())?;
         }
         Ok(describe(&outdated))
     };
-    run.ensure(&Step::new(host, "files"), check, || {
-        let outdated = find_outdated(run, host, &files)?;
+    run.ensure(step, check, || {
+        let outdated = find_outdated(run, host, files)?;
         let units = BTreeSet::from_iter(outdated.iter().flat_map(|o| &o.file.restarts));
         // First, so that an interruption cannot leave a changed file without its restart.
         let mut script: String = units

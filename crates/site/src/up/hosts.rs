@@ -18,8 +18,9 @@ macro_rules! units {
 }
 
 /// The units of Quorate's package.
-const UNITS: [(&str, &str); 5] = units![
+const UNITS: [(&str, &str); 6] = units![
     "quorate.service",
+    "quorate-sbd.service",
     "quorate-web.service",
     "quorate-sessions.target",
     "session-.scope.d/quorate.conf",
@@ -80,6 +81,7 @@ if [ -e {STATE}/broker ] && [ -s /var/lib/rabbitmq/.erlang.cookie ]; then echo "
         false => Ok(()),
     };
     let table = site.distribution();
+    let has_storage = site.storage.is_some() && own.role == Role::Server;
     refuse(
         first("user") != "0",
         "the remote user is not root".into(),
@@ -87,7 +89,8 @@ if [ -e {STATE}/broker ] && [ -s /var/lib/rabbitmq/.erlang.cookie ]; then echo "
     )?;
     require(first("systemd") == "yes", "the host does not run systemd")?;
     refuse(
-        !site.controllers().is_empty() && !first("release").starts_with(table.release),
+        (!site.controllers().is_empty() || site.storage.is_some())
+            && !first("release").starts_with(table.release),
         format!(
             "the host runs {}, but the site is for {}",
             first("release"),
@@ -101,8 +104,10 @@ if [ -e {STATE}/broker ] && [ -s /var/lib/rabbitmq/.erlang.cookie ]; then echo "
         "install Quorate's package on the host",
     )?;
     refuse(
-        own.role.has_broker() && !first("program").is_empty() && first("agents").is_empty(),
-        format!("the installed Quorate lacks its Galera agents in {AGENT_DIRECTORY}"),
+        (own.role.has_broker() || has_storage)
+            && !first("program").is_empty()
+            && first("agents").is_empty(),
+        format!("the installed Quorate lacks its agents in {AGENT_DIRECTORY}"),
         "install the current package on the host",
     )?;
     refuse(
@@ -182,6 +187,14 @@ fn wanted_packages(run: &Run<'_>, host: &str) -> Vec<&'static str> {
         if site.rabbitmq.queues == Queues::Mirrored {
             packages.push("iptables");
         }
+    }
+    if let (Role::Server, Some(storage)) = (role, &site.storage) {
+        packages.extend(table.base_packages);
+        packages.extend(table.storage_packages);
+        if site.fencing.is_none() && (storage.reservations || storage.sbd.is_some()) {
+            packages.push("fence-agents");
+        }
+        packages.extend(storage.sbd.as_ref().map(|_| "sbd"));
     }
     if role == Role::Tiebreaker {
         packages.extend(table.arbitrator_packages);
@@ -275,13 +288,14 @@ pub fn program(run: &Run<'_>, host: &str, executable: &Path) -> Result<()> {
 /// The cluster starts the services, so systemd must not.
 pub fn autostart(run: &Run<'_>, host: &str) -> Result<()> {
     let site = run.site;
-    if !site.hosts[host].role.has_broker() {
-        return Ok(());
-    }
-    let mut units = vec![
-        names::BROKER.to_owned(),
-        site.distribution().garbd_unit.to_owned(),
-    ];
+    let mut units = match site.hosts[host].role {
+        Role::Controller | Role::Tiebreaker => vec![
+            names::BROKER.to_owned(),
+            site.distribution().garbd_unit.to_owned(),
+        ],
+        Role::Server if site.storage.is_some() => vec!["mariadb".to_owned()],
+        Role::Server | Role::Witness => return Ok(()),
+    };
     if site.hosts[host].role == Role::Controller {
         units.extend(["mariadb", names::PROXY, names::CACHE].map(String::from));
         for recipe in site.running_services() {

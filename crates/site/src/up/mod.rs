@@ -11,7 +11,9 @@ mod hosts;
 mod members;
 mod remote;
 mod restart;
+mod self_fencing;
 mod services;
+mod shared_disk;
 mod step;
 
 use std::path::PathBuf;
@@ -23,6 +25,7 @@ pub use step::{Change, Operator, Progress};
 use crate::render::{self, names};
 use crate::secrets::Secrets;
 use crate::site::Site;
+use crate::site::storage::Storage;
 use crate::{Problem, Result};
 use step::{Run, Step};
 
@@ -35,6 +38,8 @@ pub struct Options {
     pub is_plan: bool,
     /// Take over from a running Pacemaker.
     pub adopts: bool,
+    /// The WWIDs of shared disks that may be erased.
+    pub format: Vec<String>,
     /// The executable to copy to hosts that do not have Quorate.
     pub program: PathBuf,
 }
@@ -47,10 +52,18 @@ pub fn up(
     options: &Options,
     operator: &dyn Operator,
 ) -> Result<Vec<Change>> {
-    if options.adopts && !site.controllers().is_empty() {
+    let disks = Vec::from_iter(site.storage.iter().flat_map(Storage::all_disks));
+    if let Some(unknown) = options.format.iter().find(|wwid| !disks.contains(wwid)) {
+        let message = format!("--format names `{unknown}`, which is not a disk of the site");
+        return Err(Problem::input(
+            message,
+            "give a WWID from [storage] in the site file",
+        ));
+    }
+    if options.adopts && (!site.controllers().is_empty() || site.storage.is_some()) {
         let help = "create the site file with `quorate import`";
         return Err(Problem::input(
-            "--adopt needs a site of servers, not of controllers",
+            "--adopt needs a site of servers, without controllers or [storage]",
             help,
         ));
     }
@@ -67,6 +80,9 @@ pub fn up(
     let parts = render::parts(site, secrets, own_configuration);
     let facts = run.each(&all, |host| hosts::inspect(&run, host, options.adopts))?;
     let lead = members::lead(&run, &facts)?;
+    if let Some(storage) = &site.storage {
+        shared_disk::inspect(&run, storage, &options.format)?;
+    }
     run.each(&all, |host| {
         hosts::packages(&run, host)?;
         hosts::program(&run, host, &options.program)?;
@@ -82,8 +98,13 @@ pub fn up(
         broker::prepare_data(&run)?;
         services::share_keys(&run, lead)?;
     }
+    if let Some(storage) = &site.storage {
+        shared_disk::prepare(&run, storage, &options.format)?;
+    }
     members::form(&run, lead, &facts)?;
-    if site.controllers().is_empty() {
+    if let Some(storage) = &site.storage {
+        shared_disk::start(&run, storage, lead, &parts[0])?;
+    } else if site.controllers().is_empty() {
         configuration::apply(&run, lead, &parts[0])?;
     } else {
         control_plane(&run, lead, &parts)?;

@@ -13,7 +13,7 @@ const DRAIN: Duration = Duration::from_secs(5);
 
 fn is_running(unit: &str) -> String {
     match unit {
-        names::GALERA => "pidof mariadbd mysqld >/dev/null".into(),
+        names::GALERA | names::DATABASE => "pidof mariadbd mysqld >/dev/null".into(),
         names::BROKER => "pidof beam.smp >/dev/null".into(),
         unit => format!("systemctl -q is-active {unit}"),
     }
@@ -51,6 +51,39 @@ fn by_cluster(run: &Run<'_>, lead: &str, unit: &str, host: &str) -> Result<()> {
     run.execute(lead, &format!("quorate --yes restart {unit} --node {host}"))
 }
 
+fn is_requested(run: &Run<'_>, host: &str, unit: &str) -> Result<bool> {
+    let planned = run.planned_restarts.lock();
+    let is_planned = planned.is_ok_and(|all| all.iter().any(|(h, u)| h == host && u == unit));
+    Ok(is_planned || run.is_marked(host, &format!("restart.{unit}"))?)
+}
+
+/// Restarts a resource that runs on one server, if it is marked. Returns whether it was.
+pub fn once(run: &Run<'_>, lead: &str, resource: &str) -> Result<bool> {
+    let servers = run.site.servers();
+    let is_needed = || {
+        Ok(run
+            .each(&servers, |host| is_requested(run, host, resource))?
+            .contains(&true))
+    };
+    let was_needed = is_needed()?;
+    let step = Step::new(lead, format!("restart {resource}"))
+        .log(format!("quorate explain {resource}"))
+        .hint("correct the setting in the site file");
+    let question = "the database will restart, and clients are not served meanwhile";
+    let check = || {
+        Ok(Change::unless(!is_needed()?, "its files have changed")
+            .map(|it| it.asking(question.to_owned())))
+    };
+    run.ensure(&step, check, || {
+        run.execute(lead, &format!("quorate --yes restart {resource}"))?;
+        run.each(&servers, |host| {
+            run.execute(host, &format!("rm -f {STATE}/restart.{resource}"))
+        })
+        .map(drop)
+    })?;
+    Ok(was_needed)
+}
+
 /// Restarts a service on each host where it is marked, while HAProxy sends no clients there. `wait_ready` follows each restart.
 pub fn in_turn(
     run: &Run<'_>,
@@ -59,11 +92,7 @@ pub fn in_turn(
     wait_ready: &dyn Fn(&str) -> Result<()>,
 ) -> Result<()> {
     let name = format!("restart.{unit}");
-    let is_needed = |host: &str| {
-        let planned = run.planned_restarts.lock();
-        let is_planned = planned.is_ok_and(|all| all.iter().any(|(h, u)| h == host && u == unit));
-        Ok(is_planned || run.is_marked(host, &name)?)
-    };
+    let is_needed = |host: &str| is_requested(run, host, unit);
     let all = run.site.brokers();
     let needed = run.each(&all, is_needed)?;
     for (host, _) in all
