@@ -232,6 +232,8 @@ get() {
 	esac
 }
 
+shut_down() { [ -s "$dir/init.pid" ] && kill -RTMIN+4 "$(cat "$dir/init.pid")"; }
+
 change() {
 	case $(mode) in
 	liar) [ "$1" = power ] && echo "$2" >"$dir/bmc/claimed"; return 0 ;;
@@ -247,10 +249,12 @@ change() {
 	power-1) on ;;
 	power-0) off ;;
 	reset-*) off && on ;;
-	shutdown-*) [ -s "$dir/init.pid" ] && kill -RTMIN+4 "$(cat "$dir/init.pid")" ;;
+	shutdown-*) shut_down ;;
 	*) return 0 ;;
 	esac
 }
+
+[ ! -e "$lab/vm-boot" ] || . "$lab/vm-boot"
 
 case $what in
 boot) boot ;;

@@ -14,12 +14,30 @@ use mysql_async::{Conn, Opts, OptsBuilder};
 use crate::error::LabError;
 use crate::net;
 
-/// Between two inserts.
-const PERIOD: Duration = Duration::from_millis(20);
-/// A connection attempt is given up after this long: towards a dead host nothing answers at all.
-const CONNECT_MAX: Duration = Duration::from_millis(150);
-/// An insert is given up after this long, and its connection with it.
-const INSERT_MAX: Duration = Duration::from_millis(800);
+/// How often the client writes, and how long it waits.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Pace {
+    /// Between two inserts.
+    period: Duration,
+    /// A connection attempt is given up after this long: towards a dead host nothing answers at all.
+    connect_max: Duration,
+    /// An insert is given up after this long, and its connection with it.
+    insert_max: Duration,
+}
+
+impl Pace {
+    const NATIVE: Self = Self::of_ms(20, 150, 800);
+    /// For servers with emulated processors.
+    pub const EMULATED: Self = Self::of_ms(250, 2000, 3000);
+
+    const fn of_ms(period: u64, connect_max: u64, insert_max: u64) -> Self {
+        Self {
+            period: Duration::from_millis(period),
+            connect_max: Duration::from_millis(connect_max),
+            insert_max: Duration::from_millis(insert_max),
+        }
+    }
+}
 
 /// Where and as whom the client connects.
 #[derive(Debug, Clone)]
@@ -81,6 +99,10 @@ impl Client {
     /// Starts writing, in the network namespace given.
     #[must_use]
     pub fn start(namespace: &Path, target: Target) -> Self {
+        Self::at_pace(namespace, target, Pace::NATIVE)
+    }
+
+    pub(crate) fn at_pace(namespace: &Path, target: Target, pace: Pace) -> Self {
         let shared = Arc::new(Shared::default());
         let thread = {
             let (namespace, target, shared) =
@@ -88,7 +110,7 @@ impl Client {
             std::thread::spawn(move || {
                 let for_errors = Arc::clone(&shared);
                 let done = net::inside(&namespace, move || {
-                    runtime().block_on(write_rows(&target, &shared));
+                    runtime().block_on(write_rows(&target, &shared, pace));
                 });
                 if let Err(error) = done {
                     lock(&for_errors.record).last_error = error.to_string();
@@ -249,9 +271,9 @@ pub(crate) async fn connect(target: &Target, patience: Duration) -> Result<Conn,
     }
 }
 
-async fn write_rows(target: &Target, shared: &Shared) {
+async fn write_rows(target: &Target, shared: &Shared, pace: Pace) {
     let mut connection: Option<Conn> = None;
-    let mut ticks = tokio::time::interval(PERIOD);
+    let mut ticks = tokio::time::interval(pace.period);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     // Rows of an earlier client on the same disk keep their numbers.
     let mut row: Option<u64> = None;
@@ -261,7 +283,7 @@ async fn write_rows(target: &Target, shared: &Shared) {
             connection = None;
             continue;
         }
-        let result = attempt(target, &mut connection, &mut row).await;
+        let result = attempt(target, &mut connection, &mut row, pace).await;
         let mut record = lock(&shared.record);
         match result {
             Ok(number) => {
@@ -281,9 +303,10 @@ async fn attempt(
     target: &Target,
     connection: &mut Option<Conn>,
     row: &mut Option<u64>,
+    pace: Pace,
 ) -> Result<u64, String> {
     if connection.is_none() {
-        *connection = Some(connect(target, CONNECT_MAX).await?);
+        *connection = Some(connect(target, pace.connect_max).await?);
     }
     let open = connection.as_mut().expect("it was opened just now");
     if row.is_none() {
@@ -296,7 +319,7 @@ async fn attempt(
     let number = row.expect("it was read just now") + 1;
     *row = Some(number);
     let insert = open.query_drop(format!("INSERT INTO rows_written (n) VALUES ({number})"));
-    match tokio::time::timeout(INSERT_MAX, insert).await {
+    match tokio::time::timeout(pace.insert_max, insert).await {
         Ok(Ok(())) => Ok(number),
         Ok(Err(error)) => Err(error.to_string()),
         Err(_) => Err("INSERT timed out".to_owned()),

@@ -9,10 +9,13 @@ use crate::bmc::{Bmc, BmcMode};
 use crate::cgroup::{self, Frozen};
 use crate::error::{IoContext, LabError};
 use crate::layout::{BMC_PASSWORD, BMC_USER, Layout, Link, address, bmc_address, port};
-use crate::run::{command, output, run};
+use crate::run::{command, output, run, run_with_input};
+use crate::vm;
 
 /// How long a host may take to boot.
 const BOOT_SECONDS_MAX: u64 = 60;
+/// The same with an emulated processor.
+const VM_BOOT_SECONDS_MAX: u64 = 600;
 
 /// A host of a lab: a machine as far as its software can tell.
 #[derive(Debug, Clone)]
@@ -45,6 +48,19 @@ impl Host {
     #[must_use]
     pub fn index(&self) -> usize {
         self.index
+    }
+
+    /// Whether it is a virtual machine.
+    #[must_use]
+    pub fn is_vm(&self) -> bool {
+        self.layout.vm_program().exists()
+    }
+
+    /// The links that can be cut.
+    #[must_use]
+    pub fn links(&self) -> Vec<Link> {
+        let paths = Link::PATHS.into_iter().filter(|_| self.is_vm());
+        Link::ALL.into_iter().chain(paths).collect()
     }
 
     /// Its address on a link.
@@ -133,24 +149,31 @@ impl Host {
         .map(drop)
     }
 
+    /// How many seconds a boot may take, and the milliseconds between two looks at it.
+    fn boot_pace(&self) -> (u64, u64) {
+        match self.is_vm() {
+            true => (VM_BOOT_SECONDS_MAX, 2000),
+            false => (BOOT_SECONDS_MAX, 50),
+        }
+    }
+
     /// Waits until its boot is complete.
     pub fn wait_ready(&self) -> Result<(), LabError> {
-        let deadline = Instant::now() + Duration::from_secs(BOOT_SECONDS_MAX);
+        let (seconds, pause_ms) = self.boot_pace();
+        let deadline = Instant::now() + Duration::from_secs(seconds);
         let mut state = String::from("nothing");
         while Instant::now() < deadline {
-            if self.init().is_some()
-                && let Ok(output) = self.output(["systemctl", "is-system-running"])
-            {
+            if let Ok(output) = self.output(["systemctl", "is-system-running"]) {
                 state = String::from_utf8_lossy(&output.stdout).trim().to_owned();
                 if state == "running" || state == "degraded" {
                     return Ok(());
                 }
             }
-            std::thread::sleep(Duration::from_millis(50));
+            std::thread::sleep(Duration::from_millis(pause_ms));
         }
         Err(LabError::BootTimeout {
             host: self.name.clone(),
-            seconds: BOOT_SECONDS_MAX,
+            seconds,
             state,
             console: self.console(),
         })
@@ -158,14 +181,19 @@ impl Host {
 
     /// Waits until a host that has power can run commands: it may be booting just now.
     pub fn wait_init(&self) -> Result<(), LabError> {
-        let deadline = Instant::now() + Duration::from_secs(BOOT_SECONDS_MAX);
-        while self.init().is_none() {
+        let (seconds, pause_ms) = self.boot_pace();
+        let deadline = Instant::now() + Duration::from_secs(seconds);
+        let is_reachable = || match self.is_vm() {
+            true => vm::is_connected(self) || self.run(["true"]).is_ok(),
+            false => self.init().is_some(),
+        };
+        while !is_reachable() {
             if !self.powered()? || Instant::now() > deadline {
                 return Err(LabError::PoweredOff {
                     host: self.name.clone(),
                 });
             }
-            std::thread::sleep(Duration::from_millis(20));
+            std::thread::sleep(Duration::from_millis(pause_ms));
         }
         Ok(())
     }
@@ -175,6 +203,9 @@ impl Host {
         &self,
         words: impl IntoIterator<Item = S>,
     ) -> Result<Command, LabError> {
+        if self.is_vm() {
+            return vm::command(self, words);
+        }
         let init = self.init().ok_or_else(|| LabError::PoweredOff {
             host: self.name.clone(),
         })?;
@@ -246,8 +277,20 @@ impl Host {
 
     /// Writes a file inside the host, as root, readable by all.
     pub fn write(&self, path: &str, text: &str) -> Result<(), LabError> {
+        if self.is_vm() {
+            let mut copy = self.command(["sh", "-c", "cat >\"$1\"", "write", path])?;
+            return run_with_input(&mut copy, text).map(drop);
+        }
         let path = self.path(path)?;
         fs::write(&path, text).io("cannot write", path)
+    }
+
+    /// Where the machine reaches a socket of the host, during this boot.
+    pub fn socket(&self, inside: &str) -> Result<PathBuf, LabError> {
+        match self.is_vm() {
+            true => vm::forward_socket(self, inside),
+            false => self.path(inside),
+        }
     }
 
     /// Where the machine finds a file of the host, during this boot.
@@ -372,6 +415,10 @@ impl Host {
     /// Whether it has the shared disk mounted now.
     #[must_use]
     pub fn has_shared_mounted(&self) -> bool {
+        if self.is_vm() {
+            let mounts = "lsblk -nro MOUNTPOINT /dev/sd? | grep -q .";
+            return self.frozen().is_ok_and(|is_frozen| !is_frozen) && self.shell(mounts).is_ok();
+        }
         let Some(init) = self.init() else {
             return false;
         };

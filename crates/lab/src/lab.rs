@@ -13,6 +13,7 @@ use crate::interrupt;
 use crate::layout::{BMC_PASSWORD, HOSTS_MAX, Layout, Link, STATE_DEFAULT, check_name, port};
 use crate::net;
 use crate::run::{check_programs, command, run};
+use crate::vm;
 
 /// The power supply's program; see there.
 const POWER_PROGRAM: &str = include_str!("../assets/host-power.sh");
@@ -33,6 +34,8 @@ pub struct LabOptions {
     /// Take the lab down with the process that made it (when its [`Lab`] is dropped, or else when the next
     /// lab is made after the process died).
     pub ephemeral: bool,
+    /// The hosts are virtual machines. They get nothing of `install`.
+    pub is_vm: bool,
 }
 
 impl LabOptions {
@@ -46,6 +49,7 @@ impl LabOptions {
             shared_mib: 1024,
             install: Vec::new(),
             ephemeral: true,
+            is_vm: false,
         }
     }
 }
@@ -176,6 +180,13 @@ impl Lab {
         self.layout.dir()
     }
 
+    /// Its disk array, if the hosts are virtual machines.
+    #[must_use]
+    pub fn array(&self) -> Option<vm::Array> {
+        let is_vm = self.layout.vm_program().exists();
+        is_vm.then(|| vm::Array::of(&self.layout))
+    }
+
     /// Its hosts.
     #[must_use]
     pub fn hosts(&self) -> &[Host] {
@@ -205,7 +216,7 @@ impl Lab {
                 host.set_bmc_mode(BmcMode::Honest)?;
             }
             host.fast_disk()?;
-            for link in Link::ALL {
+            for link in host.links() {
                 host.plug(link)?;
             }
             if host.powered()? {
@@ -233,7 +244,8 @@ impl Lab {
                     host: host.name().to_owned(),
                     powered,
                     frozen: powered && host.frozen()?,
-                    cut: Link::ALL
+                    cut: host
+                        .links()
                         .into_iter()
                         .filter(|link| powered && !host.plugged(*link))
                         .map(Link::name)
@@ -270,10 +282,15 @@ impl Lab {
         fs::write(&program, POWER_PROGRAM).io("cannot write", &program)?;
         fs::set_permissions(&program, fs::Permissions::from_mode(0o700))
             .io("cannot make executable", &program)?;
-        net::make(layout, self.hosts.len())?;
-        disk::make_image(&layout.shared_image(), options.shared_mib, None)?;
-        for host in &self.hosts {
-            self.make_host(host, options)?;
+        if options.is_vm {
+            net::make(layout, self.hosts.len(), &Link::OF_VM)?;
+            vm::make(layout, &self.hosts, options)?;
+        } else {
+            net::make(layout, self.hosts.len(), &Link::ALL)?;
+            disk::make_image(&layout.shared_image(), options.shared_mib, None)?;
+            for host in &self.hosts {
+                self.make_host(host, options)?;
+            }
         }
         fs::write(dir.join("hosts"), options.hosts.join("\n"))
             .io("cannot write", dir.join("hosts"))?;
@@ -343,7 +360,7 @@ fn check(options: &LabOptions) -> Result<(), LabError> {
     if !rustix::process::geteuid().is_root() {
         return Err(LabError::NotRoot);
     }
-    check_programs()?;
+    check_programs(options.is_vm)?;
     check_machine()?;
     if options.hosts.is_empty() || options.hosts.len() > HOSTS_MAX {
         return Err(LabError::BadHostCount {

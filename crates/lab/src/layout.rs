@@ -20,11 +20,28 @@ pub enum Link {
     Link2,
     /// The network of the virtual address, the clients and the BMCs.
     Service,
+    /// A virtual machine's first path to the shared disks.
+    Path1,
+    /// Its second path.
+    Path2,
+    /// The network on which the lab runs commands in a virtual machine.
+    Admin,
 }
 
 impl Link {
-    /// All of them, in the order of a host's interfaces.
+    /// Those that every host has, in the order of its interfaces.
     pub const ALL: [Self; 3] = [Self::Link1, Self::Link2, Self::Service];
+    /// A virtual machine's paths to the shared disks.
+    pub const PATHS: [Self; 2] = [Self::Path1, Self::Path2];
+    /// Those of a virtual machine.
+    pub(crate) const OF_VM: [Self; 6] = [
+        Self::Link1,
+        Self::Link2,
+        Self::Service,
+        Self::Path1,
+        Self::Path2,
+        Self::Admin,
+    ];
 
     /// The name: also of the interface inside a host, and of the bridge.
     #[must_use]
@@ -33,6 +50,9 @@ impl Link {
             Self::Link1 => "link1",
             Self::Link2 => "link2",
             Self::Service => "service",
+            Self::Path1 => "path1",
+            Self::Path2 => "path2",
+            Self::Admin => "admin",
         }
     }
 
@@ -43,13 +63,16 @@ impl Link {
             Self::Service => "10.78.0",
             Self::Link1 => "10.78.1",
             Self::Link2 => "10.78.2",
+            Self::Path1 => "10.78.3",
+            Self::Path2 => "10.78.4",
+            Self::Admin => "10.78.5",
         }
     }
 
     /// The link of that name.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|link| link.name() == name)
+        Self::OF_VM.into_iter().find(|link| link.name() == name)
     }
 }
 
@@ -106,6 +129,12 @@ impl Layout {
     #[must_use]
     pub fn power_program(&self) -> PathBuf {
         self.dir().join("host-power")
+    }
+
+    /// The part of that program that only a lab of virtual machines has.
+    #[must_use]
+    pub fn vm_program(&self) -> PathBuf {
+        self.dir().join("vm-boot")
     }
 
     /// Name of the lab's network namespace.

@@ -1,7 +1,7 @@
 //! Hosts on one machine: for the demo, for integration tests and for an operator's rehearsal.
 //!
 //! Each host boots a real systemd over the machine's own root, has two heartbeat links, a service network,
-//! its own path to a shared disk, and a BMC whose power-off kills it as a power loss does.
+//! its own path to a shared disk, and a BMC whose power-off kills it as a power loss does. In a lab of [virtual machines](vm), each also has its own kernel.
 //!
 //! ```no_run
 //! use quorate_lab::{Lab, LabOptions};
@@ -41,6 +41,7 @@ pub mod openstack;
 pub mod publisher;
 pub mod rabbitmq;
 mod run;
+pub mod vm;
 mod workstation;
 
 pub use bmc::BmcMode;

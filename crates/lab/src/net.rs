@@ -1,4 +1,4 @@
-//! The lab's network namespace: three bridges, the lab's own address, the BMCs' addresses.
+//! The lab's network namespace: a bridge for each network, the lab's own address, the BMCs' addresses.
 
 use std::fs::File;
 use std::os::fd::AsFd;
@@ -11,11 +11,11 @@ use crate::layout::{LAB_ADDRESS, Layout, Link, bmc_address};
 use crate::run::{command, run, run_with_input};
 
 /// Makes the namespace with its bridges.
-pub(crate) fn make(layout: &Layout, hosts: usize) -> Result<(), LabError> {
+pub(crate) fn make(layout: &Layout, hosts: usize, links: &[Link]) -> Result<(), LabError> {
     let namespace = layout.namespace();
     run(&mut command(["ip", "netns", "add", &namespace]))?;
     let mut batch = String::from("link set lo up\n");
-    for link in Link::ALL {
+    for &link in links {
         let name = link.name();
         // A hardware address of its own: else it would change with the hosts' coming and going, and they would
         // talk to a stale one.
@@ -24,6 +24,10 @@ pub(crate) fn make(layout: &Layout, hosts: usize) -> Result<(), LabError> {
             link as u8
         );
         batch += &format!("link set {name} up\n");
+    }
+    if links.contains(&Link::Admin) {
+        let (network, name) = (Link::Admin.network(), Link::Admin.name());
+        batch += &format!("address add {network}.254/24 dev {name}\n");
     }
     let service = Link::Service.name();
     batch += &format!("address add {LAB_ADDRESS}/24 broadcast + dev {service}\n");

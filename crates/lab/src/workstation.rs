@@ -18,21 +18,34 @@ pub struct Workstation {
     directory: PathBuf,
     namespace: PathBuf,
     program: PathBuf,
+    /// The option by which `up` reaches the hosts.
+    access: [String; 2],
 }
 
 impl Workstation {
     /// The ssh configuration, in the directory.
     pub const SSH_CONFIG: &str = "ssh_config";
 
-    /// Starts sshd on every host. `program` is the `quorate` that the operator has.
+    /// Starts sshd on every host that is not a virtual machine. `program` is the `quorate` that the operator has.
     pub fn open(lab: &Lab, program: &Path) -> Result<Self, LabError> {
         let directory = lab.dir().join("workstation");
         fs::create_dir_all(&directory).io("cannot create", &directory)?;
-        let workstation = Self {
+        let mut workstation = Self {
+            access: ["--ssh-config", Self::SSH_CONFIG].map(String::from),
             namespace: lab.namespace_file(),
             program: program.canonicalize().io("cannot find", program)?,
             directory,
         };
+        if lab.array().is_some() {
+            let (program, dir) = (workstation.program.display(), lab.dir());
+            let state = dir.parent().unwrap_or(&dir).display();
+            let via = format!(
+                "{program} lab --name {} --state {state} exec {{node}} --",
+                lab.name()
+            );
+            workstation.access = ["--via".to_owned(), via];
+            return Ok(workstation);
+        }
         for key in ["key", "host_key"] {
             let generate = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key];
             run(&mut workstation.command(generate))?;
@@ -118,8 +131,8 @@ impl Workstation {
     /// `quorate up site.toml`.
     #[must_use]
     pub fn up(&self, options: &[&str]) -> Command {
-        let mut command = self.quorate(&["up", "site.toml", "--ssh-config", Self::SSH_CONFIG]);
-        command.args(options);
+        let mut command = self.quorate(&["up", "site.toml"]);
+        command.args(&self.access).args(options);
         command
     }
 

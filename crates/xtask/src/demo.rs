@@ -6,7 +6,7 @@ use std::process::{Command, ExitCode, Stdio};
 use clap::Args;
 use quorate_lab::demo::{
     self, BrokerFault, BrokerResult, Cluster, Fault, FaultResult, Fencing, GaleraFault, Mishap,
-    Peer, Quorate, SERVERS, Scenario, WITNESS,
+    Peer, Quorate, SERVERS, Scenario, StorageFault, WITNESS,
 };
 use quorate_lab::galera::{Entry, Setup, Sst, Timers};
 use quorate_lab::openstack;
@@ -40,6 +40,9 @@ pub struct Demo {
     /// Keystone and Nova on hosts that `quorate up` sets up, under real OpenStack clients.
     #[arg(long, conflicts_with_all = ["two_node", "galera", "rabbitmq", "peer"])]
     openstack: bool,
+    /// MariaDB on LVM, multipath and DRBD in virtual machines, with fencing through the disks. It takes most of an hour.
+    #[arg(long, conflicts_with_all = ["two_node", "galera", "rabbitmq", "openstack", "peer", "web", "detection_ms"])]
+    storage: bool,
     /// Use the RabbitMQ installed under this prefix, which must be below /usr or /var/lib.
     #[arg(long, requires = "openstack", value_name = "DIRECTORY")]
     rabbitmq_in: Option<String>,
@@ -111,6 +114,8 @@ impl Demo {
     fn refuse_others(&self) -> Result<(), String> {
         if self.rabbitmq {
             chosen(&self.faults, &BrokerFault::ALL, BrokerFault::name).map(|_| ())
+        } else if self.storage {
+            self.storage_faults().map(|_| ())
         } else if self.openstack {
             self.openstack_faults().map(|_| ())
         } else if self.galera {
@@ -126,6 +131,10 @@ impl Demo {
         chosen(&self.faults, &openstack::Fault::ALL, openstack::Fault::name)
     }
 
+    fn storage_faults(&self) -> Result<Vec<StorageFault>, String> {
+        chosen(&self.faults, &StorageFault::ALL, StorageFault::name)
+    }
+
     fn has_witness(&self) -> bool {
         !self.two_node && !self.peer
     }
@@ -139,7 +148,10 @@ impl Demo {
     }
 
     fn play(&self) -> Result<Vec<FaultResult>, String> {
-        let mut packages = install::PACKAGES.to_vec();
+        let mut packages = match self.storage {
+            true => install::VM_PACKAGES.to_vec(),
+            false => install::PACKAGES.to_vec(),
+        };
         if self.galera || self.openstack {
             packages.extend(install::GALERA_PACKAGES);
         }
@@ -185,6 +197,14 @@ impl Demo {
                 extras = measured;
                 played
             })
+        } else if self.storage {
+            let say = |text: &str| self.say(text);
+            crate::demo_storage::on_lab(&lab, &program, &self.storage_faults()?, &say).map(
+                |(played, measured)| {
+                    extras = measured;
+                    played
+                },
+            )
         } else if self.galera {
             self.galera().on_lab(&lab)
         } else {
@@ -209,6 +229,7 @@ impl Demo {
         let title = if self.peer { "Pacemaker" } else { "Quorate" };
         let hosts = match (self.galera, self.two_node || self.peer) {
             _ if self.openstack => "OpenStack on two controllers with a tiebreaker",
+            _ if self.storage => "two servers and a witness in virtual machines",
             (true, _) => "Galera on two controllers with a tiebreaker",
             (_, true) => "two servers",
             (_, false) => "two servers and a witness",
@@ -366,6 +387,7 @@ impl Demo {
             hosts.push(WITNESS);
         }
         let mut options = LabOptions::new(&self.name, &hosts);
+        options.is_vm = self.storage;
         options.install = vec![("/usr/sbin/quorate".into(), program.to_owned())];
         let next = next.map(|next| (demo::NEXT_VERSION.into(), next));
         options.install.extend(next);
@@ -474,12 +496,14 @@ pub fn fault_names() -> Vec<&'static str> {
         .map(GaleraFault::name);
     names.extend(more.filter(|name| Mishap::parse(name).is_none()));
     names.extend(BrokerFault::ALL.map(BrokerFault::name));
-    let more = openstack::Fault::ALL.map(openstack::Fault::name);
-    let more: Vec<&str> = more
-        .into_iter()
-        .filter(|name| !names.contains(name))
-        .collect();
-    names.extend(more);
+    let more = openstack::Fault::ALL
+        .map(openstack::Fault::name)
+        .into_iter();
+    for name in more.chain(StorageFault::ALL.map(StorageFault::name)) {
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
     names
 }
 

@@ -86,6 +86,21 @@ pub const OPENSTACK_PACKAGES: [&str; 6] = [
 /// Packages for the test of a watchdog in a virtual machine.
 pub const GUEST_PACKAGES: [&str; 2] = ["qemu-system-x86", "xz-utils"];
 
+/// Packages for a lab of virtual machines.
+pub const VM_PACKAGES: [&str; 11] = [
+    "dbus",
+    "e2fsprogs",
+    "iproute2",
+    "ipmitool",
+    "kmod",
+    "mmdebstrap",
+    "openipmi",
+    "openssh-client",
+    "qemu-system-x86",
+    "qemu-utils",
+    "xz-utils",
+];
+
 /// Packages for the comparison with the peer.
 pub const PEER_PACKAGES: [&str; 3] = ["pacemaker", "corosync", "crmsh"];
 

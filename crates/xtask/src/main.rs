@@ -9,6 +9,7 @@ mod demo;
 mod demo_galera;
 mod demo_openstack;
 mod demo_rabbitmq;
+mod demo_storage;
 mod demo_web;
 mod dice;
 mod fuzz;

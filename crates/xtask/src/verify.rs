@@ -129,6 +129,16 @@ pub fn test(arguments: &Test) -> ExitCode {
             fresh,
         ));
     }
+    if arguments.all {
+        let storage = cargo(&[
+            "xtask",
+            "demo",
+            "--storage",
+            "--report",
+            "target/storage.html",
+        ]);
+        before.count(step("shared disks in virtual machines", storage));
+    }
     if conformance::has_cases() {
         before.count(step("recorded decisions", cargo(&["xtask", "conformance"])));
     }

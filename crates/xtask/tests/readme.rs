@@ -93,7 +93,7 @@ fn type_line(host: &Host, line: &str) -> String {
 fn tour() -> Vec<(String, String)> {
     let readme = std::fs::read_to_string(root().join("docs/guides/shared-disk-mysql.md")).unwrap();
     let (_, section) = readme
-        .split_once("\n## Set it up\n")
+        .split_once("\n## By hand, without LVM\n")
         .expect("the tour is there");
     let section = section.split("\n## ").next().unwrap_or_default();
     let lines = section

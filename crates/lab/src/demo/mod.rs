@@ -14,6 +14,7 @@ mod peer;
 mod rabbitmq;
 mod report;
 mod scenario;
+mod storage;
 mod timeline;
 mod upgrade;
 mod watch;
@@ -28,6 +29,7 @@ pub use peer::Peer;
 pub use rabbitmq::{BrokerFault, BrokerResult, BrokerScenario};
 pub use report::{html, html_of, json};
 pub use scenario::{ColdStart, FaultResult, Phases, Scenario};
+pub use storage::{StorageFault, StorageScenario};
 pub use upgrade::NEXT_VERSION;
 
 /// The database servers of the demo.

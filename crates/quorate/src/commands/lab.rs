@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Subcommand;
+use quorate_lab::vm::{DATA_DISK, SBD_DISK};
 use quorate_lab::{BmcMode, Lab, LabError, LabOptions, Link, example};
 
 use crate::cli::context::Context;
@@ -31,6 +32,9 @@ enum Verb {
         /// Size of the shared disk in MiB.
         #[arg(long, default_value_t = 1024)]
         shared_mib: u64,
+        /// Use virtual machines, each with its own kernel and a watchdog. The first two share disks over two paths.
+        #[arg(long)]
+        vm: bool,
     },
     /// Remove the lab and all its data.
     Down,
@@ -70,8 +74,8 @@ enum Verb {
     Cut {
         /// The host.
         host: String,
-        /// The link to disconnect.
-        #[arg(value_parser = ["link1", "link2", "service", "all"])]
+        /// The link to disconnect. `all` is the first three; `path1` and `path2` lead to a virtual machine's shared disks.
+        #[arg(value_parser = ["link1", "link2", "service", "all", "path1", "path2"])]
         link: String,
     },
     /// Reconnect all links, unfreeze all hosts and restore normal BMC behavior.
@@ -97,7 +101,11 @@ enum Switch {
 pub fn run(args: Args, context: &Context) -> Result {
     let Args { name, state, verb } = args;
     match verb {
-        Verb::Up { hosts, shared_mib } => {
+        Verb::Up {
+            hosts,
+            shared_mib,
+            vm,
+        } => {
             let options = LabOptions {
                 state,
                 name,
@@ -105,8 +113,21 @@ pub fn run(args: Args, context: &Context) -> Result {
                 shared_mib,
                 install: own_program(),
                 ephemeral: false,
+                is_vm: vm,
             };
+            if vm {
+                context.note("Booting virtual machines with emulated processors. This takes a minute or two.");
+            }
             let lab = Lab::up(&options).map_err(failed)?;
+            if vm {
+                let exit = status(&lab, context)?;
+                context.note(&format!(
+                    "The first two hosts share the empty disks {DATA_DISK} and, for SBD, {SBD_DISK}.\n\
+                     Next: `quorate blueprint shared-disk-mysql`, then `quorate up site.toml --via 'quorate lab --name {} exec {{node}} --'`.",
+                    lab.name()
+                ));
+                return Ok(exit);
+            }
             let servers = example::install(&lab).map_err(failed)?;
             let exit = status(&lab, context)?;
             if let Some([first, second]) = servers {
@@ -178,6 +199,11 @@ fn on_lab(lab: &Lab, verb: Verb, context: &Context) -> Result {
             .map(|()| format!("{name} is frozen")),
         Verb::Cut { host: name, link } => {
             let links = Link::parse(&link).map_or(Link::ALL.to_vec(), |link| vec![link]);
+            if lab.array().is_none() && links.iter().any(|link| Link::PATHS.contains(link)) {
+                let message = format!("only virtual machines have `{link}`");
+                let help = "create the lab with `quorate lab up --vm`";
+                return Err(Error::new(ErrorCode::Lab, message, help));
+            }
             lab.host(&name)
                 .and_then(|host| links.into_iter().try_for_each(|link| host.cut(link)))
                 .map(|()| format!("disconnected on {name}: {link}"))
@@ -219,14 +245,7 @@ fn drill_command(
             .last()
             .ok_or_else(|| Error::new(ErrorCode::Lab, "the lab has no hosts", ""))?,
     };
-    let init = host.init().ok_or_else(|| {
-        let name = host.name();
-        Error::new(
-            ErrorCode::Lab,
-            format!("{name} is off"),
-            format!("run `quorate lab power on {name}`"),
-        )
-    })?;
+    let socket = host.socket("/run/quorate/socket").map_err(failed)?;
     let folder = lab.dir();
     let state = folder.parent().unwrap_or(&folder).display();
     let via = format!(
@@ -239,7 +258,7 @@ fn drill_command(
         .arg(format!("--net={}", lab.namespace_file().display()))
         .arg(&own)
         .arg("--socket")
-        .arg(format!("/proc/{init}/root/run/quorate/socket"));
+        .arg(socket);
     if context.yes {
         command.arg("--yes");
     }
