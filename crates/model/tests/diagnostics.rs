@@ -682,3 +682,18 @@ fn without_fencing_neither_of_two_servers_goes_on_alone() {
     let own = found.iter().find(|d| d.code == Code::FencingOff);
     assert_eq!(own.expect("found").message, "fencing is disabled");
 }
+
+#[test]
+fn sbd_alone_needs_a_third_voter() {
+    let codes = |nodes: &str| -> Vec<Code> {
+        let text = format!(
+            "{nodes}primitive a Dummy op monitor interval=10s\n\
+             primitive f stonith:fence_sbd params devices=/dev/a pcmk_host_list=\"n1 n2 n3\"\n"
+        );
+        let found = check(&text, &Facts::default()).1.into_iter();
+        let errors = found.filter(|it| it.severity == Severity::Error);
+        errors.map(|it| it.code).collect()
+    };
+    assert_eq!(codes("node n1\nnode n2\n"), [Code::PairWithoutPowerFencing]);
+    assert_eq!(codes("node n1\nnode n2\nnode n3\n"), []);
+}

@@ -173,6 +173,8 @@ impl Demo {
             None if has_upgrade => {
                 build_both(Profile::Dev).map(|(this, next)| (this, Some(next)))?
             }
+            // Without optimization, an emulated processor misses the agents' timeouts.
+            None if self.storage => (build(Profile::Quick)?, None),
             None => (build(Profile::Dev)?, None),
         };
         self.say("booting the hosts");
@@ -532,6 +534,8 @@ pub fn chosen<K: Copy>(
 pub enum Profile {
     /// Fast to build.
     Dev,
+    /// Lightly optimized.
+    Quick,
     /// Fast to run.
     Release,
 }
@@ -548,6 +552,10 @@ fn build_with(profile: Profile, more: &[&str]) -> Result<PathBuf, String> {
     let directory = match profile {
         // Like the `xtask` alias, without --package: the crates that were built for this program are used again.
         Profile::Dev => "debug",
+        Profile::Quick => {
+            command.args(["--profile", "sim-quick", "--package", "quorate"]);
+            "sim-quick"
+        }
         Profile::Release => {
             command.args(["--release", "--package", "quorate"]);
             "release"

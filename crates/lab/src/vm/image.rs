@@ -49,7 +49,7 @@ fn build(directory: &Path) -> Result<(), LabError> {
     let output = child.stdout.take().map(BufReader::new);
     for line in output.into_iter().flat_map(BufRead::lines) {
         let Ok(line) = line else { break };
-        if let Some(stage) = line.strip_prefix("I: ") {
+        if let Some(stage) = line.strip_prefix("I: ").filter(|it| !it.contains("-hook")) {
             let seconds = begun.elapsed().as_secs();
             report!("{:2}:{:02}  {stage}", seconds / 60, seconds % 60);
         }

@@ -79,3 +79,26 @@ fn a_wrong_site_file_is_refused_before_any_host_is_contacted() {
         assert_eq!(here.join("contacted").exists(), code == 1);
     }
 }
+
+#[test]
+fn the_shared_disk_blueprint_passes_check_and_format_names_only_its_disks() {
+    let directory = tempfile::tempdir().unwrap();
+    let here = directory.path();
+    fs::write(here.join("bmc"), "secret\n").unwrap();
+    let line = "blueprint shared-disk-mysql --servers s1=10.0.0.1,s2=10.0.0.2 --witness w=10.0.0.3 --vip 10.0.0.100 --bmc-password-file bmc";
+    assert_eq!(quorate(here, line).status.code(), Some(2));
+    assert!(
+        quorate(here, &format!("{line} --disks 3600a"))
+            .status
+            .success()
+    );
+    assert!(quorate(here, "check site.toml").status.success());
+    assert!(quorate(here, "render site.toml out").status.success());
+    assert!(
+        here.join("out/s2/etc/multipath/conf.d/quorate.conf")
+            .exists()
+    );
+    // Before any host is contacted: `false` would fail with another code.
+    let refused = quorate(here, "up site.toml --via false --format 3600b");
+    assert_eq!(refused.status.code(), Some(3));
+}

@@ -13,7 +13,11 @@ const DRAIN: Duration = Duration::from_secs(5);
 
 fn is_running(unit: &str) -> String {
     match unit {
-        names::GALERA | names::DATABASE => "pidof mariadbd mysqld >/dev/null".into(),
+        names::GALERA => "pidof mariadbd mysqld >/dev/null".into(),
+        // On a new host it is the package's own server, which `up` stops.
+        names::DATABASE => {
+            "[ -e /etc/quorate/node.toml ] && pidof mariadbd mysqld >/dev/null".into()
+        }
         names::BROKER => "pidof beam.smp >/dev/null".into(),
         unit => format!("systemctl -q is-active {unit}"),
     }
