@@ -30,7 +30,7 @@ const FOR_THE_LAB: [(&str, &str); 6] = [
     ),
     (
         "lanplus = true",
-        "lanplus = true, cipher = 3, power_wait = 0",
+        "lanplus = true, cipher = 3, power_wait = 0, pcmk_off_timeout = \"30s\", pcmk_status_timeout = \"30s\"",
     ),
     ("size = \"80%\"", "size = \"50%\""),
     ("mysql_id = 306", "mysql_id = 306\nsbd_timeout_s = 10"),
