@@ -252,8 +252,13 @@ fn around_unfencing(
     let requires = spec.requires == Requires::Unfencing;
     match task {
         Task::Change(Phase::Stop) if requires => {
-            // Of every node: the first one to be unfenced reserves the disks, and this one's writes fail until it has a key too.
-            for unfence in fences.unfence.iter().flatten() {
+            // The first node to be unfenced reserves the disks, and the writes of one that has no key yet fail.
+            let cause = layout.inputs.steps.nodes[node.index()].unfence;
+            let later = match cause {
+                Some(Cause::Unfencing(_)) => &fences.unfence[..],
+                _ => &[Some(unfence)],
+            };
+            for unfence in later.iter().flatten() {
                 (layout.graph).edge_as(Firmness::Advisory, vertex, *unfence, Relation::Unfencing);
             }
         }
