@@ -63,16 +63,19 @@ fn waiting_for(unit: &str, devices: impl Iterator<Item = String>) -> File {
 }
 
 fn multipath(storage: &Storage, host: &str) -> String {
-    let mut text = String::from("multipaths {\n");
+    let mut text = String::new();
+    if storage.reservations {
+        // mpathpersist 0.9.4 does not find a key in a disk's own section: it could register, but not fence.
+        let key = reservation_key(host);
+        let _ = writeln!(text, "defaults {{\n    reservation_key 0x{key}\n}}");
+    }
+    text += "multipaths {\n";
     for wwid in &storage.disks {
         // Without a limit, I/O waits for a path forever, and nothing fails over. Four checks outlast the failover of an array's controller.
         let _ = writeln!(
             text,
             "    multipath {{\n        wwid {wwid}\n        no_path_retry 4"
         );
-        if storage.reservations {
-            let _ = writeln!(text, "        reservation_key 0x{}", reservation_key(host));
-        }
         text += "    }\n";
     }
     if let Some(wwid) = &storage.sbd {
