@@ -1,4 +1,4 @@
-//! The two set-ups that no blueprint writes: the 2011 document's own configuration, and DRBD. Both keep the database's rows.
+//! The two set-ups that no blueprint writes: the appendix of a 2011 OpenStack guide to MySQL under Pacemaker, and DRBD. Both keep the database's rows.
 
 use std::fmt::Write as _;
 
@@ -13,11 +13,11 @@ use crate::vm::LOCAL_DISK;
 const SETTLE: &str = "quorate tool crm_resource --wait --timeout 300s";
 const GROUP: &str = "lvm-fs-ip-mysql-g";
 
-/// The document's filter. Its `volume_list` names the shared volume group, which the agent refuses; this host has no other.
+/// Settings for the `LVM` agent, which requires a `volume_list` that does not name the shared volume group.
 const LVM_SETTINGS: &str =
     "devices {\n filter = [ \"r|/dev/sd*|\" ]\n}\nactivation {\n volume_list = []\n}\n";
 
-/// What the document's appendix configures, for the lab. Its group also names a resource that is not defined.
+/// A Pacemaker configuration with the older agents `LVM`, `mysql` and `external/ipmi`, filled in for the lab.
 fn appendix() -> String {
     let lifecycle = |start, stop| {
         format!("op start interval=0 timeout={start} op stop interval=0 timeout={stop}")
@@ -140,9 +140,9 @@ pub fn use_drbd(active: &Host, passive: &Host) -> Result<(), LabError> {
 mod tests {
     use super::*;
 
-    /// The document is not part of the source tree.
+    /// The original is third-party text, so it is kept outside the source tree.
     #[test]
-    fn the_appendix_is_the_documents_with_its_placeholders_filled_and_one_error_fixed() {
+    fn the_appendix_equals_the_original_with_its_placeholders_filled_and_one_error_fixed() {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared/seeds");
         let files = std::fs::read_dir(folder).into_iter().flatten().flatten();
         let mut texts = files.filter_map(|entry| std::fs::read_to_string(entry.path()).ok());
