@@ -71,7 +71,7 @@ impl StorageFault {
         fault("sbd", "fencing by SBD alone", Stage::Sbd, Event::HeartbeatsCut),
         fault("sbd-after-bmc", "fencing by SBD after a dead BMC", Stage::BmcThenSbd, Event::HeartbeatsCut),
         fault("frozen-daemon", "frozen daemon, with only a watchdog", Stage::Watchdog, Event::DaemonFrozen),
-        fault("appendix", "power loss with the older LVM and mysql agents", Stage::Appendix, Event::PowerLoss),
+        fault("older-agents", "power loss with the older LVM and mysql agents", Stage::Appendix, Event::PowerLoss),
         fault("drbd-power-loss", "power loss of DRBD's primary", Stage::Drbd, Event::PowerLoss),
         fault("drbd-stale-replica", "power loss of DRBD's primary, with a stale replica", Stage::Drbd, Event::PowerLossAfterDisconnect),
     ];
