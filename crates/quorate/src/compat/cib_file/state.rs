@@ -26,12 +26,15 @@ pub(super) fn of(mut cib: Cib, name: String, wall_ms: i64) -> (ClusterState, Loc
     };
     let number = |name| attribute(name).and_then(|n| n.parse().ok()).unwrap_or(0);
     let nodes = &cib.configuration.nodes;
-    let leader = nodes
-        .iter()
-        .find(|node| attribute("dc-uuid") == Some(&node.id));
+    let leader = attribute("dc-uuid").and_then(|id| {
+        let node = nodes.iter().find(|node| node.id == id);
+        // A witness can lead without being listed. Its id is its name.
+        let unlisted = id.parse::<u64>().is_err().then_some(id);
+        node.map(|node| node.uname.as_str()).or(unlisted)
+    });
     let local = LocalView {
         name,
-        leader: leader.map(|node| NodeName(node.uname.clone())),
+        leader: leader.map(NodeName::from),
         has_quorum: attribute("have-quorum").is_some_and(is_true),
         wall_ms,
         version: env!("CARGO_PKG_VERSION").to_owned(),

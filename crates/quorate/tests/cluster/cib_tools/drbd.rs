@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use serde_json::Value;
 
 use super::{Shell, is_installed};
-use crate::daemons::{alone, state_of, three};
+use crate::daemons::{alone, single, state_of, three};
 
 const FENCE: &str = "/usr/lib/drbd/crm-fence-peer.9.sh";
 const UNFENCE: &str = "/usr/lib/drbd/crm-unfence-peer.9.sh";
@@ -125,4 +125,18 @@ fn drbds_handlers_keep_outdated_peers_from_being_promoted() {
     leaving[0].end();
     n2.node.until("n3 gone", |s| state_of(s, "n3") == "OFFLINE");
     call(&n2, FENCE, 0b011, 7);
+}
+
+/// The handler places its constraint only if `crm_mon` finds quorum in a copy of the CIB. That CIB does not list a witness.
+#[test]
+fn a_copy_of_the_cib_has_quorum_while_a_witness_leads() {
+    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let node = single(root.path());
+    let leader = Shell::on(&node).good(
+        r#"cibadmin -Q | sed 's/dc-uuid="n1"/dc-uuid="witness"/' >cib.xml
+           CIB_file=cib.xml crm_mon --as-xml | grep current_dc"#,
+    );
+    for attribute in [r#"name="witness""#, r#"with_quorum="true""#] {
+        assert!(leader.contains(attribute), "{leader}");
+    }
 }
