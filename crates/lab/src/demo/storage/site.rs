@@ -30,7 +30,7 @@ const FOR_THE_LAB: [(&str, &str); 6] = [
     ),
     (
         "lanplus = true",
-        "lanplus = true, cipher = 3, power_wait = 0, pcmk_off_timeout = \"30s\", pcmk_status_timeout = \"30s\"",
+        "lanplus = true, cipher = 3, power_wait = 0, pcmk_off_retries = 1, pcmk_off_timeout = \"30s\", pcmk_status_timeout = \"30s\"",
     ),
     ("size = \"80%\"", "size = \"50%\""),
     ("mysql_id = 306", "mysql_id = 306\nsbd_timeout_s = 10"),
@@ -100,13 +100,7 @@ impl<'a> Site<'a> {
             host.run(["apparmor_parser", "-r", "/etc/apparmor.d/usr.sbin.mariadbd"])?;
         }
         self.up(&["--plan"])?;
-        self.up(&[])?;
-        match self.workstation.changes(&[])?.as_slice() {
-            [] => Ok(()),
-            changes => Err(failure(format!(
-                "a second `quorate up` made changes: {changes:?}"
-            ))),
-        }
+        self.up(&[])
     }
 
     fn up(&self, options: &[&str]) -> Result<(), LabError> {
@@ -145,10 +139,15 @@ impl<'a> Site<'a> {
         self.up(&["--format", SBD_DISK])
     }
 
-    /// Raises the volume's size. Later site files ask for less, which shrinks nothing.
+    /// Raises the volume's size, which must be the only change. Later site files ask for less, which shrinks nothing.
     pub fn grow(&self) -> Result<(), LabError> {
         self.workstation.edit("site.toml", "\"50%\"", "\"75%\"")?;
-        self.up(&[])
+        match self.workstation.changes(&["--yes"])?.as_slice() {
+            [_] => Ok(()),
+            changes => Err(failure(format!(
+                "`quorate up` should only grow the volume, but made these changes: {changes:?}"
+            ))),
+        }
     }
 
     /// How a client reaches the database that the blueprint defines.
