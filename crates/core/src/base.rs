@@ -2,6 +2,7 @@
 
 pub mod bounds;
 pub mod ids;
+pub mod invariants;
 pub mod lease;
 pub mod level;
 pub mod retries;

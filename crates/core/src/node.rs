@@ -6,11 +6,13 @@
 mod dampening;
 mod drain;
 mod fences;
-mod given_up;
+mod former_members;
 mod inflow;
+mod invariants;
 mod local;
 mod pair_order;
 mod progress;
+mod promise;
 mod readings;
 mod requests_in;
 #[cfg(test)]
@@ -99,7 +101,9 @@ pub struct Node {
     local: local::LocalStop,
     progress: Option<progress::Progress>,
     dampening: dampening::Dampening,
-    given_up: Option<given_up::GivenUp>,
+    promise: Option<promise::Promise>,
+    former_members: former_members::FormerMembers,
+    checks_done: invariants::Checks,
     /// An operator has the other one of a pair powered off, which the cluster leaves alone by itself.
     pair_order: Option<pair_order::PairOrder>,
     /// Requests for an admission that wait for the consensus.
@@ -201,7 +205,9 @@ impl Node {
             shown: LogIndex(0),
             show_at: None,
             checks: BTreeMap::new(),
-            given_up: None,
+            promise: promise::Promise::remembered(&start.inventory.remembered),
+            former_members: former_members::FormerMembers::remembered(&start.inventory.remembered),
+            checks_done: invariants::Checks::default(),
             local: local::LocalStop::left(&start.inventory.remembered, now.mono),
             progress: None,
             dampening: dampening::Dampening::default(),
@@ -299,6 +305,7 @@ impl Node {
             self.settle(&mut late);
             out.effects.append(&mut late.effects);
         }
+        self.report_broken_invariant(&mut out);
         out.effects
     }
 
@@ -397,6 +404,7 @@ impl Node {
             usual_detection_ms: self.timing.detection_ms,
             leads: self.controller.as_ref().map(Controller::term),
             blocked: &self.blocked,
+            former_members: &self.former_members.awaited,
             is_changing_members: !self.member_tags.is_empty(),
         }
     }
@@ -682,6 +690,7 @@ impl Node {
     fn advance(&mut self, out: &mut Outbox) {
         out.answers.extend(self.requests.overdue(self.now.mono));
         self.drain_on(out);
+        self.check_former_members(out);
         self.with_controller(|controller, world| controller.advance(world, out));
         self.send_progress(out);
         self.write_dampened(out);

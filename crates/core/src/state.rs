@@ -12,8 +12,11 @@ pub mod entry;
 pub mod facts;
 pub mod failures;
 pub mod instances;
+mod invariants;
 pub mod limits;
 pub mod marks;
+pub mod power;
+pub mod probes;
 pub mod running;
 pub mod view;
 pub mod weight;
@@ -809,27 +812,8 @@ impl ClusterState {
         (may_act && nodes.contains_key(source)).then_some(source)
     }
 
-    /// The nodes and resources of which nobody knows what became of it there, and a look would tell. Of a live migration that is its source
-    /// first: a look there waits for `migrate_to`, and ends the doubt also where that was never begun.
-    ///
-    /// All at once: whether one is a source takes a walk through all holders of the resource, and a clone has a thousand.
-    #[must_use]
-    pub fn to_look_at(&self) -> BTreeSet<(&NodeName, &str)> {
-        let mut found = BTreeSet::new();
-        for (resource, nodes) in &self.holders {
-            for (at, holder) in nodes {
-                let source = holder.source.as_ref();
-                let place = match source.and_then(|_| self.sender(at, resource)) {
-                    Some(source) => self.is_online(source).then_some(source),
-                    None => holder.is_open.then_some(at),
-                };
-                found.extend(place.map(|node| (node, resource.as_str())));
-            }
-        }
-        found
-    }
-
-    fn is_online(&self, node: &NodeName) -> bool {
+    /// Whether the log has the node as online.
+    pub(crate) fn is_online(&self, node: &NodeName) -> bool {
         let status = self.node(node);
         status.is_some_and(|status| status.presence == Presence::Online)
     }

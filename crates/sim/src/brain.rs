@@ -26,7 +26,11 @@ pub struct Production;
 
 impl Brain for Node {
     fn step(&mut self, now: Now, event: Event) -> Vec<Effect> {
-        Node::step(self, now, event)
+        let effects = Node::step(self, now, event);
+        if let Err(broken) = self.check_invariants() {
+            panic!("{broken}");
+        }
+        effects
     }
 
     fn deadline(&self) -> Millis {

@@ -77,9 +77,15 @@ pub fn draw_two_lineages(origin: &Rng, shape: &Shape, until: Time, steps: &mut V
         Fault::PowerLoss { host, bmc_too },
     );
     story.at += story.rng.between(18_000, 26_000) * MS;
-    story.now(18_000..30_000, Fault::Operate(Operation::GiveUp(first)));
+    // A long partition gives the first one the time to fence the other and take over, and the other one the time to boot.
+    let is_long = origin.fork("long partition").chance(Rate::percent(50));
+    let more = if is_long { 40_000 } else { 0 };
+    story.now(
+        18_000 + more..30_000 + more,
+        Fault::Operate(Operation::GiveUp(first)),
+    );
     // What its disk says of the other one is then all that it has.
-    if story.rng.chance(Rate::percent(50)) {
+    if story.rng.chance(Rate::percent(50)) || is_long {
         let (one, other) = (first, second);
         let cut = Fault::Cut {
             one,
@@ -87,9 +93,9 @@ pub fn draw_two_lineages(origin: &Rng, shape: &Shape, until: Time, steps: &mut V
             links: 3,
             one_way: false,
         };
-        story.now(12_000..18_000, cut);
+        story.now(12_000 + more..18_000 + more, cut);
     }
-    story.at + 32 * SECOND
+    story.at + 32 * SECOND + more * MS
 }
 
 /// Seeds of pairs that lose each other while one of them cannot write.
@@ -286,6 +292,17 @@ pub fn draw_disturbed_migration(
     let (source, target) = (Host(1), Host(0));
     let moves = Operation::Move("worker1".to_owned(), target);
     story.now(2_000..40_000, Fault::Operate(moves));
+    // The target's daemon misses the notice of what is coming. Before it arrives, the parameters change and the source's history is lost.
+    let mut unannounced = origin.fork("unannounced migration");
+    if unannounced.chance(Rate::percent(25)) {
+        story.now(1_500..2_800, Fault::DaemonKill(target));
+        story.at += unannounced.between(100, 600) * MS;
+        let change = Operation::Apply(unannounced.between(2, 99));
+        story.now(500..8_000, Fault::Operate(change));
+        story.at += unannounced.between(50, 400) * MS;
+        story.now(500..8_000, Fault::Operate(Operation::Reprobe));
+        story.at += 3 * SECOND;
+    }
     for _ in 0..story.rng.between(2, 4) {
         story.at += story.rng.below(1_500) * MS;
         let host = *story.rng.pick(&[source, target, target]);

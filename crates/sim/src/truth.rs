@@ -209,6 +209,8 @@ pub struct Machine {
     pub rests: bool,
     /// A fence device lied fully about it: what the cluster does about it is not the cluster's fault.
     pub belied: bool,
+    /// An operator gave it up, and it still has its disk: it follows the log of its own lineage.
+    pub is_of_former_lineage: bool,
 }
 
 /// What an operator wants until he takes it back.

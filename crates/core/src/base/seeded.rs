@@ -113,6 +113,8 @@ pub enum Bug {
     PromotesWhileBusy,
     /// A void transition leaves its notifications to the next one, where what is ordered after the clone does not wait for them.
     OwedNotAwaited,
+    /// After a reboot, the survivor of `quorate recover` assumes that the machines it gave up are still off.
+    FormerMemberTrusted,
     /// A departure stays in the history of a node on which a look has found nothing since (too rare in the simulator: a test has it).
     DepartureKept,
     /// An answer counts from its arrival, however old it is (the engine's tests have it: in the simulator another rule covers it).
@@ -120,7 +122,7 @@ pub enum Bug {
 }
 
 /// What the simulator must find, with its name.
-pub const ALL: [(&str, Bug); 53] = [
+pub const ALL: [(&str, Bug); 54] = [
     ("R1-sends-before-durable", Bug::SendsBeforeDurable),
     ("R2-always-eligible", Bug::AlwaysEligible),
     ("R3-fences-too-early", Bug::FencesTooEarly),
@@ -174,6 +176,7 @@ pub const ALL: [(&str, Bug); 53] = [
     ("brought-forgotten", Bug::BroughtForgotten),
     ("promotes-while-busy", Bug::PromotesWhileBusy),
     ("owed-not-awaited", Bug::OwedNotAwaited),
+    ("former-member-trusted", Bug::FormerMemberTrusted),
 ];
 
 #[cfg(any(test, feature = "seeded-bugs"))]

@@ -47,6 +47,7 @@ use crate::api::members::{Member, MemberChange};
 use crate::api::reason::{Halt, LogLine};
 use crate::api::start::Founder;
 use crate::base::ids::{BatchId, Boot, Lineage, LogIndex, Millis, NodeName, Session, Tag, Term};
+use crate::base::invariants::{Checked, require};
 use crate::base::lease::{ExecutorLease, Succession, leader_lease_until, lease_ms};
 use crate::base::level::Level;
 use crate::base::rng::Rng;
@@ -417,6 +418,51 @@ impl Engine {
     #[must_use]
     pub fn members(&self) -> Vec<Member> {
         self.roster.members()
+    }
+
+    /// The machines that an operator has given up, and whose names have not joined again.
+    #[must_use]
+    pub fn given_up(&self) -> Vec<NodeName> {
+        let names = self.roster.given_up.values().map(|gone| &gone.name);
+        let gone = names.filter(|name| self.roster.by_name(name).is_none());
+        gone.cloned().collect()
+    }
+
+    /// Checks what must hold between two steps.
+    ///
+    /// # Errors
+    /// The first invariant that does not hold.
+    pub fn check_invariants(&self) -> Checked {
+        if self.is_halted {
+            return Ok(());
+        }
+        let (log, members) = (self.consensus.log(), &self.roster.members);
+        let voters = members
+            .iter()
+            .filter(|(_, it)| it.role == roster::Role::Voter);
+        require(
+            voters.map(|(id, _)| id).eq(&self.voters),
+            "the cached voters are the roster's",
+        )?;
+        require(
+            members
+                .last_key_value()
+                .is_none_or(|(id, _)| *id < self.roster.next_raft_id),
+            "no Raft id is given twice",
+        )?;
+        require(
+            self.roster.level <= self.life.speaks,
+            "the node supports the cluster's level",
+        )?;
+        require(
+            self.consensus.applied() <= log.last(),
+            "only entries of the log are applied",
+        )?;
+        require(
+            self.leads()
+                .is_none_or(|term| term == self.term() && self.consensus.role().leads),
+            "a node reports that it leads only while Raft does",
+        )
     }
 
     /// The members' lineage.

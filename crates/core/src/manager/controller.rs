@@ -11,6 +11,7 @@ mod limits;
 mod missed;
 mod nodes;
 mod notices;
+mod power;
 mod progress;
 mod promotion;
 mod related;
@@ -30,6 +31,7 @@ use crate::api::message::{Message, Order};
 use crate::api::plan::{PlanId, Scheduler, Use};
 use crate::api::reason::{FenceCause, LogLine, NodeEvent, Trigger, Wait};
 use crate::base::ids::{Incarnation, LogIndex, Millis, NodeName, Session, Term};
+use crate::base::invariants::{Checked, require};
 use crate::manager::outbox::{Outbox, Purpose, To};
 use crate::manager::planner::Planner;
 use crate::manager::runner::Runner;
@@ -37,10 +39,9 @@ use crate::manager::world::World;
 use crate::state::apply::Change;
 use crate::state::entry::Entry;
 use crate::state::facts::{self, Histories};
-use crate::state::instances;
 use crate::state::{ClusterState, NodeStatus, OwedNotice, Presence, TransitionRecord};
+use crate::state::{instances, probes};
 use busy::Busy;
-pub(crate) use fences::outlets;
 use related::Related;
 
 /// Between two sendings of an order, an inventory's request, a proposal about a node.
@@ -197,6 +198,24 @@ impl Controller {
     #[must_use]
     pub fn term(&self) -> Term {
         self.term
+    }
+
+    /// Checks what must hold between two steps.
+    ///
+    /// # Errors
+    /// The first invariant that does not hold.
+    pub fn check_invariants(&self) -> Checked {
+        let Some(runner) = &self.runner else {
+            return Ok(());
+        };
+        require(
+            self.may_dispatch,
+            "no transition begins before the earlier leases have ended",
+        )?;
+        require(
+            (runner.term, runner.number) == (self.term, self.numbered),
+            "the running transition is this leader's last",
+        )
     }
 
     /// News from outside: what runs is void, decide anew.
@@ -382,7 +401,7 @@ impl Controller {
         let under_way = old.map(|old| takeover::under_way(old, &running, world.state));
         let under_way = under_way.unwrap_or_default();
         let options = Options {
-            to_probe: facts::to_probe(world.state, &under_way),
+            to_probe: probes::to_probe(world.state, &under_way),
             ..Self::options(world)
         };
         let base = |state: &ClusterState, earlier: &mut Histories| {

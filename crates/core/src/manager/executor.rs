@@ -20,6 +20,7 @@ use crate::api::message::{Message, NodeInventory, Order, OrderKind};
 use crate::api::report::Report;
 use crate::api::start::Inventory;
 use crate::base::ids::{Incarnation, Millis, NodeName, Now, RunId, Term};
+use crate::base::invariants::{Checked, require};
 use crate::manager::outbox::{Outbox, To};
 
 /// Results that are sent again until the log has them: every so often.
@@ -225,6 +226,36 @@ impl Executor {
         };
         executor.adopt(inventory, now);
         executor
+    }
+
+    /// Checks what must hold between two steps.
+    ///
+    /// # Errors
+    /// The first invariant that does not hold.
+    pub fn check_invariants(&self) -> Checked {
+        let is_running = |(resource, run): (&String, &RunId)| {
+            self.runs
+                .get(run)
+                .is_some_and(|it| it.resource == *resource)
+        };
+        require(
+            self.busy.iter().all(is_running),
+            "a busy resource has a running call",
+        )?;
+        let mut monitors = self.recurring.values().filter_map(|monitor| monitor.run);
+        require(
+            monitors.all(|run| self.runs.contains_key(&run)),
+            "a monitor waits only for a running call",
+        )?;
+        let last = self.pending.back().map_or(0, |report| report.number);
+        require(
+            last.max(self.sent_upto) < self.next_report,
+            "no report number is used twice",
+        )?;
+        require(
+            self.kept.len() <= KEPT_MAX && self.devices_done.len() <= DEVICES_DONE_MAX,
+            "the kept results are within their limits",
+        )
     }
 
     /// The newest term it has heard of.

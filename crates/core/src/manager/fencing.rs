@@ -21,13 +21,14 @@ use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::api::message::Message;
 use crate::api::reason::{DeviceRefusal, FenceCause};
 use crate::base::ids::{Boot, Millis, NodeName, Now, PairRequest, Term};
+use crate::base::invariants::{Checked, require};
 use crate::manager::executor::{Coordinator, Executor};
 use crate::manager::outbox::{Outbox, To};
 use crate::state::devices::{self, Device};
 use crate::state::{ClusterState, FenceRecord};
 use begun::Notes;
+pub use power_on::LeftOff;
 use power_on::PowerOn;
-pub use power_on::{LeftOff, stays_off, was_ordered_off, was_to_stay_off};
 use record::{doing, failed_outcome, finish, note_error};
 
 /// Between two readings of the power state.
@@ -213,6 +214,30 @@ impl FencingCoordinator {
             seed,
             term: Term(seed),
         }
+    }
+
+    /// Checks what must hold between two steps.
+    ///
+    /// # Errors
+    /// The first invariant that does not hold.
+    pub fn check_invariants(&self) -> Checked {
+        for (target, job) in &self.jobs {
+            require(
+                job.request.target == *target,
+                "a fencing is filed under its target",
+            )?;
+            let level = job.levels.get(job.level);
+            require(
+                level.is_some_and(|it| job.device < it.len()),
+                "a fencing has a current device",
+            )?;
+            let awaits_result = matches!(job.phase, Phase::Acting | Phase::Reading { .. });
+            require(
+                !awaits_result || job.overdue < Millis(u64::MAX),
+                "no fencing waits for a device without a timeout",
+            )?;
+        }
+        Ok(())
     }
 
     /// Whether this node is being fenced.

@@ -96,6 +96,8 @@ pub struct World<'a> {
     pub leads: Option<Term>,
     /// What keeps its engine from taking part.
     pub blocked: &'a [Blocked],
+    /// Machines that `quorate recover` gave up, and that must be off before this leader plans.
+    pub former_members: &'a [NodeName],
     /// A change of the members is under way.
     pub is_changing_members: bool,
 }
@@ -179,13 +181,14 @@ impl World<'_> {
         }
     }
 
-    /// A voter of this name that was removed and has not said that it has stopped.
+    /// A voter of this name that was removed or given up, and is not known to have stopped.
     #[must_use]
     pub fn departing(&self, name: &NodeName) -> Option<&NodeName> {
         let is_it = |peer: &&NodeName| peer.0.eq_ignore_ascii_case(&name.0);
         self.blocked
             .iter()
             .filter_map(Blocked::departing)
+            .chain(self.former_members)
             .find(is_it)
     }
 

@@ -75,6 +75,20 @@ impl Node {
         self.unlogged.seconds(unlogged::Seconded { run, record });
     }
 
+    /// A leader switches on whatever should be on and may be off.
+    pub(super) fn reconcile_power(&mut self, out: &mut Outbox) {
+        let (mut left, mut is_recovered) = (Vec::new(), self.is_recovered);
+        self.with_controller(|controller, world| {
+            left = controller.to_power_on(&mut is_recovered, world);
+        });
+        self.is_recovered = is_recovered;
+        if !left.is_empty() {
+            self.with_fencing(|fencing, context, executor| {
+                fencing.power_on_left_off(left, context, executor, out);
+            });
+        }
+    }
+
     /// Lets the fencing coordinator work with what this node sees.
     pub(super) fn with_fencing<R>(
         &mut self,

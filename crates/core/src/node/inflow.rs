@@ -8,11 +8,10 @@ use crate::api::message::Message;
 use crate::api::reason::{ALERT_FENCING_REFUTED, ChangeEvent, FenceCause, LogLine, Refusal};
 use crate::base::ids::{Boot, LogIndex, NodeName, Tag, Term};
 use crate::engine::{Blocked, ContactState, EngineInput, EngineOutput, Restored};
-use crate::manager::controller::{Controller, outlets};
+use crate::manager::controller::Controller;
 use crate::manager::outbox::{Outbox, Purpose};
 use crate::state::apply::{self, Change};
 use crate::state::entry::Entry;
-use crate::state::facts;
 use crate::state::running;
 use crate::state::{ClusterState, FenceRecord, Presence};
 
@@ -71,8 +70,7 @@ impl Node {
                 {
                     controller.may_dispatch = true;
                     self.disproves_own_end(out);
-                    self.power_on_left_off(out);
-                    self.power_on_own_outlets(out);
+                    self.reconcile_power(out);
                 }
             }
             EngineOutput::Following { leader, term } => {
@@ -170,10 +168,10 @@ impl Node {
             Restored::Genesis(genesis) => apply::genesis(&self.cluster, self.lineage, &genesis),
             Restored::State(bytes) => match ClusterState::decode_at(self.speaks, &bytes) {
                 Ok(state) => {
-                    let before = std::mem::replace(&mut self.state, state);
+                    self.state = state;
                     self.recorded_in_snapshot(out);
                     self.ended_in_snapshot();
-                    self.note_own_presence(Some(&before));
+                    self.renew_promise(out);
                     self.refresh_settings();
                     self.show_soon();
                     return;
@@ -249,6 +247,7 @@ impl Node {
             );
         }
         self.keep_what_was_heard();
+        self.renew_promise(out);
         self.spread(&changes, is_own, out);
         self.alerts(payload, out);
         let Some(Purpose::Answer { request, text }) = purpose else {
@@ -309,10 +308,10 @@ impl Node {
                 self.executor
                     .recorded(incarnation.session, *upto, next, out);
             }
-            if matches!(change, Change::Node(node) if *node == self.name) {
-                self.note_own_presence(None);
-            }
             if let Change::Fencing(node) = change {
+                if let Some(record) = self.state.fencing.back() {
+                    self.former_members.fenced(record);
+                }
                 if let Some(record) = self.state.fencing.back()
                     && record.outcome == FenceOutcome::Confirmed(Evidence::Operator)
                 {
@@ -336,18 +335,11 @@ impl Node {
             self.with_controller(|controller, world| {
                 controller.changed(change, is_own, world, out);
             });
-            match change {
-                // A maintenance may be over, in which nobody was powered on.
-                Change::Fencing(_) => self.power_on_left_off(out),
-                Change::Configuration => {
-                    self.power_on_left_off(out);
-                    self.power_on_own_outlets(out);
-                }
-                Change::Node(_) => {
-                    self.power_on_left_off(out);
-                    self.power_on_half_off(out);
-                }
-                _ => {}
+            if matches!(
+                change,
+                Change::Fencing(_) | Change::Configuration | Change::Node(_)
+            ) {
+                self.reconcile_power(out);
             }
         }
         self.show_soon();
@@ -371,46 +363,6 @@ impl Node {
                 wall_ms: self.now.wall_ms,
             };
             out.propose(Purpose::Record, entry);
-        }
-    }
-
-    /// A leader sees to it that what others have fenced is on again.
-    fn power_on_left_off(&mut self, out: &mut Outbox) {
-        let mut fenced = Vec::new();
-        self.with_controller(|controller, world| fenced = controller.left_off(world));
-        if !fenced.is_empty() && !crate::base::seeded::has(crate::base::seeded::Bug::LeftOff) {
-            self.with_fencing(|fencing, context, executor| {
-                fencing.power_on_left_off(fenced, context, executor, out);
-            });
-        }
-    }
-
-    /// And what another one may have begun with.
-    fn power_on_half_off(&mut self, out: &mut Outbox) {
-        let mut back = Vec::new();
-        self.with_controller(|controller, world| back = controller.half_off(world));
-        if !back.is_empty() {
-            self.with_fencing(|fencing, context, executor| {
-                fencing.power_on_half_off(&back, context, executor, out);
-            });
-        }
-    }
-
-    /// Whom this node goes on without by an operator's word may have begun to fence it, and nothing that is left tells of that.
-    fn power_on_own_outlets(&mut self, out: &mut Outbox) {
-        let may_act = self.controller.as_ref().is_some_and(|own| own.may_dispatch);
-        if !self.is_recovered
-            || !may_act
-            || facts::is_in_maintenance(&self.state)
-            || !facts::is_fencing_enabled(&self.state)
-        {
-            return;
-        }
-        self.is_recovered = false;
-        if let Some(own) = outlets(&self.world(), self.name.clone()) {
-            self.with_fencing(|fencing, context, executor| {
-                fencing.power_on_half_off(&[own], context, executor, out);
-            });
         }
     }
 

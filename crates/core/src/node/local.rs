@@ -230,7 +230,7 @@ impl Node {
         let is_cast_out = self.is_cast_out();
         let own = self.state.node(&self.name);
         let may_be_behind = own.is_some_and(|own| own.incarnation != self.incarnation)
-            && self.is_counted_on()
+            && self.is_counted_on(&self.state)
             && !self.is_one_of_two();
         let is_held = |id: &str| {
             let nodes = self.state.holders.get(id);

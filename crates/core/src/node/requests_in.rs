@@ -52,7 +52,11 @@ impl Node {
             }
             Wanted::Force(id, lost, who) => match self.force(&lost, &who) {
                 // Answered when this node leads: before that its disk may fail, and nothing was done.
-                Ok(text) => self.forced.push((id, text)),
+                Ok(text) => {
+                    // The operator's word holds for this boot.
+                    self.former_members.set_checked(true, out);
+                    self.forced.push((id, text));
+                }
                 Err(refusal) => out.answers.push((id, *refusal)),
             },
         }
@@ -129,6 +133,7 @@ impl Node {
                 .blocked
                 .iter()
                 .filter_map(Blocked::departing)
+                .chain(&self.former_members.awaited)
                 .cloned()
                 .collect(),
             last_entry: self

@@ -9,6 +9,7 @@ mod members;
 mod migrations;
 mod nodes;
 pub(crate) mod owed;
+mod probes;
 mod results;
 pub(crate) mod unheard;
 
@@ -32,8 +33,8 @@ use crate::state::{
 };
 use members::{admit, keep, retire};
 use nodes::{
-    Joined, Loss, device_is_back, devices_changed, fencing, look_anew, look_for, node_expired,
-    node_left, node_lost, node_up,
+    Joined, Loss, device_is_back, devices_changed, fencing, node_expired, node_left, node_lost,
+    node_up,
 };
 pub(crate) use nodes::{failing, make_room};
 
@@ -373,13 +374,13 @@ fn configure(
         &mut state.configuration,
         crate::state::document::derive(&text),
     );
-    histories::name_orphans(state, &before);
+    probes::name_orphans(state, &before);
     unheard::ended(state, index, &before);
     unheard::timeouts_end(state, index, before, wall_ms);
     nodes::note_undeviced(state, index, &guarded);
     if was_resting && !crate::state::facts::is_in_maintenance(state) {
         // Hands have been at work meanwhile.
-        look_anew(state);
+        probes::after_maintenance(state, nodes::online(state));
         state.rested_at = index;
     } else {
         to_hands.look_at_what_is_back(state);
@@ -512,8 +513,7 @@ fn forget(
             changes.extend(device_is_back(state, resource));
         }
         unheard::cleaned(state, index, node);
-        nodes::doubt(state, node, resource.as_deref());
-        histories::forget(state, node, resource.as_deref(), &configured);
+        probes::after_cleanup(state, node, resource.as_deref(), &configured);
         let Some(status) = state.nodes.get_mut(node) else {
             continue;
         };
@@ -522,7 +522,6 @@ fn forget(
                 status
                     .transient
                     .retain(|name, _| !is_failure_attribute(name));
-                look_for(state, node, |_| true);
             }
             Some(resource) => {
                 let belongs = |name: &str| {
@@ -532,7 +531,6 @@ fn forget(
                         == Some(resource)
                 };
                 status.transient.retain(|name, _| !belongs(name));
-                nodes::look_for_handiwork(state, node, resource);
             }
         }
     }

@@ -10,8 +10,8 @@ use quorate_scheduler::{Memory, Options};
 use crate::api::plan::Scheduler;
 use crate::base::ids::{NodeName, base};
 use crate::state::facts::{self, Quorum};
-use crate::state::instances;
 use crate::state::{ClusterState, Presence, ResourceRecord};
+use crate::state::{instances, probes};
 
 /// The state as that node must act on it: the others are gone, and it runs what the log says that it may hold.
 #[must_use]
@@ -49,7 +49,7 @@ pub fn plan(alone: &ClusterState, cib: &Cib, wall_ms: i64, scheduler: Scheduler)
     let options = Options {
         now: wall_ms / 1_000,
         own_rules: true,
-        to_probe: facts::to_probe(alone, &[]),
+        to_probe: probes::to_probe(alone, &[]),
         ..Options::default()
     };
     instances::without_numbers(scheduler(&Memory::default(), cib, &options))

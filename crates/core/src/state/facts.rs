@@ -21,8 +21,8 @@ use quorate_model::text::{Interner, Text};
 
 use crate::base::ids::{NodeName, base};
 use crate::base::shared::Shared;
-use crate::state::document;
 use crate::state::{ClusterState, NodeStatus, OpRecord, Presence, ResourceRecord};
+use crate::state::{document, probes};
 
 pub use alone::{
     Rules, cannot_look, is_blind, is_left_alone, is_promoted, is_resting, left_alone,
@@ -30,7 +30,6 @@ pub use alone::{
     what_is_left_running, why_left_alone,
 };
 pub(crate) use unknown::record_of;
-pub use unknown::{probes_all, to_probe};
 pub use witness::takes_part;
 
 /// Milliseconds between two decisions without a reason, where nothing is configured.
@@ -72,7 +71,7 @@ impl Histories {
     /// Takes the histories back from an information base that nobody needs any more.
     pub fn keep(&mut self, state: &ClusterState, nodes: Vec<NodeState>) {
         self.nodes.clear();
-        let to_look_at = state.to_look_at();
+        let to_look_at = probes::without_result(state);
         for node in nodes {
             let name = NodeName(node.uname);
             let Some(status) = state.nodes.get(&name) else {
@@ -204,7 +203,7 @@ pub fn cib_for_plan(
     wall_ms: i64,
     earlier: &mut Histories,
 ) -> Cib {
-    let to_look_at = state.to_look_at();
+    let to_look_at = probes::without_result(state);
     let is_open = |node: &NodeName, resource: &str| {
         let is_it = |(at, what): &(NodeName, String)| at == node && what == resource;
         to_look_at.contains(&(node, resource)) && !under_way.iter().any(is_it)

@@ -65,7 +65,9 @@ impl Accounted {
 
     fn judge(&mut self, truth: &Truth, index: u64, holdings: &Holdings) -> Result<(), String> {
         for (held @ (host, part), since) in &mut self.since {
-            if truth.machines[host.0].belied {
+            // No log knows what another lineage starts. `exclusive` and `holders` judge that.
+            let machine = &truth.machines[host.0];
+            if machine.belied || machine.is_of_former_lineage {
                 *since = u64::MAX;
             }
             if *since <= index && !holdings.contains(held) {

@@ -89,6 +89,7 @@ impl World<'_> {
     fn starts_over(&mut self, host: Host, after: u64) {
         self.members_change();
         self.power_off(host, PowerCause::Outage);
+        self.truth.machines[host.0].is_of_former_lineage = false;
         let rack = &mut self.racks[host.0];
         rack.storage.wipe();
         rack.joins = true;
@@ -345,6 +346,7 @@ impl World<'_> {
                 continue;
             }
             self.situation("one that was given up came back with its disk");
+            self.truth.machines[host.0].is_of_former_lineage = true;
             self.racks[host.0].is_disk_foreign = true;
             self.plugs_in(host);
             if self.truth.quiet {

@@ -41,6 +41,7 @@ stored_reasons! {
     Lost { event: NodeEvent } = "node-lost", "it {event}", "the node {event}";
     Requested { who: String } = "fencing-requested", "{who} asked for it", "{who} requested it";
     Confirmed = "confirmed-by-operator", "an operator confirmed that it is off", "an operator confirmed that the node is powered off";
+    FormerMember = "former-member", "the node was given up with `quorate recover` and may have returned";
     Leader = "leader-fenced-itself", "it led, and had itself fenced", "the node was the leader and requested its own fencing";
 }
 

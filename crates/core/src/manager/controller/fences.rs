@@ -1,116 +1,27 @@
 //! Fencing as the controller asks for it: inside a transition, and ahead of one.
 
-use std::collections::BTreeMap;
-
 use quorate_scheduler::plan::{ActionId, ActionKind};
 
 use crate::api::admin::FenceAction;
 use crate::api::event::LogLevel;
-use crate::api::evidence::{Evidence, FenceOutcome};
+use crate::api::evidence::FenceOutcome;
 use crate::api::reason::{FenceCause, NodeEvent, Trigger};
-use crate::base::ids::{Incarnation, NodeName};
-use crate::manager::fencing::{
-    FenceRequest, Finished, LeftOff, Waiter, stays_off, was_to_stay_off,
-};
+use crate::base::ids::NodeName;
+use crate::manager::fencing::{FenceRequest, Finished, Waiter};
 use crate::manager::orders;
 use crate::manager::outbox::{Outbox, Purpose};
 use crate::manager::runner::Step;
 use crate::manager::world::World;
-use crate::state::devices::{self, Device};
+use crate::state::devices;
 use crate::state::entry::Entry;
 use crate::state::facts::{self, Quorum};
-use crate::state::{FenceRecord, Member, MemberRole, Presence};
+use crate::state::power::{was_ordered_off, was_to_stay_off};
+use crate::state::{FenceRecord, Presence};
 
 use super::Controller;
-use super::nodes::{doubts, is_rival};
-
-/// A machine that was fenced longer ago is not powered on any more: whoever has found it off may be at work on it.
-const LEFT_OFF_MS: u64 = 300_000;
+use super::nodes::is_rival;
 
 impl Controller {
-    /// The last fencings of machines that were to be rebooted and may be off still, or run on one of two outlets alone: that they are
-    /// to be powered on only the daemon knows that had them fenced, and it may have died.
-    pub fn left_off(&self, world: &World<'_>) -> Vec<LeftOff> {
-        if !self.may_dispatch || facts::is_in_maintenance(world.state) {
-            return Vec::new();
-        }
-        // What failed after it has changed nothing; but somebody wants it off.
-        let counts = |record: &&FenceRecord| {
-            let is_order = record.is_ordered && record.action == "off";
-            is_order || !matches!(record.outcome, FenceOutcome::Failed(_))
-        };
-        let records = world.state.fencing.iter().filter(counts);
-        let last: BTreeMap<&NodeName, &FenceRecord> =
-            records.map(|record| (&record.target, record)).collect();
-        let is_left_off = |record: &FenceRecord| {
-            let node = &record.target;
-            let answers = world.answers(node);
-            let is_back = answers.is_some_and(|life| life.boot != record.boot);
-            let has_several = || devices::rebooting(world.state, &record.devices).len() > 1;
-            let began = record.began_wall_ms();
-            record.action == "reboot"
-                && matches!(record.outcome, FenceOutcome::Confirmed(_))
-                && !stays_off(world.state, node, record.boot, began)
-                && world.now.wall_ms.abs_diff(record.wall_ms) < LEFT_OFF_MS
-                // One that came late says nothing of a later life, which an operator may have ended to work on the machine.
-                && (is_back || world.state.boot(node) == record.boot)
-                && match world.state.node(node).map(|status| status.presence) {
-                    // Whoever is doubted is about to be fenced once more.
-                    Some(Presence::Fenced) if !is_back => !doubts(world, node),
-                    Some(Presence::Fenced | Presence::Online) => has_several(),
-                    _ => false,
-                }
-        };
-        let left_off = |record: &FenceRecord| {
-            let mut devices = devices::rebooting(world.state, &record.devices);
-            // Another leader may have had its outlets switched off meanwhile, and died: then not even its board has power.
-            if world.answers(&record.target).is_none() {
-                let mut feeding = feeding(world, &record.target);
-                feeding.retain(|outlet| !devices.contains(outlet));
-                devices.extend(feeding);
-            }
-            LeftOff {
-                target: record.target.clone(),
-                boot: record.boot,
-                devices,
-                wait_ms: 0,
-            }
-        };
-        let last = last.into_values().filter(|record| is_left_off(record));
-        let mut left: Vec<LeftOff> = last.map(left_off).collect();
-        let records = world.state.fencing.iter().filter(|record| !record.is_on());
-        let newest: BTreeMap<&NodeName, &FenceRecord> =
-            records.map(|record| (&record.target, record)).collect();
-        for (target, record) in newest {
-            // Who was switched off on an operator's order is his to switch on.
-            let is_vouched = record.outcome == FenceOutcome::Confirmed(Evidence::Operator);
-            if record.is_ordered && !is_vouched {
-                continue;
-            }
-            if !left.iter().any(|left| left.target == *target) {
-                left.extend(half_off_since(world, record));
-            }
-        }
-        left
-    }
-
-    /// Those that an earlier leader had lost and that are back: where that leader is dead, it may have been when it had switched off one
-    /// of the outlets that feed them, of which no record says anything.
-    pub fn half_off(&mut self, world: &World<'_>) -> Vec<LeftOff> {
-        let nodes = std::mem::take(&mut self.taken_back).into_iter();
-        let mut members = world.state.members.iter();
-        let is_dead = |(name, member): (&NodeName, &Member)| {
-            member.role == MemberRole::Voter && name != world.name && world.answers(name).is_none()
-        };
-        let is_wanted = facts::is_fencing_enabled(world.state)
-            && !facts::is_in_maintenance(world.state)
-            && members.any(is_dead);
-        if !is_wanted {
-            return Vec::new();
-        }
-        nodes.filter_map(|target| outlets(world, target)).collect()
-    }
-
     /// A fencing ended: the record goes into the log, and what waited goes on.
     pub fn fenced(&mut self, finished: &Finished, world: &World<'_>, out: &mut Outbox) {
         let record = &finished.record;
@@ -278,38 +189,6 @@ impl Controller {
     }
 }
 
-/// Who is back since it was to be fenced, or an operator confirmed that it was off. One of its outlets may have been switched off of which no
-/// record says anything: by a leader that died, or by a device that said no, or whose command was ended. The machine runs on the other one alone.
-fn half_off_since(world: &World<'_>, record: &FenceRecord) -> Option<LeftOff> {
-    let is_back = |life: &Incarnation| life.boot != record.boot;
-    world.answers(&record.target).filter(is_back)?;
-    let is_recent = world.now.wall_ms.abs_diff(record.wall_ms) < LEFT_OFF_MS;
-    let left = outlets(world, record.target.clone()).filter(|_| is_recent)?;
-    Some(LeftOff {
-        wait_ms: devices::timeout_ms(world.state),
-        ..left
-    })
-}
-
-/// What feeds a node that answers, where that is more than one outlet.
-pub fn outlets(world: &World<'_>, target: NodeName) -> Option<LeftOff> {
-    let boot = world.answers(&target)?.boot;
-    let devices = feeding(world, &target);
-    (!devices.is_empty()).then_some(LeftOff {
-        target,
-        boot,
-        devices,
-        wait_ms: 0,
-    })
-}
-
-/// The outlets of a node, where it has more than one.
-fn feeding(world: &World<'_>, target: &NodeName) -> Vec<Device> {
-    let mut levels = devices::switches(world.state, target);
-    levels.retain(|level| level.len() > 1 && level.iter().all(Device::is_switched_back));
-    levels.into_iter().flatten().collect()
-}
-
 pub(super) fn fence_request(
     action: &quorate_scheduler::plan::Action,
     target: &NodeName,
@@ -322,7 +201,7 @@ pub(super) fn fence_request(
         (_, "off" | "poweroff") => FenceAction::Off,
         // Whoever doubts that it is off has that made sure, and no more.
         _ if was_to_stay_off(world.state, target) => FenceAction::Off,
-        _ if crate::manager::fencing::was_ordered_off(world.state, target) => FenceAction::Off,
+        _ if was_ordered_off(world.state, target) => FenceAction::Off,
         _ => FenceAction::Reboot,
     };
     // The policy knows only that it is gone; who recorded the loss knows more.

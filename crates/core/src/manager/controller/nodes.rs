@@ -310,6 +310,9 @@ impl Controller {
         if world.is_outstanding {
             return Some(Wait::Committing);
         }
+        if let Some(node) = world.former_members.first() {
+            return Some(Wait::FormerMember { node: node.clone() });
+        }
         for (name, member) in &world.state.members {
             if member.raft_id.0 == 0 {
                 continue;

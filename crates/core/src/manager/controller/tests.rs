@@ -71,6 +71,7 @@ fn world<'a>(
         usual_detection_ms: 1_000,
         leads: Some(Term(1)),
         blocked: &[],
+        former_members: &[],
         is_changing_members: false,
     }
 }

@@ -152,6 +152,7 @@ mod tests {
             usual_detection_ms: 1_000,
             leads: None,
             blocked: &[],
+            former_members: &[],
             is_changing_members: false,
         };
         next_to_give_up(&world).map(ToString::to_string)

@@ -5,10 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{
-    Context, FencingCoordinator, Finished, Job, LATE_MS, LOOK_MS, LeftOff, Phase, Waiter,
-    stays_off, was_to_stay_off,
-};
+use super::{Context, FencingCoordinator, Finished, Job, LATE_MS, LOOK_MS, LeftOff, Phase, Waiter};
 use crate::api::admin::FenceAction;
 use crate::api::event::{AgentCall, LogLevel};
 use crate::api::evidence::FenceOutcome;
@@ -18,6 +15,7 @@ use crate::manager::executor::Executor;
 use crate::manager::outbox::Outbox;
 use crate::state::devices;
 use crate::state::facts;
+use crate::state::power::{stays_off, was_to_stay_off};
 use crate::state::{ClusterState, Member, MemberRole, Presence};
 
 /// The name of the record on disk.
@@ -379,6 +377,7 @@ impl FencingCoordinator {
             boot: begun.boot,
             devices: devices::rebooting(context.state, &begun.devices),
             wait_ms: 0,
+            is_recorded: false,
         };
         self.switch_on(&off, context.now.mono);
     }
@@ -451,6 +450,7 @@ impl FencingCoordinator {
                     boot: begun.boot,
                     devices,
                     wait_ms: 0,
+                    is_recorded: false,
                 };
                 self.switch_on(&off, now.mono);
                 left.is_told = true;

@@ -5,13 +5,12 @@ use std::collections::BTreeSet;
 use super::{Context, FencingCoordinator, GRACE_MS, Job, Phase, current};
 use crate::api::admin::FenceAction;
 use crate::api::event::{AgentResult, LogLevel, Outcome};
-use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::api::message::Message;
 use crate::base::ids::{Boot, Millis, NodeName};
 use crate::manager::executor::{Coordinator, Executor};
 use crate::manager::outbox::{Outbox, To};
 use crate::state::devices::{self, Device};
-use crate::state::{ClusterState, FenceRecord};
+use crate::state::power::{stays_off, was_to_stay_off};
 
 /// Attempts to power a machine on again.
 const ON_TRIES_MAX: u32 = 6;
@@ -48,6 +47,8 @@ pub struct LeftOff {
     pub devices: Vec<Device>,
     /// For so long a device may be switching it off still.
     pub wait_ms: u64,
+    /// It follows from the fencing history, so it is found again after each change. It is switched on only once.
+    pub is_recorded: bool,
 }
 
 impl PowerOn {
@@ -66,56 +67,6 @@ impl PowerOn {
     }
 }
 
-/// That boot was ended to stay off, since then: whoever was at it meanwhile to reboot the machine has been overruled.
-pub fn stays_off(state: &ClusterState, target: &NodeName, boot: Boot, since_wall_ms: i64) -> bool {
-    let is_off = |record: &&FenceRecord| {
-        let is_it = record.target == *target && record.boot == boot;
-        // An operator who says that it is off gives no order.
-        let is_nothing = matches!(
-            record.outcome,
-            FenceOutcome::Failed(_) | FenceOutcome::Confirmed(Evidence::Operator)
-        );
-        is_it && record.action == "off" && !is_nothing
-    };
-    let last = state.fencing.iter().rev().find(is_off);
-    last.is_some_and(|off| {
-        matches!(off.outcome, FenceOutcome::Confirmed(_)) && off.wall_ms >= since_wall_ms
-    })
-}
-
-/// The last word on the machine's present boot was that it be off: somebody may be at work on it.
-pub fn was_to_stay_off(state: &ClusterState, target: &NodeName) -> bool {
-    let boot = state.boot(target);
-    // What an operator has had rebooted since is not to stay off any more.
-    let is_to_run = |record: &&FenceRecord| {
-        let is_done = matches!(record.outcome, FenceOutcome::Confirmed(_));
-        let is_it = record.target == *target && record.boot == boot;
-        is_it && is_done && (record.is_on() || record.is_ordered && record.action == "reboot")
-    };
-    let last = state.fencing.iter().rev().find(is_to_run);
-    stays_off(
-        state,
-        target,
-        boot,
-        last.map_or(i64::MIN, FenceRecord::began_wall_ms),
-    )
-}
-
-/// The last that a device has confirmed of the machine's present boot was an operator's order that it be off. He wants that also where the
-/// device has lied.
-pub fn was_ordered_off(state: &ClusterState, target: &NodeName) -> bool {
-    let is_done = |record: &&FenceRecord| {
-        let is_it = record.target == *target && record.boot == state.boot(target);
-        is_it && matches!(record.outcome, FenceOutcome::Confirmed(_))
-    };
-    let last = state.fencing.iter().rev().find(is_done);
-    // Who says that it is off gives no order.
-    let is_order =
-        |last: &&FenceRecord| last.outcome != FenceOutcome::Confirmed(Evidence::Operator);
-    last.filter(is_order)
-        .is_some_and(|last| last.is_ordered && last.action == "off")
-}
-
 impl FencingCoordinator {
     /// Powers on again what another daemon has fenced, or an earlier life of this one: it may have died before it had done so.
     pub fn power_on_left_off(
@@ -129,15 +80,20 @@ impl FencingCoordinator {
         self.rebooted.retain(|node, _| nodes.contains_key(node));
         self.overtaken.retain(|node, _| nodes.contains_key(node));
         for mut left in fenced {
-            // One that is stopped can do nothing; an operator may start it again.
-            let seen_to = self.seen_to(&left.target, left.boot);
-            left.devices
-                .retain(|device| seen_to.insert(device.id.clone()));
+            if left.is_recorded {
+                // One that is stopped can do nothing; an operator may start it again.
+                let seen_to = self.seen_to(&left.target, left.boot);
+                left.devices
+                    .retain(|device| seen_to.insert(device.id.clone()));
+            }
             if left.devices.is_empty() {
                 continue;
             }
             let target = &left.target;
             let text = match left.wait_ms {
+                _ if !left.is_recorded => format!(
+                    "Switching on all power feeds of {target}: a former leader may have started to fence it."
+                ),
                 0 => format!(
                     "Powering on {target}: a former leader fenced it, and it may still be off."
                 ),
@@ -163,25 +119,6 @@ impl FencingCoordinator {
     /// Another one may have led before. It may have had any of them switched off once more, and died before it had powered that one on.
     pub fn leads_anew(&mut self) {
         self.rebooted.clear();
-    }
-
-    /// Switches all outlets on that feed a machine that runs: an earlier leader may have begun with them.
-    pub fn power_on_half_off(
-        &mut self,
-        back: &[LeftOff],
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) {
-        for left in back {
-            let text = format!(
-                "Switching on all power feeds of {}: a former leader may have started to fence it.",
-                left.target
-            );
-            out.log(LogLevel::Info, text);
-            self.switch_on(left, context.now.mono);
-        }
-        self.power_on_due(context, executor, out);
     }
 
     /// The devices that were asked, or are to be, to power a machine on after the end of this boot.

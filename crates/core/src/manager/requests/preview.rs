@@ -36,6 +36,7 @@ pub fn preview(
         usual_detection_ms: 0,
         leads: Some(local.term),
         blocked: &[],
+        former_members: &[],
         is_changing_members: false,
     };
     let mut after = state.clone();

@@ -25,6 +25,7 @@ pub struct Engine {
     pub applied: BTreeMap<NodeName, LogIndex>,
     /// For so long each peer's disk has been at one write.
     pub writing_ms: u64,
+    pub given_up: Vec<NodeName>,
     now: Millis,
     lineage: Lineage,
 }
@@ -39,6 +40,7 @@ impl Engine {
             heard: None,
             applied: BTreeMap::new(),
             writing_ms: 0,
+            given_up: Vec::new(),
             now,
             lineage: start.identity.lineage,
         };
@@ -54,6 +56,15 @@ impl Engine {
             self.inputs.push(input);
         }
         Vec::new()
+    }
+
+    pub fn given_up(&self) -> Vec<NodeName> {
+        self.given_up.clone()
+    }
+
+    #[allow(clippy::unnecessary_wraps, reason = "as the real one")]
+    pub fn check_invariants(&self) -> crate::base::invariants::Checked {
+        Ok(())
     }
 
     pub fn lineage(&self) -> Lineage {

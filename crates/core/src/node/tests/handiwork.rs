@@ -131,7 +131,7 @@ fn what_was_moved_by_hand_to_where_it_once_failed_is_found() {
         cluster.run(30_000);
         let active = ["n1", "n2", "n3"].map(|node| cluster.active_on(node));
         assert_eq!(active.concat(), [id], "{more}");
-        assert!(crate::state::facts::to_probe(cluster.state(), &[]).is_empty());
+        assert!(crate::state::probes::to_probe(cluster.state(), &[]).is_empty());
     }
 }
 

@@ -411,6 +411,7 @@ impl Cluster {
             return;
         };
         let effects = node.step(now, event);
+        assert_eq!(node.check_invariants(), Ok(()), "{name}");
         self.effects(name, effects);
     }
 

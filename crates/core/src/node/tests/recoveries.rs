@@ -52,3 +52,80 @@ fn a_witness_does_not_go_on_alone() {
     loses_quorum(&mut cluster, "w");
     is_refused(&mut cluster, "w", &["n1", "n2"], "witness");
 }
+
+const SURVIVOR: &str = "\
+primitive db ocf:sim:Database op monitor interval=10s
+primitive st2 stonith:external/ipmi params hostname=n2
+";
+
+/// n1 has given n2 up, and boots. n2 is not a member, and has started the database in the meantime.
+fn survivor_reboots(text: &str, is_bmc_dead: bool) -> Cluster {
+    let mut cluster = Cluster::new(&["n1"], text);
+    cluster.run(3_000);
+    cluster.cut("n1");
+    cluster.leader = None;
+    let returned = Host {
+        node: None,
+        is_powered: true,
+        boot: 1,
+        session: 1,
+        tmpfs: BTreeMap::new(),
+        disk: BTreeMap::new(),
+        active: BTreeSet::new(),
+        applied: 0,
+    };
+    cluster.hosts.insert("n2".to_owned(), returned);
+    cluster
+        .dead_bmcs
+        .extend(is_bmc_dead.then(|| "st2".to_owned()));
+    cluster.power_on("n1");
+    leads_with_former_member(&mut cluster);
+    cluster
+}
+
+fn leads_with_former_member(cluster: &mut Cluster) {
+    cluster.engine_of("n1").given_up = vec!["n2".into()];
+    cluster.elect();
+}
+
+#[test]
+fn after_a_reboot_a_former_member_is_powered_off_before_anything_starts() {
+    let mut cluster = survivor_reboots(SURVIVOR, false);
+    let returned = cluster.hosts.get_mut("n2").expect("known host");
+    returned.active.insert("db".to_owned());
+    cluster.run(10_000);
+    assert_eq!(cluster.active_on("n1"), ["db"]);
+    assert!(!cluster.hosts["n2"].is_powered);
+
+    cluster.kill_daemon("n1");
+    cluster.leader = None;
+    cluster.restart_daemon("n1");
+    leads_with_former_member(&mut cluster);
+    cluster.run(10_000);
+    assert_eq!(cluster.count("st2 off n1"), 1, "once in each boot");
+    assert_eq!(cluster.count("st2 on n1"), 0);
+}
+
+#[test]
+fn a_former_member_that_cannot_be_fenced_blocks_until_an_operator_confirms() {
+    let mut cluster = survivor_reboots(SURVIVOR, true);
+    cluster.run(60_000);
+    assert!(cluster.active_on("n1").is_empty());
+    let attempts = cluster.state().fencing.len();
+    assert!((2..=6).contains(&attempts), "{attempts}");
+    let node = cluster.hosts["n1"].node.as_ref().expect("it runs");
+    assert_eq!(node.local_view().wait_codes, ["former-member-not-fenced"]);
+    let confirm = Request::confirm_fenced("n2".into(), "root".to_owned());
+    let reply = cluster.ask("n1", confirm);
+    assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
+    cluster.run(10_000);
+    assert_eq!(cluster.active_on("n1"), ["db"]);
+}
+
+#[test]
+fn a_former_member_without_a_fence_device_blocks_nothing() {
+    let mut cluster = survivor_reboots(&SURVIVOR.replace("hostname=n2", "hostname=n1"), false);
+    cluster.run(10_000);
+    assert_eq!(cluster.active_on("n1"), ["db"]);
+    assert!(cluster.hosts["n2"].is_powered);
+}

@@ -72,6 +72,25 @@ fn nor_does_one_of_which_the_same_snapshot_tells_as_of_the_loss() {
     assert_eq!(elsewhere(&cluster), ALL);
 }
 
+/// The daemon has nothing but a snapshot with its loss and the later maintenance.
+#[test]
+fn a_daemon_that_restarts_from_such_a_snapshot_still_stops_its_resources() {
+    let mut cluster = with("");
+    hears_no_more(&mut cluster, "n1");
+    cluster.kill_daemon("n1");
+    cluster.run(5_000);
+    maintenance(&mut cluster, Switch::On);
+    let (index, bytes) = (cluster.state().applied, cluster.state().encode());
+    cluster.hosts.get_mut("n1").expect("known host").session += 1;
+    cluster.starts_from_genesis("n1", false);
+    let state = Restored::State(bytes);
+    cluster.inject("n1", EngineOutput::Restore { index, state });
+    cluster.run(400_000);
+    maintenance(&mut cluster, Switch::Off);
+    cluster.run(10_000);
+    assert_eq!(elsewhere(&cluster), ALL);
+}
+
 #[test]
 fn what_a_lost_ticket_has_frozen_stays_although_that_ends_unheard() {
     let free = format!("{GROUP}{UNFENCED}");

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use quorate_model::cib::Configuration;
-
 use crate::base::ids::{NodeName, base};
 use crate::base::shared::Shared;
 use crate::state::facts;
@@ -70,30 +68,6 @@ pub(super) fn forget(
     let known = status.resources.get_mut(id);
     if known.is_some_and(|record| !stays(id, record)) {
         status.resources.remove(id);
-    }
-}
-
-/// What is held, had its history forgotten, and is configured no more before anybody has looked: only the configuration `before` still names
-/// its agent. With that it counts as running, and is stopped (`facts::cib_for_plan`).
-pub(super) fn name_orphans(state: &mut ClusterState, before: &Configuration) {
-    let configured = configured(state);
-    let orphans = state
-        .holders
-        .iter_mut()
-        .filter(|(id, _)| !configured.has(id));
-    for (id, nodes) in orphans {
-        for (node, holder) in nodes {
-            let Some(status) = state.nodes.get_mut(node) else {
-                continue;
-            };
-            let known = status.resources.get(id);
-            if known.is_none_or(|it| it.agent.is_empty())
-                && let Some(record) = facts::record_of(before, id)
-            {
-                status.resources.insert(id.clone(), record.into());
-                holder.is_open = true;
-            }
-        }
     }
 }
 

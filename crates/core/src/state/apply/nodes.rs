@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::{Change, histories, owed, unheard, void};
+use super::{Change, owed, probes, unheard, void};
 use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::api::reason::{NodeEvent, Refusal};
-use crate::base::ids::{Boot, Incarnation, LogIndex, NodeName, base};
+use crate::base::ids::{Boot, Incarnation, LogIndex, NodeName};
 use crate::base::shared::Shared;
 use crate::state::devices::{self, Device};
 use crate::state::facts;
 use crate::state::{
-    Certificate, ClusterState, FENCING_HISTORY_MAX, FenceRecord, Holder, NodeStatus, Presence,
+    Certificate, ClusterState, FENCING_HISTORY_MAX, FenceRecord, NodeStatus, Presence,
     ResourceRecord,
 };
 
@@ -50,7 +50,10 @@ fn release_all_but(state: &mut ClusterState, node: &NodeName, kept: &BTreeSet<St
 }
 
 /// The histories of what nobody but this node may start: it was shut down in good order, under `shutdown-lock`.
-fn waiting_for(state: &ClusterState, node: &NodeName) -> BTreeMap<String, Shared<ResourceRecord>> {
+pub(super) fn waiting_for(
+    state: &ClusterState,
+    node: &NodeName,
+) -> BTreeMap<String, Shared<ResourceRecord>> {
     let locks = state.option("shutdown-lock");
     if !locks.is_some_and(crate::state::document::is_true) {
         return BTreeMap::new();
@@ -67,96 +70,12 @@ fn waiting_for(state: &ClusterState, node: &NodeName) -> BTreeMap<String, Shared
         .collect()
 }
 
-/// What runs on the nodes that are there is looked at before anything is decided. What was known stays until then: what is no
-/// longer configured is looked at by nobody, and has to be stopped, as all has to be where the quorum is lost first.
-pub(super) fn look_anew(state: &mut ClusterState) {
-    look_anew_at(state, online(state));
-}
-
 pub(super) fn online(state: &ClusterState) -> Vec<NodeName> {
-    let is_there = |status: &NodeStatus| status.presence == Presence::Online;
-    let nodes = state.nodes.iter().filter(|(_, status)| is_there(status));
-    nodes.map(|(name, _)| name.clone()).collect()
-}
-
-pub(super) fn look_anew_at(state: &mut ClusterState, nodes: Vec<NodeName>) {
-    look_anew_for(state, nodes, |_| true);
-}
-
-pub(super) fn look_anew_for(
-    state: &mut ClusterState,
-    nodes: Vec<NodeName>,
-    is_meant: impl Fn(&str) -> bool,
-) {
-    let configured = histories::configured(state);
-    for node in nodes {
-        let mut kept = waiting_for(state, &node);
-        let status = state.nodes.entry(node.clone()).or_default();
-        for (id, mut record) in std::mem::take(&mut status.resources) {
-            let holders = state.holders.get_mut(&id);
-            let holder = holders.and_then(|nodes| nodes.get_mut(&node));
-            if is_meant(&id) && configured.has(&id) && record.class != "stonith" {
-                let Some(holder) = holder else { continue };
-                // No plan goes by it before it was looked at.
-                holder.is_open = true;
-                let operations = &mut record.operations;
-                operations.retain(|_, operation| operation.interval_ms == 0);
-            }
-            kept.insert(id, record);
-        }
-        status.resources = kept;
-        look_for(state, &node, &is_meant);
-    }
-}
-
-/// What may run there, all of it or one resource, is looked at before a plan goes by what is known of it: monitors run on when a history is
-/// forgotten, and do not tell with which parameters a service was started. Not what is on a live migration from there: a look would find
-/// nothing, and the migration would count as broken off for ever.
-pub(super) fn doubt(state: &mut ClusterState, node: &NodeName, resource: Option<&str>) {
-    let doubt = |nodes: &mut BTreeMap<NodeName, Holder>| {
-        let mut others = nodes.values();
-        let is_leaving = others.any(|other| other.source.as_deref() == Some(node));
-        if let Some(holder) = nodes.get_mut(node).filter(|_| !is_leaving) {
-            holder.is_open = true;
-        }
-    };
-    match resource {
-        Some(resource) => state.holders.get_mut(resource).into_iter().for_each(doubt),
-        None => state.holders.values_mut().for_each(doubt),
-    }
-}
-
-/// Where the configuration has nothing looked for that is not known, an empty record has a resource looked for (`facts::to_probe`). What the
-/// node may be running is looked for without one.
-pub(super) fn look_for(state: &mut ClusterState, node: &NodeName, is_meant: impl Fn(&str) -> bool) {
-    if facts::probes_all(state) {
-        return;
-    }
-    let held: BTreeSet<String> = state.held_by(node).map(str::to_owned).collect();
-    let Some(status) = state.nodes.get_mut(node) else {
-        return;
-    };
-    let nothing = Shared::from(ResourceRecord::default());
-    for own in state.configuration.primitives() {
-        if own.class.as_deref() != Some("stonith") && !held.contains(&own.id) && is_meant(&own.id) {
-            let known = status.resources.entry(own.id.clone());
-            known.or_insert_with(|| nothing.clone());
-        }
-    }
-}
-
-/// The same for one resource, where that is left alone: an operator may have started it there.
-pub(super) fn look_for_handiwork(state: &mut ClusterState, node: &NodeName, id: &str) {
-    if facts::probes_all(state)
-        || !facts::left_alone(&state.configuration).contains(base(id))
-        || state.held_by(node).any(|held| held == id)
-    {
-        return;
-    }
-    if let Some(status) = state.nodes.get_mut(node) {
-        let known = status.resources.entry(id.to_owned());
-        known.or_insert_with(|| ResourceRecord::default().into());
-    }
+    let names = state.nodes.keys();
+    names
+        .filter(|name| state.is_online(name))
+        .cloned()
+        .collect()
 }
 
 /// What a node says of itself when it joins, as in the entry.
@@ -194,14 +113,12 @@ pub(super) fn node_up(state: &mut ClusterState, node: NodeName, joined: &Joined)
         // While it was away somebody may have started by hand what it had stopped, or stopped what it had left running:
         // it is looked at anew.
         unheard::history_ends(state, &node);
-        doubt(state, &node, None);
-        let configured = histories::configured(state);
-        histories::forget(state, &node, None, &configured);
+        probes::after_absence(state, &node);
         let status = state.nodes.entry(node.clone()).or_default();
         status.resources.extend(waiting);
     } else if is_same_boot && ran_on && !facts::is_in_maintenance(state) {
         // The maintenance ended without it.
-        look_anew_at(state, vec![node.clone()]);
+        probes::after_maintenance(state, vec![node.clone()]);
     }
     if is_same_boot && matches!(before, Presence::Lost | Presence::Expired) {
         unheard::taken_back(state, &node);
@@ -498,7 +415,9 @@ pub(super) fn fencing(state: &mut ClusterState, mut record: FenceRecord) -> Vec<
 
 #[cfg(test)]
 mod tests {
+    use super::super::histories;
     use super::*;
+    use crate::state::Holder;
 
     fn record(target: &str, boot: u64, outcome: FenceOutcome) -> FenceRecord {
         FenceRecord {
@@ -592,27 +511,6 @@ mod tests {
             node_lost(&mut state, node.clone(), Incarnation::default(), loss);
             assert_eq!(state.nodes[&node].left_alone.contains("db"), is_left);
         }
-    }
-
-    /// Seed 1798153249904: a cleanup came while its service was moving. The look at the node that it had left found nothing, and it was stopped and
-    /// started for ever.
-    #[test]
-    fn what_is_leaving_is_not_doubted() {
-        let mut state = ClusterState::default();
-        let holder = |source: Option<&str>| Holder {
-            source: source.map(|name| Box::new(NodeName::from(name))),
-            ..Holder::default()
-        };
-        let moving = [
-            ("n1".into(), holder(None)),
-            ("n2".into(), holder(Some("n1"))),
-        ];
-        state.holders.insert("moving".to_owned(), moving.into());
-        let stays = [("n1".into(), holder(None))];
-        state.holders.insert("stays".to_owned(), stays.into());
-        doubt(&mut state, &"n1".into(), None);
-        let is_open = |id: &str| state.holders[id][&NodeName::from("n1")].is_open;
-        assert!(!is_open("moving") && is_open("stays"));
     }
 
     /// Seed 1798066588527 of pairs: a device took so long to start that it was through when all else had gone, and its node was fenced

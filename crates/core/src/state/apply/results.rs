@@ -688,7 +688,7 @@ mod tests {
                 let mut report = report("monitor", interval_ms, 0, "old");
                 report.number = number;
                 results(state, node.clone(), Incarnation::default(), vec![report]);
-                crate::state::facts::to_probe(state, &[]).len()
+                crate::state::probes::to_probe(state, &[]).len()
             };
             assert_eq!(says(&mut state, 1, 0), 0);
             let all = [(node.clone(), what)];

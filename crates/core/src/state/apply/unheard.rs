@@ -148,7 +148,7 @@ pub(crate) fn last_said(state: &ClusterState, node: &NodeName) -> LogIndex {
     state.rested_at.max(changed.max(own).unwrap_or_default())
 }
 
-/// Notes that a node is taken back in the boot in which it was given up (`node/given_up.rs`).
+/// Notes that a node is taken back in the boot in which it was given up (`node/promise.rs`).
 pub(super) fn taken_back(state: &mut ClusterState, node: &NodeName) {
     let (said, applied) = (last_said(state, node), state.applied);
     let status = state.nodes.get_mut(node);

@@ -102,6 +102,7 @@ fn decide(state: &ClusterState, local: &LocalView, request: &Request) -> Outbox 
         usual_detection_ms: 0,
         leads: Some(Term::default()),
         blocked: &[],
+        former_members: &[],
         is_changing_members: false,
     };
     let mut out = Outbox::default();

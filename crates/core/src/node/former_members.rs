@@ -1,0 +1,135 @@
+//! Machines that `quorate recover` gave up, and that have not joined again (safety rule R7).
+//!
+//! Such a machine may still have its disk. If it returns and cannot reach this node, it fences this node and starts the resources. This node
+//! notices nothing but its own reboot. So after each boot it powers those machines off before it starts anything, as a lone voter does with
+//! its silent members (R6). Each side then starts only after it has ended the other side's boot.
+
+use std::collections::BTreeMap;
+
+use crate::api::admin::FenceAction;
+use crate::api::event::Effect;
+use crate::api::evidence::FenceOutcome;
+use crate::api::reason::FenceCause;
+use crate::base::ids::{Boot, Millis, NodeName};
+use crate::base::seeded::{self, Bug};
+use crate::manager::fencing::{FenceRequest, Waiter};
+use crate::manager::outbox::Outbox;
+use crate::state::{FenceRecord, MemberRole, devices, facts};
+
+use super::Node;
+
+/// The name under which `FormerMembers::is_checked` is remembered.
+const KEY: &str = "former-members-checked";
+
+/// The check of former members in this boot.
+#[derive(Debug, Default)]
+pub(super) struct FormerMembers {
+    /// Nothing is left to do in this boot. `None` until this boot knows of a former member.
+    is_checked: Option<bool>,
+    attempts: BTreeMap<NodeName, Attempts>,
+    /// Those that keep this leader from planning.
+    pub(super) awaited: Vec<NodeName>,
+}
+
+/// The attempts to power one of them off.
+#[derive(Debug, Default)]
+struct Attempts {
+    count: u32,
+    /// When the next one is due; `None` while one is running.
+    next: Option<Millis>,
+    is_confirmed: bool,
+}
+
+impl FormerMembers {
+    /// With what an earlier daemon of this boot has left.
+    pub(super) fn remembered(records: &BTreeMap<String, Vec<u8>>) -> Self {
+        Self {
+            is_checked: records.get(KEY).map(|value| value == &[1]),
+            ..Self::default()
+        }
+    }
+
+    /// Records whether this boot is done with them.
+    pub(super) fn set_checked(&mut self, is_checked: bool, out: &mut Outbox) {
+        self.is_checked = Some(is_checked);
+        out.effect(Effect::Remember {
+            key: KEY.to_owned(),
+            value: Some(vec![u8::from(is_checked)]),
+        });
+    }
+
+    /// A fencing was committed. It counts only if this boot was already waiting for it.
+    pub(super) fn fenced(&mut self, record: &FenceRecord) {
+        if let Some(attempts) = self.attempts.get_mut(&record.target) {
+            attempts.is_confirmed |=
+                matches!(record.outcome, FenceOutcome::Confirmed(_)) && !record.is_on();
+        }
+    }
+}
+
+impl Node {
+    /// Powers off the former members that may have taken over while this machine was down.
+    pub(super) fn check_former_members(&mut self, out: &mut Outbox) {
+        self.former_members.awaited.clear();
+        if self.former_members.is_checked == Some(true) || self.leader.is_none() {
+            return;
+        }
+        let names = self.engine.as_ref().map(super::Engine::given_up);
+        let Some(mut names) = names.filter(|names| !names.is_empty()) else {
+            return;
+        };
+        if self.former_members.is_checked.is_none() {
+            // A boot that has joined without this record ran an older version, and its resources are running.
+            let has_joined = self.state.boot(&self.name) == self.incarnation.boot;
+            self.former_members.set_checked(has_joined, out);
+            return self.check_former_members(out);
+        }
+        // With a second voter, the cluster has run on during the reboot, and it is too late.
+        let mut members = self.state.members.iter();
+        let is_alone = self.controller.is_some()
+            && members.all(|(name, it)| *name == self.name || it.role != MemberRole::Voter)
+            && facts::is_fencing_enabled(&self.state);
+        let attempts = &self.former_members.attempts;
+        names.retain(|name| {
+            is_alone
+                && !attempts.get(name).is_some_and(|it| it.is_confirmed)
+                && !devices::levels(&self.state, name).is_empty()
+                && !seeded::has(Bug::FormerMemberTrusted)
+        });
+        if names.is_empty() {
+            return self.former_members.set_checked(true, out);
+        }
+        // A maintenance starts nothing and fences nothing.
+        if !facts::is_in_maintenance(&self.state) {
+            for name in &names {
+                self.power_off_former_member(name, out);
+            }
+            self.former_members.awaited = names;
+        }
+    }
+
+    fn power_off_former_member(&mut self, name: &NodeName, out: &mut Outbox) {
+        let now = self.now.mono;
+        let attempts = self.former_members.attempts.entry(name.clone());
+        let attempts = attempts.or_default();
+        if self.fencing.is_fencing(name) {
+            return;
+        }
+        let pause_ms = match attempts.count {
+            0 => 0,
+            failures => devices::retries(&self.state).wait_ms(failures),
+        };
+        if *attempts.next.get_or_insert(now.plus(pause_ms)) > now {
+            return;
+        }
+        (attempts.count, attempts.next) = (attempts.count + 1, None);
+        out.fences.push(FenceRequest {
+            target: name.clone(),
+            boot: Boot(0),
+            action: FenceAction::Off,
+            reason: FenceCause::FormerMember.stored(),
+            waiter: Waiter::Action(String::new()),
+            yields_ms: 0,
+        });
+    }
+}
