@@ -30,6 +30,8 @@ pub struct Node {
     pub addresses: Vec<String>,
     pub daemon: Option<Child>,
     pub environment: Vec<(&'static str, &'static str)>,
+    /// The build of `quorate` that is installed on it.
+    pub program: PathBuf,
 }
 
 impl Node {
@@ -54,6 +56,7 @@ impl Node {
             addresses,
             daemon: None,
             environment: Vec::new(),
+            program: env!("CARGO_BIN_EXE_quorate").into(),
         }
     }
 
@@ -79,7 +82,7 @@ impl Node {
     }
 
     pub fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+        let mut command = Command::new(&self.program);
         command
             .args(arguments)
             .env("QUORATE_CONFIG", self.root.join("etc"))
@@ -170,7 +173,7 @@ impl Node {
             .append(true)
             .open(self.root.join("log"))
             .unwrap();
-        let daemon = Command::new(env!("CARGO_BIN_EXE_quorate"))
+        let daemon = Command::new(&self.program)
             .arg("run")
             .env("QUORATE_CONFIG", self.root.join("etc"))
             .env("QUORATE_STATE", self.root.join("var"))

@@ -3,6 +3,8 @@
 //! `released/` holds the store and the identity of a one-node cluster of that release. Its daemon applied a configuration, set the node
 //! attribute `rack`, banned `d2` from the node, and was then killed. The keys are not part of it: each test makes new ones.
 
+mod slow;
+
 use std::fs;
 use std::path::Path;
 use std::process::Command;
