@@ -1,8 +1,13 @@
 //! A majority is lost for good; a removed machine comes back.
 
+use std::fs;
+use std::path::Path;
+
 use serde_json::Value;
 
-use crate::daemons::{alone, join_by, state_of, three_with_resource, where_is};
+use crate::daemons::{
+    Node, alone, form, join_by, one_resource, state_of, three_with_resource, where_is,
+};
 
 #[test]
 fn one_of_three_goes_on_after_two_are_lost_for_good() {
@@ -91,4 +96,64 @@ fn one_of_three_goes_on_after_two_are_lost_for_good() {
         state_of(&survivor.status().unwrap(), &returned.name),
         "absent"
     );
+}
+
+#[test]
+fn after_a_reboot_the_survivor_powers_off_the_machine_that_it_gave_up() {
+    if !Path::new("/usr/sbin/fence_dummy").exists() {
+        eprintln!("SKIPPED: this test needs the package fence-agents");
+        return;
+    }
+    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let Some(file) = one_resource(root.path()) else {
+        return;
+    };
+    let power = root.path().join("power");
+    let device = format!(
+        "primitive f stonith:fence_dummy params status_file={} pcmk_host_list=\"n1 n2\"",
+        power.display()
+    );
+    let text = fs::read_to_string(&file).unwrap();
+    fs::write(
+        &file,
+        text.replace("property stonith-enabled=false", &device),
+    )
+    .unwrap();
+    let mut nodes = ["n1", "n2"].map(|name| Node::new(root.path(), name));
+    form(&mut nodes, Node::start);
+    nodes[0].good(&["apply", file.to_str().unwrap(), "--yes", "--force"]);
+    nodes[0].until("d1 started", |s| where_is(s, "d1").is_some());
+    let [survivor, lost] = &mut nodes;
+    let resource = root.path().join("d1.state");
+    let reboot = |node: &mut Node| {
+        node.kill();
+        fs::remove_dir_all(node.root.join("run")).unwrap();
+        fs::remove_file(&resource).unwrap();
+        node.start();
+    };
+    let is_blocked = |s: &Value, code: &str| {
+        let mut blocked = s["blocked"].as_array().into_iter().flatten();
+        blocked.any(|it| it["code"] == code)
+    };
+    let runs = |s: &Value| resource.exists() && where_is(s, "d1").is_some();
+    lost.kill();
+    reboot(survivor);
+    fs::write(&power, "off").unwrap();
+    survivor.until("its wait", |s| is_blocked(s, "waiting-for-peer"));
+    survivor.good(&["recover", "--lost", "n2", "--yes-they-are-off-for-good"]);
+    survivor.until("d1 started alone", runs);
+
+    fs::write(&power, "on").unwrap();
+    reboot(survivor);
+    survivor.until("d1 started after a reboot", runs);
+    assert_eq!(fs::read_to_string(&power).unwrap(), "off");
+
+    fs::write(&power, "unreadable").unwrap();
+    reboot(survivor);
+    survivor.until("its wait for n2", |s| {
+        is_blocked(s, "former-member-not-fenced")
+    });
+    assert!(!resource.exists());
+    survivor.good(&["fence", "confirm", "n2", "--force", "--yes"]);
+    survivor.until("d1 started after the confirmation", runs);
 }
