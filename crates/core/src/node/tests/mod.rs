@@ -73,6 +73,22 @@ struct Host {
     applied: usize,
 }
 
+impl Host {
+    /// In its first boot, without a daemon.
+    fn powered() -> Self {
+        Self {
+            node: None,
+            is_powered: true,
+            boot: 1,
+            session: 1,
+            tmpfs: BTreeMap::new(),
+            disk: BTreeMap::new(),
+            active: BTreeSet::new(),
+            applied: 0,
+        }
+    }
+}
+
 /// A run that will end.
 struct Pending {
     due: u64,
@@ -171,19 +187,7 @@ impl Cluster {
         };
         let hosts = names
             .iter()
-            .map(|name| {
-                let host = Host {
-                    node: None,
-                    is_powered: true,
-                    boot: 1,
-                    session: 1,
-                    tmpfs: BTreeMap::new(),
-                    disk: BTreeMap::new(),
-                    active: BTreeSet::new(),
-                    applied: 0,
-                };
-                ((*name).to_owned(), host)
-            })
+            .map(|name| ((*name).to_owned(), Host::powered()))
             .collect();
         let mut cluster = Self {
             hosts,

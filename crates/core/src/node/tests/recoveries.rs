@@ -58,23 +58,13 @@ primitive db ocf:sim:Database op monitor interval=10s
 primitive st2 stonith:external/ipmi params hostname=n2
 ";
 
-/// n1 has given n2 up, and boots. n2 is not a member, and has started the database in the meantime.
+/// n1 has given n2 up, and boots. n2 is powered on, and is not a member.
 fn survivor_reboots(text: &str, is_bmc_dead: bool) -> Cluster {
     let mut cluster = Cluster::new(&["n1"], text);
     cluster.run(3_000);
     cluster.cut("n1");
     cluster.leader = None;
-    let returned = Host {
-        node: None,
-        is_powered: true,
-        boot: 1,
-        session: 1,
-        tmpfs: BTreeMap::new(),
-        disk: BTreeMap::new(),
-        active: BTreeSet::new(),
-        applied: 0,
-    };
-    cluster.hosts.insert("n2".to_owned(), returned);
+    cluster.hosts.insert("n2".to_owned(), Host::powered());
     cluster
         .dead_bmcs
         .extend(is_bmc_dead.then(|| "st2".to_owned()));

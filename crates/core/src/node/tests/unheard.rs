@@ -54,6 +54,18 @@ fn a_maintenance_after_its_loss_keeps_no_node_from_stopping() {
     assert_eq!(elsewhere(&cluster), ALL);
 }
 
+/// n1 receives the leader's state as a snapshot. When the maintenance has ended, its resources run elsewhere.
+#[track_caller]
+fn fails_over_after_a_snapshot(cluster: &mut Cluster) {
+    let (index, bytes) = (cluster.state().applied, cluster.state().encode());
+    let state = Restored::State(bytes);
+    cluster.inject("n1", EngineOutput::Restore { index, state });
+    cluster.run(400_000);
+    maintenance(cluster, Switch::Off);
+    cluster.run(10_000);
+    assert_eq!(elsewhere(cluster), ALL);
+}
+
 /// It was far behind, and left running what the others took for stopped.
 #[test]
 fn nor_does_one_of_which_the_same_snapshot_tells_as_of_the_loss() {
@@ -63,13 +75,7 @@ fn nor_does_one_of_which_the_same_snapshot_tells_as_of_the_loss() {
     is_lost(&mut cluster, "n1");
     cluster.run(5_000);
     maintenance(&mut cluster, Switch::On);
-    let (index, bytes) = (cluster.state().applied, cluster.state().encode());
-    let state = Restored::State(bytes);
-    cluster.inject("n1", EngineOutput::Restore { index, state });
-    cluster.run(400_000);
-    maintenance(&mut cluster, Switch::Off);
-    cluster.run(10_000);
-    assert_eq!(elsewhere(&cluster), ALL);
+    fails_over_after_a_snapshot(&mut cluster);
 }
 
 /// The daemon has nothing but a snapshot with its loss and the later maintenance.
@@ -80,15 +86,9 @@ fn a_daemon_that_restarts_from_such_a_snapshot_still_stops_its_resources() {
     cluster.kill_daemon("n1");
     cluster.run(5_000);
     maintenance(&mut cluster, Switch::On);
-    let (index, bytes) = (cluster.state().applied, cluster.state().encode());
     cluster.hosts.get_mut("n1").expect("known host").session += 1;
     cluster.starts_from_genesis("n1", false);
-    let state = Restored::State(bytes);
-    cluster.inject("n1", EngineOutput::Restore { index, state });
-    cluster.run(400_000);
-    maintenance(&mut cluster, Switch::Off);
-    cluster.run(10_000);
-    assert_eq!(elsewhere(&cluster), ALL);
+    fails_over_after_a_snapshot(&mut cluster);
 }
 
 #[test]
