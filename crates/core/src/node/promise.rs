@@ -58,8 +58,8 @@ impl Node {
         !facts::is_fencing_enabled(state) || devices::levels(state, &self.name).is_empty()
     }
 
-    /// An entry was applied. If that may have ended a maintenance, or anything else that spares a resource, a daemon that starts anew must
-    /// not go back behind it (`apply/unheard.rs`).
+    /// Writes the commit index to disk if the last entry may have ended a maintenance or another reason to leave a resource running. A
+    /// restarted daemon must not act on an earlier state (`apply/unheard.rs`).
     pub(super) fn keep_what_was_heard(&mut self) {
         let index = self.state.applied;
         if unheard::last_said(&self.state, &self.name) == index && self.is_counted_on(&self.state) {

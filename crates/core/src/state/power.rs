@@ -4,7 +4,7 @@ use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::base::ids::{Boot, NodeName};
 use crate::state::{ClusterState, FenceRecord};
 
-/// That boot was ended to stay off, since then: whoever was at it meanwhile to reboot the machine has been overruled.
+/// Whether this boot was fenced with `off` at or after the given time. That overrides a reboot that was in progress.
 #[must_use]
 pub fn stays_off(state: &ClusterState, target: &NodeName, boot: Boot, since_wall_ms: i64) -> bool {
     let is_off = |record: &&FenceRecord| {

@@ -16,7 +16,7 @@ use crate::state::devices::{self, Device};
 use crate::state::power::stays_off;
 use crate::state::{FenceRecord, Member, MemberRole, Presence, facts};
 
-/// A machine that was fenced longer ago is not powered on any more: whoever has found it off may be at work on it.
+/// A machine that was fenced longer ago than this stays off, because a technician may be working on it.
 const LEFT_OFF_MS: u64 = 300_000;
 
 impl Controller {
@@ -71,7 +71,7 @@ fn by_history(world: &World<'_>) -> Vec<LeftOff> {
                 // One that came late says nothing of a later life, which an operator may have ended to work on the machine.
                 && (is_back || world.state.boot(node) == record.boot)
                 && match world.state.node(node).map(|status| status.presence) {
-                    // Whoever is doubted is about to be fenced once more.
+                    // A lone voter is about to fence this node again (R6).
                     Some(Presence::Fenced) if !is_back => !doubts(world, node),
                     Some(Presence::Fenced | Presence::Online) => has_several(),
                     _ => false,
