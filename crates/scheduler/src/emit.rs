@@ -113,7 +113,7 @@ impl Decision<'_> {
             }
             Task::MigrateTo(target) => self.add_route(&mut action, node, *target),
             Task::MigrateFrom(source) => self.add_route(&mut action, *source, node),
-            Task::Cancel(recurring) => set(&mut action, "operation", &recurring.name),
+            Task::Cancel(recurring) => set(&mut action, "operation", &*recurring.name),
             Task::Notify(moment, phase) => announce(&mut action, *moment, *phase),
             Task::NotifyOwed(phase) => {
                 announce(&mut action, Moment::Post, *phase);

@@ -23,8 +23,8 @@ pub use catalog::{Catalog, Node, NodeId, NodeKind, Part, Scope, ScopeId, ScopeKi
 pub use cluster::{Cluster, Health, NoQuorum, Strategy};
 pub use excerpt::{Excerpt, failed_resource};
 pub use relations::{
-    Colocation, Discovery, Location, LossPolicy, Order, OrderKind, Selection, TicketDependency,
-    Verb, Weight,
+    Colocation, Discovery, Location, LossPolicy, Need, Order, OrderKind, Selection,
+    TicketDependency, Verb, Weight,
 };
 pub use rule::{Clock, Condition, Subject, Test};
 pub use spec::{Agent, Copies, MultipleActive, OnFail, Operation, Requires, Role, Spec};

@@ -33,6 +33,7 @@ pub(super) fn needed(
             let is_wanted = |node: &NodeId| match access[node.index()] {
                 Access::None => false,
                 Access::Fenced => true,
+                Access::Silent if catalog.node(*node).kind == NodeKind::Guest => true,
                 _ => {
                     fits(inputs, unit, *node)
                         && (is_relayed || inputs.desired.may_probe(unit, *node))
@@ -79,7 +80,7 @@ pub(super) fn needed(
                         cause: Some(Cause::Unknown),
                     });
                 }
-                Access::Joining => silent = Some(node),
+                Access::Silent => silent = Some(node),
                 Access::Fenced if catalog.unit(unit).spec.requires >= Requires::Fencing => {}
                 Access::Fenced | Access::Enclosed => {
                     (peers.iter()).for_each(|it| courses[it.index()].unknown_on.push(node));
@@ -105,8 +106,8 @@ pub(super) fn needed(
 enum Access {
     /// It can, at the latest when its connection has started.
     Open,
-    /// It may run resources, but cannot report them yet.
-    Joining,
+    /// It may run resources and cannot report them: it is joining, or is a guest whose machine has failed and is left alone.
+    Silent,
     /// Fencing will settle what runs there.
     Fenced,
     /// It is a guest that is stopped or about to stop, which settles what runs there.
@@ -124,6 +125,9 @@ impl Access {
         }
         let course = |unit: Option<UnitId>| unit.map(|it| &courses[it.index()]);
         let is_open = match (course(entry.container), course(entry.connection)) {
+            (Some(container), _) if container.failed && !container.managed && !own.reachable => {
+                return Access::Silent;
+            }
             _ if state.unclean.is_some() || entry.kind == NodeKind::Ping => false,
             (Some(container), _)
                 if container.source().is_none() || container.source() != container.target() =>
@@ -132,7 +136,7 @@ impl Access {
             }
             (Some(_), _) => true,
             (None, Some(connection)) => own.reachable || connection.to.is_some(),
-            (None, None) if state.presence == Presence::Pending => return Access::Joining,
+            (None, None) if state.presence == Presence::Pending => return Access::Silent,
             (None, None) => own.reachable,
         };
         if is_open { Access::Open } else { Access::None }
@@ -146,7 +150,8 @@ fn sharing_history<'a>(inputs: Inputs<'a>, unit: &'a UnitId) -> Option<&'a [Unit
     let is_anonymous =
         entry.part.is_none() && catalog.copies_of(*unit).is_some_and(|it| !it.unique);
     // What runs inside a container resource is as active as the container.
-    if entry.is_orphan || entry.container.is_some() && entry.connects.is_none() {
+    let is_inside = entry.container.is_some() && entry.connects.is_none();
+    if entry.is_orphan || is_inside || entry.spec.agent.is_missing() {
         return None;
     }
     if !is_anonymous {

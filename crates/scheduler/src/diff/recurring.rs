@@ -2,7 +2,7 @@
 
 use super::{Cause, Chore, Course, Inputs, NodeCourse, Phase, Recurring, Task};
 use crate::definition::Drift;
-use crate::observe;
+use crate::observe::{self, Pending};
 use crate::resolve::{NoQuorum, NodeId, Operation, Requires, Role, Spec, UnitId};
 
 /// Adds the monitors that a unit needs in its next state, and cancels those that do not fit it.
@@ -17,14 +17,17 @@ pub(super) fn adjust(
         catalog, observed, ..
     } = inputs;
     let (entry, state) = (catalog.unit(unit), observed.unit(unit));
+    if entry.spec.agent.is_missing() {
+        return;
+    }
     let is_paused = |node| state.maintenance || observed.node(node).maintenance;
     let records = observed.records(unit).iter().filter(|it| it.unit == unit);
     for record in records.filter(|it| nodes[it.node.index()].reachable) {
         // Leaving the cluster ends every recurring operation.
         let is_tidied = !nodes[record.node.index()].shutdown && !entry.is_orphan;
         let node = record.node;
-        // What was recorded before a start that is still in progress may no longer run. Its result is awaited.
-        if state.pending == Some((node, observe::Pending::Start)) {
+        // What was recorded before a start or promotion that is still in progress may no longer run. Its result is awaited.
+        if matches!(state.pending, Some((at, Pending::Start | Pending::Promote)) if at == node) {
             continue;
         }
         for running in record.recurring.iter().map(|it| &it.result) {
@@ -32,7 +35,10 @@ pub(super) fn adjust(
                 .spec
                 .configured(&running.operation, running.interval_ms);
             let cause = match configured {
-                _ if is_paused(node) => is_tidied.then_some(Cause::Unmanaged),
+                // Maintenance pauses the monitors of what is active.
+                _ if is_paused(node) => {
+                    (is_tidied && course.is_on(node)).then_some(Cause::Unmanaged)
+                }
                 None => (is_tidied && catalog.cluster.cancel_orphan_operations)
                     .then_some(Cause::Removed),
                 Some(operation) => (is_unique(&entry.spec, operation)
@@ -40,7 +46,7 @@ pub(super) fn adjust(
                 .then_some(Cause::Configured),
             };
             let task = Task::Cancel(Recurring {
-                name: running.operation.to_string(),
+                name: running.operation.clone(),
                 interval_ms: running.interval_ms,
             });
             chores.extend(cause.map(|_| Chore {
@@ -70,7 +76,7 @@ pub(super) fn adjust(
                 .then_some(Cause::ParametersChanged),
         };
         let recurring = Recurring {
-            name: operation.name.to_string(),
+            name: operation.name.clone(),
             interval_ms: operation.interval_ms,
         };
         let task = Task::Monitor(recurring, role);

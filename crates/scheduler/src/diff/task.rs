@@ -1,5 +1,7 @@
 //! What can be done to a unit.
 
+use quorate_model::text::Text;
+
 use crate::resolve::{NodeId, Role};
 
 /// Something that is done to a unit on a node.
@@ -35,7 +37,7 @@ pub enum Task {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recurring {
     /// Usually `monitor`.
-    pub name: String,
+    pub name: Text,
     /// The interval.
     pub interval_ms: u64,
 }

@@ -252,7 +252,7 @@ impl<'c> Reading<'c> {
             Call::Probe | Call::Notify | Call::Other => return,
         };
         self.role = self.role.max(role);
-        self.is_known |= pending == Pending::Start;
+        self.is_known |= matches!(pending, Pending::Start | Pending::Promote);
         if pending != Pending::Monitor || self.pending.is_none() {
             self.pending = Some(pending);
         }

@@ -188,7 +188,8 @@ pub(super) fn block_unstoppable(catalog: &Catalog, observed: &mut Observed) {
         let is_stuck = |&(node, _): &(NodeId, _)| {
             !observed.nodes[node.index()].is_fenced
                 && has(node, BanCause::StopFailed)
-                && has(node, BanCause::Error(exit::NOT_INSTALLED))
+                && (exit::INVALID_HERE..=exit::NOT_INSTALLED)
+                    .any(|rc| has(node, BanCause::Error(rc)))
         };
         if state.active.iter().any(is_stuck) {
             (state.failed, state.blocked, state.managed) = (true, true, false);
@@ -200,7 +201,8 @@ pub(super) fn block_unstoppable(catalog: &Catalog, observed: &mut Observed) {
 pub(super) fn allow_fencing(catalog: &Catalog, observed: &mut Observed) {
     let cluster = &catalog.cluster;
     // Fencing serves recovery, and a cluster that manages nothing recovers nothing.
-    let manages_any = catalog.units.iter().any(|it| it.spec.managed)
+    let mut units = catalog.units.iter().zip(&observed.units);
+    let manages_any = units.any(|(unit, state)| unit.spec.managed && !state.maintenance)
         || catalog.units.is_empty() && !cluster.maintenance;
     let is_able = cluster.fencing && cluster.has_fence_device && manages_any;
     let may_fence_any = observed.has_quorum || cluster.no_quorum == NoQuorum::Ignore;

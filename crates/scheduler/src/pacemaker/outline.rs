@@ -47,7 +47,8 @@ impl Item {
     pub fn write(&self, depth: usize, out: &mut String) {
         let depth = if self.is_note { 0 } else { depth };
         let bullet = if depth > 0 { "* " } else { "" };
-        out.extend([&"  ".repeat(depth), bullet, &self.label, &self.text, "\n"]);
+        out.extend(std::iter::repeat_n("  ", depth));
+        out.extend([bullet, &self.label, &self.text, "\n"]);
         for child in &self.children {
             child.write(depth + 1, out);
         }

@@ -50,7 +50,7 @@ impl<'a> Placer<'a> {
             _ => root,
         };
         let mut tally = self.tallies[item.index()].clone();
-        if item != root {
+        if scope.children.len() > 1 && item != root {
             let members = self.links.dependents(item).filter(|it| it.origin.is_none());
             self.consider(&mut tally, item, members, Reach::Exclude);
             tally.total.add(&self.room.unusable);

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::links::Link;
 use super::tally::Tally;
 use super::{Cause, Placer, Scores};
-use crate::resolve::{NodeId, Part, Role, ScopeId, UnitId};
+use crate::resolve::{NodeId, Part, Role, ScopeId, ScopeKind, UnitId};
 use crate::score::{self, INF, Score};
 
 /// A dependent counts once for each way that leads to it, until a primary has considered this many. After that it counts once.
@@ -89,18 +89,22 @@ impl Placer<'_> {
         self.spread(link, Scores::of(sites, -INF))
     }
 
-    /// 0 on the nodes where the dependent already runs beside a primary that has failed and is left alone, `-INFINITY` on the others.
-    /// Stopping the dependent would repair nothing.
-    fn stranded_with(&self, link: &Link) -> Scores {
-        let units = |scope| {
-            let units = self.catalog.scope(scope).units.iter();
-            units.map(|it| self.observed.unit(*it))
-        };
+    /// The nodes on which the primary has failed and is left alone.
+    fn stranded(&self, link: &Link) -> impl Iterator<Item = NodeId> {
         let applies = self.own_rules && link.primary_role.is_none();
-        let stranded = units(link.primary).filter(|it| applies && it.failed && !it.managed);
-        let nodes = stranded.flat_map(|it| &it.active).map(|it| it.0);
-        Scores::only(nodes.filter(|node| {
-            units(link.dependent).any(|it| !it.failed && it.role_on(*node) != Role::Stopped)
+        let units = self.catalog.scope(link.primary).units.iter();
+        let states = units.map(|it| self.observed.unit(*it));
+        let stranded = states.filter(move |it| applies && it.failed && !it.managed);
+        stranded.flat_map(|it| &it.active).map(|it| it.0)
+    }
+
+    /// 0 on the nodes where the dependent already runs beside such a primary, `-INFINITY` on the others. Stopping the dependent
+    /// would repair nothing.
+    fn stranded_with(&self, link: &Link) -> Scores {
+        Scores::only(self.stranded(link).filter(|node| {
+            let units = self.catalog.scope(link.dependent).units.iter();
+            let mut states = units.map(|it| self.observed.unit(*it));
+            states.any(|it| !it.failed && it.role_on(*node) != Role::Stopped)
         }))
     }
 
@@ -121,8 +125,16 @@ impl Placer<'_> {
             colocation: link.origin,
             scope: link.primary,
         };
+        let current = self.catalog.scope(link.dependent).unit();
+        let current = current.and_then(|it| self.observed.unit(it).node());
         if let Some(relay) = self.relay(link) {
-            return tally.add(cause, Scores::only(self.site(relay)));
+            let scope = self.catalog.unit(relay).scope;
+            // The connection to the remote node chooses later if it is itself colocated with the bundle.
+            return match (self.is_decided[scope.index()], current) {
+                (true, _) => tally.add(cause, Scores::only(self.site(relay))),
+                (false, Some(node)) => tally.add(cause, Scores::one(node, link.score)),
+                (false, None) => {}
+            };
         }
         // A preference is dropped if it would keep the dependent from running.
         let allows =
@@ -135,15 +147,19 @@ impl Placer<'_> {
             }
             return;
         }
-        let whole = beside.map(|it| if it >= 0 { link.score } else { 0 });
-
         let mut sites = self.sites(link.primary, link.primary_role);
+        let mut whole = beside.map(|it| if it >= 0 { link.score } else { 0 });
+        // A running resource does not move towards a failed copy of what it avoids.
+        for node in self.stranded(link).filter(|it| Some(*it) != current) {
+            if link.score < 0 && current.is_some() && whole.on(node) == 0 {
+                whole.add(&Scores::one(node, link.score));
+                sites.push((node, 0));
+            }
+        }
         if link.is_mandatory() || allows(tally, &whole) {
             tally.add(cause, whole);
         } else if link.primary_role.is_none() && link.attribute.is_none() {
             // It can still avoid some instances of a clone, but does not move from one to another.
-            let current = self.catalog.scope(link.dependent).unit();
-            let current = current.and_then(|it| self.observed.unit(it).node());
             sites.sort_by_key(|it| self.own_rules && Some(it.0) == current);
             for (node, _) in sites.drain(..) {
                 let term = Scores::one(node, link.score);
@@ -189,6 +205,8 @@ impl Placer<'_> {
         let mut open: Vec<_> = first.rev().map(|link| (link, link, 1.0, 1)).collect();
         let unit = self.catalog.scope(item).unit().filter(|_| self.own_rules);
         let current = unit.and_then(|it| self.observed.unit(it).node());
+        // The preferences of a bundle do not move a running resource.
+        let is_bundle = |scope| matches!(self.catalog.scope(scope).kind, ScopeKind::Bundle { .. });
         let mut way = vec![item];
         let mut on_way = BTreeSet::from([item]);
         let (mut seen, mut steps) = (BTreeSet::new(), 0);
@@ -206,6 +224,7 @@ impl Placer<'_> {
             if on_way.contains(&link.dependent)
                 || !is_new
                 || !link.has_influence(self.catalog, self.observed)
+                || current.is_some() && is_bundle(link.dependent)
             {
                 continue;
             }

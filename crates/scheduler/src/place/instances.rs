@@ -80,7 +80,7 @@ impl Placer<'_> {
             by_node: vec![0; self.catalog.nodes.len()],
             total: 0,
         };
-        let mut waiting = Vec::new();
+        let (mut waiting, mut stranded) = (Vec::new(), Vec::new());
         for mut candidate in candidates {
             let state = self.observed.unit(candidate.lead);
             // An active instance is not drawn to the promotion score of a node that has an instance already.
@@ -93,8 +93,10 @@ impl Placer<'_> {
             };
             (candidate.own).add(Cause::PromotionScore, candidate.promotion.clone());
             if !state.managed {
-                // It occupies its node even if it has failed.
-                census.count(state.node());
+                match state.failed {
+                    true => stranded.push(state.node()),
+                    false => census.count(state.node()),
+                }
                 self.decide(candidate.lead, Tally::default());
             } else if let Some(node) = self.staying(&candidate, &common, copies, &census) {
                 census.count(Some(node));
@@ -105,6 +107,8 @@ impl Placer<'_> {
             }
             self.complete(candidate.scope, candidate.lead);
         }
+        // An instance that has failed and is left alone keeps new ones from its place, but displaces none that runs.
+        stranded.into_iter().for_each(|node| census.count(node));
         for candidate in waiting {
             let mut limits = Tally::default();
             limits.add(Cause::NodeLimit, census.full(copies));

@@ -104,6 +104,8 @@ impl<'a> Own<'a> {
         let dependents: BTreeSet<_> = catalog.colocations.iter().map(|it| it.dependent).collect();
         let mut enabled = vec![Vec::new(); catalog.scopes.len()];
         let mut exclusive: Vec<Option<Vec<NodeId>>> = vec![None; catalog.scopes.len()];
+        // An exclusive location on a member of a group limits only its probes.
+        let mut is_confined = vec![false; catalog.scopes.len()];
         for (index, location) in catalog.locations.iter().enumerate() {
             if location.role == Some(Role::Promoted) {
                 let of_clone = self.promoted_locations.entry(location.scope);
@@ -138,6 +140,7 @@ impl<'a> Own<'a> {
                     enabled[item.index()].extend(nodes.clone());
                 }
                 if location.discovery == Discovery::Exclusive {
+                    is_confined[item.index()] |= scope.parent.is_none();
                     let only = exclusive[item.index()].get_or_insert_default();
                     only.extend(nodes.clone());
                 }
@@ -182,7 +185,9 @@ impl<'a> Own<'a> {
                     self.discovery[unit.index()] = Scores::default();
                 }
                 self.forbid_probes(item, &only);
-                self.add(item, Cause::Exclusive, only);
+                if is_confined[item.index()] {
+                    self.add(item, Cause::Exclusive, only);
+                }
             }
         }
     }
@@ -271,10 +276,10 @@ impl<'a> Own<'a> {
         let is_anonymous =
             matches!(&self.catalog.scope(unit.root).kind, ScopeKind::Clone(it) if !it.unique);
         // The primitive of a replica has no other node, so an error from which it has recovered does not stop it.
-        let has_recovered = unit.part == Some(Part::Primitive) && !state.failed;
+        let has_recovered =
+            unit.part == Some(Part::Primitive) && !state.failed && state.node().is_some();
         for ban in &state.bans {
-            let is_local_error = !ban.everywhere && matches!(ban.cause, BanCause::Error(_));
-            if has_recovered && is_local_error && state.node() == Some(ban.node) {
+            if has_recovered && matches!(ban.cause, BanCause::Error(_)) {
                 continue;
             }
             let scores = match ban.everywhere {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Scores, Target};
-use crate::resolve::{Catalog, NodeId, Order, OrderKind, Part, ScopeId, Verb};
+use crate::resolve::{Catalog, Need, NodeId, Order, OrderKind, Part, ScopeId, Verb};
 use crate::score::INF;
 
 /// The nodes that are closed to both clones of an order, by entry of `Catalog::orders`.
@@ -66,9 +66,9 @@ fn partner(catalog: &Catalog, order: &Order) -> Option<ScopeId> {
         return None;
     };
     let is_pairwise = order.kind == OrderKind::Mandatory
-        && order.require_all != Some(false)
+        && order.need == Need::Whole
         && (order.first_action, order.then_action) == (Verb::Start, Verb::Start)
-        && catalog.scope(first).copies()?.min == 0
+        && catalog.scope(first).copies().is_some()
         && catalog.scope(order.then).copies()?.interleave;
     is_pairwise.then_some(first)
 }

@@ -40,7 +40,7 @@ pub(super) fn lower(lowering: &mut Lowering<'_>, bundle: &Bundle) {
     let mut inner = heritage.clone();
     lowering.make_sticky(&mut inner);
     let primitive = bundle.primitive.as_ref();
-    let primitive = primitive.and_then(|it| lowering.spec(it, &inner));
+    let primitive = primitive.map(|it| lowering.spec(it, &inner));
     // Placement charges it to either the container or the primitive.
     let utilization = primitive.as_ref().map(|it| it.utilization.clone());
     let primitive = primitive.map(Arc::new);

@@ -9,7 +9,7 @@ use quorate_model::text::Text;
 use super::spec::flag;
 use super::values::Reader;
 use super::{
-    Attributes, Catalog, Colocation, Discovery, Location, LossPolicy, Order, OrderKind, Role,
+    Attributes, Catalog, Colocation, Discovery, Location, LossPolicy, Need, Order, OrderKind, Role,
     ScopeId, Selection, Subject, TicketDependency, Verb, Weight,
 };
 use crate::score::{self, parse_bool};
@@ -330,6 +330,16 @@ impl<'c> Expansion<'c> {
             let then_action = verb(written.then_action.as_ref());
             actions = vec![first_action, then_action.unwrap_or(first_action)];
         }
+        let need = |first: ScopeId| {
+            let copies = self.catalog.scope(first).copies();
+            match (truth(written.require_all.as_ref()), copies) {
+                (Some(false), Some(_)) => Need::Instances(1),
+                (Some(false), None) => Need::Any,
+                // `clone-min` does not apply to the members of a set.
+                (_, Some(it)) if it.min > 0 && written.sets.is_empty() => Need::Instances(it.min),
+                _ => Need::Whole,
+            }
+        };
         let order = |first: &[ScopeId], then, (first_action, then_action), kind| Order {
             id: (&written.id).into(),
             first: first.to_vec(),
@@ -338,7 +348,7 @@ impl<'c> Expansion<'c> {
             then_action,
             kind,
             symmetrical: symmetrical && kind != OrderKind::Serialize,
-            require_all: truth(written.require_all.as_ref()),
+            need: need(first[0]),
         };
         for (index, side) in sides.iter().enumerate() {
             let own = order_kind(
@@ -365,7 +375,7 @@ impl<'c> Expansion<'c> {
             let require_all = truth(written.require_all.as_ref()).or(require_all);
             if side.set.is_some() && require_all == Some(false) && !side.members.is_empty() {
                 into.extend(next.members.iter().map(|then| Order {
-                    require_all,
+                    need: Need::Any,
                     ..order(&side.members, *then, both, kind)
                 }));
                 continue;

@@ -73,7 +73,7 @@ impl<'c> Lowering<'c> {
             let first = self.catalog.units.len();
             let pattern = match resource {
                 Resource::Primitive(primitive) => self.primitive(primitive, &top),
-                Resource::Group(group) => Some(self.group(group, &top)),
+                Resource::Group(group) => self.group(group, &top),
                 Resource::Clone(clone) => {
                     self.clone_of(clone, nodes);
                     continue;
@@ -82,11 +82,9 @@ impl<'c> Lowering<'c> {
                     bundle::lower(&mut self, bundle);
                     continue;
                 }
-                Resource::Template(_) => None,
+                Resource::Template(_) => continue,
             };
-            if let Some(pattern) = pattern {
-                instantiate(self.catalog, &pattern, None, None);
-            }
+            instantiate(self.catalog, &pattern, None, None);
             for unit in (first..self.catalog.units.len()).map(UnitId::at) {
                 let spec = self.catalog.unit(unit).spec.clone();
                 if spec.agent.is_connection() {
@@ -164,12 +162,13 @@ impl<'c> Lowering<'c> {
         }
     }
 
-    /// `None` for a primitive without an agent, which cannot run.
-    pub fn spec(&mut self, primitive: &Primitive, outer: &Heritage) -> Option<Spec> {
-        let agent = self.agent(primitive)?;
+    /// A primitive whose template is missing has no agent. It is left as it is, wherever it runs.
+    pub fn spec(&mut self, primitive: &Primitive, outer: &Heritage) -> Spec {
+        let agent = self.agent(primitive).unwrap_or_default();
         let own = self.inherit(self.sets_of(primitive), outer);
         let meta = self.context.defaults.complete(own.meta, Some(&agent));
         let mut spec = Spec::new(&primitive.id, agent, meta, &self.catalog.cluster);
+        spec.managed &= !spec.agent.is_missing();
         spec.utilization = nodes::amounts(self.catalog, &own.utilization);
         spec.parameters = own.parameters;
         spec.operations = self.operations_of(primitive, &spec.agent);
@@ -184,13 +183,14 @@ impl<'c> Lowering<'c> {
             let mut own = spec.operations.iter();
             !own.any(|own| own.name == it.name && role(own) == role(it))
         });
-        spec.operations = inherited.chain(spec.operations.iter().cloned()).collect();
+        let inherited: Vec<_> = inherited.collect();
+        spec.operations.splice(..0, inherited);
         let reconnect = spec.parameters.get("reconnect_interval").and_then(ms);
         if let Some(interval_ms) = reconnect.filter(|it| *it > 0 && spec.agent.is_connection()) {
             spec.reconnect_interval_ms = interval_ms;
             spec.failure_timeout_ms = interval_ms;
         }
-        Some(spec)
+        spec
     }
 
     fn operations_of(&self, primitive: &Primitive, agent: &Agent) -> Vec<Operation> {
@@ -201,10 +201,10 @@ impl<'c> Lowering<'c> {
             .collect()
     }
 
-    fn primitive(&mut self, primitive: &Primitive, outer: &Heritage) -> Option<Pattern> {
-        let spec = Arc::new(self.spec(primitive, outer)?);
+    fn primitive(&mut self, primitive: &Primitive, outer: &Heritage) -> Pattern {
+        let spec = Arc::new(self.spec(primitive, outer));
         let description = primitive.description.as_ref().map(Text::from);
-        Some(Pattern::Primitive(spec, description))
+        Pattern::Primitive(spec, description)
     }
 
     fn group(&mut self, group: &Group, outer: &Heritage) -> Pattern {
@@ -217,7 +217,7 @@ impl<'c> Lowering<'c> {
         };
         let scope = self.scope(&group.id, kind, &heritage, group.description.as_ref());
         let members = group.members.iter();
-        let members = members.filter_map(|member| self.primitive(member, &heritage));
+        let members = members.map(|member| self.primitive(member, &heritage));
         Pattern::Group(Box::new(scope), members.collect())
     }
 
@@ -260,7 +260,7 @@ impl<'c> Lowering<'c> {
             CloneChild::Primitive(one) => {
                 (self.primitive(one, &heritage), std::slice::from_ref(one))
             }
-            CloneChild::Group(group) => (Some(self.group(group, &heritage)), &group.members[..]),
+            CloneChild::Group(group) => (self.group(group, &heritage), &group.members[..]),
         };
         // Only agents that take parameters can tell instances apart.
         let mut agents = members.iter().filter_map(|member| self.agent(member));
@@ -271,14 +271,12 @@ impl<'c> Lowering<'c> {
         for member in members {
             (self.catalog.copy_names).insert((&member.id).into(), Vec::new());
         }
-        copies.pattern = pattern.map(Arc::new);
-        let (pattern, number) = (copies.pattern.clone(), instances(&copies, nodes));
+        let (pattern, number) = (Arc::new(pattern), instances(&copies, nodes));
+        copies.pattern = Some(Arc::clone(&pattern));
         scope.kind = ScopeKind::Clone(copies);
         let id = add_scope(self.catalog, scope, None);
-        if let Some(pattern) = pattern {
-            for instance in 0..number {
-                instantiate(self.catalog, &pattern, Some(id), Some(instance));
-            }
+        for instance in 0..number {
+            instantiate(self.catalog, &pattern, Some(id), Some(instance));
         }
     }
 

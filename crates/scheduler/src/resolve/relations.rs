@@ -99,8 +99,19 @@ pub struct Order {
     pub kind: OrderKind,
     /// The opposite actions are ordered the other way round.
     pub symmetrical: bool,
-    /// `require-all` as written on the constraint, or `Some(false)` for such a set.
-    pub require_all: Option<bool>,
+    /// How much of `first` is enough.
+    pub need: Need,
+}
+
+/// How much of what goes first in an order is enough.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Need {
+    /// The resource.
+    Whole,
+    /// Any one of the resources (`require-all=false`).
+    Any,
+    /// This many instances of the clone (`clone-min`, or `require-all=false`).
+    Instances(u32),
 }
 
 /// The actions that an order can name.

@@ -72,6 +72,12 @@ impl Agent {
         }
     }
 
+    /// Whether the configuration names none.
+    #[must_use]
+    pub fn is_missing(&self) -> bool {
+        self.name.is_empty()
+    }
+
     /// Whether it is a fence agent.
     #[must_use]
     pub fn is_fence_device(&self) -> bool {

@@ -91,7 +91,9 @@ fn cause(layout: &Layout<'_>, chore: &Chore) -> Option<Cause> {
         Task::Forget => !is_held(Phase::Stop),
         // The monitor of the present role is still needed if the role does not change.
         Task::Cancel(_) if options.own_rules && chore.cause == Some(Cause::Configured) => {
-            !is_held(Phase::Promote) && !is_held(Phase::Demote)
+            ![Phase::Start, Phase::Promote, Phase::Demote]
+                .into_iter()
+                .any(is_held)
         }
         _ => true,
     };

@@ -253,9 +253,17 @@ impl<'a> Facts<'a> {
         if let Some(unit) = scope.unit() {
             self.follow_unit(unit, atom, id);
         }
+        let part = |scope| catalog.unit(catalog.scope(scope).unit()?).part;
+        // What has not been running inside a container holds back the bundle's dependents, but interrupts none.
+        let is_idle_inside = matches!(part(atom.scope), Some(Part::Connection | Part::Primitive))
+            && atom.phase == Phase::Start
+            && matches!(atom.claim, Claim::Unmet | Claim::Interrupted)
+            && (scope.unit()).is_some_and(|it| !self.inputs.steps.course(it).has(Phase::Stop));
         if matches!(atom.claim, Claim::Due | Claim::Blocked | Claim::Cold) {
             let cause = self.list[id.0 as usize].cause;
-            for child in scope.children.iter().copied() {
+            // The address of a replica needs only its node.
+            let children = scope.children.iter().copied();
+            for child in children.filter(|it| part(*it) != Some(Part::Address)) {
                 self.add(
                     Atom {
                         scope: child,
@@ -264,7 +272,7 @@ impl<'a> Facts<'a> {
                     cause,
                 );
             }
-        } else if let Some(parent) = scope.parent {
+        } else if let Some(parent) = scope.parent.filter(|_| !is_idle_inside) {
             let whole = Atom {
                 scope: parent,
                 ..atom

@@ -1,5 +1,7 @@
 //! A graph of steps under construction: finds and breaks cycles, sorts it, and drops needless barriers.
 
+use std::ops::Range;
+
 use super::{Cause, Relation, Step, StepId, Work};
 
 /// A position in [`Graph::steps`].
@@ -24,6 +26,21 @@ struct Edge {
     firmness: Firmness,
 }
 
+/// A list for each vertex, all in one vector.
+struct Adjacency {
+    /// By vertex: where its list begins. One more entry ends the last list.
+    starts: Vec<usize>,
+    edges: Vec<usize>,
+}
+
+impl std::ops::Index<Vertex> for Adjacency {
+    type Output = [usize];
+
+    fn index(&self, vertex: Vertex) -> &[usize] {
+        &self.edges[self.starts[vertex]..self.starts[vertex + 1]]
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Graph {
     /// Their `after` lists stay empty until [`Graph::into_steps`].
@@ -41,6 +58,12 @@ impl Graph {
             notice: None,
         });
         self.steps.len() - 1
+    }
+
+    /// Makes room for about this many steps and their edges.
+    pub fn reserve(&mut self, steps: usize) {
+        self.steps.reserve(steps);
+        self.edges.reserve(3 * steps);
     }
 
     pub fn barrier(&mut self) -> Vertex {
@@ -65,6 +88,9 @@ impl Graph {
 
     /// Drops the edges on cycles that are not firm, the least firm first. Returns the work that is still on a cycle.
     pub fn break_cycles(&mut self) -> Vec<Work> {
+        if self.is_acyclic() {
+            return Vec::new();
+        }
         let mut is_cyclic = vec![false; self.steps.len()];
         for limit in [Firmness::Precaution, Firmness::Advisory, Firmness::Firm] {
             let component = self.components();
@@ -81,6 +107,16 @@ impl Graph {
         }
         let cyclic = self.steps.iter().zip(is_cyclic).filter(|it| it.1);
         cyclic.map(|it| it.0.work.clone()).collect()
+    }
+
+    /// Whether all edges lead forward in the sorted order.
+    fn is_acyclic(&self) -> bool {
+        let mut position = vec![0; self.steps.len()];
+        let sorted = self.sorted(&self.adjacency(|it| it.to));
+        for (at, vertex) in sorted.into_iter().enumerate() {
+            position[vertex] = at;
+        }
+        (self.edges.iter()).all(|it| position[it.from] < position[it.to])
     }
 
     /// Drops edges of some firmness, the latest first, as long as they are on a cycle.
@@ -115,16 +151,22 @@ impl Graph {
     }
 
     /// By vertex: the positions of the edges that `end` assigns to it.
-    fn adjacency(&self, end: fn(&Edge) -> Vertex) -> Vec<Vec<usize>> {
-        let mut lists = vec![Vec::new(); self.steps.len()];
-        for (position, edge) in self.edges.iter().enumerate() {
-            lists[end(edge)].push(position);
+    fn adjacency(&self, end: impl Fn(&Edge) -> Vertex) -> Adjacency {
+        let mut starts = vec![0; self.steps.len() + 1];
+        self.edges.iter().for_each(|edge| starts[end(edge)] += 1);
+        for vertex in 1..starts.len() {
+            starts[vertex] += starts[vertex - 1];
         }
-        lists
+        let mut edges = vec![0; self.edges.len()];
+        for (position, edge) in self.edges.iter().enumerate().rev() {
+            starts[end(edge)] -= 1;
+            edges[starts[end(edge)]] = position;
+        }
+        Adjacency { starts, edges }
     }
 
     /// The vertices, each after those that it waits for unless they form a cycle.
-    fn sorted(&self, incoming: &[Vec<usize>]) -> Vec<Vertex> {
+    fn sorted(&self, incoming: &Adjacency) -> Vec<Vertex> {
         let mut sorted = Vec::with_capacity(self.steps.len());
         let mut is_seen = vec![false; self.steps.len()];
         let mut path = Vec::new();
@@ -179,9 +221,13 @@ impl Graph {
                     .for_each(|it| users[self.edges[*it].from] += 1);
             }
         }
-        // By vertex: the steps that stand for it.
-        let mut stand_ins: Vec<Option<Vec<(StepId, Relation)>>> = vec![None; self.steps.len()];
-        let mut steps = Vec::new();
+        // By vertex: the part of `listed` with the steps that stand for it.
+        let mut stand_ins: Vec<Option<Range<usize>>> = vec![None; self.steps.len()];
+        let mut listed: Vec<(StepId, Relation)> = Vec::with_capacity(self.steps.len());
+        // By vertex: its position in the result.
+        let mut positions = vec![usize::MAX; self.steps.len()];
+        let mut count = 0;
+        let mut after = Vec::new();
         for vertex in sorted {
             let edges = incoming[vertex].iter().map(|it| self.edges[*it]);
             if edges.clone().any(|it| stand_ins[it.from].is_none()) {
@@ -189,9 +235,9 @@ impl Graph {
             }
             let step = &mut self.steps[vertex];
             let is_barrier = step.work == Work::Barrier;
-            let mut after = Vec::new();
+            after.clear();
             for edge in edges.filter(|_| !is_barrier || users[vertex] > 0) {
-                let earlier = stand_ins[edge.from].iter().flatten();
+                let earlier = listed[stand_ins[edge.from].clone().unwrap_or_default()].iter();
                 after.extend(earlier.map(|(id, relation)| match relation {
                     Relation::Within(_) | Relation::Lifecycle => {
                         (*id, telling(*relation, edge.relation))
@@ -201,19 +247,26 @@ impl Graph {
             }
             after.sort_by_key(|it| it.0);
             after.dedup_by_key(|it| it.0);
+            let from = listed.len();
             if is_barrier && (after.len() <= 1 || users[vertex] <= 1) {
-                stand_ins[vertex] = Some(after);
-                continue;
+                listed.extend_from_slice(&after);
+            } else {
+                listed.push((StepId(count as u32), Relation::Lifecycle));
+                step.after.clone_from(&after);
+                positions[vertex] = count;
+                count += 1;
             }
-            stand_ins[vertex] = Some(vec![(StepId(steps.len() as u32), Relation::Lifecycle)]);
-            let work = std::mem::replace(&mut step.work, Work::Barrier);
-            steps.push(Step {
-                work,
-                after,
-                ..*step
-            });
+            stand_ins[vertex] = Some(from..listed.len());
         }
-        steps
+        // Sorting in place halves the memory of a plan.
+        for vertex in 0..positions.len() {
+            while let Some(to) = Some(positions[vertex]).filter(|to| *to < count && *to != vertex) {
+                self.steps.swap(vertex, to);
+                positions.swap(vertex, to);
+            }
+        }
+        self.steps.truncate(count);
+        self.steps
     }
 }
 

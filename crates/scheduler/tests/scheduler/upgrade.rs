@@ -10,33 +10,43 @@ use crate::common::{NOW, options};
 
 const NODES: &str = "node a\nnode b\nproperty stonith-enabled=false\n";
 
-/// The keys of the stops that are planned under `later`, once a cluster has settled under `first` and had these events.
-fn stops(first: &str, events: &[&str], later: &str) -> Vec<String> {
-    let parse = |text| {
-        quorate_model::crm::parse(&format!("{NODES}{text}"))
-            .0
-            .into_configuration()
-    };
-    let options = Options {
+fn own_rules() -> Options {
+    Options {
         own_rules: true,
         ..options()
+    }
+}
+
+/// A cluster that has settled under `first`, has had these events, and is now configured as `later`.
+fn struck(first: &str, events: &[&str], later: &str) -> Cib {
+    let fresh = |text| {
+        let (document, _) = quorate_model::crm::parse(&format!("{NODES}{text}"));
+        all_up(Cib {
+            configuration: document.into_configuration(),
+            ..Cib::default()
+        })
     };
-    let fresh = all_up(Cib {
-        configuration: parse(first),
-        ..Cib::default()
-    });
-    let mut cib = settle(&fresh, &options).cib;
+    let mut cib = settle(&fresh(first), &own_rules()).cib;
     for event in events {
         apply(&mut cib, &Event::parse(event).expect("an event"), NOW).expect("it applies");
     }
-    cib.configuration = all_up(Cib {
-        configuration: parse(later),
-        ..Cib::default()
-    })
-    .configuration;
-    let actions = schedule(&cib, &options).actions.into_iter();
-    let stops = actions.filter(|it| it.kind == ActionKind::Stop);
-    stops.map(|it| it.key).collect()
+    cib.configuration = fresh(later).configuration;
+    cib
+}
+
+/// The keys of the actions that are planned for such a cluster.
+fn actions(first: &str, events: &[&str], later: &str) -> Vec<String> {
+    let plan = schedule(&struck(first, events, later), &own_rules());
+    let actions = plan.actions.into_iter();
+    let real = actions.filter(|it| it.kind != ActionKind::Pseudo);
+    real.map(|it| it.key).collect()
+}
+
+/// The keys of the stops among them.
+fn stops(first: &str, events: &[&str], later: &str) -> Vec<String> {
+    let mut keys = actions(first, events, later);
+    keys.retain(|key| key.ends_with("_stop_0"));
+    keys
 }
 
 #[test]
@@ -62,4 +72,88 @@ fn a_preference_of_a_group_that_is_not_colocated_concerns_its_first_member() {
     let first = format!("{common}location m-a m inf: a\nlocation n-b n inf: b\n");
     let later = format!("{common}colocation near 100: g p\n");
     assert_eq!(stops(&first, &[], &later), [""; 0]);
+}
+
+#[test]
+fn a_primitive_whose_template_is_missing_is_left_running() {
+    let first = "rsc_template t ocf:x:D\nprimitive p @t op monitor interval=10s\n";
+    assert_eq!(actions(first, &[], "primitive p @t\n"), [""; 0]);
+}
+
+#[test]
+fn an_instance_that_cannot_be_stopped_displaces_no_healthy_one() {
+    let clone = |most: u32| {
+        format!(
+            "primitive p ocf:x:D\nclone c p meta globally-unique=true clone-max=2 clone-node-max={most}\n\
+             location only c -inf: b\n"
+        )
+    };
+    assert_eq!(stops(&clone(2), &[], &clone(1)).len(), 1);
+    assert_eq!(stops(&clone(2), &["stop of p:1 fails"], &clone(1)), [""; 0]);
+}
+
+#[test]
+fn a_resource_does_not_flee_to_a_blocked_instance_of_the_clone_that_it_avoids() {
+    let common =
+        "primitive p ocf:x:D\nprimitive q ocf:x:D\nclone c q\ncolocation apart -100: p c\n";
+    let pinned = format!("{common}location pin p inf: a\n");
+    assert_eq!(stops(&pinned, &["stop of q fails on b"], common), [""; 0]);
+}
+
+#[test]
+fn nothing_that_may_run_in_a_guest_starts_while_its_machine_cannot_be_stopped() {
+    let text = "primitive vm ocf:x:D meta remote-node=guest\nprimitive p ocf:x:D\nlocation inside p 100: guest\n";
+    let events = ["guest fails", "stop of vm fails"];
+    let mut cib = struck(text, &events, text);
+    cib = settle(&cib, &own_rules()).cib;
+    let history = cib.status.nodes.iter().filter(|it| it.uname != "guest");
+    let of_p = history
+        .flat_map(|it| &it.resources)
+        .filter(|it| it.id == "p");
+    let mut results = of_p.flat_map(|it| &it.operations).peekable();
+    assert!(results.peek().is_some());
+    assert!(results.all(|it| it.operation != "start"));
+}
+
+#[test]
+fn a_container_on_a_remote_node_keeps_its_connection_if_that_node_follows_the_bundle() {
+    let text = "primitive r ocf:pacemaker:remote\nprimitive p ocf:x:D\n\
+        bundle web docker image=x replicas=1 network control-port=9999 primitive p\n\
+        location there web inf: r\ncolocation near 10: r web\n";
+    let apart = text.replace("colocation near 10: r web\n", "");
+    let mut stops = stops(&apart, &[], text);
+    stops.retain(|key| key != "r_stop_0");
+    assert_eq!(stops, [""; 0]);
+}
+
+#[test]
+fn an_exclusive_location_on_a_member_of_a_group_does_not_stop_it() {
+    let common = "primitive p ocf:x:D\nprimitive q ocf:x:D\ngroup g p q\nlocation here g inf: a\n";
+    let later = format!("{common}location only q resource-discovery=exclusive 1: b\n");
+    assert_eq!(stops(common, &[], &later), [""; 0]);
+    assert_eq!(
+        stops(
+            common,
+            &[],
+            &later
+                .replace("only q", "only g")
+                .replace("here g inf", "here g 5")
+        )
+        .len(),
+        2
+    );
+}
+
+#[test]
+fn clone_min_applies_to_an_order_of_two_resources_and_not_to_a_set() {
+    let common = "primitive p ocf:x:D\nprimitive q ocf:x:D\nprimitive r ocf:x:D\nclone c p meta clone-min=3\n";
+    let with = |order: &str| {
+        stops(
+            common,
+            &[],
+            &format!("{common}order o Mandatory: {order}\n"),
+        )
+    };
+    assert_eq!(with("c q"), ["q_stop_0"]);
+    assert_eq!(with("c q r"), [""; 0]);
 }

@@ -1,7 +1,7 @@
 //! Order constraints: between single resources, of which several may be enough, and between clones.
 
 use super::{Event, Links, atom, inverse};
-use crate::resolve::{self, NodeId, Order, OrderKind, Part, ScopeId};
+use crate::resolve::{self, Need, NodeId, Order, OrderKind, Part, ScopeId, ScopeKind};
 use crate::sequence::{Cause, Claim, Inputs, Phase, Relation};
 
 impl Links<'_> {
@@ -43,15 +43,19 @@ impl Links<'_> {
             return;
         };
         let copies = catalog.scope(first.0).copies();
-        let minimum = match order.require_all {
-            Some(false) => 1,
-            _ => copies.map_or(0, |it| it.min as usize),
-        };
-        if firsts.len() > 1 || minimum > 0 && copies.is_none() {
-            self.quota(&firsts, 1, then, order.symmetrical, relation);
-        } else if minimum > 0 {
-            let instances = catalog.scope(first.0).children.iter();
-            let instances: Vec<_> = instances.map(|it| (*it, first.1)).collect();
+        if order.need == Need::Any {
+            // A clone in such a set holds back what has not started yet, and stops nothing.
+            let has_clone = (firsts.iter()).any(|it| catalog.scope(it.0).copies().is_some());
+            self.quota(&firsts, 1, then, order.symmetrical && !has_clone, relation);
+        } else if let Need::Instances(minimum) = order.need {
+            // An instance of a cloned group counts with its first member.
+            let counted = |instance: &ScopeId| match catalog.scope(*instance).kind {
+                ScopeKind::Group { .. } => Some(*catalog.scope(*instance).children.first()?),
+                _ => Some(*instance),
+            };
+            let instances = catalog.scope(first.0).children.iter().filter_map(counted);
+            let instances: Vec<_> = instances.map(|it| (it, first.1)).collect();
+            let minimum = minimum as usize;
             self.quota(&instances, minimum, then, order.symmetrical, relation);
         } else if order.symmetrical && !first.1.rises() && !then.1.rises() {
             // "Stop A, then stop B": B does not outlast A, but neither needs the other to start.
