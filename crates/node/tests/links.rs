@@ -505,6 +505,20 @@ async fn a_node_that_is_no_member_is_refused() {
     a.reports(Problem::Refused(problem.to_string())).await;
 }
 
+#[tokio::test]
+async fn a_node_that_has_not_read_its_members_yet_refuses_nobody() {
+    let authority = authority();
+    let mut a = TestNode::start(&authority, "a", NODE_DAYS).await;
+    let b = TestNode::start(&authority, "b", NODE_DAYS).await;
+    a.hub.set_peers(&[a.peer(), b.peer()]);
+    tokio::time::sleep(Duration::from_millis(300)).await;
+    b.hub.set_peers(&[a.peer(), b.peer()]);
+    a.link_up().await;
+    let seen = a.seen.lock().unwrap();
+    let is_refusal = |(_, problem): &Logged| matches!(problem, Some(Problem::Refused(_)));
+    assert!(!seen.iter().any(is_refusal), "{seen:?}");
+}
+
 /// The certificate of a machine that was removed is valid for years; the name's next owner was admitted later.
 #[tokio::test]
 async fn the_certificate_of_an_earlier_membership_is_refused() {

@@ -169,6 +169,7 @@ async fn greet(
     let mut stream = start.into_stream(configs.accept.clone()).await?;
     let shown = Shown::read(chain(&stream), &configs).ok_or(Problem::NoNodeCertificate)?;
     *name = Some(shown.facts.name.clone());
+    hub.await_peers().await;
     let speaks = hub.options().speaks;
     let verdict = match hello::receive(&mut stream).await {
         Ok(Hello::Welcome {

@@ -198,6 +198,8 @@ pub struct Hub {
     tls: TlsHolder,
     events: Arc<dyn LinkEvents>,
     peers: Mutex<BTreeMap<NodeName, PeerEntry>>,
+    /// [`Hub::set_peers`] has been called.
+    has_peers: tokio::sync::watch::Sender<bool>,
     bound: Mutex<BTreeMap<Link, SocketAddr>>,
     strangers: Seldom,
 }
@@ -218,6 +220,7 @@ impl Hub {
             tls,
             events,
             peers: Mutex::default(),
+            has_peers: tokio::sync::watch::Sender::new(false),
             bound: Mutex::default(),
             strangers: Seldom::default(),
         });
@@ -255,6 +258,13 @@ impl Hub {
             };
             known.insert(peer.name.clone(), entry);
         }
+        self.has_peers.send_replace(true);
+    }
+
+    /// Waits until the members are known. A daemon listens before it has read its store.
+    pub(super) async fn await_peers(&self) {
+        // The sender lives as long as the hub.
+        let _ = self.has_peers.subscribe().wait_for(|has| *has).await;
     }
 
     /// Sends a message at once.
