@@ -1,5 +1,6 @@
 //! `cargo xtask bench failover`: how long the database is away, in numbers that can be compared.
 
+mod daemons;
 mod footprint;
 mod galera;
 mod latency;
@@ -7,6 +8,7 @@ mod members;
 mod policy;
 mod quiet;
 mod rabbitmq;
+mod resources;
 mod results;
 
 use std::path::{Path, PathBuf};
@@ -46,6 +48,8 @@ enum What {
     Rabbitmq(rabbitmq::Rabbitmq),
     /// What many members cost their leader.
     Members(members::Members),
+    /// What many resources cost three daemons.
+    Resources(resources::Resources),
     /// The engine's speed and memory, beside the peer's.
     Policy(policy::Policy),
 }
@@ -122,6 +126,7 @@ impl Bench {
             What::Galera(galera) => galera.measure(),
             What::Rabbitmq(rabbitmq) => rabbitmq.measure(),
             What::Members(members) => members.measure(),
+            What::Resources(resources) => resources.measure(),
             What::Policy(policy) => policy.measure(),
         };
         match done {
