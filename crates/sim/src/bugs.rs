@@ -120,6 +120,9 @@ mod search {
                         if seed >= end || open.is_empty() || self.is_late(begun) {
                             return;
                         }
+                        if !self.is_wanted(&Scenario::draw(seed, self.shapes(seed))) {
+                            continue;
+                        }
                         seeded::choose(None);
                         let outcome = play(seed);
                         let is_violated = outcome.violation.is_some();

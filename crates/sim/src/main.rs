@@ -63,7 +63,7 @@ struct Sim {
     #[arg(long, global = true, value_parser = sizes)]
     nodes: Option<(u64, u64)>,
     /// Only those of the seeds of whose line in `draws` this text is a part, to search where something has changed. Given several times: all of them.
-    #[arg(long, value_name = "TEXT", conflicts_with = "bugs")]
+    #[arg(long, value_name = "TEXT")]
     with: Vec<String>,
     /// Print the result as JSON.
     #[arg(long)]
@@ -363,7 +363,7 @@ impl Sim {
                 return;
             }
             let drawn = Scenario::draw(seed, self.shapes(seed));
-            if !self.with.iter().all(|text| line(&drawn).contains(text)) {
+            if !self.is_wanted(&drawn) {
                 continue;
             }
             seeds().insert(seed, Instant::now());
@@ -378,6 +378,11 @@ impl Sim {
                 found.progress(begun);
             }
         }
+    }
+
+    /// Whether a scenario passes `--with`.
+    fn is_wanted(&self, scenario: &Scenario) -> bool {
+        self.with.iter().all(|text| line(scenario).contains(text))
     }
 
     fn is_late(&self, begun: Instant) -> bool {
