@@ -16,6 +16,7 @@ mod fencing;
 mod finds;
 mod handiwork;
 mod instances;
+mod invariants;
 mod leases;
 mod leaving;
 mod maintenance;
