@@ -51,6 +51,8 @@ use unlogged::Unlogged;
 
 /// Between two looks at everything while nothing but the engine's own traffic arrives.
 const LOOK_MS: u64 = 50;
+/// A look at all members takes time for each. After one, time alone causes no other for a millisecond per this many members.
+const MEMBERS_PER_MS: u64 = 4;
 /// While so many proposals are on their way, reports wait and gather.
 const PROPOSALS_AT_ONCE: usize = 8;
 /// So many of one member at most: an entry has its bounds.
@@ -242,7 +244,7 @@ impl Node {
         self.executor.set_lease(self.lease());
         match event {
             Event::Tick => {
-                self.engine_step(EngineInput::Tick);
+                self.step_calmly(EngineInput::Tick, 0);
                 self.executor.tick(now, &mut out);
                 self.fencing_tick(&mut out);
                 self.log_fencings(&mut out);
@@ -313,15 +315,7 @@ impl Node {
     /// frames a second: the other parts have their turn only when something has changed for them, or after a moment, and look
     /// at every member only when something has changed for those. Gives the engine's effects where that is all.
     fn traffic(&mut self, input: EngineInput) -> Option<Vec<Effect>> {
-        let leases = |node: &Self| {
-            let leads = node.engine.as_ref().and_then(Engine::leader_lease_until);
-            (
-                node.lease(),
-                leads.is_some_and(|until| until > node.now.mono),
-            )
-        };
-        let before = leases(self);
-        self.engine_step(input);
+        self.step_calmly(input, LOOK_MS);
         let is_own = |output: &EngineOutput| {
             let effect = match output {
                 EngineOutput::Effect(effect) => Some(effect),
@@ -332,10 +326,9 @@ impl Node {
                 Some(Effect::Send { .. } | Effect::Persist(_) | Effect::Log { .. })
             )
         };
-        let now = self.now.mono;
-        self.is_calm =
-            leases(self) == before && now.since(self.looked_at) < LOOK_MS && now < self.deadline();
-        let is_traffic = self.is_calm && self.inbox.iter().all(is_own);
+        let is_traffic = self.is_calm
+            && self.inbox.iter().all(is_own)
+            && self.now.mono < self.manager_deadline();
         is_traffic.then(|| {
             let effect = |output| match output {
                 EngineOutput::Effect(effect) => Some(effect),
@@ -345,15 +338,29 @@ impl Node {
         })
     }
 
+    /// Gives the engine an input. The step is calm if that changes no lease and the members were checked recently: within `recent_ms`,
+    /// or longer in a large cluster.
+    fn step_calmly(&mut self, input: EngineInput, recent_ms: u64) {
+        let now = self.now.mono;
+        // A leader's lease is also its executor's, and a change of the leader is an output of the engine.
+        let before = self.lease();
+        self.engine_step(input);
+        let recent_ms = recent_ms.max(self.state.members.len() as u64 / MEMBERS_PER_MS);
+        self.is_calm = self.lease() == before
+            && now.since(self.looked_at) < recent_ms
+            && now < self.controller_due;
+    }
+
     /// When the next `Event::Tick` is due at the latest.
     #[must_use]
     pub fn deadline(&self) -> Millis {
-        let Some(engine) = &self.engine else {
-            return Millis(u64::MAX);
-        };
-        let mut next = engine
-            .deadline()
-            .min(self.executor.deadline())
+        let due = |engine: &Engine| engine.deadline().min(self.manager_deadline());
+        self.engine.as_ref().map_or(Millis(u64::MAX), due)
+    }
+
+    /// The same for all parts but the engine, which does what is due with every input.
+    fn manager_deadline(&self) -> Millis {
+        let mut next = (self.executor.deadline())
             .min(self.fencing.deadline())
             .min(self.local.deadline())
             .min(self.dampening.deadline())

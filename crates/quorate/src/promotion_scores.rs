@@ -36,7 +36,7 @@ pub fn assume(cib: &mut Cib, options: &quorate_scheduler::Options) -> Vec<String
     let is_instance = |id: &String| base(id) != id && names.iter().any(|name| name == base(id));
     let instances: Vec<String> = placements
         .into_iter()
-        .map(|it| it.resource)
+        .map(|it| it.resource.clone())
         .filter(is_instance)
         .collect();
     let score = |name: &String| Pair {

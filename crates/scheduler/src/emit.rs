@@ -37,7 +37,10 @@ impl Decision<'_> {
             warnings: self.warnings(),
             recheck_at: (catalog.recheck_at.into_iter().chain(observed.recheck_at)).min(),
             batch_limit: u32::try_from(batch_limit).unwrap_or(0),
-            placements: catalog.unit_ids().map(|it| self.placement(it)).collect(),
+            placements: catalog
+                .unit_ids()
+                .map(|it| self.placement(it).into())
+                .collect(),
         }
     }
 

@@ -141,7 +141,8 @@ fn explain_where(cib: &Cib, options: &Options, is_wanted: &dyn Fn(&str) -> bool)
     for unit in catalog.unit_ids().filter(is_wanted) {
         let reader = Reader::new(&decision, &reasons, unit);
         let verdict = reader.verdict();
-        plan.placements[unit.index()].reason = reader.summary(&verdict.nodes).reason;
+        std::sync::Arc::make_mut(&mut plan.placements[unit.index()]).reason =
+            reader.summary(&verdict.nodes).reason;
         resources.push(verdict);
     }
     let mut waits = Vec::new();

@@ -2,6 +2,8 @@
 //!
 //! A plan is immutable and leaves no choice to whoever executes it.
 
+use std::sync::Arc;
+
 pub use crate::reasons::{Code, Warning};
 use crate::source::Source;
 
@@ -22,8 +24,8 @@ pub struct Plan {
     pub recheck_at: Option<i64>,
     /// How many actions may run at once in the cluster (`batch-limit`; 0 = no limit).
     pub batch_limit: u32,
-    /// Where each primitive instance is now and will be, for status, `plan` and `explain`.
-    pub placements: Vec<Placement>,
+    /// Where each primitive instance is now and will be, for status, `plan` and `explain`. Successive plans share the unchanged entries.
+    pub placements: Vec<Arc<Placement>>,
 }
 
 /// A node of the action graph.

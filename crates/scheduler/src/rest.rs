@@ -6,6 +6,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use quorate_model::cib::Cib;
 use quorate_model::status::{ResourceHistory, Status};
@@ -29,7 +30,7 @@ pub(crate) struct Rest {
     /// By component.
     is_restless: Vec<bool>,
     turns: Vec<(ScopeId, Option<NodeId>)>,
-    placements: Vec<Placement>,
+    placements: Vec<Arc<Placement>>,
 }
 
 impl Rest {

@@ -62,6 +62,8 @@ pub struct Figures {
     pub recovered: usize,
     /// So many had died.
     pub deaths: usize,
+    /// Members that had not applied the leader's whole log at the end.
+    pub behind: usize,
 }
 
 enum Item {
@@ -129,6 +131,12 @@ pub fn measure(members: usize, resources: usize, clock: &dyn Fn() -> Duration) -
     figures.longest = world.longest;
     figures.longest_plan = world.longest_plan;
     figures.recovered = figures.deaths - (all - world.running.len()).min(figures.deaths);
+    let applied = world.nodes.iter().map(|member| match &member.mind {
+        Mind::Whole(node) => node.state().applied,
+        Mind::Hand(hand) => hand.applied(),
+    });
+    let last = applied.clone().max();
+    figures.behind = applied.filter(|index| Some(*index) != last).count();
     figures
 }
 
@@ -364,6 +372,8 @@ impl<'c> World<'c> {
 
 #[cfg(test)]
 mod tests {
+    use quorate_core::base::bounds::MANY_MEMBERS;
+
     use super::*;
 
     #[test]
@@ -372,5 +382,11 @@ mod tests {
         assert!(figures.started_ms < 60_000, "{figures:?}");
         assert_eq!(figures.deaths, 10, "{figures:?}");
         assert_eq!(figures.recovered, figures.deaths, "{figures:?}");
+    }
+
+    #[test]
+    fn many_remote_members_learn_of_every_commit() {
+        let figures = measure(MANY_MEMBERS, 1, &|| Duration::ZERO);
+        assert_eq!((figures.recovered, figures.behind), (10, 0), "{figures:?}");
     }
 }

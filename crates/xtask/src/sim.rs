@@ -30,7 +30,9 @@ pub fn command(profile: &str) -> Command {
 impl Sim {
     /// Runs it.
     pub fn run(&self) -> ExitCode {
-        let status = command("sim").args(&self.arguments).status();
+        let is_load = self.arguments.first().is_some_and(|it| it == "load");
+        let profile = if is_load { "sim-load" } else { "sim" };
+        let status = command(profile).args(&self.arguments).status();
         match status {
             Ok(status) if status.success() => ExitCode::SUCCESS,
             Ok(_) => ExitCode::FAILURE,

@@ -155,7 +155,7 @@ impl Default for Timing {
             watchdog_timeout_ms: u64::MAX,
             is_watchdog_bound: false,
             drain_ms: 600_000,
-            plans_aside_from: crate::base::bounds::ASIDE_FROM,
+            plans_aside_from: crate::base::bounds::MANY_MEMBERS,
             log_entries_max: crate::base::bounds::LOG_ENTRIES_MAX,
             state_bytes_max: crate::base::bounds::DECODED_BYTES_MAX,
             cores: 4,

@@ -12,5 +12,5 @@ pub const LOG_ENTRIES_MAX: usize = 2_000;
 /// What a snapshot may take where the host has more. The state of a cluster that fits the greatest length fits this, too.
 pub const DECODED_BYTES_MAX: usize = 3 << 30;
 
-/// Members from which on plans are made beside the steps.
-pub const ASIDE_FROM: usize = 100;
+/// From this many members on, a leader plans on another thread and sends remote members fewer messages.
+pub const MANY_MEMBERS: usize = 100;

@@ -6,6 +6,7 @@ use super::begin::decode_content;
 use super::{Engine, EngineOutput, SnapshotInWork};
 use crate::api::event::{Effect, Link, LogLevel};
 use crate::api::reason::{Halt, Refusal};
+use crate::base::bounds::MANY_MEMBERS;
 use crate::base::ids::{LogIndex, Tag, Term};
 use crate::engine::consensus::Out;
 use crate::engine::consensus::saved::{SnapshotContent, SnapshotRecord};
@@ -365,6 +366,10 @@ impl Engine {
         if message.get_msg_type() == MessageType::MsgHeartbeat && self.knows_all(message.to) {
             return;
         }
+        if self.can_wait_for_heartbeat(message) {
+            self.heartbeats.remove(&message.to);
+            return;
+        }
         match RaftMessage::from_library(message) {
             Ok(Some(mut body)) => {
                 if body.kind == Kind::RequestVoteResponse && !body.reject {
@@ -387,6 +392,17 @@ impl Engine {
             Ok(None) => {}
             Err(error) => self.log(LogLevel::Error, format!("Cannot send a message: {error}.")),
         }
+    }
+
+    /// Whether a message only announces a commit to one of many remote members. Such messages and their answers would be half of a
+    /// busy leader's traffic, and the next heartbeat or entry carries the same index.
+    fn can_wait_for_heartbeat(&self, message: &Message) -> bool {
+        let members = &self.roster.members;
+        members.len() >= MANY_MEMBERS
+            && message.get_msg_type() == MessageType::MsgAppend
+            && message.entries.is_empty()
+            && message.index == self.consensus.matched(message.to)
+            && (members.get(&message.to)).is_some_and(roster::Record::is_remote)
     }
 
     /// A remote member that has the whole log learns nothing from a heartbeat, and its answer decides nothing: whether it is

@@ -173,10 +173,6 @@ impl Engine {
         }
         let mut due = None;
         for (&id, record) in self.concerned_members(concerned) {
-            // Who is about to be forgotten would be a member again, of whom nothing is known.
-            if !self.contacts.is_met(&record.name) || self.proposed.forgotten.contains(&id) {
-                continue;
-            }
             let kind = match record.role {
                 Role::Returning => ChangeKind::AddLearner,
                 // One that has just died would be missed as soon as it has a vote.
@@ -189,6 +185,10 @@ impl Engine {
                 }
                 _ => continue,
             };
+            // Who is about to be forgotten would be a member again, of whom nothing is known.
+            if !self.contacts.is_met(&record.name) || self.proposed.forgotten.contains(&id) {
+                continue;
+            }
             due = Some(Change {
                 kind,
                 raft_id: id,

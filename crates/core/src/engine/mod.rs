@@ -213,7 +213,10 @@ impl Engine {
         self.catch_up();
         let is_about_one = matches!(
             input,
-            EngineInput::Frame { .. } | EngineInput::Propose { .. } | EngineInput::Send { .. }
+            EngineInput::Frame { .. }
+                | EngineInput::Propose { .. }
+                | EngineInput::Send { .. }
+                | EngineInput::Durable(_)
         );
         if !is_about_one {
             self.concerned = Concerned::All;

@@ -30,6 +30,7 @@ use crate::api::event::{KILLED_WITHIN_MS, LogLevel};
 use crate::api::message::{Message, Order};
 use crate::api::plan::{PlanId, Scheduler, Use};
 use crate::api::reason::{FenceCause, LogLine, NodeEvent, Trigger, Wait};
+use crate::base::bounds::MANY_MEMBERS;
 use crate::base::ids::{Incarnation, LogIndex, Millis, NodeName, Session, Term};
 use crate::base::invariants::{Checked, require};
 use crate::manager::outbox::{Outbox, Purpose, To};
@@ -354,11 +355,11 @@ impl Controller {
         if self.runner.is_some() || !self.may_dispatch || is_paused {
             self.fence_ahead(world, out);
         }
-        if !self.may_dispatch || !self.may_replace(world) {
+        if !self.may_dispatch || self.plans.is_busy() || !self.may_replace(world) {
             return;
         }
         self.waits = self.unsettled(world);
-        if self.waits.is_none() && !is_paused && !self.plans.is_busy() {
+        if self.waits.is_none() && !is_paused {
             self.plan(world, out);
             self.drive(world, out);
         }
@@ -408,8 +409,8 @@ impl Controller {
             facts::cib_for_plan(state, &under_way, world.now.wall_ms, earlier)
         };
         let mut cib = base(world.state, &mut self.histories);
-        // It costs as much as the plan: where that takes long only the simulator and the tests look.
-        if cfg!(debug_assertions) || !world.plans_are_long {
+        // The comparison costs more than a plan in a large cluster.
+        if world.state.members.len() < MANY_MEMBERS {
             let anew = base(world.state, &mut Histories::default());
             if cib != anew {
                 debug_assert!(false, "what was taken over is what would be written");

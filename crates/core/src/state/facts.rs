@@ -71,7 +71,11 @@ impl Histories {
     /// Takes the histories back from an information base that nobody needs any more.
     pub fn keep(&mut self, state: &ClusterState, nodes: Vec<NodeState>) {
         self.nodes.clear();
-        let to_look_at = probes::without_result(state);
+        let mut open = probes::without_result(state);
+        for (id, holders) in &state.holders {
+            let holders = holders.iter().filter(|(_, holder)| holder.is_open);
+            open.extend(holders.map(|(node, _)| (node, id.as_str())));
+        }
         for node in nodes {
             let name = NodeName(node.uname);
             let Some(status) = state.nodes.get(&name) else {
@@ -79,16 +83,10 @@ impl Histories {
             };
             // Both are sorted by id; a record that did not count has no history.
             let mut written = node.resources.into_iter().peekable();
-            let is_open = |id: &String| {
-                let nodes = state.holders.get(id);
-                let holder = nodes.and_then(|nodes| nodes.get(&name));
-                holder.is_some_and(|holder| holder.is_open)
-                    || to_look_at.contains(&(&name, id.as_str()))
-            };
             let pairs = status.resources.iter().filter_map(|(id, record)| {
                 let history = written.next_if(|history| history.id == *id)?;
                 // Of what is open a plan believes something else than the record says.
-                (!is_open(id)).then(|| (record.clone(), history))
+                (!open.contains(&(&name, id.as_str()))).then(|| (record.clone(), history))
             });
             let pairs = pairs.collect();
             self.nodes.insert(name, pairs);

@@ -531,7 +531,11 @@ fn capacities_and_needs_decide_where_a_resource_runs() {
         let cib = facts::cib(state, Quorum::Has, 1_800_000_000_000);
         let plan = quorate_scheduler::schedule(&cib, &crate::inputs::options(1_800_000_000));
         let mut placements = plan.placements.into_iter();
-        placements.find(|one| one.resource == "vm").unwrap().next
+        placements
+            .find(|one| one.resource == "vm")
+            .unwrap()
+            .next
+            .clone()
     };
     assert_eq!(place(&cluster.state).as_deref(), Some("n2"));
     call(&mut cluster, node, "-N n2 -z -n cpu -D");

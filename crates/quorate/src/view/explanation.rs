@@ -274,7 +274,8 @@ impl Report {
                 .any(|id| resources::is_instance(&p.resource, id))
         };
         let places = |plan: &quorate_scheduler::plan::Plan| -> Vec<String> {
-            plan.placements.iter().filter(is_part).map(place).collect()
+            let all = plan.placements.iter().map(|it| &**it);
+            all.filter(is_part).map(place).collect()
         };
         let fenced = settled
             .steps

@@ -122,7 +122,12 @@ impl<'c> Survey<'c> {
         let mut histories = Vec::new();
         for (at, history) in state.resources.iter().enumerate() {
             let owner = match self.previous.get(at) {
-                Some((name, Some(owner))) if **name == history.id => Some(*owner),
+                // An excerpt gains no removed resources, so a name without an owner has none on any node.
+                Some((name, owner))
+                    if **name == history.id && (owner.is_some() || catalog.is_excerpt) =>
+                {
+                    *owner
+                }
                 _ => {
                     let owner = self.find(catalog, history);
                     self.previous

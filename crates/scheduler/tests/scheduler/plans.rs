@@ -250,8 +250,10 @@ fn check_capacity(made: &Made, cib: &Cib, plan: &Plan) -> Result<(), TestCaseErr
         return Ok(());
     }
     for node in &cib.configuration.nodes {
-        let here = |p: &&quorate_scheduler::plan::Placement| p.next.as_deref() == Some(&node.uname);
-        let placed: Vec<_> = plan.placements.iter().filter(here).collect();
+        let all = plan.placements.iter();
+        let placed: Vec<_> = all
+            .filter(|p| p.next.as_deref() == Some(&node.uname))
+            .collect();
         let used: i64 = placed
             .iter()
             .filter_map(|p| {
@@ -330,7 +332,7 @@ proptest! {
         locations.reverse();
         turned.configuration.constraints.extend(locations);
         let places = |cib: &Cib| -> Vec<_> {
-            schedule(cib, &options()).placements.into_iter().map(|p| (p.resource, p.next, p.role_next)).collect()
+            schedule(cib, &options()).placements.into_iter().map(|p| (p.resource.clone(), p.next.clone(), p.role_next)).collect()
         };
         prop_assert_eq!(places(&cib), places(&turned), "{}{:?}", made.text(), made.events);
     }

@@ -15,6 +15,7 @@ use quorate_core::base::level::Level;
 use quorate_core::engine::{Engine, EngineInput, EngineOutput, EngineStart, Settings};
 use quorate_core::manager::executor::{Executor, Lease};
 use quorate_core::manager::outbox::{Outbox, To};
+use quorate_core::state::ClusterState;
 use quorate_core::state::entry::Entry;
 
 /// The member.
@@ -33,7 +34,13 @@ pub type Learnt = Rc<RefCell<BTreeMap<LogIndex, Option<(NodeName, Session, u64)>
 impl Hand {
     /// Starts it.
     pub fn start(start: Start, now: Now, learnt: Learnt) -> (Self, Vec<Effect>) {
-        let executor = Executor::start(start.incarnation, None, &start.inventory, now);
+        let mut executor = Executor::start(start.incarnation, None, &start.inventory, now);
+        // A leader keeps asking a member that does not report its cores.
+        let state = ClusterState {
+            level: Level::CURRENT,
+            ..ClusterState::default()
+        };
+        executor.set_limits(&state, start.timing.cores);
         let name = start.name.clone();
         let start = EngineStart {
             name: start.name,
@@ -84,6 +91,11 @@ impl Hand {
         self.executor.with_lease(self.lease(now), now, &mut late);
         effects.extend(self.settle(now, late));
         effects
+    }
+
+    /// The last entry that it has applied.
+    pub fn applied(&self) -> LogIndex {
+        self.engine.applied()
     }
 
     /// When it is to be woken at the latest.

@@ -9,8 +9,8 @@ use quorate_core::api::event::{Effect, Event, LogLevel};
 use quorate_core::api::reason::LogLine;
 use quorate_core::api::reason::{Halt, HaltCode};
 use quorate_core::api::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
-use quorate_core::base::bounds::ASIDE_FROM;
 use quorate_core::base::bounds::LOG_ENTRIES_MAX;
+use quorate_core::base::bounds::MANY_MEMBERS;
 use quorate_core::base::ids::{BatchId, Incarnation, NodeName, RaftId, Session};
 use quorate_core::engine::consensus::saved::{HARD_KEY, HardRecord};
 use quorate_core::engine::wire::raft_message::Kind;
@@ -190,7 +190,7 @@ impl World<'_> {
             },
             timing: Timing {
                 watchdog_ms: has_watchdog.then_some(WATCHDOG_MS),
-                plans_aside_from: if slow_plans { 1 } else { ASIDE_FROM },
+                plans_aside_from: if slow_plans { 1 } else { MANY_MEMBERS },
                 log_entries_max: match self.scenario.shape.short_log {
                     0 => LOG_ENTRIES_MAX,
                     entries => entries,

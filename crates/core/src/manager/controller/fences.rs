@@ -163,7 +163,9 @@ impl Controller {
             }) && !controller.fencing.contains(name)
                 && controller.may_fence(name, world)
         };
-        let is_fencing_due = world.state.nodes.keys().any(|name| is_due(self, name));
+        let mut nodes = world.state.nodes.iter();
+        let is_fencing_due =
+            nodes.any(|(name, node)| node.presence == Presence::Lost && is_due(self, name));
         if !is_fencing_due || world.is_outstanding || !facts::is_fencing_enabled(world.state) {
             return;
         }

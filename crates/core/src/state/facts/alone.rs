@@ -136,21 +136,25 @@ pub fn cannot_look(rc: i32) -> bool {
 /// Whether the last that was done with a resource was such a probe.
 #[must_use]
 pub fn is_blind(record: &ResourceRecord) -> bool {
-    let known = record.operations.iter();
-    let mut last = known.filter(|(key, _)| key.ends_with("_last_0"));
-    last.any(|(_, last)| last.operation == "monitor" && cannot_look(last.rc))
+    record.operations.iter().any(|(key, last)| {
+        cannot_look(last.rc) && last.operation == "monitor" && key.ends_with("_last_0")
+    })
 }
 
 /// What ran on nodes where it is not installed any more, or its agent refuses the parameters. Agents look for the program first, so this does not tell whether it has stopped: a
 /// database goes on when its package is removed.
 fn out_of_sight(state: &ClusterState) -> impl Iterator<Item = (&NodeName, &str)> {
-    let holders = state.holders.iter();
-    let holders = holders.flat_map(|(id, nodes)| nodes.iter().map(move |of| (id.as_str(), of)));
-    holders.filter_map(|(id, (node, holder))| {
-        let status = state.node(node)?;
-        let is_settled = status.presence == Presence::Online && !holder.is_open;
-        (is_settled && is_blind(status.resources.get(id)?)).then_some((node, id))
-    })
+    let mut found = Vec::new();
+    for (node, status) in &state.nodes {
+        for (id, _) in status.resources.iter().filter(|(_, it)| is_blind(it)) {
+            let holder = state.holders.get(id).and_then(|nodes| nodes.get(node));
+            if status.presence == Presence::Online && holder.is_some_and(|it| !it.is_open) {
+                found.push((node, id.as_str()));
+            }
+        }
+    }
+    found.sort_unstable_by_key(|(node, id)| (*id, *node));
+    found.into_iter()
 }
 
 /// What may be running where nobody can tell: on such a lost node, on one that left it alone when it was shut down or ran out of its time,
