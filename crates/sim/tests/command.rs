@@ -48,7 +48,10 @@ fn only_the_seeds_that_draw_what_is_asked_for_are_run() {
 fn what_would_search_nothing_is_refused() {
     for (arguments, words) in [
         ("--seeds 0..9 --with Earthquake", "none of these seeds"),
-        ("--with PowerLoss --bugs", "cannot be used with"),
+        (
+            "--seeds 0..9 --with Earthquake --bugs",
+            "none of these seeds",
+        ),
         ("--seeds 5..5", "the range is empty"),
         ("--nodes 10", "1 to 9 machines"),
         ("--nodes 18446744073709551615", "1 to 9 machines"),
