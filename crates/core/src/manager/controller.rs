@@ -409,8 +409,8 @@ impl Controller {
             facts::cib_for_plan(state, &under_way, world.now.wall_ms, earlier)
         };
         let mut cib = base(world.state, &mut self.histories);
-        // The comparison costs more than a plan in a large cluster.
-        if world.state.members.len() < MANY_MEMBERS {
+        // The comparison costs more than a plan in a large cluster, so only the simulator and the tests make it there.
+        if cfg!(debug_assertions) || world.state.members.len() < MANY_MEMBERS {
             let anew = base(world.state, &mut Histories::default());
             if cib != anew {
                 debug_assert!(false, "what was taken over is what would be written");
