@@ -511,6 +511,7 @@ async fn a_node_that_has_not_read_its_members_yet_refuses_nobody() {
     let mut a = TestNode::start(&authority, "a", NODE_DAYS).await;
     let b = TestNode::start(&authority, "b", NODE_DAYS).await;
     a.hub.set_peers(&[a.peer(), b.peer()]);
+    // A held greeting causes no event to wait for. A slow machine can only miss a refusal, not fail the test.
     tokio::time::sleep(Duration::from_millis(300)).await;
     b.hub.set_peers(&[a.peer(), b.peer()]);
     a.link_up().await;
