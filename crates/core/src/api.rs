@@ -7,6 +7,7 @@ pub mod evidence;
 pub mod members;
 pub mod message;
 pub mod plan;
+pub mod promise;
 pub mod reason;
 pub mod report;
 pub mod start;
