@@ -17,6 +17,7 @@ mod readings;
 mod requests_in;
 #[cfg(test)]
 mod tests;
+mod unheard;
 mod unlogged;
 mod watchdog;
 
@@ -30,7 +31,7 @@ use crate::api::plan::Scheduler;
 use crate::api::reason::Halt;
 use crate::api::report::Report;
 use crate::api::start::{Start, Timing};
-use crate::base::bounds::DETECTION_MS_MAX;
+use crate::base::bounds::detection_ms;
 use crate::base::ids::{Incarnation, Lineage, LogIndex, Millis, NodeName, Now, Tag, Term};
 use crate::base::level::Level;
 #[cfg(not(test))]
@@ -103,7 +104,8 @@ pub struct Node {
     local: local::LocalStop,
     progress: Option<progress::Progress>,
     dampening: dampening::Dampening,
-    promise: Option<promise::Promise>,
+    promise: promise::OwnPromise,
+    frozen: Option<unheard::Frozen>,
     former_members: former_members::FormerMembers,
     checks_done: invariants::Checks,
     /// An operator has the other one of a pair powered off, which the cluster leaves alone by itself.
@@ -207,7 +209,8 @@ impl Node {
             shown: LogIndex(0),
             show_at: None,
             checks: BTreeMap::new(),
-            promise: promise::Promise::remembered(&start.inventory.remembered),
+            promise: promise::OwnPromise::remembered(&start.inventory.remembered, now.mono),
+            frozen: unheard::Frozen::remembered(&start.inventory.remembered),
             former_members: former_members::FormerMembers::remembered(&start.inventory.remembered),
             checks_done: invariants::Checks::default(),
             local: local::LocalStop::left(&start.inventory.remembered, now.mono),
@@ -363,6 +366,7 @@ impl Node {
         let mut next = (self.executor.deadline())
             .min(self.fencing.deadline())
             .min(self.local.deadline())
+            .min(self.promise.deadline())
             .min(self.dampening.deadline())
             .min(self.requests.deadline())
             .min(self.check_deadline());
@@ -616,7 +620,10 @@ impl Node {
         let now = self.now;
         self.is_calm &= matches!(
             message,
-            Message::Orders(_) | Message::Reports { .. } | Message::Progress { .. }
+            Message::Orders(_)
+                | Message::Reports { .. }
+                | Message::Progress { .. }
+                | Message::Promise(_)
         );
         match message {
             Message::Orders(orders) => {
@@ -679,6 +686,7 @@ impl Node {
                 }
             }
             Message::Answer { id, response } => out.answers.push((id, response)),
+            Message::Promise(offer) => self.promise_offered(from, offer, out),
             Message::Progress { term, transition } => self.note_progress(term, transition),
         }
     }
@@ -701,6 +709,7 @@ impl Node {
         self.with_controller(|controller, world| controller.advance(world, out));
         self.send_progress(out);
         self.write_dampened(out);
+        self.review_promise(out);
         self.stop_locally(out);
     }
 
@@ -733,9 +742,9 @@ impl Node {
             false => 1,
         };
         let settings = Settings {
-            detection_ms: option("detection-time")
-                .unwrap_or(self.timing.detection_ms)
-                .clamp(50, DETECTION_MS_MAX),
+            detection_ms: detection_ms(
+                option("detection-time").unwrap_or(self.timing.detection_ms),
+            ),
             fence_delay_ms: option("fence-delay")
                 .or_else(|| option("priority-fencing-delay"))
                 .unwrap_or(Settings::default().fence_delay_ms)

@@ -17,6 +17,7 @@ pub mod limits;
 pub mod marks;
 pub mod power;
 pub mod probes;
+pub(crate) mod promises;
 pub mod running;
 pub mod view;
 pub mod weight;
@@ -28,6 +29,7 @@ use quorate_model::cib::Configuration;
 
 use crate::api::event::Digests;
 use crate::api::evidence::{Evidence, FenceOutcome};
+use crate::api::promise::Promised;
 use crate::api::reason::Halt;
 use crate::base::ids::{Boot, Incarnation, Lineage, LogIndex, NodeName, RaftId, Session, Term};
 use crate::base::level::Level;
@@ -115,20 +117,20 @@ pub struct ClusterState {
     #[n(20)]
     #[cbor(default)]
     pub revoked: BTreeSet<String>,
-    /// The entry that ended the last maintenance, of the cluster or of a node.
+    /// Level 1 only. The entry that ended the last maintenance, of the cluster or of a node.
     #[n(21)]
     #[cbor(default)]
     pub rested_at: LogIndex,
-    /// The configuration that last switched fencing off: who has not heard of it counts on being fenced.
+    /// Level 1 only. The configuration that last switched fencing off: who has not heard of it counts on being fenced.
     #[n(22)]
     #[cbor(default)]
     pub stops_since: LogIndex,
-    /// The configuration that last ended that a primitive was left alone by its own settings, or by the defaults: who has not heard of it
+    /// Level 1 only. The configuration that last ended that a primitive was left alone by its own settings, or by the defaults: who has not heard of it
     /// leaves that one alone still.
     #[n(23)]
     #[cbor(default)]
     pub managed_since: BTreeMap<String, LogIndex>,
-    /// Earlier detection times, newest last: who has not heard of a change goes by the one before.
+    /// Level 1 only. Earlier detection times, newest last: who has not heard of a change goes by the one before.
     #[n(24)]
     #[cbor(default)]
     pub detections: VecDeque<EarlierDetection>,
@@ -327,7 +329,7 @@ pub struct NodeStatus {
     #[n(24)]
     #[cbor(default)]
     pub awaits_fencing: bool,
-    /// The configuration that took the last device from it that could fence it. Until it has heard of that it feeds its watchdog
+    /// Level 1 only. The configuration that took the last device from it that could fence it. Until it has heard of that it feeds its watchdog
     /// whatever becomes of its lease.
     #[n(25)]
     #[cbor(default)]
@@ -341,11 +343,11 @@ pub struct NodeStatus {
     #[n(27)]
     #[cbor(default)]
     pub own_detection_ms: u64,
-    /// The last entry that may have ended a reason for it not to stop something, where nobody is fenced: a failure, a rule, or a lost ticket.
+    /// Level 1 only. The last entry that may have ended a reason for it not to stop something, where nobody is fenced: a failure, a rule, or a lost ticket.
     #[n(28)]
     #[cbor(default)]
     pub unblocked_at: LogIndex,
-    /// The last configuration that gave it less time for something that it has to do until it has stopped all, where nobody is fenced.
+    /// Level 1 only. The last configuration that gave it less time for something that it has to do until it has stopped all, where nobody is fenced.
     #[n(29)]
     #[cbor(default)]
     pub shortened_at: LogIndex,
@@ -353,15 +355,18 @@ pub struct NodeStatus {
     #[n(30)]
     #[cbor(default)]
     pub stops_longer_ms: u64,
-    /// The last entry that it counted as having heard when it was lost last.
+    /// Level 1 only. The last entry that it counted as having heard when it was lost last.
     #[n(31)]
     #[cbor(default)]
     pub heard_when_lost: LogIndex,
-    /// The last entry that took it back after a loss during which operators had said something. Until it has heard of that entry it goes
+    /// Level 1 only. The last entry that took it back after a loss during which operators had said something. Until it has heard of that entry it goes
     /// by what was said before, whatever else it has heard.
     #[n(32)]
     #[cbor(default)]
     pub back_at: LogIndex,
+    /// What its present boot has promised to do when it is cut off. Since protocol version 2.
+    #[n(33)]
+    pub promised: Option<Box<Promised>>,
 }
 
 impl NodeStatus {

@@ -74,6 +74,12 @@ pub fn observe<'c>(
         // Nothing could be recovered safely, so nothing is started or stopped.
         observed.units.iter_mut().for_each(|it| it.managed = false);
     }
+    if options.manages_all {
+        for unit in &mut observed.units {
+            (unit.managed, unit.maintenance, unit.blocked) = (true, false, false);
+        }
+        (observed.nodes.iter_mut()).for_each(|node| node.maintenance = false);
+    }
     file(&catalog, &mut observed, sightings, options.now);
     (catalog, observed)
 }

@@ -10,6 +10,9 @@ pub struct Options {
     /// Apply the rules in which Quorate deliberately differs from Pacemaker. A running cluster always does; `simulate` on a
     /// Pacemaker CIB does not. `docs/reference/scheduler.md` lists them.
     pub own_rules: bool,
+    /// Treat every resource as managed, whatever is configured and whatever has failed. A node uses this to find the order for stops that
+    /// it must make in any case.
+    pub manages_all: bool,
     /// Probes to run even if the configuration disables them.
     pub to_probe: Vec<ToProbe>,
 }

@@ -74,7 +74,8 @@ impl Rest {
 
     /// The plan for the same configuration, whose catalog this is. `None` if a full plan is needed.
     pub fn plan(&self, catalog: &Catalog, cib: &Cib, options: &Options) -> Option<Plan> {
-        if options.own_rules != self.options.own_rules || options.now < self.options.now {
+        let rules = |it: &Options| (it.own_rules, it.manages_all);
+        if rules(options) != rules(&self.options) || options.now < self.options.now {
             return None;
         }
         let is_restless = self.restless(catalog, &cib.status)?;

@@ -6,6 +6,7 @@ use minicbor::{Decode, Encode};
 
 use crate::api::admin::{Request, Response, TransitionView};
 use crate::api::event::{AgentCall, AgentResult};
+use crate::api::promise::Promised;
 use crate::api::report::{FailureWeight, Report};
 use crate::base::ids::{Boot, Incarnation, Term};
 
@@ -110,6 +111,9 @@ pub enum Message {
         #[n(1)]
         transition: TransitionView,
     },
+    /// A node to the leader: the promise that is to replace its current one. Since protocol version 2.
+    #[n(9)]
+    Promise(#[n(0)] Promised),
 }
 
 /// What an executor tells a new leader.

@@ -3,6 +3,11 @@
 /// The greatest `detection-time`, in milliseconds; whatever is above it counts as this.
 pub(crate) const DETECTION_MS_MAX: u64 = 600_000;
 
+/// The detection time in force for a setting, both in milliseconds.
+pub(crate) fn detection_ms(setting_ms: u64) -> u64 {
+    setting_ms.clamp(50, DETECTION_MS_MAX)
+}
+
 /// The longest configuration, in bytes.
 pub const TEXT_BYTES_MAX: usize = 2 << 20;
 

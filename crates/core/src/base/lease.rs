@@ -197,6 +197,12 @@ impl Succession {
     }
 }
 
+/// So long it takes until this time has passed on the slowest clock, milliseconds.
+#[must_use]
+pub fn on_any_clock(ms: u64) -> u64 {
+    ms.saturating_add(ms.saturating_mul(DRIFT_PERMILLE) / 1_000 + 1)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

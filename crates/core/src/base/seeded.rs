@@ -115,6 +115,8 @@ pub enum Bug {
     OwedNotAwaited,
     /// After a reboot, the survivor of `quorate recover` assumes that the machines it gave up are still off.
     FormerMemberTrusted,
+    /// A node that is cut off leaves running what its latest settings allow, although it has promised to stop that.
+    PromiseBroken,
     /// A departure stays in the history of a node on which a look has found nothing since (too rare in the simulator: a test has it).
     DepartureKept,
     /// An answer counts from its arrival, however old it is (the engine's tests have it: in the simulator another rule covers it).
@@ -122,7 +124,7 @@ pub enum Bug {
 }
 
 /// What the simulator must find, with its name.
-pub const ALL: [(&str, Bug); 54] = [
+pub const ALL: [(&str, Bug); 55] = [
     ("R1-sends-before-durable", Bug::SendsBeforeDurable),
     ("R2-always-eligible", Bug::AlwaysEligible),
     ("R3-fences-too-early", Bug::FencesTooEarly),
@@ -177,6 +179,7 @@ pub const ALL: [(&str, Bug); 54] = [
     ("promotes-while-busy", Bug::PromotesWhileBusy),
     ("owed-not-awaited", Bug::OwedNotAwaited),
     ("former-member-trusted", Bug::FormerMemberTrusted),
+    ("promise-broken", Bug::PromiseBroken),
 ];
 
 #[cfg(any(test, feature = "seeded-bugs"))]

@@ -333,6 +333,12 @@ impl Engine {
         self.contacts.applied_by(peer).map(LogIndex)
     }
 
+    /// The last entry that others may count on as applied here, also after a restart (`EngineInput::KeepApplied`).
+    #[must_use]
+    pub fn applied_for_others(&self) -> LogIndex {
+        LogIndex(self.consensus.applied_for_others())
+    }
+
     /// The round trips to each peer, by link.
     #[must_use]
     pub fn round_trips(&self) -> Vec<(NodeName, Vec<crate::base::timing::Timing>)> {

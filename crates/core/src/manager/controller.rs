@@ -147,7 +147,9 @@ struct OpenIncident {
 struct Loss {
     since: Millis,
     /// How long it may take to stop all that it may be running; found out where somebody counts on that.
-    stop_ms: Option<u64>,
+    stop_ms: u64,
+    /// The configuration for which that was last done.
+    revision: Option<u64>,
 }
 
 impl Controller {
@@ -388,6 +390,7 @@ impl Controller {
             heard: notice.heard.iter().map(ToString::to_string).collect(),
         });
         Options {
+            manages_all: false,
             now: world.now.wall_ms / 1_000,
             owed: owed.collect(),
             own_rules: true,

@@ -53,6 +53,7 @@ impl Node {
             } => {
                 let before: Vec<NodeName> = self.state.members.keys().cloned().collect();
                 let changes = apply::apply_members(&mut self.state, index, &members, level);
+                self.freeze_settings(out);
                 self.spread(&changes, false, out);
                 self.forget_their_rest(&before, out);
                 if let Some(Some(request)) = tag.and_then(|tag| self.member_tags.remove(&tag)) {
@@ -171,7 +172,8 @@ impl Node {
                     self.state = state;
                     self.recorded_in_snapshot(out);
                     self.ended_in_snapshot();
-                    self.renew_promise(out);
+                    self.freeze_settings(out);
+                    self.promise.restored(self.now.mono);
                     self.refresh_settings();
                     self.show_soon();
                     return;
@@ -246,8 +248,8 @@ impl Node {
                 "This version cannot read an entry of the replicated log, so this node has stopped making decisions. Upgrade it.",
             );
         }
-        self.keep_what_was_heard();
-        self.renew_promise(out);
+        self.keep_settings();
+        self.freeze_settings(out);
         self.spread(&changes, is_own, out);
         self.alerts(payload, out);
         let Some(Purpose::Answer { request, text }) = purpose else {
@@ -301,6 +303,8 @@ impl Node {
             if matches!(change, Change::Record | Change::Status | Change::Node(_)) {
                 self.dampening.update_soon(self.now.mono);
             }
+            self.promise
+                .changed(change, &self.state, &self.name, self.now.mono);
             if let Change::Results(node, incarnation, upto) = change
                 && *node == self.name
             {

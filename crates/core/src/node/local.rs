@@ -45,6 +45,8 @@ pub(super) struct LocalStop {
     /// It hears of a leader.
     has_leader: bool,
     runner: Option<Runner>,
+    /// Its plan stops everything. What the promise allows to stay is skipped.
+    is_forced: bool,
     look_at: Option<Millis>,
     number: u64,
     has_told: bool,
@@ -100,7 +102,7 @@ impl Node {
         if self.must_hold(since) {
             return;
         }
-        if self.leaves_all_alone(&self.state_to_end_by()) {
+        if self.leaves_all_alone(&self.state_to_end_by()) && self.promised_to_end().is_empty() {
             // When it is back it hears of the maintenance's end before it has a lease.
             if let Some(wait) = &mut self.local.wait {
                 wait.since_ms = now.0;
@@ -120,7 +122,7 @@ impl Node {
                 _ if self.is_cast_out() => {
                     "This node was fenced but is still powered on. It is stopping its resources and will start none until it is rebooted.".to_owned()
                 }
-                _ if facts::is_in_maintenance(&self.state) => {
+                _ if facts::is_in_maintenance(&self.state) && self.promised_to_end().is_empty() => {
                     "No quorum, but the cluster is in maintenance: resources keep running.".to_owned()
                 }
                 Some(leader) => format!(
@@ -185,7 +187,7 @@ impl Node {
         };
         self.local.wait = Some(wait);
         // Where nobody counts on its end, a daemon that was started anew has all its time to find the others.
-        if self.is_succeeded_unfenced() && self.state.members.len() != 1 {
+        if self.is_succeeded_unfenced() && self.state.members.len() > 1 {
             self.local.remember(Some(wait), out);
         }
         Millis(wait.since_ms)
@@ -270,13 +272,15 @@ impl Node {
         } else {
             1
         };
-        self.settings.detection_ms * patience
+        let promised_ms = self.promise.obeyed().detection_ms;
+        self.settings.detection_ms.min(promised_ms) * patience
     }
 
     /// Nobody fences it, and others may start what it runs when it has had the time to stop it: then no other policy than that
     /// would leave it one owner. Of a pair neither goes on without the other one.
     fn is_succeeded_unfenced(&self) -> bool {
-        !(facts::is_fencing_enabled(&self.state) || self.is_one_of_two())
+        self.promise.obeyed().stops
+            || !(facts::is_fencing_enabled(&self.state) || self.is_one_of_two())
     }
 
     /// This node is one of exactly two voters.
@@ -292,7 +296,21 @@ impl Node {
         if self.is_succeeded_unfenced() || self.is_cast_out() {
             cut_off::has_to_stop(&mut cib);
         }
-        let mut plan = cut_off::plan(&alone, &cib, wall_ms, self.scheduler);
+        let mut plan = cut_off::plan(&alone, &cib, wall_ms, false, self.scheduler);
+        // The promise comes first: since it was made, the log may have brought a reason to leave more running.
+        let planned = cut_off::subjects(&plan, &[ActionKind::Stop, ActionKind::Probe]);
+        // With only a watchdog, `no-quorum-policy` decides whether a stop comes before the reset. A later maintenance does not.
+        let is_owed = |id: &String| {
+            let is_due =
+                self.promise.obeyed().stops || facts::is_left_alone(&self.state, &self.name, id);
+            is_due && !planned.contains(id.as_str())
+        };
+        self.local.is_forced = self.promised_to_end().iter().any(is_owed)
+            && !crate::base::seeded::has(crate::base::seeded::Bug::PromiseBroken);
+        if self.local.is_forced {
+            facts::set_option(&mut cib.configuration, "stop-all-resources", "true");
+            plan = cut_off::plan(&alone, &cib, wall_ms, true, self.scheduler);
+        }
         if plan.actions.iter().any(|action| !action.inputs.is_empty())
             && crate::base::seeded::has(crate::base::seeded::Bug::LocalStopUnordered)
         {
@@ -349,12 +367,14 @@ impl Node {
                         .resource
                         .as_ref()
                         .is_none_or(|resource| !held.contains(&resource.id));
-                if is_free(action.kind) || !is_here || is_idle_look {
+                let forced = action.resource.as_ref().filter(|_| self.local.is_forced);
+                let is_kept = forced.is_some_and(|it| self.promise.obeyed().may_keep(&it.id));
+                if is_free(action.kind) || !is_here || is_idle_look || is_kept {
                     runner.set(id, Step::Done);
                     continue;
                 }
-                if !ends {
-                    // Nothing begins without quorum.
+                if !ends || forced.is_some_and(|it| self.has_failed_to_stop(&it.id)) {
+                    // Nothing begins without quorum, and no stop is repeated without end.
                     runner.set(id, Step::Failed);
                     continue;
                 }
@@ -378,6 +398,13 @@ impl Node {
             }
         }
         self.local.runner = Some(runner);
+    }
+
+    fn has_failed_to_stop(&self, resource: &str) -> bool {
+        self.executor.unrecorded().into_iter().any(|report| {
+            let is_it = report.resource == resource && report.operation == "stop";
+            is_it && is_local(&report.action) && is_failure(report.result.outcome, 0)
+        })
     }
 
     /// The state as this node must act on it alone, with what was begun here, whether the log has it yet or not.

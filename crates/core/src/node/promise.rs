@@ -1,126 +1,192 @@
-//! What the other nodes count on this node to stop when they have lost it and no device fences it (decision 0066).
-//!
-//! A lost node may still receive entries and snapshots. Nothing in them may excuse it from a stop, or feed its watchdog: a maintenance that
-//! begins after its loss is not part of what the leader counted on. So the settings that it follows are fixed while the log has it as lost.
-//! They are remembered for this boot, because a snapshot does not show what was in force before the loss.
+//! This node's promise (`api/promise.rs`): it learns the committed one, and offers a new one when its own plan for a loss of quorum has changed.
+//! `local.rs` and `watchdog.rs` keep it.
 
-use std::borrow::Cow;
-use std::cell::OnceCell;
-use std::collections::BTreeMap;
-
-use quorate_model::cib::Configuration;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::api::event::Effect;
+use crate::api::message::Message;
+use crate::api::promise::{Promise, Promised};
+use crate::base::ids::{Millis, NodeName};
+use crate::base::level::Level;
 use crate::engine::EngineInput;
-use crate::manager::outbox::Outbox;
-use crate::state::apply::unheard;
-use crate::state::{ClusterState, NodeStatus, Presence, TicketRecord};
-use crate::state::{devices, document, facts};
+use crate::manager::outbox::{Outbox, Purpose, To};
+use crate::state::apply::{Change, unheard};
+use crate::state::entry::Entry;
+use crate::state::promises::Settings;
+use crate::state::{ClusterState, NodeStatus, Presence, cut_off, devices, facts};
 
-use super::Node;
+use super::{Engine, Node};
 
-/// The name under which it is remembered.
-const KEY: &str = "promise";
+/// The name under which it is remembered for this boot.
+const KEY: &str = "promised";
+/// A review makes a plan, so results and attributes cause at most one in this time. An offer is repeated after it.
+const REVIEW_MS: u64 = 1_000;
+/// Between two looks at the disk, while an offer waits for it.
+const DISK_MS: u64 = 20;
 
-/// The settings that decide what this node stops, as of the last state in which it was not lost.
-#[derive(minicbor::Encode, minicbor::Decode)]
-pub(super) struct Promise {
-    #[n(0)]
-    revision: u64,
-    #[n(1)]
-    text: String,
-    #[n(2)]
-    tickets: BTreeMap<String, TicketRecord>,
-    /// This node's permanent attributes.
-    #[n(3)]
-    attributes: BTreeMap<String, String>,
-    /// Parsed from `text` when it is needed.
-    #[cbor(skip)]
-    configuration: OnceCell<Configuration>,
+/// What this node obeys.
+#[derive(Debug, Default)]
+pub(super) struct OwnPromise {
+    obeyed: Promised,
+    /// When it is next compared with what the node would do.
+    review_at: Option<Millis>,
+    reviewed: Millis,
 }
 
-impl Promise {
-    /// The one that an earlier daemon of this boot has left.
-    pub(super) fn remembered(records: &BTreeMap<String, Vec<u8>>) -> Option<Self> {
-        minicbor::decode(records.get(KEY)?).ok()
+impl OwnPromise {
+    /// With what an earlier daemon of this boot has promised.
+    pub(super) fn remembered(records: &BTreeMap<String, Vec<u8>>, now: Millis) -> Self {
+        let obeyed = records.get(KEY).and_then(|it| minicbor::decode(it).ok());
+        Self {
+            review_at: obeyed.is_some().then_some(now),
+            obeyed: obeyed.unwrap_or_default(),
+            ..Self::default()
+        }
     }
 
-    fn is_current(&self, state: &ClusterState, own: &NodeStatus) -> bool {
-        self.revision == state.document.revision
-            && self.tickets == state.tickets
-            && self.attributes == own.permanent
+    pub(super) fn obeyed(&self) -> &Promise {
+        &self.obeyed.promise
+    }
+
+    pub(super) fn deadline(&self) -> Millis {
+        self.review_at.unwrap_or(Millis(u64::MAX))
+    }
+
+    /// Schedules a review if the change can affect what the node `own` would do.
+    pub(super) fn changed(
+        &mut self,
+        change: &Change,
+        state: &ClusterState,
+        own: &NodeName,
+        now: Millis,
+    ) {
+        let is_by_operator = || {
+            state
+                .changes
+                .back()
+                .is_some_and(|it| it.index == state.applied)
+        };
+        let at = match change {
+            Change::Members | Change::Configuration => now,
+            Change::Status if is_by_operator() => now,
+            Change::Status => self.reviewed.plus(REVIEW_MS),
+            Change::Results(node, ..) if node == own && self.obeyed().stops => {
+                self.reviewed.plus(REVIEW_MS)
+            }
+            _ => return,
+        };
+        self.review_at = Some(self.deadline().min(at));
+    }
+
+    /// A snapshot has replaced the state.
+    pub(super) fn restored(&mut self, now: Millis) {
+        self.review_at = Some(now);
+    }
+
+    fn remember(&self, out: &mut Outbox) {
+        let encode = || minicbor::to_vec(&self.obeyed).expect("encoding into memory cannot fail");
+        out.effect(Effect::Remember {
+            key: KEY.to_owned(),
+            value: self.obeyed().is_binding().then(encode),
+        });
+    }
+
+    fn learn(&mut self, logged: &Promised, now: Millis, out: &mut Outbox) {
+        let was_binding = self.obeyed().is_binding();
+        if self.obeyed.learn(logged) {
+            self.review_at = Some(now);
+            if was_binding || self.obeyed().is_binding() {
+                self.remember(out);
+            }
+        }
     }
 }
 
 impl Node {
+    /// Writes the commit index to disk after an operator's change, unless a device would fence this node. A restarted daemon that reaches
+    /// nobody must not act on earlier settings.
+    pub(super) fn keep_settings(&mut self) {
+        let (state, index) = (&self.state, self.state.applied);
+        if unheard::last_said(state, &self.name) == index && self.is_counted_on(state) {
+            self.engine_step(EngineInput::KeepApplied(index));
+        }
+    }
+
     /// Whether no device would fence it, so that the others count on what it does by itself.
     pub(super) fn is_counted_on(&self, state: &ClusterState) -> bool {
         !facts::is_fencing_enabled(state) || devices::levels(state, &self.name).is_empty()
     }
 
-    /// Writes the commit index to disk if the last entry may have ended a maintenance or another reason to leave a resource running. A
-    /// restarted daemon must not act on an earlier state (`apply/unheard.rs`).
-    pub(super) fn keep_what_was_heard(&mut self) {
-        let index = self.state.applied;
-        if unheard::last_said(&self.state, &self.name) == index && self.is_counted_on(&self.state) {
-            self.engine_step(EngineInput::KeepApplied(index));
+    /// What it may be running and has promised to end.
+    pub(super) fn promised_to_end(&self) -> BTreeSet<String> {
+        let mut held = self.held_here();
+        held.retain(|id| !self.promise.obeyed().may_keep(id));
+        held
+    }
+
+    /// Follows the log, and offers a new promise if a review is due and finds a difference.
+    pub(super) fn review_promise(&mut self, out: &mut Outbox) {
+        let (state, now) = (&self.state, self.now.mono);
+        let own = state.node(&self.name);
+        let own = own.filter(|own| own.incarnation.boot == self.incarnation.boot);
+        let is_online = own.is_some_and(|own| own.presence == Presence::Online);
+        if let Some(logged) = own.and_then(|own| own.promised.as_deref()) {
+            self.promise.learn(logged, now, out);
+        } else if is_online && state.level < Level::SECOND && self.promise.obeyed().is_binding() {
+            // The level was lowered, and the others no longer rely on the promise.
+            let (index, promise) = (state.applied, Promise::NOTHING);
+            self.promise.learn(&Promised { index, promise }, now, out);
         }
+        if self.promise.review_at.take_if(|at| *at <= now).is_none() {
+            return;
+        }
+        let is_current = |own: &&NodeStatus| {
+            let index = own.promised.as_ref().map(|it| it.index);
+            is_online
+                && own.incarnation == self.incarnation
+                && index == Some(self.promise.obeyed.index)
+        };
+        let Some(own) = own.filter(is_current) else {
+            return;
+        };
+        // An offer also says that the node follows the current timeouts, even after a restart.
+        let kept = self.engine.as_ref().map(Engine::applied_for_others);
+        if kept < Some(self.promise.obeyed.index) {
+            self.promise.review_at = self.engine.is_some().then_some(now.plus(DISK_MS));
+            return;
+        }
+        let (wanted, lasts_ms) = self.wanted_promise(own);
+        self.promise.reviewed = now;
+        let is_committed = wanted == *own.promise() && wanted == *self.promise.obeyed();
+        if is_committed && own.stops_longer_ms == 0 {
+            self.promise.review_at = lasts_ms.map(|ms| now.plus(ms.max(REVIEW_MS)));
+            return;
+        }
+        let offer = self.promise.obeyed.offer(wanted);
+        self.promise.remember(out);
+        self.promise.review_at = Some(now.plus(REVIEW_MS));
+        out.send(To::Leader, Message::Promise(offer));
     }
 
-    fn is_given_up(&self, own: &NodeStatus) -> bool {
-        own.incarnation.boot == self.incarnation.boot
-            && matches!(own.presence, Presence::Lost | Presence::Expired)
-    }
-
-    /// The state has changed: the promise follows it, unless the others already rely on the old one.
-    pub(super) fn renew_promise(&mut self, out: &mut Outbox) {
+    /// What it would do if it were cut off now, and after how many milliseconds a rule or a failure timeout may change that.
+    fn wanted_promise(&self, own: &NodeStatus) -> (Promise, Option<u64>) {
         let state = &self.state;
-        let Some(own) = state.node(&self.name) else {
-            return;
-        };
-        // A node that was lost in a maintenance is not expected to stop anything, so it may still learn of that maintenance.
-        let is_excused = || own.runs_on && self.leaves_all_alone(state);
-        let stands = |promise: &Promise| {
-            promise.is_current(state, own) || self.is_given_up(own) && !is_excused()
-        };
-        if self.promise.as_ref().is_some_and(stands) {
-            return;
+        let mut promise = Settings::of(state).promise(&self.name, own);
+        if !promise.stops || promise.keeps_all || state.held_by(&self.name).next().is_none() {
+            return (promise, None);
         }
-        let promise = Promise {
-            revision: state.document.revision,
-            text: state.document.text.clone(),
-            tickets: state.tickets.clone(),
-            attributes: own.permanent.clone(),
-            configuration: OnceCell::new(),
-        };
-        out.effect(Effect::Remember {
-            key: KEY.to_owned(),
-            value: Some(minicbor::to_vec(&promise).expect("encoding into memory cannot fail")),
-        });
-        self.promise = Some(promise);
+        let staying = cut_off::staying(state, &self.name, promise.detection_ms, self.now.wall_ms);
+        promise.keeps.extend(staying.resources);
+        (promise, staying.lasts_ms)
     }
 
-    /// The state by which it decides what it leaves running without a lease.
-    pub(super) fn state_to_end_by(&self) -> Cow<'_, ClusterState> {
-        let own = self.state.node(&self.name);
-        let own = own.filter(|own| self.is_given_up(own));
-        let promise = own.zip(self.promise.as_ref());
-        let Some((_, promise)) = promise.filter(|(own, it)| !it.is_current(&self.state, own))
-        else {
-            return Cow::Borrowed(&self.state);
-        };
-        let mut state = self.state.clone();
-        let parse = || document::derive(&promise.text);
-        state
-            .configuration
-            .clone_from(promise.configuration.get_or_init(parse));
-        state.tickets.clone_from(&promise.tickets);
-        if let Some(own) = state.nodes.get_mut(&self.name) {
-            own.permanent.clone_from(&promise.attributes);
-        }
-        match self.is_counted_on(&state) {
-            true => Cow::Owned(state),
-            false => Cow::Borrowed(&self.state),
+    /// A leader has received an offer.
+    pub(super) fn promise_offered(&self, node: NodeName, offer: Promised, out: &mut Outbox) {
+        if self.controller.is_some()
+            && self.state.level >= Level::SECOND
+            && self.state.is_online(&node)
+        {
+            out.propose(Purpose::Ledger, Entry::Promise { node, offer });
         }
     }
 }

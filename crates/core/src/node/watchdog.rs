@@ -114,7 +114,8 @@ impl Node {
     /// is to leave all of it alone.
     fn is_recovered_by_lease(&self) -> bool {
         let state = self.state_to_end_by();
-        devices::levels(&state, &self.name).is_empty() && !self.leaves_all_alone(&state)
+        self.promise.obeyed().resets && !self.promised_to_end().is_empty()
+            || devices::levels(&state, &self.name).is_empty() && !self.leaves_all_alone(&state)
     }
 
     /// Whether others go on with what runs here when this node is gone without a word. Of a pair only a power-off that was read back

@@ -5,6 +5,7 @@
 
 mod hands;
 mod histories;
+mod losses;
 mod members;
 mod migrations;
 mod nodes;
@@ -24,18 +25,16 @@ use crate::api::reason::{ChangeEvent, Refusal};
 use crate::api::start::Genesis;
 use crate::base::ids::{Incarnation, Lineage, LogIndex, NodeName, Term, base};
 use crate::base::level::Level;
-use crate::state::devices;
 use crate::state::entry::{AttributeChange, Entry, Intent};
 use crate::state::running::ask_for_restart;
 use crate::state::{
     CHANGES_MAX, ChangeRecord, ClusterState, Holder, INCIDENTS_MAX, Incident, LEDGER_MAX, Member,
     MemberRole, MoveRecord, NodeStatus, Presence, TOKENS_MAX, TransitionRecord,
 };
+use crate::state::{devices, promises};
+use losses::{Loss, node_lost, timeouts_end};
 use members::{admit, keep, retire};
-use nodes::{
-    Joined, Loss, device_is_back, devices_changed, fencing, node_expired, node_left, node_lost,
-    node_up,
-};
+use nodes::{Joined, device_is_back, devices_changed, fencing, node_expired, node_left, node_up};
 pub(crate) use nodes::{failing, make_room};
 
 /// What an entry changed, for those who wait for it.
@@ -147,10 +146,15 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             wall_ms,
         } => {
             let mut matters = !what.is_empty();
-            let may_end_rest = changes.iter().any(|change| change.name == "maintenance");
+            let rests = changes.iter().filter(|change| change.name == "maintenance");
+            let resting: Vec<NodeName> = rests.map(|change| change.node.clone()).collect();
+            let may_end_rest = !resting.is_empty();
             let to_hands = may_end_rest.then(|| hands::LeftToHands::of(state));
             let is_report = |change: &AttributeChange| devices::reported::is_report(&change.name);
-            let guarded = changes.iter().any(is_report).then(|| nodes::guarded(state));
+            let guarded = changes
+                .iter()
+                .any(is_report)
+                .then(|| unheard::guarded(state));
             for change in changes {
                 let ends_rest = change.name == "maintenance"
                     && !change
@@ -160,13 +164,14 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
                 let is_news = attribute(state, change);
                 matters |= is_news;
                 if is_news && ends_rest {
-                    state.rested_at = index;
+                    unheard::maintenance_ended(state);
                 }
             }
             if let Some(to_hands) = to_hands {
                 to_hands.look_at_what_is_back(state);
+                promises::loosen(state, |node| resting.contains(node));
             }
-            nodes::note_undeviced(state, index, &guarded.unwrap_or_default());
+            unheard::note_undeviced(state, index, &guarded.unwrap_or_default());
             note(state, index, who, what, wall_ms);
             vec![if matters {
                 Change::Status
@@ -254,6 +259,10 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
                 ChangeEvent::Restored { operator }
             };
             note(state, index, who, event.stored(), wall_ms);
+            vec![Change::Record]
+        }
+        Entry::Promise { node, offer } => {
+            promises::accept(state, &node, offer);
             vec![Change::Record]
         }
         Entry::Transition(record) => transition(state, record),
@@ -368,27 +377,23 @@ fn configure(
     let was_resting = crate::state::facts::is_in_maintenance(state);
     let was_fenced = crate::state::facts::is_fencing_enabled(state);
     let failing = failing(state);
-    let guarded = nodes::guarded(state);
+    let guarded = unheard::guarded(state);
     let to_hands = hands::LeftToHands::of(state);
     let before = std::mem::replace(
         &mut state.configuration,
         crate::state::document::derive(&text),
     );
     probes::name_orphans(state, &before);
-    unheard::ended(state, index, &before);
-    unheard::timeouts_end(state, index, before, wall_ms);
-    nodes::note_undeviced(state, index, &guarded);
+    unheard::ended(state, index, &before, was_fenced);
+    unheard::note_undeviced(state, index, &guarded);
+    timeouts_end(state, before, wall_ms);
+    promises::loosen(state, |_| true);
     if was_resting && !crate::state::facts::is_in_maintenance(state) {
         // Hands have been at work meanwhile.
         probes::after_maintenance(state, nodes::online(state));
-        state.rested_at = index;
+        unheard::maintenance_ended(state);
     } else {
         to_hands.look_at_what_is_back(state);
-    }
-    // Where nothing runs yet, nobody goes on with anything: most clusters without fencing begin so.
-    let has_run = !state.holders.is_empty();
-    if was_fenced && has_run && !crate::state::facts::is_fencing_enabled(state) {
-        state.stops_since = index;
     }
     state.document.text = text;
     state.document.revision += 1;

@@ -1,5 +1,4 @@
-//! What a node does that is cut off from the others. It makes this plan for itself; where nobody fences it the leader makes it, too, to know what
-//! goes on there (decision 0066).
+//! What a node does that is cut off from the others, and how long that takes. Its promise is based on this plan (decision 0066).
 
 use std::collections::BTreeSet;
 
@@ -9,6 +8,7 @@ use quorate_scheduler::{Memory, Options};
 
 use crate::api::plan::Scheduler;
 use crate::base::ids::{NodeName, base};
+use crate::base::lease::{PATIENCE, on_any_clock};
 use crate::state::facts::{self, Quorum};
 use crate::state::{ClusterState, Presence, ResourceRecord};
 use crate::state::{instances, probes};
@@ -43,16 +43,46 @@ pub fn has_to_stop(cib: &mut Cib) {
     facts::set_meta(&mut cib.configuration, ("requires", "quorum"), is_service);
 }
 
-/// The plan for such a state, at this wall time (Unix milliseconds).
+/// The plan for such a state, at this wall time (Unix milliseconds). With `manages_all`, nothing in it is left alone or blocked.
 #[must_use]
-pub fn plan(alone: &ClusterState, cib: &Cib, wall_ms: i64, scheduler: Scheduler) -> Plan {
+pub fn plan(
+    alone: &ClusterState,
+    cib: &Cib,
+    wall_ms: i64,
+    manages_all: bool,
+    scheduler: Scheduler,
+) -> Plan {
     let options = Options {
         now: wall_ms / 1_000,
         own_rules: true,
+        manages_all,
         to_probe: probes::to_probe(alone, &[]),
         ..Options::default()
     };
     instances::without_numbers(scheduler(&Memory::default(), cib, &options))
+}
+
+/// The resources on which a plan runs one of these kinds of action.
+#[must_use]
+pub fn subjects<'p>(plan: &'p Plan, kinds: &[ActionKind]) -> BTreeSet<&'p str> {
+    let actions = plan.actions.iter().filter(|it| kinds.contains(&it.kind));
+    let resources = actions.filter_map(|action| action.resource.as_ref());
+    resources.map(|resource| resource.id.as_str()).collect()
+}
+
+/// The longest that a node may take to stop all that it may be running, one after the other.
+#[must_use]
+pub fn stop_ms(state: &ClusterState, node: &NodeName, wall_ms: i64) -> u64 {
+    let cib = facts::cib(state, Quorum::Has, wall_ms);
+    let longer_ms = state.node(node).map_or(0, |it| it.stops_longer_ms);
+    quorate_scheduler::duration::together_ms(&cib, wall_ms / 1_000, &operations(state, node))
+        .saturating_add(longer_ms)
+}
+
+/// How long after its loss a node that nobody fences has stopped what takes so long to stop. It may not have heard that nobody fences it any more.
+#[must_use]
+pub fn stopped_after_ms(detection_ms: u64, stop_ms: u64) -> u64 {
+    on_any_clock(stop_ms.saturating_add((1 + PATIENCE) * detection_ms))
 }
 
 /// All that a node may have to do until it has stopped what it may be running, each with its resource. What is under way there ends first.
@@ -82,12 +112,30 @@ pub fn operations<'s>(state: &'s ClusterState, node: &NodeName) -> Vec<(&'s str,
     operations
 }
 
-/// What a node that is lost now does not stop at one of these wall times (Unix milliseconds): what is left alone, be it by a rule, what is
+/// Whether the history says that a stop would not work: the last one has failed, or the agent cannot be run.
+#[must_use]
+pub fn cannot_stop(record: &ResourceRecord) -> bool {
+    let last = record.operations.values().max_by_key(|known| known.call_id);
+    last.is_some_and(|last| last.operation == "stop" && (last.rc, last.status) != (0, 0))
+        || facts::is_blind(record)
+}
+
+/// What a node does not stop.
+#[derive(Debug, Default)]
+pub struct Staying {
+    /// The instances.
+    pub resources: BTreeSet<String>,
+    /// After this many milliseconds a rule or a failure timeout may change the answer.
+    pub lasts_ms: Option<u64>,
+}
+
+/// What a node that is lost at this wall time (Unix milliseconds) does not stop: what is left alone, be it by a rule, what is
 /// blocked by a failure, and whatever that needs. Only the scheduler knows all reasons.
 #[must_use]
-pub fn staying(state: &ClusterState, node: &NodeName, times: [i64; 2]) -> Vec<String> {
+pub fn staying(state: &ClusterState, node: &NodeName, detection_ms: u64, wall_ms: i64) -> Staying {
+    let mut staying = Staying::default();
     let Some(status) = state.node(node) else {
-        return Vec::new();
+        return staying;
     };
     let mut alone = state_of(state, node);
     // This is made within a step of the leader, and of a thousand members the others would take most of the time.
@@ -95,12 +143,8 @@ pub fn staying(state: &ClusterState, node: &NodeName, times: [i64; 2]) -> Vec<St
     alone.nodes.retain(|name, _| name == node);
     assume_running(&mut alone, node);
     // The node tries once more, and nothing says that this works.
-    let has_failed_to_stop = |record: &ResourceRecord| {
-        let last = record.operations.values().max_by_key(|known| known.call_id);
-        last.is_some_and(|last| last.operation == "stop" && (last.rc, last.status) != (0, 0))
-    };
     let records = status.resources.iter();
-    for (id, record) in records.filter(|(_, it)| has_failed_to_stop(it) || facts::is_blind(it)) {
+    for (id, record) in records.filter(|(_, it)| cannot_stop(it)) {
         if let Some(own) = alone.nodes.get_mut(node) {
             own.resources.insert(id.clone(), record.clone());
         }
@@ -110,18 +154,23 @@ pub fn staying(state: &ClusterState, node: &NodeName, times: [i64; 2]) -> Vec<St
             holder.is_open = false;
         }
     }
-    let mut staying = BTreeSet::new();
-    for wall_ms in times {
+    let mut add = |wall_ms: i64| {
         let mut cib = facts::cib(&alone, Quorum::Lost, wall_ms);
         has_to_stop(&mut cib);
-        let plan = plan(&alone, &cib, wall_ms, quorate_scheduler::Memory::schedule);
-        let stops = plan.actions.iter().filter(|it| it.kind == ActionKind::Stop);
-        let stopped: BTreeSet<&str> = stops
-            .filter_map(|stop| Some(stop.resource.as_ref()?.id.as_str()))
-            .collect();
-        staying.extend(state.held_by(node).filter(|id| !stopped.contains(id)));
+        let plan = plan(&alone, &cib, wall_ms, false, Memory::schedule);
+        let stopped = subjects(&plan, &[ActionKind::Stop]);
+        let others = state.held_by(node).filter(|id| !stopped.contains(id));
+        staying.resources.extend(others.map(str::to_owned));
+        let change_ms = plan.recheck_at?.saturating_mul(1_000);
+        Some(change_ms.abs_diff(wall_ms))
+    };
+    // A rule may take effect while the node is stopping.
+    if let Some(lasts_ms) = add(wall_ms) {
+        let wait_ms = stopped_after_ms(detection_ms, stop_ms(state, node, wall_ms));
+        let later_ms = add(wall_ms.saturating_add_unsigned(wait_ms));
+        staying.lasts_ms = Some(later_ms.map_or(lasts_ms, |it| it.min(lasts_ms)));
     }
-    staying.into_iter().map(str::to_owned).collect()
+    staying
 }
 
 /// What it holds without a history it looks at first, and may find running.

@@ -5,6 +5,7 @@
 
 use minicbor::{Decode, Encode};
 
+use crate::api::promise::Promised;
 use crate::api::report::Report;
 use crate::api::start::Founder;
 use crate::base::ids::{Boot, Incarnation, LogIndex, NodeName, Term};
@@ -71,7 +72,8 @@ pub enum Entry {
         /// What it had applied of the log: the last that it can have heard; absent where nobody can say.
         #[n(5)]
         applied: Option<LogIndex>,
-        /// Where nobody fences it: what it does not stop, by the plan that it makes for itself.
+        /// Where nobody fences it: what it does not stop, by the plan that it makes for itself. Since protocol version 2, only where the
+        /// leader has seen that it cannot keep its promise.
         #[n(6)]
         #[cbor(default)]
         staying: Vec<String>,
@@ -266,6 +268,16 @@ pub enum Entry {
         /// When.
         #[n(2)]
         wall_ms: i64,
+    },
+    /// A node replaces its promise. Void if that has changed since the node made the offer. Since protocol version 2.
+    #[n(23)]
+    Promise {
+        /// Which.
+        #[n(0)]
+        node: NodeName,
+        /// The new promise, with the index of the one that it replaces.
+        #[n(1)]
+        offer: Promised,
     },
 }
 

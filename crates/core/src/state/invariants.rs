@@ -1,6 +1,7 @@
 //! What holds for the replicated state after every entry.
 
 use crate::base::invariants::{Checked, require};
+use crate::base::level::Level;
 use crate::state::{
     CHANGES_MAX, ClusterState, DETECTIONS_MAX, FENCING_HISTORY_MAX, INCIDENTS_MAX, LEDGER_MAX,
     MANAGED_SINCE_MAX, NodeStatus, Presence, RECENT_MAX, TOKENS_MAX,
@@ -58,6 +59,14 @@ impl ClusterState {
             status.presence == Presence::Lost || !keeps_something,
             "only a lost node is expected to keep resources running",
         )?;
+        let has_promises = self.level >= Level::SECOND;
+        require(
+            match status.promised {
+                Some(_) => has_promises,
+                None => !has_promises || status.presence != Presence::Online,
+            },
+            "from level 2 on, and only then, every online node has a promise",
+        )?;
         let entries = [
             status.booted_at,
             status.ended_at,
@@ -65,6 +74,10 @@ impl ClusterState {
             status.unblocked_at,
             status.shortened_at,
             status.undeviced_at,
+            status
+                .promised
+                .as_ref()
+                .map_or(status.booted_at, |it| it.index),
         ];
         require(
             entries.iter().all(|index| *index <= self.applied),

@@ -6,13 +6,14 @@ use crate::api::event::LogLevel;
 use crate::api::message::{Message, NodeInventory};
 use crate::api::reason::{IncidentEvent, LogLine, NodeEvent, Trigger, Wait};
 use crate::base::ids::{Incarnation, Millis, NodeName};
-use crate::base::lease::{DRIFT_PERMILLE, PATIENCE};
+use crate::base::lease::on_any_clock;
+use crate::base::level::Level;
 use crate::manager::outbox::{Outbox, Purpose, To};
 use crate::manager::world::World;
-use crate::state::document;
 use crate::state::entry::Entry;
 use crate::state::facts;
 use crate::state::{ClusterState, Incident, MemberRole, Presence};
+use crate::state::{cut_off, document};
 
 use super::{Controller, Loss, OpenIncident, RETRY_MS, STARTUP_MS};
 
@@ -209,7 +210,8 @@ impl Controller {
             Presence::Lost => {
                 let loss = self.lost_at.entry(name.clone()).or_insert(Loss {
                     since: now,
-                    stop_ms: None,
+                    stop_ms: 0,
+                    revision: None,
                 });
                 let wait = gone_after(world, name, loss);
                 let is_over = wait.is_some_and(|wait| now.since(loss.since) >= wait);
@@ -386,8 +388,13 @@ fn gone_after(world: &World<'_>, name: &NodeName, loss: &mut Loss) -> Option<u64
         if facts::runs_on(world.state, status) {
             return None;
         }
-        let stop_ms = loss.stop_ms.get_or_insert_with(|| stop_time(world, name));
-        return Some(unfenced_ms(detection_ms, *stop_ms));
+        // The node may still receive longer timeouts.
+        let revision = world.state.document.revision;
+        if loss.revision.replace(revision) != Some(revision) {
+            let stop_ms = cut_off::stop_ms(world.state, name, world.now.wall_ms);
+            loss.stop_ms = loss.stop_ms.max(stop_ms);
+        }
+        return Some(cut_off::stopped_after_ms(detection_ms, loss.stop_ms));
     }
     let watchdog_ms = status.watchdog_ms?;
     // The node may not know that the device is gone: then it feeds its watchdog for ever.
@@ -399,11 +406,6 @@ fn gone_after(world: &World<'_>, name: &NodeName, loss: &mut Loss) -> Option<u64
     }
     // Its lease may have been extended up to the moment of the loss.
     Some(on_any_clock(2 * detection_ms + watchdog_ms))
-}
-
-/// How long after its loss a node that nobody fences has stopped what takes so long to stop. It may not have heard that nobody fences it any more.
-fn unfenced_ms(detection_ms: u64, stop_ms: u64) -> u64 {
-    on_any_clock(stop_ms.saturating_add((1 + PATIENCE) * detection_ms))
 }
 
 /// What runs on there when that time is over. A watchdog or a device makes an end of all that is not to be left alone.
@@ -421,19 +423,18 @@ fn staying(world: &World<'_>, name: &NodeName) -> Vec<String> {
     if was_leaving || is_gone {
         return world.state.held_by(name).map(str::to_owned).collect();
     }
-    let wait_ms = unfenced_ms(world.detection_ms, stop_time(world, name));
-    let now = world.now.wall_ms;
-    let times = [now, now.saturating_add_unsigned(wait_ms)];
-    let staying = crate::state::cut_off::staying(world.state, name, times);
+    // The promise says what else stays. But a stop may have failed since the node made it.
+    let may_fail =
+        status.is_some_and(|it| it.resources.values().any(|it| cut_off::cannot_stop(it)));
+    if world.state.level >= Level::SECOND && !may_fail {
+        return Vec::new();
+    }
+    let staying = cut_off::staying(world.state, name, world.detection_ms, world.now.wall_ms);
+    let staying = Vec::from_iter(staying.resources);
     if !staying.is_empty() && crate::base::seeded::has(crate::base::seeded::Bug::StayingReleased) {
         return Vec::new();
     }
     staying
-}
-
-/// So long it takes until this time has passed on the slowest clock, milliseconds.
-fn on_any_clock(ms: u64) -> u64 {
-    ms.saturating_add(ms.saturating_mul(DRIFT_PERMILLE) / 1_000 + 1)
 }
 
 /// Nobody else votes.
@@ -484,14 +485,4 @@ pub(super) fn is_undead(state: &ClusterState, name: &NodeName, incarnation: Inca
             .is_some_and(|certificate| certificate.boot == incarnation.boot);
         is_certified || (node.incarnation.boot == incarnation.boot && !node.distrusted.is_empty())
     })
-}
-
-/// The longest that a node may take to stop all that it may be running, one after the other.
-pub(super) fn stop_time(world: &World<'_>, node: &NodeName) -> u64 {
-    let operations = crate::state::cut_off::operations(world.state, node);
-    let wall_ms = world.now.wall_ms;
-    let cib = facts::cib(world.state, facts::Quorum::Has, wall_ms);
-    let unheard_ms = world.state.node(node).map_or(0, |it| it.stops_longer_ms);
-    quorate_scheduler::duration::together_ms(&cib, wall_ms / 1_000, &operations)
-        .saturating_add(unheard_ms)
 }

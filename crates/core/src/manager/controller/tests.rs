@@ -239,7 +239,7 @@ fn a_cluster_at_rest_decides_anew_from_time_to_time_without_a_word() {
 /// Without fencing: what it holds is started elsewhere when it must have stopped it, the last of a group after the others.
 #[test]
 fn a_lost_node_is_given_the_time_to_stop_everything() {
-    let (name, lost, contacts) = (NodeName::from("n1"), NodeName::from("n2"), BTreeMap::new());
+    let lost = NodeName::from("n2");
     let text = "primitive fs ocf:heartbeat:Filesystem op stop timeout=240s\n\
                 primitive db ocf:heartbeat:mysql op start timeout=50s\n\
                 group g fs db\nop_defaults timeout=30s\n";
@@ -270,8 +270,7 @@ fn a_lost_node_is_given_the_time_to_stop_everything() {
     }
     // One that was just starting starts first.
     let expected = 240_000 + 50_000 + 30_000;
-    let stop_time =
-        |state: &ClusterState| super::nodes::stop_time(&world(&name, state, &contacts), &lost);
+    let stop_time = |state: &ClusterState| crate::state::cut_off::stop_ms(state, &lost, 0);
     assert_eq!(stop_time(&state), expected);
     // What was cleaned up is looked at before that.
     if let Some(status) = state.nodes.get_mut(&lost) {

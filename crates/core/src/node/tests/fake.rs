@@ -23,6 +23,8 @@ pub struct Engine {
     pub heard: Option<Millis>,
     /// What each peer has applied.
     pub applied: BTreeMap<NodeName, LogIndex>,
+    /// Later entries wait for its disk.
+    pub kept: LogIndex,
     /// For so long each peer's disk has been at one write.
     pub writing_ms: u64,
     pub given_up: Vec<NodeName>,
@@ -39,6 +41,7 @@ impl Engine {
             was_paused: false,
             heard: None,
             applied: BTreeMap::new(),
+            kept: LogIndex(u64::MAX),
             writing_ms: 0,
             given_up: Vec::new(),
             now,
@@ -73,6 +76,10 @@ impl Engine {
 
     pub fn applied_by(&self, peer: &NodeName) -> Option<LogIndex> {
         self.applied.get(peer).copied()
+    }
+
+    pub fn applied_for_others(&self) -> LogIndex {
+        self.kept
     }
 
     pub fn round_trips(&self) -> Vec<(NodeName, Vec<crate::base::timing::Timing>)> {

@@ -30,13 +30,14 @@ impl Cluster {
                 .as_ref()
                 .is_some_and(|all| all.contains_key(&position));
             let changed = self.memberships.get(&position).cloned();
-            let output = if is_removal || changed.is_some() {
+            let output = if is_removal || changed.is_some() || self.levels.contains_key(&position) {
                 let mut members = changed.unwrap_or_else(|| self.members());
                 members.retain(|member| !gone.contains(&&member.name));
                 EngineOutput::Membership {
                     index,
                     members,
-                    level: Level::CURRENT,
+                    level: (self.levels.range(..=position).next_back())
+                        .map_or(LEVEL.get(), |(_, level)| *level),
                     tag,
                 }
             } else {
@@ -160,6 +161,10 @@ impl Cluster {
             let place = format!("{} {} {to}", call.resource, call.action);
             self.lost_orders.contains(&place)
         };
-        matches!(Message::decode(bytes), Ok(Message::Orders(orders)) if orders.iter().any(is_lost))
+        match Message::decode(bytes) {
+            Ok(Message::Orders(orders)) => orders.iter().any(is_lost),
+            Ok(Message::Promise(_)) => self.loses_offers,
+            _ => false,
+        }
     }
 }

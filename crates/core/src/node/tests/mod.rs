@@ -14,6 +14,7 @@ mod fake_agents;
 mod fake_log;
 mod fencing;
 mod finds;
+mod first_level;
 mod handiwork;
 mod instances;
 mod invariants;
@@ -27,6 +28,7 @@ mod orders;
 mod pauses;
 mod power_on;
 mod power_states;
+mod promises;
 mod readings;
 mod recoveries;
 mod restarts;
@@ -146,6 +148,10 @@ struct Cluster {
     removals: Option<BTreeMap<usize, NodeName>>,
     /// The members from that place of the log on, where an entry there changes who votes.
     memberships: BTreeMap<usize, Vec<Member>>,
+    /// The level from that place of the log on, where an entry there changes it.
+    levels: BTreeMap<usize, Level>,
+    /// No offer of a promise reaches the leader.
+    loses_offers: bool,
     /// What became of the last power-off for quorum.
     verdict: Option<(PairRequest, bool)>,
     /// The next intents, and all that follows them, take their time to be committed.
@@ -158,6 +164,11 @@ struct Cluster {
     unpromised: BTreeSet<String>,
     /// What is to be planned beside the steps.
     plans: Vec<PlanRequest>,
+}
+
+thread_local! {
+    /// The level of this thread's clusters.
+    static LEVEL: std::cell::Cell<Level> = const { std::cell::Cell::new(Level::CURRENT) };
 }
 
 /// Among scripted exit codes: the agent could not be run.
@@ -217,6 +228,8 @@ impl Cluster {
             missed: BTreeMap::new(),
             removals: None,
             memberships: BTreeMap::new(),
+            levels: BTreeMap::new(),
+            loses_offers: false,
             verdict: None,
             holds_intents: false,
             held_from: None,
@@ -314,7 +327,7 @@ impl Cluster {
             EngineOutput::Membership {
                 index,
                 members,
-                level: Level::CURRENT,
+                level: LEVEL.get(),
                 tag: None,
             },
         );

@@ -7,11 +7,11 @@ use super::*;
 use crate::api::admin::Switch;
 use crate::base::seeded::{Bug, Careless};
 
-const UNFENCED: &str = "property stonith-enabled=false\n";
-const DB: &str = "primitive db ocf:sim:Database op monitor interval=10s\n";
+pub(super) const UNFENCED: &str = "property stonith-enabled=false\n";
+pub(super) const DB: &str = "primitive db ocf:sim:Database op monitor interval=10s\n";
 
 /// n1 runs a file system, an address and a database, each by itself; n2 leads.
-fn apart(db: &str, more: &str) -> (Cluster, String) {
+pub(super) fn apart(db: &str, more: &str) -> (Cluster, String) {
     let group = "group all fs address db\nlocation all-on-n1 all 100: n1\n";
     let places = "location fs-on-n1 fs 100: n1\nlocation address-on-n1 address 100: n1\nlocation db-on-n1 db 100: n1\n";
     let text = GROUP.replace(group, places).replace(DB, db) + more + UNFENCED;
@@ -22,7 +22,7 @@ fn apart(db: &str, more: &str) -> (Cluster, String) {
     (cluster, text)
 }
 
-fn is_cut_off(cluster: &mut Cluster) {
+pub(super) fn is_cut_off(cluster: &mut Cluster) {
     cluster.cut_off.insert("n1".to_owned());
     is_lost(cluster, "n1");
 }
@@ -49,7 +49,7 @@ fn stays_until_vouched(cluster: &mut Cluster, staying: &[&str]) {
 /// The harness begins on 2023-11-14 at 22:30:00 UTC. What the rule had left alone started elsewhere in the moment in which it ended, and in
 /// which the lost node began to stop it.
 #[test]
-fn what_a_rule_leaves_alone_stays() {
+pub(super) fn what_a_rule_leaves_alone_stays() {
     let windows = [
         "date lt \"2023-11-14 22:34:00Z\"",
         // It begins while the database is still being stopped.
@@ -72,7 +72,7 @@ fn what_a_rule_leaves_alone_stays() {
 
 /// The node goes by the rule still.
 #[test]
-fn what_a_rule_left_alone_stays_although_the_rule_is_taken_back_unheard() {
+pub(super) fn what_a_rule_left_alone_stays_although_the_rule_is_taken_back_unheard() {
     let (mut cluster, text) = apart(DB, "");
     let ruled = "Mount meta rule date lt \"2030-01-01\" is-managed=false op";
     applies(&mut cluster, &text.replace("Mount op", ruled));
@@ -97,7 +97,7 @@ fn lost_after_a_failed_stop() -> (Cluster, String) {
 
 /// The file system cannot be stopped under it. Both were started on a second node.
 #[test]
-fn what_has_failed_to_stop_stays() {
+pub(super) fn what_has_failed_to_stop_stays() {
     let (mut cluster, _) = lost_after_a_failed_stop();
     stays_until_vouched(&mut cluster, &["db", "fs"]);
 }
@@ -280,7 +280,7 @@ fn what_an_operator_does_after_the_loss_releases_nothing() {
 
 /// Nor has it heard of what was done in the moments before its loss was noticed.
 #[test]
-fn what_an_operator_does_before_the_loss_is_noticed_releases_nothing() {
+pub(super) fn what_an_operator_does_before_the_loss_is_noticed_releases_nothing() {
     for is_cleaned in [true, false] {
         let order = "order fs-first Mandatory: fs db\n";
         let (mut cluster, text) = apart(DB, order);
@@ -306,13 +306,17 @@ fn what_an_operator_does_before_the_loss_is_noticed_releases_nothing() {
         is_lost(&mut cluster, "n1");
         cluster.run(400_000);
         assert_eq!(cluster.active_on("n1"), ["db", "fs"]);
-        assert!(elsewhere(&cluster).is_empty());
+        // Level 1 cannot tell what the node would have stopped.
+        let recovered = ["address"]
+            .into_iter()
+            .filter(|_| LEVEL.get() > Level::FIRST);
+        assert_eq!(elsewhere(&cluster), Vec::from_iter(recovered));
     }
 }
 
 /// Nor does it keep anything there.
 #[test]
-fn a_maintenance_after_the_loss_needs_nobody_to_vouch() {
+pub(super) fn a_maintenance_after_the_loss_needs_nobody_to_vouch() {
     let mut cluster = with("");
     cluster.cut("n1");
     cluster.run(5_000);
@@ -380,7 +384,7 @@ fn what_is_well_does_not_stay() {
 
 /// Nothing more can arrive then, and the node knows what it has.
 #[test]
-fn what_was_being_taken_up_is_recovered() {
+pub(super) fn what_was_being_taken_up_is_recovered() {
     let text = "primitive vm ocf:sim:Machine meta allow-migrate=true\n";
     let mut cluster = running(&format!("{text}location l vm 100: n3\n"));
     cluster.slow.insert("vm migrate_from".to_owned(), 8_000);

@@ -45,7 +45,7 @@ pub(super) fn maintenance(cluster: &mut Cluster, switch: Switch) {
 /// Its answers came too late, and the leader gave it up; it heard the leader all the time, stopped nothing, and had a second owner beside
 /// it. Nor may a policy that counts on fencing keep it from stopping.
 #[test]
-fn who_hears_a_leader_that_does_not_hear_it_stops_what_it_runs() {
+pub(super) fn who_hears_a_leader_that_does_not_hear_it_stops_what_it_runs() {
     for policy in ["stop", "freeze", "ignore", "demote"] {
         let mut cluster = with(&format!("no-quorum-policy={policy}"));
         is_lost(&mut cluster, "n1");
@@ -69,7 +69,7 @@ fn cut_off_in_maintenance() -> Cluster {
 }
 
 #[test]
-fn what_was_cut_off_in_maintenance_starts_nowhere_else_until_somebody_vouches() {
+pub(super) fn what_was_cut_off_in_maintenance_starts_nowhere_else_until_somebody_vouches() {
     let mut cluster = cut_off_in_maintenance();
     let told = cluster.trace.join("\n");
     assert_eq!(cluster.active_on("n1"), ALL, "{told}");
@@ -111,7 +111,7 @@ fn what_was_cut_off_in_maintenance_is_looked_after_again_when_its_node_is_back()
 
 /// It was reset in the middle of the maintenance, since its lease had ended.
 #[test]
-fn a_watchdog_resets_nobody_in_maintenance() {
+pub(super) fn a_watchdog_resets_nobody_in_maintenance() {
     let text = format!("{NO_DEVICES}\nprimitive db ocf:sim:Database op monitor interval=10s\n");
     for is_resting in [true, false] {
         let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
@@ -226,7 +226,7 @@ fn left_alone_beside_another(more: &str) -> Cluster {
 
 /// It was released with what the node had stopped, and started on a second one.
 #[test]
-fn what_was_left_alone_on_a_lost_node_starts_nowhere_else_though_the_rest_does() {
+pub(super) fn what_was_left_alone_on_a_lost_node_starts_nowhere_else_though_the_rest_does() {
     for more in UNFENCED {
         let mut cluster = left_alone_beside_another(more);
         assert_eq!(cluster.count("db start n2"), 0, "{more}");
@@ -435,7 +435,7 @@ fn what_was_deleted_is_stopped_though_its_history_is_cleaned_up() {
 
 /// The operator ended his work while the node was silent already, and not yet lost: it had not heard of that.
 #[test]
-fn whose_rest_ended_while_it_was_silent_leaves_alone_what_it_did_before() {
+pub(super) fn whose_rest_ended_while_it_was_silent_leaves_alone_what_it_did_before() {
     let own = "primitive db ocf:sim:Database meta is-managed=false op monitor interval=10s\n";
     let of_template = "rsc_template rest ocf:sim:Database meta maintenance=true\nprimitive db @rest op monitor interval=10s\n";
     let managed = "primitive db ocf:sim:Database op monitor interval=10s\n";
@@ -483,6 +483,7 @@ fn back_after_a_rest(more: &str) -> (Cluster, LogIndex) {
 /// Seed 1798316685487: it had applied the end of the rest and not its own return, so it went by what was said at its first loss.
 #[test]
 fn who_is_lost_again_before_it_hears_of_its_return_goes_by_what_it_did_before() {
+    LEVEL.set(Level::FIRST);
     for more in UNFENCED {
         for has_heard in [false, true] {
             let (mut cluster, before) = back_after_a_rest(more);
@@ -510,7 +511,7 @@ fn who_is_lost_again_before_it_hears_of_its_return_goes_by_what_it_did_before() 
 
 /// Lowered after a node was cut off and before it was lost: that one had heard of no other time than the longer one.
 #[test]
-fn a_shorter_detection_time_holds_for_nobody_who_was_cut_off_before() {
+pub(super) fn a_shorter_detection_time_holds_for_nobody_who_was_cut_off_before() {
     let own = |ms: &str| format!("{TWO}property stonith-enabled=false {ms}\n");
     // More changes than are kept, and fewer.
     for changes in [1, 20] {
@@ -557,7 +558,7 @@ fn an_operator_vouches_for_the_boot_that_he_was_shown() {
 
 /// Where the configuration has none each node goes by its own, which only that one knows.
 #[test]
-fn a_lost_node_may_go_by_its_own_detection_time() {
+pub(super) fn a_lost_node_may_go_by_its_own_detection_time() {
     let mut cluster = with_two(&format!("{TWO}property stonith-enabled=false\n"));
     let node = NodeName::from("n1");
     assert_eq!(cluster.state().nodes[&node].own_detection_ms, DETECTION_MS);
@@ -573,7 +574,7 @@ fn a_lost_node_may_go_by_its_own_detection_time() {
 
 /// Where a device would end it nobody counts on what it has heard: that is not worth a write.
 #[test]
-fn the_end_of_a_maintenance_is_kept_where_nobody_fences() {
+pub(super) fn the_end_of_a_maintenance_is_kept_where_nobody_fences() {
     let fenced = Cluster::new(&["n1", "n2", "w"], super::attempts::DATABASE);
     for (mut cluster, is_kept) in [(with(""), true), (fenced, false)] {
         cluster.run(1_000);

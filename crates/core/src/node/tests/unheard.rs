@@ -20,7 +20,7 @@ fn stays_until_vouched(cluster: &mut Cluster) {
 
 /// The node counts on being fenced, and stops nothing that needs no quorum.
 #[test]
-fn who_was_lost_while_fencing_was_on_is_not_taken_to_stop() {
+pub(super) fn who_was_lost_while_fencing_was_on_is_not_taken_to_stop() {
     let text = format!("{GROUP}rsc_defaults requires=nothing\n");
     for is_missed_first in [true, false] {
         let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
@@ -41,7 +41,7 @@ fn who_was_lost_while_fencing_was_on_is_not_taken_to_stop() {
 
 /// Its answers come too late, and it hears all that the leader says. The others count on what it was to do when it was lost.
 #[test]
-fn a_maintenance_after_its_loss_keeps_no_node_from_stopping() {
+pub(super) fn a_maintenance_after_its_loss_keeps_no_node_from_stopping() {
     let mut cluster = with("");
     cluster.slow.insert("db stop".to_owned(), 10_000);
     is_lost(&mut cluster, "n1");
@@ -68,7 +68,7 @@ fn fails_over_after_a_snapshot(cluster: &mut Cluster) {
 
 /// It was far behind, and left running what the others took for stopped.
 #[test]
-fn nor_does_one_of_which_the_same_snapshot_tells_as_of_the_loss() {
+pub(super) fn nor_does_one_of_which_the_same_snapshot_tells_as_of_the_loss() {
     let mut cluster = with("");
     cluster.slow.insert("db stop".to_owned(), 10_000);
     hears_no_more(&mut cluster, "n1");
@@ -80,7 +80,7 @@ fn nor_does_one_of_which_the_same_snapshot_tells_as_of_the_loss() {
 
 /// The daemon has nothing but a snapshot with its loss and the later maintenance.
 #[test]
-fn a_daemon_that_restarts_from_such_a_snapshot_still_stops_its_resources() {
+pub(super) fn a_daemon_that_restarts_from_such_a_snapshot_still_stops_its_resources() {
     let mut cluster = with("");
     hears_no_more(&mut cluster, "n1");
     cluster.kill_daemon("n1");
@@ -92,7 +92,7 @@ fn a_daemon_that_restarts_from_such_a_snapshot_still_stops_its_resources() {
 }
 
 #[test]
-fn what_a_lost_ticket_has_frozen_stays_although_that_ends_unheard() {
+pub(super) fn what_a_lost_ticket_has_frozen_stays_although_that_ends_unheard() {
     let free = format!("{GROUP}{UNFENCED}");
     let bound = format!("{free}rsc_ticket needs site: db loss-policy=freeze\n");
     for is_granted_again in [true, false] {
@@ -124,7 +124,7 @@ fn what_a_lost_ticket_has_frozen_stays_although_that_ends_unheard() {
 
 /// The node takes the time that it knows of.
 #[test]
-fn a_shorter_timeout_holds_for_nobody_who_has_not_heard_of_it() {
+pub(super) fn a_shorter_timeout_holds_for_nobody_who_has_not_heard_of_it() {
     let text = |seconds| format!("{GROUP}{UNFENCED}op_defaults timeout={seconds}s\n");
     for is_missed_first in [true, false] {
         let mut cluster = with("");
@@ -148,7 +148,7 @@ fn a_shorter_timeout_holds_for_nobody_who_has_not_heard_of_it() {
 }
 
 #[test]
-fn nor_does_it_feed_its_watchdog() {
+pub(super) fn nor_does_it_feed_its_watchdog() {
     let text = format!("{NO_DEVICES}\nprimitive db ocf:sim:Database op monitor interval=10s\n");
     let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
     cluster.run(3_000);

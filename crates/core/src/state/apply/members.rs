@@ -116,8 +116,11 @@ pub fn apply_members(
     state.applied = state.applied.max(index);
     if level < Level::SECOND && state.level >= Level::SECOND {
         crate::state::dampening::end(state);
+        super::unheard::begin(state);
     }
-    state.level = level;
+    if std::mem::replace(&mut state.level, level) < Level::SECOND {
+        crate::state::promises::loosen(state, |_| true);
+    }
     if level < Level::REHEARSED {
         // What the lower level cannot say is dropped, on every node at the same entry.
         state.rehearsed = 0;

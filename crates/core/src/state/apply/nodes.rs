@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::{Change, owed, probes, unheard, void};
 use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::api::reason::{NodeEvent, Refusal};
-use crate::base::ids::{Boot, Incarnation, LogIndex, NodeName};
+use crate::base::ids::{Boot, Incarnation, NodeName};
 use crate::base::shared::Shared;
 use crate::state::devices::{self, Device};
-use crate::state::facts;
 use crate::state::{
     Certificate, ClusterState, FENCING_HISTORY_MAX, FenceRecord, NodeStatus, Presence,
     ResourceRecord,
 };
+use crate::state::{facts, promises};
 
 /// What a node's life leaves behind goes with it: history, transient attributes, holders.
 fn forget_life(state: &mut ClusterState, node: &NodeName) {
@@ -127,6 +127,7 @@ pub(super) fn node_up(state: &mut ClusterState, node: NodeName, joined: &Joined)
     let status = state.nodes.entry(node.clone()).or_default();
     if !is_same_boot {
         status.booted_at = applied;
+        status.promised = None;
     }
     status.incarnation = incarnation;
     status.since_wall_ms = joined.wall_ms;
@@ -137,70 +138,7 @@ pub(super) fn node_up(state: &mut ClusterState, node: NodeName, joined: &Joined)
     status.watchdog_ms = joined.watchdog_ms;
     status.own_detection_ms = joined.detection_ms;
     status.transient.remove("shutdown");
-    vec![Change::Node(node)]
-}
-
-/// What is said of a node's loss, as in the entry.
-pub(super) struct Loss {
-    pub reason: String,
-    pub wall_ms: i64,
-    pub is_doubted: bool,
-    pub applied: Option<LogIndex>,
-    pub staying: Vec<String>,
-}
-
-pub(super) fn node_lost(
-    state: &mut ClusterState,
-    node: NodeName,
-    incarnation: Incarnation,
-    loss: Loss,
-) -> Vec<Change> {
-    let held: Vec<&str> = state.held_by(&node).collect();
-    let heard = state.node(&node).map(|it| unheard::heard(it, loss.applied));
-    let mut left_alone = unheard::left_alone(state, &node, heard);
-    let runs_on = !held.is_empty() && left_alone.len() == held.len();
-    let may_all_stay = unheard::is_planned_otherwise(state, &node, heard);
-    let stays = |id: &&&str| {
-        may_all_stay
-            || loss.staying.iter().any(|other| other == *id)
-            || unheard::arrives(state, &node, id, heard)
-    };
-    left_alone.extend(held.iter().filter(stays).map(|id| (*id).to_owned()));
-    let detection_ms = unheard::detection_ms(state, &node, heard);
-    let undeviced_at = state.node(&node).map(|status| status.undeviced_at);
-    let had_device = has_device(state, &node) || heard < undeviced_at;
-    let has_heard = heard >= Some(state.stops_since);
-    // What it stops while it counts on being fenced is up to `no-quorum-policy`, `requires`, and much else.
-    let goes_on = facts::is_fencing_enabled(state) || !has_heard;
-    let awaits_fencing = !held.is_empty() && goes_on;
-    let Some(status) = state.nodes.get_mut(&node) else {
-        return void(Refusal::Stale);
-    };
-    if status.incarnation != incarnation {
-        return void(Refusal::Stale);
-    }
-    // Whoever left, was fenced or ran out of its lease in this life cannot be lost once more, unless just that is doubted.
-    let may_be_lost = match status.presence {
-        Presence::Online | Presence::Unseen => true,
-        Presence::Fenced | Presence::Left | Presence::Expired => loss.is_doubted,
-        Presence::Lost => false,
-    };
-    if !may_be_lost {
-        return void(Refusal::Stale);
-    }
-    status.presence = Presence::Lost;
-    status.since_wall_ms = loss.wall_ms;
-    status.reason = loss.reason;
-    status.fence_failures = 0;
-    status.had_device = had_device;
-    status.heard_when_lost = heard.unwrap_or_default();
-    status.runs_on = runs_on;
-    status.left_alone = left_alone;
-    status.awaits_fencing = awaits_fencing;
-    status.detection_ms = detection_ms;
-    if heard >= Some(status.shortened_at) {
-        status.stops_longer_ms = 0;
-    }
+    promises::loosen(state, |name| *name == node);
     vec![Change::Node(node)]
 }
 
@@ -248,28 +186,6 @@ pub(super) fn node_left(
         .resources
         .retain(|_, record| record.class != "stonith");
     vec![Change::Node(node)]
-}
-
-fn has_device(state: &ClusterState, node: &NodeName) -> bool {
-    !devices::levels_among(&devices::for_log(state), state, node).is_empty()
-}
-
-/// Nodes that have both a watchdog and a fence device. They keep feeding the watchdog after their lease has ended.
-pub(super) fn guarded(state: &ClusterState) -> Vec<NodeName> {
-    let is_guarded =
-        |name: &&NodeName| state.nodes[*name].watchdog_ms.is_some() && has_device(state, name);
-    state.nodes.keys().filter(is_guarded).cloned().collect()
-}
-
-/// Notes which of the nodes that were `guarded` have lost their last device with this entry.
-pub(super) fn note_undeviced(state: &mut ClusterState, index: LogIndex, guarded: &[NodeName]) {
-    for name in guarded {
-        if !has_device(state, name)
-            && let Some(status) = state.nodes.get_mut(name)
-        {
-            status.undeviced_at = index;
-        }
-    }
 }
 
 /// Nodes that could not be fenced, or not be let in again, with the devices that did not do it.
@@ -416,7 +332,9 @@ pub(super) fn fencing(state: &mut ClusterState, mut record: FenceRecord) -> Vec<
 #[cfg(test)]
 mod tests {
     use super::super::histories;
+    use super::super::losses::{Loss, node_lost};
     use super::*;
+    use crate::base::ids::LogIndex;
     use crate::state::Holder;
 
     fn record(target: &str, boot: u64, outcome: FenceOutcome) -> FenceRecord {

@@ -1,17 +1,82 @@
-//! What a node goes by that was cut off: the log up to the last entry that it heard. Where nobody fences it the others count on that.
+//! Protocol level 1 only, which has no promises: the leader works out what a lost node does from the last entry that the node had applied.
+//!
+//! Nodes of the first release apply the same log, so nothing here may change. From level 2 on, these fields are neither written nor read.
 
 use std::collections::BTreeSet;
 
-use quorate_model::cib::{Cib, Configuration, Constraint};
+use quorate_model::cib::{Configuration, Constraint};
 
+use super::losses::{Conduct, has_device, has_ended};
 use crate::base::ids::{LogIndex, NodeName, base};
-use crate::state::{
-    ClusterState, DETECTIONS_MAX, EarlierDetection, MANAGED_SINCE_MAX, NodeStatus, Presence,
-};
-use crate::state::{cut_off, document, facts};
+use crate::base::level::Level;
+use crate::state::{ClusterState, DETECTIONS_MAX, EarlierDetection, MANAGED_SINCE_MAX, NodeStatus};
+use crate::state::{document, facts};
+
+fn has_promises(state: &ClusterState) -> bool {
+    state.level >= Level::SECOND
+}
+
+/// The level is lowered to 1 by the entry being applied. Nothing is known of what a node had heard before it.
+pub(super) fn begin(state: &mut ClusterState) {
+    let index = state.applied;
+    (state.rested_at, state.stops_since) = (index, index);
+    for status in state.nodes.values_mut() {
+        (status.undeviced_at, status.shortened_at) = (index, index);
+        status.promised = None;
+    }
+}
+
+/// What a node does that is lost now, if it has said that it had `applied` the log so far.
+pub(super) fn conduct(
+    state: &ClusterState,
+    node: &NodeName,
+    status: &NodeStatus,
+    applied: Option<LogIndex>,
+) -> Conduct {
+    let entry = heard(status, applied);
+    let heard = Some(entry);
+    Conduct {
+        unmanaged: left_alone(state, node, heard),
+        kept: (state.held_by(node).map(str::to_owned))
+            .filter(|_| is_planned_otherwise(state, node, heard))
+            .collect(),
+        // What it stops while it counts on being fenced is up to `no-quorum-policy`, `requires`, and much else.
+        stops: !facts::is_fencing_enabled(state) && entry >= state.stops_since,
+        resets: !has_device(state, node) && entry >= status.undeviced_at,
+        detection_ms: detection_ms(state, node, heard),
+        heard: entry,
+    }
+}
+
+/// Notes what a node had `heard` that is lost now.
+pub(super) fn lost(status: &mut NodeStatus, heard: LogIndex) {
+    status.heard_when_lost = heard;
+    if heard >= status.shortened_at {
+        status.stops_longer_ms = 0;
+    }
+}
+
+/// Notes that the entry being applied ends a maintenance.
+pub(super) fn maintenance_ended(state: &mut ClusterState) {
+    if !has_promises(state) {
+        state.rested_at = state.applied;
+    }
+}
 
 /// Notes what ended with the configuration before: whoever is cut off just now goes by it still.
-pub(super) fn ended(state: &mut ClusterState, index: LogIndex, before: &Configuration) {
+pub(super) fn ended(
+    state: &mut ClusterState,
+    index: LogIndex,
+    before: &Configuration,
+    was_fenced: bool,
+) {
+    if has_promises(state) {
+        return;
+    }
+    // Where nothing runs yet, nobody goes on with anything: most clusters without fencing begin so.
+    if was_fenced && !state.holders.is_empty() && !facts::is_fencing_enabled(state) {
+        state.stops_since = index;
+    }
     let detection = detection(before, index);
     if detection != self::detection(&state.configuration, index) {
         detection_ended(state, detection);
@@ -32,7 +97,7 @@ pub(super) fn ended(state: &mut ClusterState, index: LogIndex, before: &Configur
 
 /// Notes that a ticket is granted: what its loss has frozen stays so on a node that does not hear of it.
 pub(super) fn granted(state: &mut ClusterState, index: LogIndex, ticket: &str) {
-    if freezing(&state.configuration).any(|id| id == ticket) {
+    if !has_promises(state) && freezing(&state.configuration).any(|id| id == ticket) {
         for status in state.nodes.values_mut() {
             status.unblocked_at = index;
         }
@@ -50,38 +115,11 @@ fn freezing(configuration: &Configuration) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Notes how much longer each node may take to stop what it holds if it goes by the timeouts of the configuration before.
-pub(super) fn timeouts_end(
-    state: &mut ClusterState,
-    index: LogIndex,
-    before: Configuration,
-    wall_ms: i64,
-) {
-    if facts::is_fencing_enabled(state) || state.holders.is_empty() {
-        return;
-    }
-    let (mut nodes, mut operations) = (Vec::new(), Vec::new());
-    for node in state.nodes.keys() {
-        operations.extend(cut_off::operations(state, node));
-        nodes.resize(operations.len(), node.clone());
-    }
-    let [before, now] = [before, state.configuration.clone()].map(|configuration| {
-        let cib = Cib {
-            configuration,
-            ..Cib::default()
-        };
-        quorate_scheduler::duration::each_ms(&cib, wall_ms / 1_000, &operations)
-    });
-    for (node, (before, now)) in nodes.iter().zip(before.into_iter().zip(now)) {
-        if let Some(status) = state.nodes.get_mut(node).filter(|_| before > now) {
-            status.stops_longer_ms = status.stops_longer_ms.saturating_add(before - now);
-            status.shortened_at = index;
-        }
-    }
-}
-
 /// Notes a cleanup: a failure that has blocked something goes on doing so on a node that does not hear of it.
 pub(super) fn cleaned(state: &mut ClusterState, index: LogIndex, node: &NodeName) {
+    if has_promises(state) {
+        return;
+    }
     if state.node(node).is_some_and(has_ended) {
         history_ends(state, node);
     }
@@ -94,6 +132,9 @@ pub(super) fn cleaned(state: &mut ClusterState, index: LogIndex, node: &NodeName
 /// Notes that the history of a node whose life had ended is about to be forgotten, which is a cleanup of what it has kept. Its fail counts
 /// went with that life, so only the history tells.
 pub(super) fn history_ends(state: &mut ClusterState, node: &NodeName) {
+    if has_promises(state) {
+        return;
+    }
     let has_failed = |id: &str| {
         let record = state.node(node).and_then(|it| it.resources.get(id));
         record.is_some_and(|it| it.operations.contains_key(&format!("{id}_last_failure_0")))
@@ -102,10 +143,6 @@ pub(super) fn history_ends(state: &mut ClusterState, node: &NodeName) {
     if let Some(status) = state.nodes.get_mut(node).filter(|_| may_be_blocked) {
         status.unblocked_at = applied;
     }
-}
-
-fn has_ended(status: &NodeStatus) -> bool {
-    matches!(status.presence, Presence::Left | Presence::Expired)
 }
 
 fn has_failure(status: &NodeStatus) -> bool {
@@ -130,11 +167,7 @@ fn may_rest_by_rule(configuration: &Configuration) -> bool {
 }
 
 /// Whether the plan that the leader has made for a lost node may stop more than the node's own does (`cut_off.rs`).
-pub(super) fn is_planned_otherwise(
-    state: &ClusterState,
-    node: &NodeName,
-    heard: Option<LogIndex>,
-) -> bool {
+fn is_planned_otherwise(state: &ClusterState, node: &NodeName, heard: Option<LogIndex>) -> bool {
     let is_unheard = |status: &NodeStatus| heard < Some(status.unblocked_at);
     !facts::is_fencing_enabled(state) && state.node(node).is_some_and(is_unheard)
 }
@@ -148,8 +181,11 @@ pub(crate) fn last_said(state: &ClusterState, node: &NodeName) -> LogIndex {
     state.rested_at.max(changed.max(own).unwrap_or_default())
 }
 
-/// Notes that a node is taken back in the boot in which it was given up (`node/promise.rs`).
+/// Notes that a node is taken back in the boot in which it was given up (`node/unheard.rs`).
 pub(super) fn taken_back(state: &mut ClusterState, node: &NodeName) {
+    if has_promises(state) {
+        return;
+    }
     let (said, applied) = (last_said(state, node), state.applied);
     let status = state.nodes.get_mut(node);
     if let Some(status) = status.filter(|status| status.heard_when_lost < said) {
@@ -158,7 +194,7 @@ pub(super) fn taken_back(state: &mut ClusterState, node: &NodeName) {
 }
 
 /// The last entry that a node which is lost surely goes by, if it has said that it had `applied` the log so far.
-pub(super) fn heard(status: &NodeStatus, applied: Option<LogIndex>) -> LogIndex {
+fn heard(status: &NodeStatus, applied: Option<LogIndex>) -> LogIndex {
     // Where nobody knows, it had heard of what was in force when it booted.
     let applied = applied.unwrap_or(status.booted_at);
     match applied < status.back_at {
@@ -210,7 +246,7 @@ fn rests_end(state: &mut ClusterState, index: LogIndex, before: &Configuration) 
 }
 
 /// The greatest detection time that a node may go by that has heard of the log up to this entry, milliseconds; 0: that is not known.
-pub(super) fn detection_ms(state: &ClusterState, node: &NodeName, heard: Option<LogIndex>) -> u64 {
+fn detection_ms(state: &ClusterState, node: &NodeName, heard: Option<LogIndex>) -> u64 {
     let known = state.node(node);
     let own_ms = known.map_or(0, |status| status.own_detection_ms);
     let in_force = |earlier: &EarlierDetection| match earlier.is_own {
@@ -227,11 +263,7 @@ pub(super) fn detection_ms(state: &ClusterState, node: &NodeName, heard: Option<
 }
 
 /// What a node leaves running that is lost.
-pub(super) fn left_alone(
-    state: &ClusterState,
-    node: &NodeName,
-    heard: Option<LogIndex>,
-) -> BTreeSet<String> {
+fn left_alone(state: &ClusterState, node: &NodeName, heard: Option<LogIndex>) -> BTreeSet<String> {
     let is_unheard = |entry: LogIndex| heard.is_some_and(|heard| heard < entry);
     // What it holds although its life had ended, it was leaving alone then.
     let rests_still = state.node(node).is_some_and(has_ended) || is_unheard(state.rested_at);
@@ -245,14 +277,23 @@ pub(super) fn left_alone(
     left.map(str::to_owned).collect()
 }
 
-/// Whether a live migration may bring it there when the node has stopped all that it knows of: that goes over another network. Not where the node
-/// had heard that the migration was over.
-pub(super) fn arrives(
-    state: &ClusterState,
-    node: &NodeName,
-    id: &str,
-    heard: Option<LogIndex>,
-) -> bool {
-    let holder = state.holders.get(id).and_then(|nodes| nodes.get(node));
-    holder.is_some_and(|holder| holder.awaited_source(heard.unwrap_or_default()).is_some())
+/// Nodes that have both a watchdog and a fence device. They keep feeding the watchdog after their lease has ended.
+pub(super) fn guarded(state: &ClusterState) -> Vec<NodeName> {
+    if has_promises(state) {
+        return Vec::new();
+    }
+    let is_guarded =
+        |name: &&NodeName| state.nodes[*name].watchdog_ms.is_some() && has_device(state, name);
+    state.nodes.keys().filter(is_guarded).cloned().collect()
+}
+
+/// Notes which of the nodes that were `guarded` have lost their last device with this entry.
+pub(super) fn note_undeviced(state: &mut ClusterState, index: LogIndex, guarded: &[NodeName]) {
+    for name in guarded {
+        if !has_device(state, name)
+            && let Some(status) = state.nodes.get_mut(name)
+        {
+            status.undeviced_at = index;
+        }
+    }
 }
