@@ -187,6 +187,8 @@ impl Engine {
         }
         self.membership(index, tag);
         if now != before {
+            // The manager's state depends on the index of this entry.
+            self.tell_membership();
             self.log(
                 LogLevel::Info,
                 format!("The cluster now uses protocol version {now}."),

@@ -35,6 +35,8 @@ pub struct TestNode {
     pub contact: BTreeMap<NodeName, ContactState>,
     pub blocked: Vec<Blocked>,
     pub roles: BTreeMap<NodeName, MemberRole>,
+    /// The index at which the manager was first told of each level.
+    pub levels_since: BTreeMap<Level, crate::base::ids::LogIndex>,
     pub dispatch_ready: Option<u64>,
     pub disproved: usize,
     pub fence_requests: usize,
@@ -246,6 +248,7 @@ impl Cluster {
                 contact: BTreeMap::new(),
                 blocked: Vec::new(),
                 roles: BTreeMap::new(),
+                levels_since: BTreeMap::new(),
                 dispatch_ready: None,
                 disproved: 0,
                 fence_requests: 0,
@@ -422,8 +425,14 @@ impl Cluster {
                     assert!(node.answers.insert(tag.0, Answer::Committed).is_none());
                 }
             }
-            EngineOutput::Membership { members, tag, .. } => {
+            EngineOutput::Membership {
+                index,
+                members,
+                level,
+                tag,
+            } => {
                 let node = self.nodes.get_mut(name).expect("known node");
+                node.levels_since.entry(level).or_insert(index);
                 node.roles = members
                     .into_iter()
                     .map(|member| (member.name, member.role))

@@ -202,3 +202,15 @@ fn what_is_under_way_when_the_level_sinks_is_void_everywhere() {
     let is_late = |node: &cluster::TestNode| node.state.iter().any(|entry| entry == b"late");
     assert!(!cluster.nodes.values().any(is_late));
 }
+
+/// Seed 102039: a restarted node applied the change of the level and later changes of the members in one step, and so at another index.
+#[test]
+fn every_node_is_told_of_a_level_at_the_same_index() {
+    let mut cluster = upgraded(1);
+    let name = NodeName::from("n1");
+    let node = cluster.nodes.get_mut(&name).expect("known node");
+    let before = std::mem::take(&mut node.levels_since);
+    install(&mut cluster, &name, Level::REHEARSED);
+    cluster.run(2_000);
+    assert_eq!(cluster.node("n1").levels_since, before);
+}
