@@ -112,8 +112,7 @@ pub struct Controller {
     /// The next attempt to let a node in again.
     unfence_after: BTreeMap<NodeName, Millis>,
     lost_at: BTreeMap<NodeName, Loss>,
-    /// Those that an earlier leader had lost, and maybe begun to switch off, and that answer.
-    taken_back: BTreeSet<NodeName>,
+    doubted: power::Doubted,
     recheck_wall_s: Option<i64>,
     /// When it decides anew though nothing has happened: some rules (`date_spec`) begin to hold without a word.
     look_again: Millis,
@@ -183,7 +182,7 @@ impl Controller {
             fence_after: BTreeMap::new(),
             unfence_after: BTreeMap::new(),
             lost_at: BTreeMap::new(),
-            taken_back: BTreeSet::new(),
+            doubted: power::Doubted::default(),
             recheck_wall_s: None,
             look_again: Millis(u64::MAX),
             blocked: Vec::new(),

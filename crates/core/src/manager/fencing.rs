@@ -8,7 +8,7 @@ pub mod begun;
 mod crossed;
 mod join;
 mod levels;
-mod power_on;
+mod outlets;
 mod reading;
 mod record;
 mod switch_on;
@@ -27,8 +27,7 @@ use crate::manager::outbox::{Outbox, To};
 use crate::state::devices::{self, Device};
 use crate::state::{ClusterState, FenceRecord};
 use begun::Notes;
-pub use power_on::LeftOff;
-use power_on::PowerOn;
+use outlets::Outlets;
 use record::{doing, failed_outcome, finish, note_error};
 
 /// Between two readings of the power state.
@@ -186,10 +185,8 @@ struct Asked {
 #[derive(Debug)]
 pub struct FencingCoordinator {
     jobs: BTreeMap<NodeName, Job>,
-    power_ons: Vec<PowerOn>,
+    outlets: Outlets,
     switching_on: crossed::SwitchingOn,
-    /// After the end of which boot each machine was last powered on from here, or is to be, and by which devices.
-    rebooted: BTreeMap<NodeName, (Boot, BTreeSet<String>)>,
     /// How often in a row a machine was back in another boot while a device was still switching it off, and when it was last.
     overtaken: BTreeMap<NodeName, (u32, Millis)>,
     notes: Notes,
@@ -205,9 +202,8 @@ impl FencingCoordinator {
     pub fn new(seed: u64, records: &BTreeMap<String, Vec<u8>>, now: Millis) -> Self {
         Self {
             jobs: BTreeMap::new(),
-            power_ons: Vec::new(),
+            outlets: Outlets::default(),
             switching_on: crossed::SwitchingOn::default(),
-            rebooted: BTreeMap::new(),
             overtaken: BTreeMap::new(),
             notes: Notes::read(records, now),
             next_run: 1,
@@ -483,7 +479,8 @@ impl FencingCoordinator {
             return None;
         }
         self.switching_on.ends(id, result.outcome, context.now.mono);
-        if self.power_on_done(id, result, context.now.mono, out) {
+        if self.outlets.call_ended(id, result, context) {
+            self.reconcile_power(context, executor, out);
             return None;
         }
         let target = self
@@ -606,8 +603,10 @@ impl FencingCoordinator {
         out: &mut Outbox,
     ) -> Vec<Finished> {
         let mut finished = Vec::new();
-        self.settle_begun(context, |target| executor.is_ending(target), out);
-        self.power_on_due(context, executor, out);
+        self.settle_begun(context, |target| executor.is_ending(target));
+        self.reconcile_power(context, executor, out);
+        self.overtaken
+            .retain(|node, _| context.state.nodes.contains_key(node));
         self.ask_again(context, out);
         let targets: Vec<NodeName> = self.jobs.keys().cloned().collect();
         for target in targets {
@@ -702,7 +701,7 @@ impl FencingCoordinator {
         });
         let asks = self.jobs.values().filter_map(|job| job.asked.as_ref());
         jobs.chain(asks.map(|asked| asked.again))
-            .chain(self.power_ons.iter().filter_map(|on| on.again))
+            .chain(self.outlets.deadline())
             .chain(self.notes.deadline())
             .min()
             .unwrap_or(Millis(u64::MAX))
@@ -718,7 +717,7 @@ impl FencingCoordinator {
         executor: &mut Executor,
         out: &mut Outbox,
     ) -> Option<Finished> {
-        self.has_answered(target);
+        self.outlets.has_answered(target);
         let job = self.jobs.get(target)?;
         if job.request.action == FenceAction::On
             || job.request.boot == boot
@@ -762,7 +761,6 @@ impl FencingCoordinator {
         executor.spare(target, out);
         if let Some(job) = self.jobs.remove(target) {
             self.switch_back(&job, context, executor, out);
-            self.power_on_again(&job);
         }
     }
 

@@ -75,17 +75,15 @@ impl Node {
         self.unlogged.seconds(unlogged::Seconded { run, record });
     }
 
-    /// A leader switches on whatever should be on and may be off.
-    pub(super) fn reconcile_power(&mut self, out: &mut Outbox) {
-        let (mut left, mut is_recovered) = (Vec::new(), self.is_recovered);
+    /// A leader has the outlets reconciled that should be on and may be off.
+    pub(super) fn doubt_power(&mut self) {
+        let (mut doubts, mut is_recovered) = (Vec::new(), self.is_recovered);
         self.with_controller(|controller, world| {
-            left = controller.to_power_on(&mut is_recovered, world);
+            doubts = controller.power_doubts(&mut is_recovered, world);
         });
         self.is_recovered = is_recovered;
-        if !left.is_empty() {
-            self.with_fencing(|fencing, context, executor| {
-                fencing.power_on_left_off(left, context, executor, out);
-            });
+        for it in doubts {
+            (self.fencing).doubt_power(&it.target, &it.devices, it.unsettled_ms, self.now.mono);
         }
     }
 

@@ -71,7 +71,7 @@ impl Node {
                 {
                     controller.may_dispatch = true;
                     self.disproves_own_end(out);
-                    self.reconcile_power(out);
+                    self.doubt_power();
                 }
             }
             EngineOutput::Following { leader, term } => {
@@ -343,7 +343,7 @@ impl Node {
                 change,
                 Change::Fencing(_) | Change::Configuration | Change::Node(_)
             ) {
-                self.reconcile_power(out);
+                self.doubt_power();
             }
         }
         self.show_soon();
@@ -409,7 +409,6 @@ impl Node {
         self.leader = Some(self.name.clone());
         self.term = term;
         self.executor.heard_of(term);
-        self.fencing.leads_anew();
         self.controller = Some(Controller::new(term, self.scheduler, self.now.mono));
         self.log_fencings(out);
         self.is_recovered |= !self.forced.is_empty();

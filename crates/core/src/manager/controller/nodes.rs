@@ -56,7 +56,7 @@ impl Controller {
         if !is_known && self.may_propose(node, world) {
             let was_lost = status.is_some_and(|status| status.presence == Presence::Lost);
             if was_lost && !self.open_incidents.contains_key(node) {
-                self.taken_back.insert(node.clone());
+                self.doubted.taken_back.insert(node.clone());
             }
             out.propose(
                 Purpose::Record,

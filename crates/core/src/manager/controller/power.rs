@@ -1,16 +1,15 @@
-//! Which machines and outlets should be on, and may be off.
+//! Which outlets should be on according to the log, and may be off.
 //!
-//! The wanted state follows from the fencing history (`state/power.rs`). Only the daemon that ran a fencing knows whether it has switched the
-//! power on again, and it may have died. So the leader derives all of it again after every change, and switches on what is in doubt.
+//! Only the daemon that ran a fencing knows whether it has switched the power on again, and it may have died. So each leader has the outlets of
+//! recently fenced machines reconciled once (`fencing/outlets.rs`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Controller;
 use super::nodes::doubts;
 use crate::api::evidence::{Evidence, FenceOutcome};
-use crate::base::ids::{Incarnation, NodeName};
+use crate::base::ids::{Boot, NodeName};
 use crate::base::seeded::{self, Bug};
-use crate::manager::fencing::LeftOff;
 use crate::manager::world::World;
 use crate::state::devices::{self, Device};
 use crate::state::power::stays_off;
@@ -19,122 +18,133 @@ use crate::state::{FenceRecord, Member, MemberRole, Presence, facts};
 /// A machine that was fenced longer ago than this stays off, because a technician may be working on it.
 const LEFT_OFF_MS: u64 = 300_000;
 
+/// Outlets of one machine that are to be reconciled.
+#[derive(Debug)]
+pub struct Doubt {
+    /// The machine.
+    pub target: NodeName,
+    /// What switches it on.
+    pub devices: Vec<Device>,
+    /// For so long a device may still be switching it off.
+    pub unsettled_ms: u64,
+}
+
+/// A leader's memory of its doubts.
+#[derive(Debug, Default)]
+pub(super) struct Doubted {
+    /// The devices that were reconciled after the end of a boot.
+    done: BTreeMap<NodeName, (Boot, BTreeSet<String>)>,
+    /// Nodes that an earlier leader had lost, and that this one has taken back.
+    pub(super) taken_back: BTreeSet<NodeName>,
+}
+
 impl Controller {
-    /// What is to be switched on now. `is_recovered`: an operator has forced this node to continue alone, so the others may have begun to
+    /// What is newly in doubt. `is_recovered`: an operator has forced this node to continue alone, so the others may have begun to
     /// fence it; it is reset when that is dealt with.
-    pub fn to_power_on(&mut self, is_recovered: &mut bool, world: &World<'_>) -> Vec<LeftOff> {
-        let mut interrupted = std::mem::take(&mut self.taken_back);
-        if facts::is_in_maintenance(world.state) {
+    pub fn power_doubts(&mut self, is_recovered: &mut bool, world: &World<'_>) -> Vec<Doubt> {
+        let state = world.state;
+        let mut interrupted = std::mem::take(&mut self.doubted.taken_back);
+        if facts::is_in_maintenance(state) {
             return Vec::new();
         }
         // An earlier leader that lost these nodes may have died after it switched off one of their outlets. No record shows that.
         let is_dead = |(name, member): (&NodeName, &Member)| {
             member.role == MemberRole::Voter && world.answers(name).is_none()
         };
-        let is_enabled = facts::is_fencing_enabled(world.state);
-        interrupted.retain(|_| is_enabled && world.state.members.iter().any(is_dead));
-        let mut left = Vec::new();
-        if self.may_dispatch {
-            left = by_history(world);
-            if !left.is_empty() && seeded::has(Bug::LeftOff) {
-                left.clear();
+        let is_enabled = facts::is_fencing_enabled(state);
+        interrupted.retain(|_| is_enabled && state.members.iter().any(is_dead));
+        if self.may_dispatch && is_enabled && std::mem::take(is_recovered) {
+            interrupted.insert(world.name.clone());
+        }
+        let mut all = Vec::from_iter(interrupted.iter().filter_map(|it| running(world, it)));
+        if !self.may_dispatch {
+            return all;
+        }
+        self.doubted
+            .done
+            .retain(|node, _| state.nodes.contains_key(node));
+        for (boot, mut doubt) in by_history(world) {
+            let (known, done) = self.doubted.done.entry(doubt.target.clone()).or_default();
+            if std::mem::replace(known, boot) != boot {
+                done.clear();
             }
-            if is_enabled && std::mem::take(is_recovered) {
-                interrupted.insert(world.name.clone());
+            // A stopped device is not among them. It is reconciled when an operator starts it again.
+            doubt
+                .devices
+                .retain(|device| done.insert(device.id.clone()));
+            if !doubt.devices.is_empty() && !seeded::has(Bug::LeftOff) {
+                all.push(doubt);
             }
         }
-        left.extend(interrupted.into_iter().filter_map(|it| outlets(world, it)));
-        left
+        all
     }
 }
 
-/// The machines that were to be rebooted and may still be off, or may run on one of two outlets.
-fn by_history(world: &World<'_>) -> Vec<LeftOff> {
-    // What failed after it has changed nothing; but somebody wants it off.
-    let counts = |record: &&FenceRecord| {
-        let is_order = record.is_ordered && record.action == "off";
-        is_order || !matches!(record.outcome, FenceOutcome::Failed(_))
+/// The machines that were fenced recently and may still be off, or may run on one of two outlets; each with the boot that was to end.
+fn by_history(world: &World<'_>) -> Vec<(Boot, Doubt)> {
+    let last_of = |counts: fn(&&FenceRecord) -> bool| {
+        let records = world.state.fencing.iter().filter(counts);
+        let last: BTreeMap<_, _> = records.map(|record| (&record.target, record)).collect();
+        let is_recent = |it: &&FenceRecord| world.now.wall_ms.abs_diff(it.wall_ms) < LEFT_OFF_MS;
+        last.into_values().filter(is_recent)
     };
-    let records = world.state.fencing.iter().filter(counts);
-    let last: BTreeMap<&NodeName, &FenceRecord> =
-        records.map(|record| (&record.target, record)).collect();
-    let is_left_off = |record: &FenceRecord| {
-        let node = &record.target;
-        let answers = world.answers(node);
-        let is_back = answers.is_some_and(|life| life.boot != record.boot);
-        let has_several = || devices::rebooting(world.state, &record.devices).len() > 1;
-        let began = record.began_wall_ms();
-        record.action == "reboot"
-                && matches!(record.outcome, FenceOutcome::Confirmed(_))
-                && !stays_off(world.state, node, record.boot, began)
-                && world.now.wall_ms.abs_diff(record.wall_ms) < LEFT_OFF_MS
-                // One that came late says nothing of a later life, which an operator may have ended to work on the machine.
-                && (is_back || world.state.boot(node) == record.boot)
-                && match world.state.node(node).map(|status| status.presence) {
-                    // A lone voter is about to fence this node again (R6).
-                    Some(Presence::Fenced) if !is_back => !doubts(world, node),
-                    Some(Presence::Fenced | Presence::Online) => has_several(),
-                    _ => false,
-                }
-    };
-    let left_off = |record: &FenceRecord| {
-        let mut devices = devices::rebooting(world.state, &record.devices);
-        // Another leader may have had its outlets switched off meanwhile, and died: then not even its board has power.
-        if world.answers(&record.target).is_none() {
-            let mut feeding = feeding(world, &record.target);
-            feeding.retain(|outlet| !devices.contains(outlet));
-            devices.extend(feeding);
-        }
-        LeftOff {
-            target: record.target.clone(),
-            boot: record.boot,
-            devices,
-            wait_ms: 0,
-            is_recorded: true,
-        }
-    };
-    let last = last.into_values().filter(|record| is_left_off(record));
-    let mut left: Vec<LeftOff> = last.map(left_off).collect();
-    let records = world.state.fencing.iter().filter(|record| !record.is_on());
-    let newest: BTreeMap<&NodeName, &FenceRecord> =
-        records.map(|record| (&record.target, record)).collect();
-    for (target, record) in newest {
-        // Who was switched off on an operator's order is his to switch on.
+    // A failure has changed nothing, unless an operator wanted the machine off.
+    let done = last_of(|it| {
+        it.is_ordered && it.action == "off" || !matches!(it.outcome, FenceOutcome::Failed(_))
+    });
+    let rebooted = done.filter_map(|record| Some((record.boot, rebooted(world, record)?)));
+    // A machine that is back may have lost an outlet of which no record says anything: to a leader that died, or to a device that said no.
+    let returned = last_of(|it| !it.is_on()).filter(|record| {
+        // A machine that an operator has ordered off is also switched on by an operator.
         let is_vouched = record.outcome == FenceOutcome::Confirmed(Evidence::Operator);
-        if record.is_ordered && !is_vouched {
-            continue;
-        }
-        if !left.iter().any(|left| left.target == *target) {
-            left.extend(half_off_since(world, record));
+        let is_back = world
+            .answers(&record.target)
+            .is_some_and(|life| life.boot != record.boot);
+        is_back && (!record.is_ordered || is_vouched)
+    });
+    let mut all = Vec::from_iter(rebooted);
+    for record in returned {
+        if all.iter().all(|(_, doubt)| doubt.target != record.target) {
+            all.extend(running(world, &record.target).map(|doubt| (record.boot, doubt)));
         }
     }
-    left
+    all
 }
 
-/// Who is back since it was to be fenced, or an operator confirmed that it was off. One of its outlets may have been switched off of which no
-/// record says anything: by a leader that died, or by a device that said no, or whose command was ended. The machine runs on the other one alone.
-fn half_off_since(world: &World<'_>, record: &FenceRecord) -> Option<LeftOff> {
-    let is_back = |life: &Incarnation| life.boot != record.boot;
-    world.answers(&record.target).filter(is_back)?;
-    let is_recent = world.now.wall_ms.abs_diff(record.wall_ms) < LEFT_OFF_MS;
-    let left = outlets(world, record.target.clone()).filter(|_| is_recent)?;
-    Some(LeftOff {
-        wait_ms: devices::timeout_ms(world.state),
-        is_recorded: true,
-        ..left
+/// The outlets that a confirmed reboot may have left off.
+fn rebooted(world: &World<'_>, record: &FenceRecord) -> Option<Doubt> {
+    let (state, target) = (world.state, &record.target);
+    let answers = world.answers(target);
+    let is_back = answers.is_some_and(|life| life.boot != record.boot);
+    let is_to_be_on = record.action == "reboot"
+        && matches!(record.outcome, FenceOutcome::Confirmed(_))
+        && !stays_off(state, target, record.boot, record.began_wall_ms())
+        // One that came late says nothing of a later life, which an operator may have ended to work on the machine.
+        && (is_back || state.boot(target) == record.boot);
+    let mut devices = is_to_be_on.then(|| devices::rebooting(state, &record.devices))?;
+    let is_in_doubt = match state.node(target)?.presence {
+        // A lone voter is about to fence this node again (R6).
+        Presence::Fenced if !is_back => !doubts(world, target),
+        Presence::Fenced | Presence::Online => devices.len() > 1,
+        _ => false,
+    };
+    // Another leader may have had its outlets switched off meanwhile, and died: then not even its board has power.
+    if answers.is_none() {
+        devices.extend(feeding(world, target));
+    }
+    is_in_doubt.then(|| Doubt {
+        target: target.clone(),
+        devices,
+        unsettled_ms: 0,
     })
 }
 
-/// What feeds a node that answers, where that is more than one outlet.
-fn outlets(world: &World<'_>, target: NodeName) -> Option<LeftOff> {
-    let boot = world.answers(&target)?.boot;
-    let devices = feeding(world, &target);
-    (!devices.is_empty()).then_some(LeftOff {
-        target,
-        boot,
-        devices,
-        wait_ms: 0,
-        is_recorded: false,
+/// The outlets of a machine that runs, and that somebody may have begun to fence.
+fn running(world: &World<'_>, target: &NodeName) -> Option<Doubt> {
+    world.answers(target).map(|_| Doubt {
+        target: target.clone(),
+        devices: feeding(world, target),
+        unsettled_ms: devices::timeout_ms(world.state),
     })
 }
 

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{Context, FencingCoordinator, Finished, Job, LATE_MS, LOOK_MS, LeftOff, Phase, Waiter};
+use super::{Context, FencingCoordinator, Finished, Job, LATE_MS, LOOK_MS, Phase, Waiter};
 use crate::api::admin::FenceAction;
-use crate::api::event::{AgentCall, LogLevel};
+use crate::api::event::AgentCall;
 use crate::api::evidence::FenceOutcome;
 use crate::base::ids::{Boot, LogIndex, Millis, NodeName};
 use crate::base::seeded::Bug;
@@ -15,7 +15,7 @@ use crate::manager::executor::Executor;
 use crate::manager::outbox::Outbox;
 use crate::state::devices;
 use crate::state::facts;
-use crate::state::power::{stays_off, was_to_stay_off};
+use crate::state::power::stays_off;
 use crate::state::{ClusterState, Member, MemberRole, Presence};
 
 /// The name of the record on disk.
@@ -78,7 +78,6 @@ struct Left {
     begun: Begun,
     /// When it is powered on, if it does not answer until then.
     next: Millis,
-    is_told: bool,
     /// The log had the end of that boot while a device was still at it here: that may end the next one.
     is_overtaken: bool,
 }
@@ -104,7 +103,6 @@ impl Notes {
         let left = written.iter().filter(is_to_be_on).map(|begun| Left {
             begun: begun.clone(),
             next: now.plus(LISTEN_MS),
-            is_told: false,
             is_overtaken: false,
         });
         Self {
@@ -191,6 +189,7 @@ impl FencingCoordinator {
             !job.waiters.is_empty() && waiters.all(|waiter| matches!(waiter, Waiter::Pair(_)));
         if job.request.action == FenceAction::Off {
             self.notes.forget(target);
+            self.outlets.forget(target);
         }
         let is_noted = match job.request.action {
             FenceAction::On => false,
@@ -254,7 +253,6 @@ impl FencingCoordinator {
             None => self.notes.left.push(Left {
                 begun,
                 next,
-                is_told: false,
                 is_overtaken: false,
             }),
         }
@@ -262,9 +260,9 @@ impl FencingCoordinator {
 
     /// What is to be on disk now, and its number; `None`: it is.
     pub fn note(&mut self, context: &Context<'_>) -> Option<(u64, Vec<u8>)> {
-        let (jobs, power_ons, state) = (&self.jobs, &self.power_ons, context.state);
+        let (jobs, outlets, state) = (&self.jobs, &self.outlets, context.state);
         self.notes.own.retain_mut(|begun| {
-            let is_to_be_on = power_ons.iter().any(|on| on.target == begun.target);
+            let is_to_be_on = outlets.has_doubts_about(&begun.target);
             let is_there = (context.is_reachable)(&begun.target);
             let is_recent = context.now.wall_ms.abs_diff(begun.wall_ms) < ACTS_WITHIN_MS;
             let may_go_on = (is_to_be_on || is_there) && !begun.stays_off;
@@ -362,33 +360,12 @@ impl FencingCoordinator {
         over
     }
 
-    /// A device has ended a power-off that another fencing had overtaken.
-    fn power_on_after(&mut self, begun: &Begun, context: &Context<'_>, out: &mut Outbox) {
-        let target = &begun.target;
-        if was_to_stay_off(context.state, target) {
-            return;
-        }
-        let text = format!(
-            "Powering on {target}: a slow fence device may have powered it off again after it was fenced."
-        );
-        out.log(LogLevel::Warn, text);
-        let off = LeftOff {
-            target: target.clone(),
-            boot: begun.boot,
-            devices: devices::rebooting(context.state, &begun.devices),
-            wait_ms: 0,
-            is_recorded: false,
-        };
-        self.switch_on(&off, context.now.mono);
-    }
-
     /// Sees to what an earlier life of this daemon has begun. Who leads knows by the log whom to fence and to power on: only where
     /// nobody does is a silent machine powered on from here. `is_ending` tells whether a device is switching a machine off on this node.
     pub(super) fn settle_begun(
         &mut self,
         context: &Context<'_>,
         is_ending: impl Fn(&NodeName) -> bool,
-        out: &mut Outbox,
     ) {
         let (state, now) = (context.state, context.now);
         if self.notes.left.is_empty() {
@@ -407,7 +384,8 @@ impl FencingCoordinator {
                     (left.is_overtaken, left.next) = (true, now.mono.plus(LISTEN_MS));
                     self.notes.left.push(left);
                 } else if left.is_overtaken {
-                    self.power_on_after(begun, context, out);
+                    let devices = devices::rebooting(state, &begun.devices);
+                    self.doubt_power(target, &devices, 0, now.mono);
                 }
                 continue;
             }
@@ -438,22 +416,7 @@ impl FencingCoordinator {
                 continue;
             }
             if is_wanted && !crate::base::seeded::has(Bug::BegunForgotten) {
-                if !left.is_told {
-                    let text = format!(
-                        "Powering on {target}: the daemon that requested its power-off exited before the fencing finished."
-                    );
-                    out.log(LogLevel::Warn, text);
-                }
-                self.power_ons.retain(|on| on.target != *target);
-                let off = LeftOff {
-                    target: target.clone(),
-                    boot: begun.boot,
-                    devices,
-                    wait_ms: 0,
-                    is_recorded: false,
-                };
-                self.switch_on(&off, now.mono);
-                left.is_told = true;
+                self.doubt_power(target, &devices, 0, now.mono);
             }
             let is_recent = now.wall_ms.abs_diff(left.begun.wall_ms) < ACTS_WITHIN_MS;
             if is_there && !(is_recent && is_of_pair(state, &left.begun.target)) {
@@ -547,10 +510,10 @@ mod tests {
                     wall_ms: 10_000,
                 },
             };
-            fencing.settle_begun(&context, |_| false, &mut Outbox::default());
+            fencing.settle_begun(&context, |_| false);
             fencing.note(&context);
         }
-        !fencing.power_ons.is_empty()
+        fencing.outlets.has_doubts_about(&"n2".into())
     }
 
     /// Seed 1798074851507: the boot that was to end had not joined yet.

@@ -58,6 +58,7 @@ impl FencingCoordinator {
             (FenceAction::Reboot, true) => {
                 job.request.action = FenceAction::Off;
                 self.notes.forget(&request.target);
+                self.outlets.forget(&request.target);
             }
             (FenceAction::Off, false) => {
                 job.request.action = FenceAction::Reboot;

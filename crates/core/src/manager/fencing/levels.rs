@@ -222,12 +222,7 @@ impl FencingCoordinator {
             };
             out.log(LogLevel::Warn, line.to_string());
         }
-        let finished = finish(&job, FenceOutcome::Confirmed(evidence), context);
-        if job.request.action == FenceAction::Reboot {
-            let devices = finished.record.devices.iter().cloned();
-            self.seen_to(target, job.request.boot).extend(devices);
-        }
-        Some(finished)
+        Some(finish(&job, FenceOutcome::Confirmed(evidence), context))
     }
 
     /// The power state of a device that had switched off before the last one did was read once more.

@@ -328,13 +328,15 @@ fn a_machine_that_is_to_be_off_or_was_left_for_long_stays_off() {
         cluster.ask("n2", fence("n1", action));
         cluster.run(5_000);
         assert_eq!(runs(&cluster, "st1 on"), more, "by the one that fenced it");
-        // Each asks once whenever it leads: another one may have had it fenced anew meanwhile, and died.
+        // Each looks once whenever it leads: another one may have had it fenced anew meanwhile, and died.
         for leader in ["w", "w", "n2", "w"] {
+            cluster.cut("n1");
             cluster.elect_node(leader);
             cluster.run(5_000);
         }
         let told = cluster.trace.join("\n");
         assert_eq!(runs(&cluster, "st1 on"), 5 * more, "{told}");
+        cluster.cut("n1");
         cluster.run(300_000);
         cluster.restart_daemon("w");
         cluster.elect_node("w");

@@ -27,6 +27,7 @@ fn left_off() -> Cluster {
     cluster.run(1_000);
     assert!(!cluster.hosts["n2"].is_powered);
     cluster.cut("n1");
+    cluster.slow.clear();
     cluster
 }
 
@@ -212,7 +213,8 @@ fn who_was_lost_to_an_earlier_leader_gets_all_its_outlets_back() {
     cluster.run(5_000);
     let told = cluster.trace.join("\n");
     assert_eq!(cluster.count("left on w"), 1, "{told}");
-    assert_eq!(cluster.count("right on w"), 1, "{told}");
+    assert_eq!(cluster.count("right power-status w"), 1, "{told}");
+    assert_eq!(cluster.count("right on w"), 0, "it reads on: {told}");
 }
 
 /// Seed 1798126209383: those that had begun to switch it off were destroyed, and an operator had it go on alone.
@@ -227,6 +229,11 @@ fencing_topology n1: left,right
         let mut cluster = Cluster::new(&["n1", "n2"], &format!("{text}{more}"));
         cluster.run(1_000);
         cluster.cut("n2");
+        for outlet in ["left", "right"] {
+            cluster
+                .switches
+                .insert((outlet.to_owned(), "n1".to_owned()), false);
+        }
         cluster.run(2_000);
         loses_quorum(&mut cluster, "n1");
         let request = Request::Recover {
@@ -254,6 +261,7 @@ fencing_topology n1: left,right
             let told = cluster.trace.join("\n");
             assert_eq!(cluster.count("left on n1"), 1, "{told}");
             assert_eq!(cluster.count("right on n1"), 1, "{told}");
+            assert_eq!(cluster.count("right power-status n1"), 2, "{told}");
         }
     }
 }

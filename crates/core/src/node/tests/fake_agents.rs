@@ -118,6 +118,13 @@ impl Cluster {
         if self.dead_bmcs.contains(&call.resource) {
             return 1;
         }
+        let outlet = (call.resource.clone(), target.clone());
+        match (call.action.as_str(), self.switches.get(&outlet)) {
+            ("on" | "off", _) => drop(self.switches.insert(outlet, call.action == "on")),
+            ("power-status", Some(true)) => return 0,
+            ("power-status", Some(false)) if call.agent == "fence_apc" => return 2,
+            _ => {}
+        }
         if self.lying_bmcs.contains(&call.resource) {
             return if call.action == "power-status" { 2 } else { 0 };
         }

@@ -419,7 +419,9 @@ fn the_devices_of_a_level_must_be_off_at_the_same_time() {
     let count =
         |what: &str| cluster.count(&format!("{what} n2")) + cluster.count(&format!("{what} w"));
     assert_eq!(count("left off"), 2, "{told}");
-    assert_eq!(count("left power-status"), 4, "{told}");
+    let reads =
+        ["n2", "w"].map(|by| cluster.count_until_fenced(&format!("left power-status {by}")));
+    assert_eq!(reads, [2, 2], "{told}");
     assert_eq!(cluster.active_on("n2"), ["db"], "{told}");
 }
 
@@ -433,7 +435,11 @@ fn a_board_that_lost_its_own_power_is_not_asked_for_more() {
     cluster.cut("n1");
     cluster.run(10_000);
     let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("ipmi power-status n2"), 2, "{told}");
+    assert_eq!(
+        cluster.count_until_fenced("ipmi power-status n2"),
+        2,
+        "{told}"
+    );
     assert_eq!(cluster.count("ipmi off n2"), 1, "{told}");
     assert_eq!(cluster.active_on("n2"), ["db"], "{told}");
 }

@@ -137,6 +137,9 @@ struct Cluster {
     stuck_disks: BTreeMap<String, Vec<u64>>,
     /// Power switches that say off and leave it on.
     lying_bmcs: BTreeSet<String>,
+    /// Whether each power switch was last told `on` for a target. It then reads on, even if the host stays down. An outlet reads off in
+    /// the other case, even if the host runs.
+    switches: BTreeMap<(String, String), bool>,
     /// Hosts that come up again when they are powered on.
     comes_back: bool,
     next_client: u64,
@@ -222,6 +225,7 @@ impl Cluster {
             refuses: None,
             stuck_disks: BTreeMap::new(),
             lying_bmcs: BTreeSet::new(),
+            switches: BTreeMap::new(),
             comes_back: false,
             next_client: 1,
             words: String::new(),
@@ -542,6 +546,8 @@ impl Cluster {
         host.is_powered = false;
         host.active.clear();
         host.tmpfs.clear();
+        self.switches
+            .retain(|(_, target), is_on| target != name || !*is_on);
         if host.node.take().is_some() {
             let session = host.session;
             self.lost.push((at, name.to_owned(), session));
@@ -607,6 +613,15 @@ impl Cluster {
     fn count(&self, what: &str) -> usize {
         self.trace
             .iter()
+            .filter(|line| line.ends_with(&format!(" {what}")))
+            .count()
+    }
+
+    /// The same up to the first confirmed fencing.
+    fn count_until_fenced(&self, what: &str) -> usize {
+        let lines = self.trace.iter();
+        let before = lines.take_while(|line| !line.contains(" was fenced "));
+        before
             .filter(|line| line.ends_with(&format!(" {what}")))
             .count()
     }

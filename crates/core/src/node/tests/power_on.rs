@@ -176,6 +176,10 @@ fn a_machine_is_on_when_one_of_its_devices_has_done_it() {
 fn a_machine_that_reads_off_is_not_powered_on() {
     let mut cluster = switched_off_by_its_board();
     cluster.comes_back = false;
+    for node in ["n2", "w"] {
+        let place = format!("ipmi power-status {node}");
+        cluster.scripted.insert(place, [2; 999].into());
+    }
     assert_eq!(cluster.ask("n2", fence("n1", FenceAction::On)), None);
     cluster.run(60_000);
     let reply = cluster.replies.pop_back();
@@ -371,4 +375,36 @@ fn what_a_slow_device_switches_off_after_another_fencing_is_powered_on() {
     let told = cluster.trace.join("\n");
     assert_eq!(told.matches("ipmi off").count(), 2, "{told}");
     assert!(told.rfind("ipmi on") > told.rfind("ipmi off"), "{told}");
+}
+
+/// A board that has just switched off may acknowledge an `on` and ignore it.
+#[test]
+fn a_power_on_is_repeated_until_the_machine_reads_on() {
+    for (ignored, is_on) in [(1, true), (99, false)] {
+        let mut cluster = super::attempts::three("");
+        cluster.comes_back = true;
+        for by in ["n2", "w"] {
+            let answers = vec![0; ignored].into();
+            cluster.scripted.insert(format!("st1 on {by}"), answers);
+        }
+        cluster.cut("n1");
+        cluster.run(200_000);
+        let told = cluster.trace.join("\n");
+        assert_eq!(cluster.hosts["n1"].is_powered, is_on, "{told}");
+        let gives_up = told.matches("Could not power on n1 with st1.").count();
+        assert_eq!(gives_up, usize::from(!is_on), "{told}");
+    }
+}
+
+#[test]
+fn a_new_leader_sends_no_command_to_a_machine_that_reads_on() {
+    let mut cluster = super::attempts::three("");
+    cluster.cut("n1");
+    cluster.run(5_000);
+    cluster.trace.clear();
+    cluster.elect_node("w");
+    cluster.run(100_000);
+    let told = cluster.trace.join("\n");
+    assert_eq!(told.matches("st1 power-status").count(), 1, "{told}");
+    assert!(!told.contains("st1 on "), "{told}");
 }

@@ -38,7 +38,11 @@ fn whoever_had_a_device_act_reads_its_power_state() {
     cluster.run(10_000);
     let told = cluster.trace.join("\n");
     assert_eq!(cluster.count("right off w"), 1, "{told}");
-    assert_eq!(cluster.count("left power-status n2"), 2, "{told}");
+    assert_eq!(
+        cluster.count_until_fenced("left power-status n2"),
+        2,
+        "{told}"
+    );
     assert_eq!(cluster.count("left power-status w"), 0, "{told}");
     assert_eq!(cluster.active_on("n2"), ["db"], "{told}");
 }

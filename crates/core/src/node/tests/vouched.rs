@@ -28,6 +28,7 @@ fn what_an_ended_command_has_switched_off_all_the_same_is_switched_on_again() {
     let mut cluster = vouched("fencing_topology n1: ipmi\n", "ipmi off");
     assert_eq!(cluster.count("ipmi on n2"), 1, "at once");
     // It was off again before it had started.
+    cluster.cut("n1");
     cluster.comes_back = true;
     cluster.run(70_000);
     let told = cluster.trace.join("\n");
@@ -47,10 +48,14 @@ fn who_is_back_since_gets_all_its_outlets_whoever_leads() {
     cluster.power_on("n1");
     cluster.run(5_000);
     assert_eq!(presence(&cluster, "n1"), Presence::Online);
-    assert_eq!(by_w(&cluster), [0, 0], "the device may be at it still");
+    assert_eq!(by_w(&cluster), [0, 0], "both read on");
+    // The ended command acts after all.
+    cluster
+        .switches
+        .insert(("right".to_owned(), "n1".to_owned()), false);
     cluster.run(60_000);
     let told = cluster.trace.join("\n");
-    assert_eq!(by_w(&cluster), [1, 1], "{told}");
+    assert_eq!(by_w(&cluster), [0, 1], "{told}");
 }
 
 /// Whoever led before goes by what the log says since.
