@@ -244,22 +244,25 @@ impl Node {
         if let Some(engine) = &mut self.engine {
             engine.notice_pause(now.mono);
         }
-        self.executor.set_lease(self.lease());
+        let before = self.lease();
+        self.executor.set_lease(before);
         match event {
             Event::Tick => {
-                self.step_calmly(EngineInput::Tick, 0);
+                self.step_calmly(EngineInput::Tick, before, 0);
                 self.executor.tick(now, &mut out);
                 self.fencing_tick(&mut out);
                 self.log_fencings(&mut out);
                 self.check_tick(&mut out);
             }
             Event::Frame { from, link, bytes } => {
-                if let Some(effects) = self.traffic(EngineInput::Frame { from, link, bytes }) {
+                if let Some(effects) =
+                    self.traffic(EngineInput::Frame { from, link, bytes }, before)
+                {
                     return effects;
                 }
             }
             Event::Durable(batch) => {
-                if let Some(effects) = self.traffic(EngineInput::Durable(batch)) {
+                if let Some(effects) = self.traffic(EngineInput::Durable(batch), before) {
                     return effects;
                 }
             }
@@ -317,8 +320,8 @@ impl Node {
     /// Gives the engine an input. Nearly all that arrives is its own business, and with a thousand members that is twenty thousand
     /// frames a second: the other parts have their turn only when something has changed for them, or after a moment, and look
     /// at every member only when something has changed for those. Gives the engine's effects where that is all.
-    fn traffic(&mut self, input: EngineInput) -> Option<Vec<Effect>> {
-        self.step_calmly(input, LOOK_MS);
+    fn traffic(&mut self, input: EngineInput, before: Lease) -> Option<Vec<Effect>> {
+        self.step_calmly(input, before, LOOK_MS);
         let is_own = |output: &EngineOutput| {
             let effect = match output {
                 EngineOutput::Effect(effect) => Some(effect),
@@ -343,10 +346,9 @@ impl Node {
 
     /// Gives the engine an input. The step is calm if that changes no lease and the members were checked recently: within `recent_ms`,
     /// or longer in a large cluster.
-    fn step_calmly(&mut self, input: EngineInput, recent_ms: u64) {
+    fn step_calmly(&mut self, input: EngineInput, before: Lease, recent_ms: u64) {
         let now = self.now.mono;
         // A leader's lease is also its executor's, and a change of the leader is an output of the engine.
-        let before = self.lease();
         self.engine_step(input);
         let recent_ms = recent_ms.max(self.state.members.len() as u64 / MEMBERS_PER_MS);
         self.is_calm = self.lease() == before

@@ -21,6 +21,7 @@ pub(crate) const SHARES: &[(&str, Rate)] = &[
     ("left-off", SOME_LEADERS),
     ("left-off-in-a-pair", SOME_FENCERS),
     ("cannot-stop", SOME_UNFENCED),
+    ("late-maintenance", SOME_UNHEARD),
     ("disturbed-migration", SOME_MIGRATIONS),
     ("lost-target", SOME_TARGETS),
 ];
@@ -269,6 +270,40 @@ pub fn draw_cannot_stop(origin: &Rng, shape: &Shape, until: Time, steps: &mut Ve
         story.now(120_000..220_000, Fault::CrashLoop(host));
     }
     story.at + 220 * SECOND
+}
+
+/// Of seeds without fencing, those in which a lost machine hears of a maintenance.
+const SOME_UNHEARD: Rate = Rate::percent(10);
+
+/// Nobody hears the database's machine, but it hears the others. A maintenance begins at about the time when it is lost, and ends after the
+/// others have stopped waiting for it. Gives the time at which it is over.
+pub fn draw_late_maintenance(
+    origin: &Rng,
+    shape: &Shape,
+    until: Time,
+    steps: &mut Vec<Step>,
+) -> Time {
+    let mut rng = origin.fork("late maintenance");
+    if !rng.chance(SOME_UNHEARD) {
+        return until;
+    }
+    steps.clear();
+    let mut story = Story::begin(8_000..14_000, rng, shape, steps);
+    for other in (1..shape.machines()).map(Host) {
+        let cut = Fault::Cut {
+            one: Host(0),
+            other,
+            links: 3,
+            one_way: true,
+        };
+        story.now(240_000..240_001, cut);
+    }
+    story.at += story.rng.between(500, 2_000) * MS;
+    story.now(
+        150_000..220_000,
+        Fault::Operate(Operation::Maintenance(None)),
+    );
+    story.at + 240 * SECOND
 }
 
 /// Of seeds in which a process moves while it runs, those in which much else happens on its way.

@@ -287,7 +287,8 @@ impl Engine {
         }
         self.go_on();
         self.due = self.deadline();
-        std::mem::take(&mut self.outputs)
+        // The buffer keeps its capacity: growing it for each broadcast would cost a large cluster's leader more than this copy.
+        self.outputs.drain(..).collect()
     }
 
     /// When the next `Tick` is due at the latest.
@@ -629,13 +630,16 @@ impl Engine {
                 self.consensus.pump(&mut out);
             }
             if out.is_empty() {
+                self.out = out;
                 return;
             }
-            for item in out {
+            for item in out.drain(..) {
                 if !self.is_halted {
                     self.carry_out(item);
                 }
             }
+            out.append(&mut self.out);
+            self.out = out;
         }
     }
 

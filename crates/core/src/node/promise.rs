@@ -31,6 +31,8 @@ pub(super) struct OwnPromise {
     /// When it is next compared with what the node would do.
     review_at: Option<Millis>,
     reviewed: Millis,
+    /// The node's transient attributes at that time.
+    attributes: BTreeMap<String, String>,
 }
 
 impl OwnPromise {
@@ -66,10 +68,18 @@ impl OwnPromise {
                 .back()
                 .is_some_and(|it| it.index == state.applied)
         };
+        let has_new_attributes = || {
+            state
+                .node(own)
+                .is_some_and(|it| it.transient != self.attributes)
+        };
         let at = match change {
             Change::Members | Change::Configuration => now,
             Change::Status if is_by_operator() => now,
-            Change::Status => self.reviewed.plus(REVIEW_MS),
+            // Other nodes' attributes matter only for the fence devices, and not for the plan.
+            Change::Status if !self.obeyed().stops || has_new_attributes() => {
+                self.reviewed.plus(REVIEW_MS)
+            }
             Change::Results(node, ..) if node == own && self.obeyed().stops => {
                 self.reviewed.plus(REVIEW_MS)
             }
@@ -157,6 +167,7 @@ impl Node {
         }
         let (wanted, lasts_ms) = self.wanted_promise(own);
         self.promise.reviewed = now;
+        self.promise.attributes.clone_from(&own.transient);
         let is_committed = wanted == *own.promise() && wanted == *self.promise.obeyed();
         if is_committed && own.stops_longer_ms == 0 {
             self.promise.review_at = lasts_ms.map(|ms| now.plus(ms.max(REVIEW_MS)));

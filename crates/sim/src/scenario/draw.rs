@@ -165,7 +165,8 @@ impl Scenario {
                 hands::draw_commands(&origin, &shape, faults_until, &mut steps);
                 rebuilds::draw(&origin, &shape, faults_until, &mut steps);
                 let until = hands::draw_unheard(&origin, &shape, faults_until, &mut steps);
-                return misfortunes::draw_cannot_stop(&origin, &shape, until, &mut steps);
+                let until = misfortunes::draw_cannot_stop(&origin, &shape, until, &mut steps);
+                return misfortunes::draw_late_maintenance(&origin, &shape, until, &mut steps);
             }
             let until = misfortunes::draw(&origin, &shape, faults_until, &mut steps);
             let until = undertakings::draw(&origin, &mut shape, until, &mut steps);

@@ -11,7 +11,7 @@ use crate::state::devices::Device;
 /// Before the machine is switched off once more.
 const PAUSE_MS: u64 = 1_000;
 /// A board may carry out a command that has failed for so long yet.
-const AFTER_FAILURE_MS: u64 = 10_000;
+pub(super) const AFTER_FAILURE_MS: u64 = 10_000;
 
 /// Runs of devices that switch a machine on.
 #[derive(Debug, Default)]

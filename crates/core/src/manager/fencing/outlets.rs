@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use super::crossed::AFTER_FAILURE_MS;
 use super::{Context, FencingCoordinator, GRACE_MS, Job, Phase, current};
 use crate::api::admin::FenceAction;
 use crate::api::event::{AgentResult, LogLevel, Outcome};
@@ -188,9 +189,11 @@ impl FencingCoordinator {
         let is_switched_back =
             |device: &&Device| device.is_switched_back() || is_wanted_on && device.switches_power();
         let used = job.used.iter().chain(&job.switched_off).chain(own);
+        let has_failed = !job.last_error.is_empty();
+        let settles = now.plus(if has_failed { AFTER_FAILURE_MS } else { 0 });
         let mut first = Vec::new();
         for device in used.filter(is_switched_back) {
-            let outlet = self.outlets.doubt(target, device, now, now);
+            let outlet = self.outlets.doubt(target, device, now, settles);
             (outlet.tries, outlet.has_answered) = (0, false);
             if is_acting && device == current(job) {
                 (outlet.call, outlet.off_call) = (None, Some(job.run));

@@ -408,3 +408,17 @@ fn a_new_leader_sends_no_command_to_a_machine_that_reads_on() {
     assert_eq!(told.matches("st1 power-status").count(), 1, "{told}");
     assert!(!told.contains("st1 on "), "{told}");
 }
+
+/// Seed 103611: the board had reported a failure, and switched the machine off after it was on again.
+#[test]
+fn a_machine_is_read_again_after_an_off_that_failed() {
+    let mut cluster = super::attempts::three("");
+    cluster.scripted.insert("st1 off n2".to_owned(), [1].into());
+    cluster.cut("n1");
+    cluster.run(4_000);
+    assert_eq!(cluster.count("st1 on n2"), 1);
+    cluster.cut("n1");
+    cluster.run(20_000);
+    let told = cluster.trace.join("\n");
+    assert_eq!(cluster.count("st1 on n2"), 2, "{told}");
+}
