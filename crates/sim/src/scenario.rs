@@ -21,6 +21,8 @@ pub use operation::{Operation, Variant};
 pub use rates::{FaultKind, KINDS, rate_names, shares};
 pub use rebuilds::Rebuild;
 
+use quorate_core::base::level::Level;
+
 use crate::disk::DiskRates;
 use crate::network::NetworkRates;
 use crate::rng::Rate;
@@ -80,6 +82,8 @@ pub struct Shape {
     /// After so many entries a snapshot takes the place of the log, and who lags behind gets that; 0: as in production, which no
     /// run is long enough for.
     pub short_log: usize,
+    /// The protocol level that all machines speak at first.
+    pub level: Level,
     /// `no-quorum-policy`.
     pub policy: &'static str,
 }

@@ -3,7 +3,7 @@
 use crate::scenario::Moment;
 
 /// What the world counts beside the faults that followed a moment.
-const SEEN: [&str; 54] = [
+const SEEN: [&str; 55] = [
     "a BMC lied fully",
     "a BMC said no and powered off later",
     "a BMC said yes and did nothing",
@@ -32,6 +32,7 @@ const SEEN: [&str; 54] = [
     "a machine was under load",
     "a maintenance began",
     "a monitor lied",
+    SHIPPED_LEVEL,
     "a newer version was installed",
     "a power feed failed",
     "a process was moved while it ran",
@@ -66,6 +67,9 @@ pub const LEADER_LOST: &str = "a leader was lost during a fencing";
 /// A machine was back while the others recovered from its loss, or were still fencing it.
 pub const BACK_EARLY: &str = "a machine came back during a recovery";
 
+/// A cluster that was installed with the shipped version ran at its protocol level.
+pub const SHIPPED_LEVEL: &str = "a new cluster reached the shipped level";
+
 /// All of them.
 pub fn all() -> impl Iterator<Item = &'static str> {
     SEEN.into_iter()
@@ -79,6 +83,19 @@ mod tests {
     use crate::scenario::{Scenario, Shapes};
     use crate::trace::Trace;
     use crate::world::run;
+
+    /// Simulated machines spoke level 1 unless an upgrade was drawn, so hardly any seed ran what the shipped level adds.
+    #[test]
+    fn most_seeds_run_at_the_shipped_level() {
+        let is_shipped = |seed| {
+            let scenario = Scenario {
+                steps: Vec::new(),
+                ..Scenario::draw(seed, Shapes::Machines(1))
+            };
+            run(&scenario, &Production, Trace::default()).situations[SHIPPED_LEVEL] > 0
+        };
+        assert!((0..5).filter(|seed| is_shipped(*seed)).count() >= 3);
+    }
 
     /// What a run counts is on the list, and the list is told whole.
     #[test]

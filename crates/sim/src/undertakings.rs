@@ -99,7 +99,7 @@ pub fn draw(origin: &Rng, shape: &mut Shape, until: Time, steps: &mut Vec<Step>)
         steps,
     };
     match chosen.unwrap_or(Undertaking::Upgrade) {
-        Undertaking::Upgrade => plan.upgrade(),
+        Undertaking::Upgrade => plan.upgrade(shape.level),
         Undertaking::Growth => plan.growth(shape),
         Undertaking::Retirement => {
             let host = plan.anyone();
@@ -226,25 +226,25 @@ impl Plan<'_> {
     }
 
     /// A rolling upgrade; sometimes given up half-way, sometimes taken back when it is finished.
-    fn upgrade(&mut self) {
+    fn upgrade(&mut self, from: Level) {
         self.at = 7 * SECOND;
         let mut reached = self.in_some_order();
         if self.rng.below(4) == 0 {
             reached.truncate(self.machines.div_ceil(2));
         }
-        self.install(&reached, Level::REHEARSED);
+        self.install(&reached, from.next());
         match self.rng.below(4) {
             // As the manual says: the level first, then the versions.
             0 | 1 => {
-                let hold = Operation::HoldLevel(Some(Level::CURRENT));
+                let hold = Operation::HoldLevel(Some(from));
                 self.operate(1_000..6_000, hold);
                 let order = self.in_some_order();
-                self.install(&order, Level::CURRENT);
+                self.install(&order, from);
             }
             // Not as the manual says: the first one refuses to go on, and its operator reads why.
             2 => {
                 let host = self.anyone();
-                self.install(&[host], Level::CURRENT);
+                self.install(&[host], from);
             }
             _ => {}
         }

@@ -106,6 +106,7 @@ fn violated(lack: Lack, faults: &[(u64, u64, Fault)]) -> Option<String> {
             unfenced: false,
             // A snapshot would tell a node what it does not hear.
             short_log: 0,
+            level: quorate_core::base::level::Level::CURRENT,
             ..drawn.shape.clone()
         },
         steps: steps.collect(),

@@ -1,5 +1,7 @@
 //! How a seed becomes a scenario.
 
+use quorate_core::base::level::Level;
+
 use super::{
     BmcManner, Devices, Fault, FaultKind, Fencing, KINDS, Manner, Moment, Operation, Scenario,
     Shape, Shapes, Step, Trigger, Whom, constraints, hands, rebuilds, slow,
@@ -121,6 +123,9 @@ impl Scenario {
         let mut log = origin.fork("short log");
         if log.chance(Rate::percent(25)) {
             shape.short_log = log.between(20, 80) as usize;
+        }
+        if origin.fork("level").chance(Rate::percent(20)) {
+            shape.level = Level::FIRST;
         }
         if shape.fencing && origin.fork("policy").chance(Rate::percent(15)) {
             shape.policy = *origin
@@ -262,6 +267,7 @@ fn draw_shape(rng: &mut Rng, shapes: Shapes) -> Shape {
         unfenced: false,
         copies: 0,
         short_log: 0,
+        level: Level::CURRENT,
         policy: "stop",
     }
 }

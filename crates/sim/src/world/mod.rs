@@ -242,6 +242,7 @@ impl<'m> World<'m> {
                     drift_ppm: scenario.drift_ppm.get(host.0).copied().unwrap_or(0),
                     wall_error_ms: 0,
                 },
+                speaks: scenario.shape.level,
                 ..Rack::default()
             });
             names.insert(NodeName(host.to_string()), host);

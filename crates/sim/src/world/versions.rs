@@ -17,7 +17,7 @@ impl World<'_> {
         if !self.truth.machines[host.0].daemon {
             return;
         }
-        self.situation(if level == Level::CURRENT {
+        self.situation(if level == self.scenario.shape.level {
             "an older version was installed"
         } else {
             "a newer version was installed"
@@ -36,13 +36,17 @@ impl World<'_> {
         }
         self.situation("a daemon too old for its cluster refused to go on");
         if self.truth.quiet {
-            self.racks[host.0].speaks = Level::REHEARSED;
+            self.racks[host.0].speaks = self.scenario.shape.level.next();
         }
     }
 
     /// What is seen of the cluster's level: the state says it first of all.
     pub(crate) fn level_shown(&mut self, state: &[u8]) {
-        if state.first().map(|level| u32::from(*level)) == Some(Level::REHEARSED.0) {
+        let level = state.first().map(|level| Level(u32::from(*level)));
+        if level == Some(Level::CURRENT) && self.scenario.shape.level == Level::CURRENT {
+            self.situation(crate::situations::SHIPPED_LEVEL);
+        }
+        if level == Some(self.scenario.shape.level.next()) {
             self.situation("the next level was in force");
         }
     }
