@@ -122,7 +122,7 @@ impl Node {
                 _ if self.is_cast_out() => {
                     "This node was fenced but is still powered on. It is stopping its resources and will start none until it is rebooted.".to_owned()
                 }
-                _ if facts::is_in_maintenance(&self.state) && self.promised_to_end().is_empty() => {
+                _ if facts::is_in_maintenance(&self.state_to_end_by()) && self.promised_to_end().is_empty() => {
                     "No quorum, but the cluster is in maintenance: resources keep running.".to_owned()
                 }
                 Some(leader) => format!(
