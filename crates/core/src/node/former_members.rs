@@ -70,7 +70,15 @@ impl FormerMembers {
 impl Node {
     /// Powers off the former members that may have taken over while this machine was down.
     pub(super) fn check_former_members(&mut self, out: &mut Outbox) {
-        self.former_members.awaited.clear();
+        for name in std::mem::take(&mut self.former_members.awaited) {
+            let is_given_up = |engine: &super::Engine| engine.given_up().contains(&name);
+            if !self.engine.as_ref().is_some_and(is_given_up) {
+                // It has joined again, so it was wiped.
+                self.with_fencing(|fencing, context, executor| {
+                    fencing.vouched(&name, Boot(0), context, executor, out);
+                });
+            }
+        }
         if self.former_members.is_checked == Some(true) || self.leader.is_none() {
             return;
         }
@@ -93,7 +101,7 @@ impl Node {
         names.retain(|name| {
             is_alone
                 && !attempts.get(name).is_some_and(|it| it.is_confirmed)
-                && !devices::levels(&self.state, name).is_empty()
+                && devices::is_covered(&self.state, name)
                 && !seeded::has(Bug::FormerMemberTrusted)
         });
         if names.is_empty() {

@@ -389,6 +389,15 @@ pub(crate) fn levels_among(
     levels
 }
 
+/// Whether the target would have a level if no device were stopped.
+pub(crate) fn is_covered(state: &ClusterState, target: &NodeName) -> bool {
+    let mut devices = of(state);
+    for device in &mut devices {
+        device.is_stopped = false;
+    }
+    !levels_among(&devices, state, target).is_empty()
+}
+
 /// Why a node has no levels, in words for an operator.
 #[must_use]
 pub fn why_none(state: &ClusterState, target: &NodeName) -> String {

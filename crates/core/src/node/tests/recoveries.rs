@@ -119,3 +119,40 @@ fn a_former_member_without_a_fence_device_blocks_nothing() {
     assert_eq!(cluster.active_on("n1"), ["db"]);
     assert!(cluster.hosts["n2"].is_powered);
 }
+
+/// Seed 1798550841662: the stopped device counted as none, and the database ran on both machines.
+#[test]
+fn a_former_member_whose_device_is_stopped_blocks_until_that_is_started() {
+    let text = SURVIVOR.replace("hostname=n2", "hostname=n2 meta target-role=Stopped");
+    let mut cluster = survivor_reboots(&text, false);
+    let returned = cluster.hosts.get_mut("n2").expect("known host");
+    returned.active.insert("db".to_owned());
+    cluster.run(10_000);
+    assert!(cluster.active_on("n1").is_empty());
+    let (resource, who) = ("st2".to_owned(), String::new());
+    let switch = crate::api::admin::Switch::On;
+    cluster.ask(
+        "n1",
+        Request::Run {
+            resource,
+            switch,
+            who,
+        },
+    );
+    cluster.run(120_000);
+    assert_eq!(cluster.active_on("n1"), ["db"]);
+    assert!(!cluster.hosts["n2"].is_powered);
+}
+
+/// Seed 1798550844099: the machine was wiped and admitted again while its power-off was delayed, and was then switched off for good.
+#[test]
+fn a_former_member_that_joins_again_is_no_longer_powered_off() {
+    let text = SURVIVOR.replace("hostname=n2", "hostname=n2 pcmk_delay_base=5s");
+    let mut cluster = survivor_reboots(&text, false);
+    cluster.run(1_000);
+    cluster.engine_of("n1").given_up.clear();
+    cluster.step("n1", Event::Tick);
+    cluster.run(10_000);
+    assert_eq!(cluster.active_on("n1"), ["db"]);
+    assert!(cluster.hosts["n2"].is_powered);
+}
