@@ -74,9 +74,12 @@ impl Node {
             let is_given_up = |engine: &super::Engine| engine.given_up().contains(&name);
             if !self.engine.as_ref().is_some_and(is_given_up) {
                 // It has joined again, so it was wiped.
-                self.with_fencing(|fencing, context, executor| {
-                    fencing.vouched(&name, Boot(0), context, executor, out);
+                let finished = self.with_fencing(|fencing, context, executor| {
+                    fencing.joined_again(&name, context, executor, out)
                 });
+                if let Some(finished) = finished {
+                    self.fenced(finished, out);
+                }
             }
         }
         if self.former_members.is_checked == Some(true) || self.leader.is_none() {

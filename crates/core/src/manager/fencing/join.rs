@@ -1,8 +1,9 @@
 //! A request against a machine that something is done to already.
 
-use super::{Context, FenceRequest, FencingCoordinator, Job, Waiter};
+use super::{Context, FenceRequest, FencingCoordinator, Finished, Job, Phase, Waiter};
 use crate::api::admin::{FenceAction, Response};
 use crate::base::ids::{Boot, LogIndex, NodeName};
+use crate::manager::executor::Executor;
 use crate::manager::outbox::Outbox;
 
 /// The node is to be let in by its devices; an operator who wants a machine on asks for its power only.
@@ -74,6 +75,30 @@ impl FencingCoordinator {
             job.waiters.push(request.waiter);
         }
         None
+    }
+
+    /// A former member has joined again, and is to stay on. A power-off that has begun ends as a reboot, and is recorded.
+    pub fn joined_again(
+        &mut self,
+        target: &NodeName,
+        context: &Context<'_>,
+        executor: &mut Executor,
+        out: &mut Outbox,
+    ) -> Option<Finished> {
+        let is_it =
+            |job: &&mut Job| job.request.action == FenceAction::Off && job.ordered.is_none();
+        let job = self.jobs.get_mut(target).filter(is_it)?;
+        job.request.action = FenceAction::Reboot;
+        if !matches!(job.phase, Phase::Delay { .. } | Phase::Noting { .. }) {
+            return None;
+        }
+        self.leave_off(
+            target,
+            "the target has joined again",
+            context,
+            executor,
+            out,
+        )
     }
 
     /// A machine other than this one that a device may be switching off right now.

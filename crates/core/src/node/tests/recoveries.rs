@@ -156,3 +156,15 @@ fn a_former_member_that_joins_again_is_no_longer_powered_off() {
     assert_eq!(cluster.active_on("n1"), ["db"]);
     assert!(cluster.hosts["n2"].is_powered);
 }
+
+/// Seed 1126: the command was ended and acted all the same. The machine stayed off, and the history had no record of it.
+#[test]
+fn a_power_off_that_has_begun_ends_as_a_recorded_reboot() {
+    let mut cluster = survivor_reboots(SURVIVOR, false);
+    cluster.engine_of("n1").given_up.clear();
+    cluster.step("n1", Event::Tick);
+    cluster.run(10_000);
+    assert_eq!(cluster.count("st2 on n1"), 1);
+    let last = cluster.state().fencing.back().expect("a record");
+    assert_eq!(last.action, "reboot");
+}
