@@ -272,11 +272,11 @@ pub fn draw_cannot_stop(origin: &Rng, shape: &Shape, until: Time, steps: &mut Ve
     story.at + 220 * SECOND
 }
 
-/// Of seeds without fencing, those in which a lost machine hears of a maintenance.
+/// The share of seeds without fencing in which a lost node receives a maintenance.
 const SOME_UNHEARD: Rate = Rate::percent(10);
 
-/// Nobody hears the database's machine, but it hears the others. A maintenance begins at about the time when it is lost, and ends after the
-/// others have stopped waiting for it. Gives the time at which it is over.
+/// The database's node can receive but not send. A maintenance begins at about the time when it is lost, and ends after the others have
+/// stopped waiting for it. Returns the time at which the faults end.
 pub fn draw_late_maintenance(
     origin: &Rng,
     shape: &Shape,

@@ -84,7 +84,7 @@ mod tests {
     use crate::trace::Trace;
     use crate::world::run;
 
-    /// Simulated machines spoke level 1 unless an upgrade was drawn, so hardly any seed ran what the shipped level adds.
+    /// `Level::default()` is level 1, so a machine that is not given a level runs nothing that the shipped level adds.
     #[test]
     fn most_seeds_run_at_the_shipped_level() {
         let is_shipped = |seed| {

@@ -79,7 +79,8 @@ pub fn stop_ms(state: &ClusterState, node: &NodeName, wall_ms: i64) -> u64 {
         .saturating_add(longer_ms)
 }
 
-/// How long after its loss a node that nobody fences has stopped what takes so long to stop. It may not have heard that nobody fences it any more.
+/// The time from the loss of an unfenced node until it has finished stops that take `stop_ms`. It allows for the longer wait of a node that
+/// still expects to be fenced.
 #[must_use]
 pub fn stopped_after_ms(detection_ms: u64, stop_ms: u64) -> u64 {
     on_any_clock(stop_ms.saturating_add((1 + PATIENCE) * detection_ms))

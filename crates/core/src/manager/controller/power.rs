@@ -25,11 +25,11 @@ pub struct Doubt {
     pub target: NodeName,
     /// What switches it on.
     pub devices: Vec<Device>,
-    /// For so long a device may still be switching it off.
+    /// How long an earlier `off` may still take effect.
     pub unsettled_ms: u64,
 }
 
-/// A leader's memory of its doubts.
+/// The outlets that this leader has reconciled, or has yet to.
 #[derive(Debug, Default)]
 pub(super) struct Doubted {
     /// The devices that were reconciled after the end of a boot.
@@ -93,7 +93,7 @@ fn by_history(world: &World<'_>) -> Vec<(Boot, Doubt)> {
         it.is_ordered && it.action == "off" || !matches!(it.outcome, FenceOutcome::Failed(_))
     });
     let rebooted = done.filter_map(|record| Some((record.boot, rebooted(world, record)?)));
-    // A machine that is back may have lost an outlet of which no record says anything: to a leader that died, or to a device that said no.
+    // A machine that is back may have an outlet off without a record, if a leader crashed or a device acted after reporting a failure.
     let returned = last_of(|it| !it.is_on()).filter(|record| {
         // A machine that an operator has ordered off is also switched on by an operator.
         let is_vouched = record.outcome == FenceOutcome::Confirmed(Evidence::Operator);
@@ -119,7 +119,7 @@ fn rebooted(world: &World<'_>, record: &FenceRecord) -> Option<Doubt> {
     let is_to_be_on = record.action == "reboot"
         && matches!(record.outcome, FenceOutcome::Confirmed(_))
         && !stays_off(state, target, record.boot, record.began_wall_ms())
-        // One that came late says nothing of a later life, which an operator may have ended to work on the machine.
+        // A late record does not apply to a later boot, which an operator may have ended to work on the machine.
         && (is_back || state.boot(target) == record.boot);
     let mut devices = is_to_be_on.then(|| devices::rebooting(state, &record.devices))?;
     let is_in_doubt = match state.node(target)?.presence {

@@ -37,7 +37,7 @@ struct Outlet {
     off_call: Option<u64>,
     /// An `off` may still act until then, so the outlet is read once more at that time.
     settles: Millis,
-    /// So often it was told to switch on.
+    /// The number of `on` commands so far.
     tries: u32,
     /// The machine has come back since the first attempt.
     has_answered: bool,
@@ -228,7 +228,7 @@ impl FencingCoordinator {
                 // No answer will come, and the next runner may do better.
                 outlet.called(Outcome::Lost, true, now);
             }
-            // A machine that is being fenced again is not powered on in between. That fencing brings its own doubts.
+            // A machine that is being fenced again is not powered on in between. That fencing restores the power when it ends.
             let is_fenced = jobs.get(target).is_some_and(|job| job.request.action != FenceAction::On);
             if is_fenced || was_to_stay_off(state, target) {
                 return false;

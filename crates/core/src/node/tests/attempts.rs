@@ -328,7 +328,7 @@ fn a_machine_that_is_to_be_off_or_was_left_for_long_stays_off() {
         cluster.ask("n2", fence("n1", action));
         cluster.run(5_000);
         assert_eq!(runs(&cluster, "st1 on"), more, "by the one that fenced it");
-        // Each looks once whenever it leads: another one may have had it fenced anew meanwhile, and died.
+        // Each new leader reads the power state once, because the previous one may have fenced the machine again and crashed.
         for leader in ["w", "w", "n2", "w"] {
             cluster.cut("n1");
             cluster.elect_node(leader);

@@ -69,7 +69,7 @@ pub(super) fn node_lost(
     let Some(status) = status.filter(|status| status.incarnation == incarnation) else {
         return void(Refusal::Stale);
     };
-    // Whoever left, was fenced or ran out of its lease in this life cannot be lost once more, unless just that is doubted.
+    // A node that has left, was fenced or has expired can be lost again only if the leader doubts that it is still off (R6).
     let may_be_lost = match status.presence {
         Presence::Online | Presence::Unseen => true,
         Presence::Fenced | Presence::Left | Presence::Expired => loss.is_doubted,
