@@ -46,7 +46,7 @@ pub fn observe<'c>(
         inventory.nodes.sort_by_key(|it| it.node);
     }
     let mut observed = Observed {
-        known: inventory.listed.clone(),
+        known: inventory.found_stopped,
         listed: inventory.listed,
         ..read_nodes(&catalog, cib, &inventory.nodes, options.now)
     };
@@ -57,7 +57,7 @@ pub fn observe<'c>(
     });
     migration::reconcile(&catalog, &mut observed, &inventory.nodes, &sightings);
     totals::find_multiple(&catalog, &mut observed);
-    totals::apply_thresholds(&catalog, &mut observed, &sightings);
+    totals::apply_thresholds(&catalog, &mut observed, &sightings, options);
     totals::share_bans(&catalog, &mut observed);
     totals::apply_tickets(&catalog, &mut observed, &cib.status.tickets);
     if catalog.cluster.shutdown_lock {
@@ -168,13 +168,17 @@ fn read_histories<'c>(
     all
 }
 
-/// Without fencing, a node that is offline is assumed to run nothing, unless a connection to it is still open.
+/// Without fencing, a node that is offline is assumed to run nothing, unless a connection to it is still open. With
+/// `shutdown-lock`, nothing is assumed: the resources of an absent node are meant to wait for it.
 fn is_written_off(catalog: &Catalog, observed: &Observed, id: NodeId) -> bool {
     let node = catalog.node(id);
     let is_active = |unit| !observed.unit(unit).active.is_empty();
     let is_connected =
         node.connection.is_some_and(is_active) && node.container.is_none_or(is_active);
-    !catalog.cluster.fencing && observed.node(id).presence == Presence::Offline && !is_connected
+    !catalog.cluster.fencing
+        && !catalog.cluster.shutdown_lock
+        && observed.node(id).presence == Presence::Offline
+        && !is_connected
 }
 
 /// The shutdown locks that the histories record, each with its time.
@@ -197,16 +201,13 @@ fn file(catalog: &Catalog, observed: &mut Observed, sightings: Vec<Sighting<'_>>
         let is_first = observed.records[owner.index()]
             .last()
             .is_none_or(|it| it.node != node);
-        if sighting.history.is_some() {
-            match sighting.reading.is_known {
-                true => observed.known.insert(owner, node),
-                false if is_first => observed.known.remove(owner, node),
-                false => {}
-            }
+        if sighting.reading.is_known {
+            observed.known.insert(owner, node);
         }
         let can_clear = is_first
             && observed.unit(sighting.unit).managed
             && observed.node(node).is_reachable()
+            && observed.node(node).shutdown.is_none()
             && observed.has_history(owner, node);
         if let Some(lapse) = sighting.lapse.filter(|_| can_clear) {
             observed.to_clear.push((sighting.unit, node, lapse));

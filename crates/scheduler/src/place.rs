@@ -28,6 +28,7 @@ use crate::resolve::{Catalog, NodeId, NodeKind, Role, ScopeId, UnitId};
 use crate::score::Score;
 use colocation::Reach;
 use links::{Link, Links, Task};
+use promotion_scores::PromotionScores;
 use room::Room;
 use tally::Tally;
 
@@ -146,6 +147,11 @@ impl Placer<'_> {
             let instances = self.place_instances(item, copies);
             if copies.promotable {
                 self.promote(item, copies, &instances);
+                // In a circle of colocations, a primary chooses after this clone and considers its sheet.
+                let scores = PromotionScores::new(self).by_node(item, None);
+                let sites = self.sites(item, None).into_iter();
+                let scores = Scores::of(sites.map(|it| (it.0, scores.on(it.0))), 0);
+                self.tallies[item.index()].add(Cause::PromotionScore, scores);
             }
         }
         self.is_decided[item.index()] = true;
@@ -191,8 +197,9 @@ impl Placer<'_> {
             let mut tally = Tally::default();
             tally.add(Cause::Unmanaged, Scores::only(current));
             self.record(unit, node, 0, tally, None);
-            // It still occupies its node.
-            if let Some(current) = current.filter(|_| state.failed) {
+            // It still occupies its node. A broken connection occupies nothing.
+            let is_connection = self.catalog.unit(unit).connects.is_some();
+            if let Some(current) = current.filter(|_| state.failed && !is_connection) {
                 self.room.take(current, self.need(unit));
             }
             return current;

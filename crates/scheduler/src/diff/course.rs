@@ -2,7 +2,7 @@
 
 use super::{Cause, Course, Fencing, Inputs, Migration, NodeCourse, Phase};
 use crate::definition::Drift;
-use crate::observe::{Pending, Recovery, UnitState};
+use crate::observe::{BanCause, Pending, Recovery, UnitState};
 use crate::resolve::{MultipleActive, NoQuorum, NodeId, Requires, Role, UnitId};
 
 /// What a unit must go through, whatever happens to the nodes.
@@ -13,6 +13,7 @@ pub(super) fn of(inputs: Inputs<'_>, unit: UnitId) -> Course {
         to: target.node.map(|node| (node, target.role)),
         managed: state.managed,
         failed: state.failed,
+        stop_failed: (state.bans.iter()).any(|it| it.cause == BanCause::StopFailed),
         doubtful: state.failed || state.active.len() > 1,
         stuck: state.blocked,
         start_pending: matches!(state.pending, Some((_, Pending::Start))),

@@ -12,8 +12,11 @@ pub(super) fn courses(inputs: Inputs<'_>, units: &[Course]) -> Vec<NodeCourse> {
         let state = observed.node(node);
         let is_member = !catalog.node(node).kind.is_remote();
         let is_fenced = state.is_fenced && catalog.node(node).container.is_none();
+        let connection = catalog.node(node).connection;
+        let router = connection.and_then(|it| observed.unit(it).node());
         NodeCourse {
-            reachable: state.is_reachable(),
+            reachable: state.is_reachable()
+                && router.is_none_or(|it| observed.node(it).is_reachable()),
             fence: is_fenced.then_some((Fencing::Device, Cause::Unclean(node))),
             unfence: None,
             shutdown: is_member && state.is_reachable() && state.shutdown.is_some(),

@@ -42,12 +42,20 @@ pub(super) struct Reader<'a> {
 
 /// The results in the order in which they happened. One that has no call number yet is placed by its time, or by the number of
 /// its transition. A recurring operation keeps its number, so its time tells whether the failure or the success came
-/// last.
+/// last. If two entries of any other call disagree, the failure counts.
 pub(super) fn in_order(history: &ResourceHistory) -> Vec<&OperationHistory> {
     let has_number = |it: &&OperationHistory| it.call_id >= 0;
     let (mut results, unnumbered): (Vec<_>, Vec<_>) =
         history.operations.iter().partition(has_number);
-    results.sort_by_key(|it| (it.call_id, it.last_rc_change, is_last_failure(it)));
+    results.sort_by_key(|it| {
+        let has_failed = it.interval_ms == 0 && it.rc != verdict::expected(it);
+        (
+            it.call_id,
+            it.last_rc_change,
+            has_failed,
+            is_last_failure(it),
+        )
+    });
     let transition = |it: &OperationHistory| {
         it.transition_key
             .as_deref()?
@@ -166,16 +174,27 @@ impl Reader<'_> {
         reading.role = verdict::role_after_failure(reading.role, call, result.rc, response);
         reading.open.push((result, response));
         reading.note(result, false);
+        // Restarting the container is what stops the resource then, whatever the error was.
+        if (call, response) == (Call::Stop, Response::RestartContainer) {
+            reading.failure_ignored = true;
+            return;
+        }
         if reach != Reach::Nowhere {
             (reading.bans).push((BanCause::Error(result.rc), reach == Reach::Cluster));
         }
         let waits = self.catalog.unit(self.unit).spec.reconnect_interval_ms > 0;
-        match (call, response) {
-            (Call::Stop, Response::RestartContainer) => reading.failure_ignored = true,
-            (_, Response::Stop) => reading.bans.push((BanCause::OnFailStop, true)),
-            (_, Response::Reconnect) if waits => reading.bans.push((BanCause::Reconnect, true)),
-            (Call::Stop, _) => reading.bans.push((BanCause::StopFailed, false)),
+        let policy = verdict::configured(self.catalog, self.unit, result);
+        let is_given_up = matches!(policy, Some(OnFail::Stop | OnFail::Fence));
+        match response {
+            // Without fencing, `on-fail=fence` means `stop`, even if the failure blocks the resource as well.
+            Response::Stop | Response::Block if is_given_up => {
+                reading.bans.push((BanCause::OnFailStop, true));
+            }
+            Response::Reconnect if waits => reading.bans.push((BanCause::Reconnect, true)),
             _ => {}
+        }
+        if call == Call::Stop {
+            reading.bans.push((BanCause::StopFailed, false));
         }
     }
 

@@ -17,6 +17,8 @@ pub(super) struct Inventory<'c> {
     pub nodes: Vec<Entry<'c>>,
     /// By owner and node: there is a history.
     pub listed: Pairs,
+    /// By owner and node: a history holds only a negative probe.
+    pub found_stopped: Pairs,
 }
 
 /// The entry of one node.
@@ -142,6 +144,8 @@ impl<'c> Survey<'c> {
             let is_foreign = || catalog.unit(owner).spec.agent.name != history.agent;
             if !history.operations.found_nothing() || !history.extra.is_empty() || is_foreign() {
                 histories.push((owner, history));
+            } else {
+                self.inventory.found_stopped.insert(owner, node);
             }
         }
         self.inventory.nodes.push(Entry {

@@ -220,7 +220,8 @@ pub struct UnitState {
     pub maintenance: bool,
     /// `on-fail=block` or `multiple-active=block` has made it unmanaged.
     pub blocked: bool,
-
+    /// `loss-policy=freeze` has made it unmanaged.
+    pub frozen: bool,
     /// It is active on several nodes, other than by a migration. With `multiple-active=stop_only`, `bans` has an entry too. An
     /// entry of `active` on an unclean node does not count if the unit does not require fencing.
     pub is_multiple: bool,

@@ -6,6 +6,7 @@ use quorate_model::status::TicketState;
 
 use super::sighting::Sighting;
 use super::{Ban, BanCause, Observed, Presence, Ticket, Unclean, exit, seconds};
+use crate::Options;
 use crate::resolve::{
     Catalog, LossPolicy, MultipleActive, NoQuorum, NodeId, Requires, ScopeKind, UnitId,
 };
@@ -16,6 +17,7 @@ pub(super) fn apply_thresholds(
     catalog: &Catalog,
     observed: &mut Observed,
     sightings: &[Sighting<'_>],
+    options: &Options,
 ) {
     let mut sums = BTreeMap::<(UnitId, NodeId), Score>::new();
     let mut seen = None;
@@ -26,7 +28,8 @@ pub(super) fn apply_thresholds(
             continue;
         }
         let unit = catalog.unit(sighting.unit);
-        let container = unit.container.filter(|_| unit.part.is_none());
+        // Pacemaker leaves out the parts of a bundle.
+        let container = (unit.container).filter(|_| unit.part.is_none() || options.own_rules);
         for id in std::iter::once(sighting.unit).chain(container) {
             let sum = sums.entry((id, sighting.node)).or_default();
             *sum = score::add(*sum, sighting.count.sum);
@@ -160,7 +163,8 @@ pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets:
             .iter()
             .filter(|_| is_active && dependency.loss == LossPolicy::Freeze)
         {
-            observed.units[unit.index()].managed = false;
+            let state = &mut observed.units[unit.index()];
+            (state.managed, state.frozen) = (false, true);
         }
         for unit in units
             .iter()
@@ -178,7 +182,7 @@ pub(super) fn apply_tickets(catalog: &Catalog, observed: &mut Observed, tickets:
 /// Blocks the units whose agent could not be run to stop them, on nodes that cannot be fenced: only an operator can help.
 pub(super) fn block_unstoppable(catalog: &Catalog, observed: &mut Observed) {
     let units = catalog.units.iter().zip(&mut observed.units);
-    for (_, state) in units.filter(|it| it.0.connects.is_none()) {
+    for (_, state) in units.filter(|it| it.0.connects.is_none() || !catalog.cluster.fencing) {
         let has = |node, cause| {
             state
                 .bans

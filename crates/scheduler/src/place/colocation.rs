@@ -40,8 +40,11 @@ impl Placer<'_> {
         let site = |instance: &ScopeId| {
             let units = &self.catalog.scope(*instance).units;
             let lead = self.catalog.lead(*instance)?;
-            let is_blocked = |it: &UnitId| self.observed.unit(*it).blocked;
-
+            // A replica is where its container is, whatever has happened inside.
+            let is_blocked = |it: &UnitId| {
+                self.observed.unit(*it).blocked
+                    && self.catalog.unit(*it).part != Some(Part::Primitive)
+            };
             let has_role = self.chosen[units.last()?.index()].role;
             let counts = role.is_none_or(|role| role == has_role)
                 && (*instance == item || !units.iter().any(is_blocked));
@@ -98,14 +101,11 @@ impl Placer<'_> {
         stranded.flat_map(|it| &it.active).map(|it| it.0)
     }
 
-    /// 0 on the nodes where the dependent already runs beside such a primary, `-INFINITY` on the others. Stopping the dependent
-    /// would repair nothing.
-    fn stranded_with(&self, link: &Link) -> Scores {
-        Scores::only(self.stranded(link).filter(|node| {
-            let units = self.catalog.scope(link.dependent).units.iter();
-            let mut states = units.map(|it| self.observed.unit(*it));
-            states.any(|it| !it.failed && it.role_on(*node) != Role::Stopped)
-        }))
+    /// Whether the dependent of a link runs on a node and has not failed.
+    fn is_settled_on(&self, link: &Link, node: NodeId) -> bool {
+        let units = self.catalog.scope(link.dependent).units.iter();
+        let mut states = units.map(|it| self.observed.unit(*it));
+        states.any(|it| !it.failed && it.role_on(node) != Role::Stopped)
     }
 
     /// Adds the term for a primary that has been placed.
@@ -139,23 +139,25 @@ impl Placer<'_> {
         // A preference is dropped if it would keep the dependent from running.
         let allows =
             |tally: &Tally, term: &Scores| self.room.is_open(&tally.total.zip(term, score::add));
-        let beside = self.beside(link);
+        // A stranded primary may still be running. It counts where that keeps the dependent as it is: it holds one that runs
+        // beside it, and repels one that does not.
+        let stranded = self.stranded(link);
+        let stranded = stranded.filter(|it| self.is_settled_on(link, *it) == (link.score > 0));
+        let stranded: Vec<_> = stranded.collect();
+        let beside = (self.beside(link)).zip(&Scores::only(stranded.iter().copied()), Ord::max);
         if link.score >= INF {
-            let beside = beside.zip(&self.stranded_with(link), Ord::max);
             if link.is_strict(self.catalog) || allows(tally, &beside) {
                 tally.add(cause, beside);
             }
             return;
         }
         let mut sites = self.sites(link.primary, link.primary_role);
-        let mut whole = beside.map(|it| if it >= 0 { link.score } else { 0 });
-        // A running resource does not move towards a failed copy of what it avoids.
-        for node in self.stranded(link).filter(|it| Some(*it) != current) {
-            if link.score < 0 && current.is_some() && whole.on(node) == 0 {
-                whole.add(&Scores::one(node, link.score));
+        for node in stranded {
+            if sites.iter().all(|it| it.0 != node) {
                 sites.push((node, 0));
             }
         }
+        let whole = beside.map(|it| if it >= 0 { link.score } else { 0 });
         if link.is_mandatory() || allows(tally, &whole) {
             tally.add(cause, whole);
         } else if link.primary_role.is_none() && link.attribute.is_none() {
@@ -206,6 +208,8 @@ impl Placer<'_> {
         let unit = self.catalog.scope(item).unit().filter(|_| self.own_rules);
         let current = unit.and_then(|it| self.observed.unit(it).node());
         // The preferences of a bundle do not move a running resource.
+        let mut units = self.catalog.scope(item).units.iter();
+        let is_running = self.own_rules && units.any(|it| self.observed.unit(*it).node().is_some());
         let is_bundle = |scope| matches!(self.catalog.scope(scope).kind, ScopeKind::Bundle { .. });
         let mut way = vec![item];
         let mut on_way = BTreeSet::from([item]);
@@ -224,7 +228,7 @@ impl Placer<'_> {
             if on_way.contains(&link.dependent)
                 || !is_new
                 || !link.has_influence(self.catalog, self.observed)
-                || current.is_some() && is_bundle(link.dependent)
+                || is_running && is_bundle(link.dependent)
             {
                 continue;
             }

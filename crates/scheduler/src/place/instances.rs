@@ -98,6 +98,7 @@ impl Placer<'_> {
                     false => census.count(state.node()),
                 }
                 self.decide(candidate.lead, Tally::default());
+                self.pass_on_bans(root, &candidate);
             } else if let Some(node) = self.staying(&candidate, &common, copies, &census) {
                 census.count(Some(node));
                 self.keep(&candidate, node, &common);
@@ -123,6 +124,17 @@ impl Placer<'_> {
             self.show_siblings(root, &census.full(copies));
         }
         ranked
+    }
+
+    /// The other members of an instance follow the first. If that is unmanaged, they must respect the clone's failures themselves.
+    fn pass_on_bans(&mut self, root: ScopeId, candidate: &Candidate) {
+        let terms = self.tallies[root.index()].terms.iter();
+        let bans = terms.filter(|it| matches!(it.cause, Cause::Failure(_)));
+        for ban in bans.cloned().collect::<Vec<_>>() {
+            for member in self.catalog.scope(candidate.scope).children.iter().skip(1) {
+                self.tallies[member.index()].add(ban.cause, ban.scores.clone());
+            }
+        }
     }
 
     fn common(&mut self, root: ScopeId, copies: &Copies) -> Common {

@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use quorate_model::text::Text;
 
 use crate::observe::Observed;
-use crate::resolve::{Catalog, OrderKind, Part, Role, ScopeId, ScopeKind, UnitId};
+use crate::resolve::{Catalog, Colocation, OrderKind, Part, Role, ScopeId, ScopeKind, UnitId};
 use crate::score::{self, INF, Score};
 
 /// How much a bundle's connection prefers the host of its container. It cannot be mandatory: the host may be a remote node.
@@ -101,17 +101,29 @@ impl Links {
             if written.score.abs() < INF {
                 dependents.truncate(1);
             }
+            // A bundle follows a role with its containers, which have none themselves. Of another bundle, it sees no role.
+            let is_bundle = |scope| matches!(catalog.scope(scope).kind, ScopeKind::Bundle { .. });
+            let (mut dependent_role, mut primary_role) =
+                (written.dependent_role, written.primary_role);
+            if is_bundle(written.dependent)
+                && dependent_role != Some(Role::Promoted)
+                && primary_role.is_some()
+            {
+                dependent_role = None;
+                primary_role = primary_role.filter(|_| !is_bundle(written.primary));
+            }
             for dependent in dependents {
                 let others = primaries.iter().filter(|it| **it != dependent);
                 all.extend(others.map(|primary| Link {
                     origin: Some(index),
                     dependent,
                     primary: *primary,
-                    dependent_role: written.dependent_role,
-                    primary_role: written.primary_role,
+                    dependent_role,
+                    primary_role,
                     score: written.score,
                     attribute: written.attribute.clone(),
-                    influence: written.influence,
+                    influence: written.influence
+                        && is_open_to_influence(catalog, *primary, written),
                     is_inherited: false,
                 }));
             }
@@ -261,6 +273,22 @@ fn items(catalog: &Catalog, id: ScopeId, complete: bool) -> Vec<ScopeId> {
         ScopeKind::Group { .. } => members.take(1).collect(),
         _ => vec![id],
     }
+}
+
+/// Preferences reach the first member of a group through the later ones, and not through one with `critical=false`.
+fn is_open_to_influence(catalog: &Catalog, item: ScopeId, written: &Colocation) -> bool {
+    let group = catalog.scope(written.primary);
+    let is_chain = matches!(
+        group.kind,
+        ScopeKind::Group {
+            colocated: true,
+            ..
+        }
+    );
+    let mut later = group.units.iter().skip(1);
+    !is_chain
+        || group.children.first() != Some(&item)
+        || later.all(|it| catalog.unit(*it).spec.critical)
 }
 
 /// The first member of a group chooses the node for all, so it must respect the colocations of the others.

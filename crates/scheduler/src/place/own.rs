@@ -264,7 +264,13 @@ impl<'a> Own<'a> {
             }
             // What `loss-policy=freeze` holds in place is unmanaged, and does not look at its sheet.
             if dependency.loss == LossPolicy::Stop || dependency.role != Some(Role::Promoted) {
-                for item in self.items(dependency.scope) {
+                // The connections of a bundle do not follow its sheet.
+                let units = self.catalog.scope(dependency.scope).units.iter();
+                let connections = units
+                    .map(|it| self.catalog.unit(*it))
+                    .filter(|it| it.part == Some(Part::Connection));
+                let connections = connections.map(|it| it.scope);
+                for item in self.items(dependency.scope).into_iter().chain(connections) {
                     self.tallies[item.index()].forbid(Cause::Ticket(index));
                 }
             }

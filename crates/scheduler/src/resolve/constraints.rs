@@ -10,7 +10,7 @@ use super::spec::flag;
 use super::values::Reader;
 use super::{
     Attributes, Catalog, Colocation, Discovery, Location, LossPolicy, Need, Order, OrderKind, Role,
-    ScopeId, Selection, Subject, TicketDependency, Verb, Weight,
+    ScopeId, ScopeKind, Selection, Subject, TicketDependency, Verb, Weight,
 };
 use crate::score::{self, parse_bool};
 
@@ -332,7 +332,9 @@ impl<'c> Expansion<'c> {
         }
         let need = |first: ScopeId| {
             let copies = self.catalog.scope(first).copies();
+            let is_bundle = matches!(self.catalog.scope(first).kind, ScopeKind::Bundle { .. });
             match (truth(written.require_all.as_ref()), copies) {
+                (Some(false), _) if is_bundle => Need::Whole,
                 (Some(false), Some(_)) => Need::Instances(1),
                 (Some(false), None) => Need::Any,
                 // `clone-min` does not apply to the members of a set.

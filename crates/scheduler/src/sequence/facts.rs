@@ -366,6 +366,9 @@ fn outlook(inputs: Inputs<'_>, course: &Course, phase: Phase) -> Option<(Claim, 
     match (phase.rises(), course.has(phase)) {
         (true, false) if course.managed => Some((Claim::Unmet, Cause::Placement)),
         (true, false) => Some((Claim::Unmet, Cause::Unmanaged)),
+        (true, true) if course.stuck && course.stop_failed && inputs.options.own_rules => {
+            Some((Claim::Unconfirmed, Cause::Unmanaged))
+        }
         (_, true) if course.stuck && course.failed => Some((Claim::Unmet, Cause::Unmanaged)),
         (false, true) if course.stuck => Some((Claim::Unmet, Cause::Unmanaged)),
         (false, true) if !course.managed => Some((Claim::Unconfirmed, Cause::Unmanaged)),

@@ -5,7 +5,7 @@ mod orders;
 use std::collections::BTreeMap;
 
 use super::facts::{Atom, Rules};
-use super::{Claim, Inputs, Phase, Relation};
+use super::{Cause, Claim, Inputs, Phase, Relation};
 use crate::resolve::{self, NodeId, Part, Role, ScopeId, ScopeKind, UnitId};
 use crate::score::INF;
 
@@ -27,6 +27,8 @@ pub(super) struct Links<'a> {
     inputs: Inputs<'a>,
     /// For the clones that were asked for: their instances by node.
     residents: BTreeMap<Event, BTreeMap<NodeId, ScopeId>>,
+    /// By event: those that it waits for in a mandatory order with `symmetrical=false`.
+    one_way: BTreeMap<Event, Vec<Event>>,
     pub links: Vec<Link>,
     pub rules: Rules,
 }
@@ -45,6 +47,7 @@ impl<'a> Links<'a> {
         let mut links = Links {
             inputs,
             residents: BTreeMap::new(),
+            one_way: BTreeMap::new(),
             links: Vec::new(),
             rules: Rules::default(),
         };
@@ -175,6 +178,11 @@ impl<'a> Links<'a> {
                 }
             }
         } else if colocation.binds() {
+            // Nothing is started beside a primary that an order keeps from stopping.
+            let awaited = self.one_way.get(&(primary.0, Phase::Stop));
+            for first in awaited.cloned().unwrap_or_default() {
+                self.require(first, dependent, relation);
+            }
             // Placement has dealt with a primary that has no node. This is about one that has a node and cannot start there.
             let units = catalog.scope(primary.0).units.iter();
             let placed = units
@@ -182,8 +190,10 @@ impl<'a> Links<'a> {
             let premises =
                 placed.map(|it| Atom::new(catalog.unit(*it).scope, Phase::Start, Claim::Unmet));
             let count = premises.clone().count();
-            for claim in [Claim::Blocked, Claim::Due]
+            let stops = (!self.is_waiting_group(primary.0)).then_some(Claim::Due);
+            for claim in [Claim::Blocked]
                 .into_iter()
+                .chain(stops)
                 .filter(|_| count > 0)
             {
                 (self.rules).add_threshold(
@@ -194,6 +204,23 @@ impl<'a> Links<'a> {
                 );
             }
         }
+    }
+
+    /// Whether a cloned group runs nowhere, and waits for the clone that it is interleaved with. That holds back what is
+    /// colocated with it, and stops nothing.
+    fn is_waiting_group(&self, clone: ScopeId) -> bool {
+        let Inputs { catalog, steps, .. } = self.inputs;
+        let mut units = catalog.scope(clone).units.iter();
+        let is_unpaired = |(atom, cause): &(Atom, Cause)| {
+            let instance = catalog.scope(atom.scope);
+            matches!(
+                (cause, &instance.kind),
+                (Cause::Unpaired(_), ScopeKind::Group { .. })
+            ) && instance.parent == Some(clone)
+        };
+        catalog.scope(clone).copies().is_some()
+            && !units.any(|it| steps.course(*it).has(Phase::Stop))
+            && self.rules.axioms.iter().any(is_unpaired)
     }
 
     /// The members of a group depend on each other in order, as a replica's container depends on its address.
@@ -221,6 +248,16 @@ impl<'a> Links<'a> {
             for pair in scope.children.windows(2) {
                 self.sustain((pair[0], phase), (pair[1], phase), relation);
                 self.limit_migration((pair[0], phase), pair[1], relation);
+            }
+            // An unmanaged member in between does not lift the order.
+            let mut below = None;
+            for unit in scope.units.iter().copied() {
+                let member = (catalog.unit(unit).scope, phase);
+                if steps.course(unit).managed
+                    && let Some(below) = below.replace(member)
+                {
+                    self.require(below, member, relation);
+                }
             }
             // A member cannot stop or start below a later one that stays, even if that one is merely unmanaged.
             let mut above = None;

@@ -1,6 +1,7 @@
 //! States in which the first release leaves everything running.
 
 use quorate_model::cib::Cib;
+use quorate_model::status::NodeState;
 use quorate_scheduler::converge::{all_up, settle};
 use quorate_scheduler::event::{Event, apply};
 use quorate_scheduler::plan::ActionKind;
@@ -36,8 +37,11 @@ fn struck(first: &str, events: &[&str], later: &str) -> Cib {
 
 /// The keys of the actions that are planned for such a cluster.
 fn actions(first: &str, events: &[&str], later: &str) -> Vec<String> {
-    let plan = schedule(&struck(first, events, later), &own_rules());
-    let actions = plan.actions.into_iter();
+    keys(&struck(first, events, later))
+}
+
+fn keys(cib: &Cib) -> Vec<String> {
+    let actions = schedule(cib, &own_rules()).actions.into_iter();
     let real = actions.filter(|it| it.kind != ActionKind::Pseudo);
     real.map(|it| it.key).collect()
 }
@@ -156,4 +160,47 @@ fn clone_min_applies_to_an_order_of_two_resources_and_not_to_a_set() {
     };
     assert_eq!(with("c q"), ["q_stop_0"]);
     assert_eq!(with("c q r"), [""; 0]);
+}
+
+/// Each file is a generated cluster that the first release has settled, reduced to what one rule needs.
+#[test]
+#[allow(clippy::disallowed_methods, reason = "reads the test's own files")]
+fn nothing_is_planned_where_the_first_release_plans_nothing() {
+    let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scheduler/settled");
+    let files = std::fs::read_dir(directory).expect("a directory");
+    let files: Vec<_> = files.map(|it| it.expect("an entry").path()).collect();
+    assert!(!files.is_empty());
+    let planned = files.iter().filter_map(|file| {
+        let text = std::fs::read_to_string(file).expect("a file");
+        let cib = quorate_model::xml::read::read(&text).expect("a CIB");
+        let keys = keys(&cib);
+        (!keys.is_empty()).then(|| format!("{}: {keys:?}", file.display()))
+    });
+    assert_eq!(planned.collect::<Vec<_>>(), [""; 0]);
+}
+
+#[test]
+fn nothing_starts_beside_a_blocked_resource_that_it_must_avoid() {
+    let first = "primitive p ocf:x:D\nlocation p-a p inf: a\n";
+    let later =
+        format!("{first}primitive q ocf:x:D\ncolocation apart -inf: q p\nlocation q-a q 100: a\n");
+    let cib = settle(&struck(first, &["stop of p fails"], &later), &own_rules()).cib;
+    let has_started = |node: &&NodeState| {
+        let histories = node.resources.iter().filter(|it| it.id == "q");
+        (histories.flat_map(|it| &it.operations)).any(|it| it.operation == "start")
+    };
+    let nodes = cib.status.nodes.iter().filter(has_started);
+    assert_eq!(nodes.map(|it| &*it.uname).collect::<Vec<_>>(), ["b"]);
+}
+
+#[test]
+fn a_dependent_moves_a_running_group_only_if_all_members_are_critical() {
+    for (critical, moved) in [(true, 2), (false, 0)] {
+        let common = format!(
+            "primitive p ocf:x:D\nprimitive m ocf:x:D\nprimitive n ocf:x:D meta critical={critical}\n\
+             group g m n\nlocation g-a g 1: a\nlocation p-b p inf: b\n"
+        );
+        let later = format!("{common}colocation near 100: p g\n");
+        assert_eq!(stops(&common, &[], &later).len(), moved);
+    }
 }

@@ -39,14 +39,22 @@ impl Links<'_> {
                 self.link(inverse(then), inverse(first), relation, is_mandatory);
             }
         }
-        let Some(first) = firsts.first().copied().filter(|_| is_mandatory) else {
+        // A number of instances is required whatever the kind of the order.
+        let is_required = is_mandatory || matches!(order.need, Need::Instances(_));
+        let Some(first) = firsts.first().copied().filter(|_| is_required) else {
             return;
         };
+        // An earlier order of the same events that stops nothing takes precedence.
+        if is_mandatory && !order.symmetrical {
+            self.one_way.entry(then).or_default().push(first);
+        }
+        let is_one_way = (self.one_way.get(&then)).is_some_and(|it| it.contains(&first));
+        let is_symmetrical = is_mandatory && !is_one_way;
         let copies = catalog.scope(first.0).copies();
         if order.need == Need::Any {
             // A clone in such a set holds back what has not started yet, and stops nothing.
             let has_clone = (firsts.iter()).any(|it| catalog.scope(it.0).copies().is_some());
-            self.quota(&firsts, 1, then, order.symmetrical && !has_clone, relation);
+            self.quota(&firsts, 1, then, is_symmetrical && !has_clone, relation);
         } else if let Need::Instances(minimum) = order.need {
             // An instance of a cloned group counts with its first member.
             let counted = |instance: &ScopeId| match catalog.scope(*instance).kind {
@@ -56,8 +64,8 @@ impl Links<'_> {
             let instances = catalog.scope(first.0).children.iter().filter_map(counted);
             let instances: Vec<_> = instances.map(|it| (it, first.1)).collect();
             let minimum = minimum as usize;
-            self.quota(&instances, minimum, then, order.symmetrical, relation);
-        } else if order.symmetrical && !first.1.rises() && !then.1.rises() {
+            self.quota(&instances, minimum, then, is_symmetrical, relation);
+        } else if is_symmetrical && !first.1.rises() && !then.1.rises() {
             // "Stop A, then stop B": B does not outlast A, but neither needs the other to start.
             self.require(first, then, relation);
             (self.rules).add(atom(first, Claim::Passes), atom(then, Claim::Due), relation);
@@ -65,7 +73,7 @@ impl Links<'_> {
             // A clone without an instance in that role has no such action that could complete.
             (self.rules.axioms).push((atom(then, Claim::Blocked), Cause::NoInstance(index)));
         } else {
-            self.mandatory(index, first, then, order.symmetrical);
+            self.mandatory(index, first, then, is_symmetrical);
         }
     }
 
@@ -99,6 +107,10 @@ impl Links<'_> {
         } = self.inputs;
         let copies = |event: Event| catalog.scope(event.0).copies();
         let dependent = copies(then).filter(|_| copies(first).is_some());
+        let is_paired = dependent.is_some() && copies(first).is_some_and(|it| it.interleave);
+        if is_paired && first.1.rises() && !then.1.rises() {
+            self.hold_back_unpaired(index, first, then.0);
+        }
         if dependent.is_some_and(|it| it.interleave) {
             return self.interleave(index, first, then, is_symmetrical);
         }
@@ -127,6 +139,21 @@ impl Links<'_> {
         if let Some(beside) = node.and_then(|it| self.resident(first, it)) {
             self.rules
                 .add(atom((beside, first.1), Claim::Passes), due, relation);
+        }
+    }
+
+    /// An instance that could never stop, because the partner that has to start first is missing, is not started.
+    fn hold_back_unpaired(&mut self, index: usize, first: Event, clone: ScopeId) {
+        for instance in self.inputs.catalog.scope(clone).children.iter().copied() {
+            let start = (instance, Phase::Start);
+            let node = self.location(instance, Phase::Start);
+            match node.and_then(|it| self.resident(first, it)) {
+                Some(it) => self.require((it, first.1), start, Relation::Order(index)),
+                None => {
+                    let blocked = atom(start, Claim::Blocked);
+                    self.rules.axioms.push((blocked, Cause::Unpaired(index)));
+                }
+            }
         }
     }
 

@@ -1,0 +1,34 @@
+<cib crm_feature_set="3.15.0" validate-with="pacemaker-3.8" epoch="1" num_updates="0" admin_epoch="0" have-quorum="1" dc-uuid="1" execution-date="1700000000">
+ <configuration>
+  <crm_config>
+   <cluster_property_set id="cib-bootstrap-options">
+    <nvpair id="set-1-stonith-enabled" name="stonith-enabled" value="false" />
+   </cluster_property_set>
+  </crm_config>
+  <nodes>
+   <node id="1" uname="n1" />
+  </nodes>
+  <resources>
+   <group id="g0">
+    <primitive id="g0m0" class="ocf" provider="pacemaker" type="Dummy" />
+    <primitive id="g0m1" class="ocf" provider="pacemaker" type="Dummy" />
+   </group>
+  </resources>
+  <constraints />
+ </configuration>
+ <status>
+  <node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member">
+   <lrm id="1">
+    <lrm_resources>
+     <lrm_resource id="g0m0" class="ocf" provider="pacemaker" type="Dummy">
+      <lrm_rsc_op id="g0m0_last_0" operation="stop" transition-key="1:4:0:x" call-id="4" rc-code="6" op-status="0" interval="0" last-rc-change="1699999970" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" />
+      <lrm_rsc_op id="g0m0_last_failure_0" operation="start" transition-key="1:4:0:x" call-id="-1" rc-code="193" op-status="-1" interval="0" last-rc-change="1699999970" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" />
+     </lrm_resource>
+     <lrm_resource id="g0m1" class="ocf" provider="pacemaker" type="Dummy">
+      <lrm_rsc_op id="g0m1_last_0" operation="start" transition-key="10:-1:0:x" call-id="2" rc-code="0" op-status="0" interval="0" last-rc-change="1700000001" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" />
+     </lrm_resource>
+    </lrm_resources>
+   </lrm>
+  </node_state>
+ </status>
+</cib>
