@@ -59,33 +59,11 @@ impl Budget {
 /// The budget of one resource (a primitive's id) under one fault; `None` when it is not configured.
 #[must_use]
 pub fn budget(configuration: &Configuration, resource: &str, fault: &Fault) -> Option<Budget> {
-    let timers = Timers::read(configuration);
-    let primitive = *timers.primitives.get(resource)?;
-    let mut budget = Budget {
-        start_ms: timers.chain_ms(resource, "start"),
-        ..Budget::default()
-    };
-    match fault {
-        Fault::NodeLost => {
-            budget.detection_ms = timers.option_ms("detection-time", DETECTION_MS);
-            if timers.fencing_is_on() {
-                budget.fencing_ms = timers.fencing_ms();
-            }
-        }
-        Fault::ProcessDied { watched } => {
-            let (interval, timeout) = timers.monitor_ms(primitive);
-            budget.detection_ms = timeout + if *watched { 0 } else { interval };
-            // What comes after the resource in its group stops before it and starts behind it.
-            budget.stop_ms = timers.chain_ms(resource, "stop");
-            budget.start_ms = timers.operation_ms(primitive, "start");
-        }
-        Fault::OrderlyMove => budget.stop_ms = timers.whole_stop_ms(resource),
-    }
-    Some(budget)
+    Timers::read(configuration).budget(resource, fault)
 }
 
 /// The configuration as the computation needs it.
-struct Timers<'a> {
+pub(crate) struct Timers<'a> {
     configuration: &'a Configuration,
     primitives: BTreeMap<&'a str, &'a Primitive>,
     templates: BTreeMap<&'a str, &'a Primitive>,
@@ -97,7 +75,33 @@ struct Timers<'a> {
 }
 
 impl<'a> Timers<'a> {
-    fn read(configuration: &'a Configuration) -> Self {
+    /// As [`budget`].
+    pub fn budget(&self, resource: &str, fault: &Fault) -> Option<Budget> {
+        let primitive = *self.primitives.get(resource)?;
+        let mut budget = Budget {
+            start_ms: self.chain_ms(resource, "start"),
+            ..Budget::default()
+        };
+        match fault {
+            Fault::NodeLost => {
+                budget.detection_ms = self.option_ms("detection-time", DETECTION_MS);
+                if self.fencing_is_on() {
+                    budget.fencing_ms = self.fencing_ms();
+                }
+            }
+            Fault::ProcessDied { watched } => {
+                let (interval, timeout) = self.monitor_ms(primitive);
+                budget.detection_ms = timeout + if *watched { 0 } else { interval };
+                // What comes after the resource in its group stops before it and starts behind it.
+                budget.stop_ms = self.chain_ms(resource, "stop");
+                budget.start_ms = self.operation_ms(primitive, "start");
+            }
+            Fault::OrderlyMove => budget.stop_ms = self.whole_stop_ms(resource),
+        }
+        Some(budget)
+    }
+
+    pub fn read(configuration: &'a Configuration) -> Self {
         let mut timers = Self {
             configuration,
             primitives: BTreeMap::new(),

@@ -156,7 +156,13 @@ pub fn apply(cib: &mut Cib, event: &Event, now: i64) -> Result<(), EventError> {
             node,
         } => {
             let catalog = resolve(&cib.configuration, now);
-            fail(&catalog, cib, resource, operation, node.as_deref(), now)
+            let options = crate::Options {
+                now,
+                ..Default::default()
+            };
+            let before = cib.clone();
+            let before = crate::decision::Situation::new(&catalog, &before, &options);
+            fail(&before, cib, resource, operation, node.as_deref())
         }
         Event::Quorum(has) => {
             set_root(cib, "have-quorum", if *has { "1" } else { "0" });

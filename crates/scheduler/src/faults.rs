@@ -3,12 +3,14 @@
 mod survival;
 mod trial;
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_model::cib::Cib;
 
 use crate::Options;
 use crate::converge::{services, settle_with};
+use crate::decision::Situation;
 use crate::resolve::resolve;
 use trial::Trial;
 
@@ -209,13 +211,18 @@ pub fn matrix_with_progress(
     matrix.pairs_left_out = pairs.saturating_sub(RUNS_MAX);
     let pairs = pairs.min(RUNS_MAX);
     let cases = faults.len() + pairs;
+    // No fault changes the configuration, so these two copies serve all cases.
+    let (mut after_one, mut after_two) = (base.clone(), base.clone());
     for (at, first) in faults.iter().enumerate() {
         progress(at + matrix.pairs.len(), cases);
-        let (outcome, after) = trial.run(&base, std::slice::from_ref(first));
+        let outcome;
+        (outcome, after_one) = trial.run(trial.base(), after_one, std::slice::from_ref(first));
         matrix.single.push(outcome);
+        let before = LazyCell::new(|| Situation::new(&catalog, &after_one, options));
         for second in faults[at + 1..].iter().take(pairs - matrix.pairs.len()) {
             progress(at + 1 + matrix.pairs.len(), cases);
-            let (outcome, _) = trial.run(&after, &[first.clone(), second.clone()]);
+            let outcome;
+            (outcome, after_two) = trial.run(&before, after_two, &[first.clone(), second.clone()]);
             matrix.pairs.push(outcome);
         }
     }

@@ -4,9 +4,8 @@ use quorate_model::cib::Cib;
 use quorate_model::status::{OperationHistory, ResourceHistory};
 
 use super::{EventError, known_node, missing, set_transient, state_of};
-use crate::Options;
 use crate::decision::Situation;
-use crate::resolve::{Catalog, NodeId, Role, UnitId};
+use crate::resolve::{NodeId, Role, UnitId};
 
 /// The interval of a monitor that fails although none is configured.
 const INTERVAL_MS: u64 = 10_000;
@@ -23,31 +22,21 @@ struct Site {
     class: (String, Option<String>, String),
 }
 
-/// Lets an operation of a resource fail on a node, or wherever the resource is active.
+/// Lets an operation of a resource fail on a node, or wherever the resource is active. `before` describes `cib`.
 pub(crate) fn fail(
-    catalog: &Catalog,
+    before: &Situation<'_>,
     cib: &mut Cib,
     resource: &str,
     operation: &str,
     node: Option<&str>,
-    now: i64,
 ) -> Result<(), EventError> {
+    let catalog = &before.catalog;
     let node = node.map(|name| known_node(cib, name)).transpose()?;
     let node = node.and_then(|(_, name)| catalog.node_named(&name));
-    let options = Options {
-        now,
-        ..Options::default()
-    };
-    let sites = sites(
-        &Situation::new(catalog, cib, &options),
-        resource,
-        operation,
-        node,
-    )?;
     let fatal =
         operation == "stop" || (operation == "start" && catalog.cluster.start_failure_is_fatal);
-    for site in sites {
-        write_failure(cib, &site, operation, fatal, now);
+    for site in sites(before, resource, operation, node)? {
+        write_failure(cib, &site, operation, fatal, before.options.now);
     }
     Ok(())
 }

@@ -3,13 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Fault, Survival};
-use crate::budget::{Fault as Timed, budget};
+use crate::budget::{Fault as Timed, Timers};
 use crate::decision::Situation;
 use crate::outage::back_ms;
 use crate::plan::{ActionKind, Plan};
 use crate::resolve::{Catalog, NodeId, Role};
 use crate::source::configured_id;
-use quorate_model::cib::Configuration;
 use quorate_model::text::Text;
 
 /// The role of a primitive on each working node on which it is active.
@@ -54,7 +53,7 @@ impl Footprint {
 /// A fault, and the plans that followed it.
 pub(super) struct Recovery<'a> {
     catalog: &'a Catalog,
-    configuration: &'a Configuration,
+    settings: &'a Timers<'a>,
     faults: &'a [Fault],
     steps: &'a [Plan],
     /// The nodes that were lost or fenced.
@@ -69,7 +68,7 @@ impl<'a> Recovery<'a> {
     /// `steps` followed the last of the faults.
     pub fn new(
         catalog: &'a Catalog,
-        configuration: &'a Configuration,
+        settings: &'a Timers<'a>,
         faults: &'a [Fault],
         steps: &'a [Plan],
     ) -> Self {
@@ -94,7 +93,7 @@ impl<'a> Recovery<'a> {
         }
         Recovery {
             catalog,
-            configuration,
+            settings,
             faults,
             steps,
             down,
@@ -145,7 +144,7 @@ impl<'a> Recovery<'a> {
 
     fn away_ms(&self, primitive: &str) -> u64 {
         let &(detection_ms, fencing_ms) = self.timers.get_or_init(|| {
-            let timed = |id, fault| budget(self.configuration, id, &fault).unwrap_or_default();
+            let timed = |id, fault| self.settings.budget(id, &fault).unwrap_or_default();
             let lost = timed(primitive, Timed::NodeLost);
             let detection_ms = match self.faults.last() {
                 Some(Fault::Resource { resource, .. }) => {

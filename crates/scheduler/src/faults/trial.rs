@@ -7,6 +7,7 @@ use quorate_model::cib::Cib;
 use super::survival::{Footprint, Recovery};
 use super::{Fault, Outcome, ServiceOutcome, Surroundings, Survival};
 use crate::Options;
+use crate::budget::Timers;
 use crate::converge::settle_with;
 use crate::decision::Situation;
 use crate::event::{Event, NodeChange, apply, count_votes, fail};
@@ -21,6 +22,7 @@ pub(super) struct Trial<'a> {
     catalog: &'a Catalog,
     base: Situation<'a>,
     rest: Option<Rest>,
+    timers: Timers<'a>,
     options: &'a Options,
     surroundings: &'a Surroundings,
     services: &'a [String],
@@ -41,6 +43,7 @@ impl<'a> Trial<'a> {
         let base = decision.situation;
         Trial {
             rest,
+            timers: Timers::read(&base.cib.configuration),
             before: services.iter().map(|it| Footprint::of(&base, it)).collect(),
             catalog,
             base,
@@ -120,10 +123,17 @@ impl<'a> Trial<'a> {
         outcome
     }
 
-    /// Applies the last of the faults to a cluster that has settled after those before it.
-    pub fn run(&self, cib: &Cib, faults: &[Fault]) -> (Outcome, Cib) {
-        let mut struck = cib.clone();
-        self.strike(&mut struck, faults);
+    /// The cluster without a fault.
+    pub fn base(&self) -> &Situation<'a> {
+        &self.base
+    }
+
+    /// Applies the last of the faults to a cluster that has settled after those before it. `struck` must have the same
+    /// configuration, and comes back with the state in which the cluster settles.
+    pub fn run(&self, before: &Situation<'_>, mut struck: Cib, faults: &[Fault]) -> (Outcome, Cib) {
+        struck.attributes.clone_from(&before.cib.attributes);
+        struck.status.clone_from(&before.cib.status);
+        self.strike(before, &mut struck, faults);
         let unfenced = &self.surroundings.unfenced;
         let settled = settle_with(
             (self.catalog, self.rest.as_ref()),
@@ -132,12 +142,7 @@ impl<'a> Trial<'a> {
             unfenced,
         );
         let end = Situation::new(self.catalog, &settled.cib, self.options);
-        let recovery = Recovery::new(
-            &self.base.catalog,
-            &cib.configuration,
-            faults,
-            &settled.steps,
-        );
+        let recovery = Recovery::new(&self.base.catalog, &self.timers, faults, &settled.steps);
         let services = self
             .services
             .iter()
@@ -182,7 +187,7 @@ impl<'a> Trial<'a> {
     }
 
     /// A resource that no longer runs cannot fail, and a node with another link is not affected.
-    fn strike(&self, cib: &mut Cib, faults: &[Fault]) {
+    fn strike(&self, before: &Situation<'_>, cib: &mut Cib, faults: &[Fault]) {
         let (now, surroundings) = (self.options.now, self.surroundings);
         let links_lost = |name: &String| {
             let is_its = |it: &&Fault| matches!(it, Fault::Link { node, .. } if node == name);
@@ -190,7 +195,7 @@ impl<'a> Trial<'a> {
         };
         let lost = match faults.last() {
             Some(Fault::Resource { resource, node }) => {
-                let _ = fail(self.catalog, cib, resource, "monitor", Some(node), now);
+                let _ = fail(before, cib, resource, "monitor", Some(node));
                 return;
             }
             Some(Fault::Link { node, .. }) if links_lost(node) < surroundings.links(node) => return,

@@ -1,5 +1,6 @@
 //! The settings of primitives, their operations, and clones.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use quorate_model::cib::{self, AttributeSet, Rule, SetKind};
@@ -252,9 +253,8 @@ impl Operation {
         };
         let read = |kind| context.reader.read(&op.sets, kind, &subject);
         let written = op.extra.iter().map(|it| ((&it.0).into(), (&it.1).into()));
-        let meta = Values::from(written.collect::<Attributes>())
-            .over(&read(SetKind::Meta))
-            .over(&context.defaults.for_operation(&subject));
+        let meta = Values::from(written.collect::<Attributes>()).over(&read(SetKind::Meta));
+        let meta = context.defaults.complete_operation(meta, &subject);
         Operation {
             parameters: read(SetKind::Instance),
             ..Operation::new(Some((&op.id).into()), &op.name, interval_ms, meta)
@@ -439,20 +439,27 @@ impl Defaults {
         }
     }
 
-    fn values(&self, layers: &[(Option<Rule>, Attributes)], subject: &Subject<'_>) -> Values {
+    /// The sets with their conditions.
+    fn layers<'l>(
+        &self,
+        layers: &'l [(Option<Rule>, Attributes)],
+        subject: &Subject<'_>,
+    ) -> impl Iterator<Item = (Condition, &'l Attributes)> {
         let clock = Clock::at(self.now);
-        let mut values = Values::default();
-        for (rule, pairs) in layers {
+        layers.iter().map(move |(rule, pairs)| {
             let condition = rule.as_ref().map_or(Condition::Always(true), |rule| {
                 Condition::of(rule, subject, &clock, &|_| None)
             });
-            values.push(condition, pairs);
-        }
-        values
+            (condition, pairs)
+        })
     }
 
-    fn for_operation(&self, subject: &Subject<'_>) -> Values {
-        self.values(&self.operations, subject)
+    /// The settings of an operation with the defaults for the names that they lack.
+    fn complete_operation(&self, mut meta: Values, subject: &Subject<'_>) -> Values {
+        for (condition, pairs) in self.layers(&self.operations, subject) {
+            meta.push(condition, Cow::Borrowed(pairs));
+        }
+        meta
     }
 
     /// Meta attributes with the defaults for the names that they lack.
@@ -461,7 +468,11 @@ impl Defaults {
             agent,
             ..Subject::default()
         };
-        fill(&mut meta, self.values(&self.resources, &subject).fixed());
+        for (condition, pairs) in self.layers(&self.resources, &subject) {
+            if condition == Condition::Always(true) {
+                fill(&mut meta, pairs);
+            }
+        }
         meta
     }
 
@@ -480,7 +491,7 @@ impl Defaults {
             let timeout = most_frequent.and_then(|it| it.meta.get("timeout"));
             meta.extend(timeout.map(|it| ("timeout".into(), it.into())));
         }
-        let meta = Values::from(meta).over(&self.for_operation(&subject));
+        let meta = self.complete_operation(Values::from(meta), &subject);
         Operation::new(None, name, interval_ms, meta)
     }
 }

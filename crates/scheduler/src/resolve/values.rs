@@ -70,9 +70,13 @@ impl Values {
     }
 
     /// Adds a set that is weaker than all before it.
-    pub(super) fn push(&mut self, condition: Condition, layer: &Attributes) {
+    pub(super) fn push(&mut self, condition: Condition, layer: Cow<'_, Attributes>) {
         let is_fixed = condition == Condition::Always(true);
-        if condition == Condition::Always(false) {
+        if condition == Condition::Always(false) || is_fixed && layer.is_empty() {
+            return;
+        }
+        if is_fixed && self.fixed.is_empty() && self.layers.is_empty() {
+            self.fixed = layer.into_owned();
             return;
         }
         if !is_fixed && self.layers.is_empty() {
@@ -80,20 +84,20 @@ impl Values {
             self.layers.push((Condition::Always(true), stronger));
         }
         if is_fixed {
-            fill(&mut self.fixed, layer);
+            fill(&mut self.fixed, &layer);
         }
         if !self.layers.is_empty() {
-            self.layers.push((condition, layer.clone()));
+            self.layers.push((condition, layer.into_owned()));
         }
     }
 
     /// These values, and `weaker` for the names that they lack.
     pub(super) fn over(mut self, weaker: &Values) -> Values {
         if weaker.layers.is_empty() {
-            self.push(Condition::Always(true), &weaker.fixed);
+            self.push(Condition::Always(true), Cow::Borrowed(&weaker.fixed));
         }
         for (condition, layer) in &weaker.layers {
-            self.push(condition.clone(), layer);
+            self.push(condition.clone(), Cow::Borrowed(layer));
         }
         self
     }
@@ -185,7 +189,8 @@ impl<'c> Reader<'c> {
     pub fn values(&self, sets: Vec<&AttributeSet>, subject: &Subject<'_>) -> Values {
         let mut values = Values::default();
         for set in sets {
-            values.push(self.condition(set.rule.as_ref(), subject), &self.pairs(set));
+            let condition = self.condition(set.rule.as_ref(), subject);
+            values.push(condition, Cow::Owned(self.pairs(set)));
         }
         values
     }

@@ -27,6 +27,7 @@ struct Edge {
 }
 
 /// A list for each vertex, all in one vector.
+#[derive(Debug)]
 struct Adjacency {
     /// By vertex: where its list begins. One more entry ends the last list.
     starts: Vec<usize>,
@@ -46,6 +47,8 @@ pub(super) struct Graph {
     /// Their `after` lists stay empty until [`Graph::into_steps`].
     pub steps: Vec<Step>,
     edges: Vec<Edge>,
+    /// The incoming edges and the order, if [`Graph::break_cycles`] found nothing to break.
+    acyclic: Option<(Adjacency, Vec<Vertex>)>,
 }
 
 impl Graph {
@@ -63,7 +66,7 @@ impl Graph {
     /// Makes room for about this many steps and their edges.
     pub fn reserve(&mut self, steps: usize) {
         self.steps.reserve(steps);
-        self.edges.reserve(3 * steps);
+        self.edges.reserve(4 * steps);
     }
 
     pub fn barrier(&mut self) -> Vertex {
@@ -86,9 +89,12 @@ impl Graph {
         }
     }
 
-    /// Drops the edges on cycles that are not firm, the least firm first. Returns the work that is still on a cycle.
+    /// Drops the edges on cycles that are not firm, the least firm first. Returns the work that is still on a cycle. Nothing
+    /// may be added afterwards.
     pub fn break_cycles(&mut self) -> Vec<Work> {
-        if self.is_acyclic() {
+        let (incoming, sorted) = self.order();
+        if self.leads_forward(&sorted) {
+            self.acyclic = Some((incoming, sorted));
             return Vec::new();
         }
         let mut is_cyclic = vec![false; self.steps.len()];
@@ -109,11 +115,17 @@ impl Graph {
         cyclic.map(|it| it.0.work.clone()).collect()
     }
 
-    /// Whether all edges lead forward in the sorted order.
-    fn is_acyclic(&self) -> bool {
+    /// The incoming edges of each vertex, and the sorted vertices.
+    fn order(&self) -> (Adjacency, Vec<Vertex>) {
+        let incoming = self.adjacency(|it| it.to);
+        let sorted = self.sorted(&incoming);
+        (incoming, sorted)
+    }
+
+    /// Whether all edges lead forward in an order.
+    fn leads_forward(&self, sorted: &[Vertex]) -> bool {
         let mut position = vec![0; self.steps.len()];
-        let sorted = self.sorted(&self.adjacency(|it| it.to));
-        for (at, vertex) in sorted.into_iter().enumerate() {
+        for (at, vertex) in sorted.iter().copied().enumerate() {
             position[vertex] = at;
         }
         (self.edges.iter()).all(|it| position[it.from] < position[it.to])
@@ -171,8 +183,12 @@ impl Graph {
         let mut is_seen = vec![false; self.steps.len()];
         let mut path = Vec::new();
         for root in 0..self.steps.len() {
-            if !std::mem::replace(&mut is_seen[root], true) {
-                path.push((root, incoming[root].iter()));
+            if std::mem::replace(&mut is_seen[root], true) {
+                continue;
+            }
+            match &incoming[root] {
+                [] => sorted.push(root),
+                edges => path.push((root, edges.iter())),
             }
             while let Some((vertex, rest)) = path.last_mut() {
                 match rest.next().map(|it| self.edges[*it].from) {
@@ -196,7 +212,7 @@ impl Graph {
         let outgoing = self.adjacency(|it| it.from);
         let mut component = vec![Vertex::MAX; self.steps.len()];
         let mut open = Vec::new();
-        for root in self.sorted(&self.adjacency(|it| it.to)).into_iter().rev() {
+        for root in self.order().1.into_iter().rev() {
             open.push(root);
             while let Some(vertex) = open.pop() {
                 if component[vertex] == Vertex::MAX {
@@ -211,8 +227,7 @@ impl Graph {
     /// The steps in an order in which they can run. What is on a cycle or waits for one is left out. A barrier stays only if it
     /// has several steps on both sides.
     pub fn into_steps(mut self) -> Vec<Step> {
-        let incoming = self.adjacency(|it| it.to);
-        let sorted = self.sorted(&incoming);
+        let (incoming, sorted) = self.acyclic.take().unwrap_or_else(|| self.order());
         let mut users = vec![0_usize; self.steps.len()];
         for vertex in sorted.iter().rev().copied() {
             if self.steps[vertex].work != Work::Barrier || users[vertex] > 0 {
@@ -223,7 +238,7 @@ impl Graph {
         }
         // By vertex: the part of `listed` with the steps that stand for it.
         let mut stand_ins: Vec<Option<Range<usize>>> = vec![None; self.steps.len()];
-        let mut listed: Vec<(StepId, Relation)> = Vec::with_capacity(self.steps.len());
+        let mut listed: Vec<(StepId, Relation)> = Vec::with_capacity(4 * self.steps.len());
         // By vertex: its position in the result.
         let mut positions = vec![usize::MAX; self.steps.len()];
         let mut count = 0;

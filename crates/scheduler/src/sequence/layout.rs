@@ -41,7 +41,7 @@ impl<'a> Layout<'a> {
             spans: vec![[None; 4]; catalog.scopes.len()],
             transfers: vec![Vec::new(); catalog.scopes.len()],
         };
-        let expected = inputs.steps.chores.len() + 8 * catalog.scopes.len();
+        let expected = inputs.steps.chores.len() + 16 * catalog.scopes.len();
         layout.graph.reserve(expected);
         for unit in catalog.unit_ids() {
             layout.add_unit(unit);
