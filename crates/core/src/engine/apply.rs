@@ -3,11 +3,11 @@
 use raft::eraftpb::{Message, MessageType};
 
 use super::begin::decode_content;
-use super::{Engine, EngineOutput, SnapshotInWork};
+use super::{Engine, EngineOutput, SnapshotInWork, backlog};
 use crate::api::event::{Effect, Link, LogLevel};
 use crate::api::reason::{Halt, Refusal};
 use crate::base::bounds::MANY_MEMBERS;
-use crate::base::ids::{LogIndex, Tag, Term};
+use crate::base::ids::{LogIndex, NodeName, Tag, Term};
 use crate::engine::consensus::Out;
 use crate::engine::consensus::saved::{SnapshotContent, SnapshotRecord};
 use crate::engine::roster;
@@ -33,9 +33,13 @@ impl Engine {
             Out::Persist(batch) => self
                 .outputs
                 .push(EngineOutput::Effect(Effect::Persist(batch))),
-            Out::Send(message) => self.send_message(&message),
+            Out::Send(message) => self.send_message(message),
             Out::Entry { index, term, data } => self.apply(index, term, &data),
-            Out::Changed { index, change } => self.apply_change(index, &change),
+            Out::Changed { index, change } => {
+                // A member that is removed gets no more heartbeats.
+                self.send_backlog();
+                self.apply_change(index, &change);
+            }
             Out::Installed(snapshot) => self.installed(&snapshot),
             Out::Broken(error) => self.halt(Halt::RaftFailed { error }),
             Out::Noted(batch) => {
@@ -356,22 +360,41 @@ impl Engine {
         first.map_or(usual, |first| first.min(usual))
     }
 
-    fn send_message(&mut self, message: &Message) {
+    fn send_message(&mut self, message: Message) {
         let Some(to) = self.name_of(message.to) else {
             return;
         };
-        if message.get_msg_type() == MessageType::MsgSnapshot {
-            self.transfers.begin(message.to, message);
-            self.go_on_with_transfers();
-            return;
-        }
-        if message.get_msg_type() == MessageType::MsgHeartbeat && self.knows_all(message.to) {
-            return;
-        }
-        if self.can_wait_for_heartbeat(message) {
+        if self.can_wait(&message) {
             self.heartbeats.remove(&message.to);
+            for due in self.backlog.add(&to, message).into_iter().flatten() {
+                self.send_raft(&to, &due);
+            }
             return;
         }
+        let had_backlog = self.send_backlog_to(&to);
+        match message.get_msg_type() {
+            MessageType::MsgSnapshot => {
+                self.transfers.begin(message.to, &message);
+                self.go_on_with_transfers();
+            }
+            MessageType::MsgHeartbeat if had_backlog || self.knows_all(message.to) => {}
+            _ => self.send_raft(&to, &message),
+        }
+    }
+
+    /// Sends the entries that wait for a member. Returns whether there were any.
+    pub(super) fn send_backlog_to(&mut self, to: &NodeName) -> bool {
+        let held = self.backlog.take(to);
+        held.inspect(|it| self.send_raft(to, it)).is_some()
+    }
+
+    fn send_backlog(&mut self) {
+        for (to, held) in self.backlog.take_all() {
+            self.send_raft(&to, &held);
+        }
+    }
+
+    fn send_raft(&mut self, to: &NodeName, message: &Message) {
         match RaftMessage::from_library(message) {
             Ok(Some(mut body)) => {
                 if body.kind == Kind::RequestVoteResponse && !body.reject {
@@ -380,15 +403,15 @@ impl Engine {
                 // A link that has just died is not known as dead yet, and may have taken the leader with it (a switch): an election does
                 // not wait for that to be found out.
                 let links = if is_of_election(body.kind) {
-                    self.contacts.links(&to)
+                    self.contacts.links(to)
                 } else {
                     0
                 };
                 for link in 0..links {
-                    self.send(&to, Some(Link(link)), Body::Raft(body.clone()));
+                    self.send(to, Some(Link(link)), Body::Raft(body.clone()));
                 }
                 if links == 0 {
-                    self.send(&to, None, Body::Raft(body));
+                    self.send(to, None, Body::Raft(body));
                 }
             }
             Ok(None) => {}
@@ -396,14 +419,12 @@ impl Engine {
         }
     }
 
-    /// Whether a message only announces a commit to one of many remote members. Such messages and their answers would be half of a
-    /// busy leader's traffic, and the next heartbeat or entry carries the same index.
-    fn can_wait_for_heartbeat(&self, message: &Message) -> bool {
+    /// Whether a message brings the end of the log to one of many remote members. One that is catching up does not wait.
+    fn can_wait(&self, message: &Message) -> bool {
         let members = &self.roster.members;
         members.len() >= MANY_MEMBERS
             && message.get_msg_type() == MessageType::MsgAppend
-            && message.entries.is_empty()
-            && message.index == self.consensus.matched(message.to)
+            && backlog::last_index(message) == self.consensus.log().last()
             && (members.get(&message.to)).is_some_and(roster::Record::is_remote)
     }
 
@@ -451,6 +472,7 @@ impl Engine {
     pub(super) fn nudge_transfers(&mut self) {
         if !self.consensus.role().leads {
             self.transfers.stop_sending();
+            self.backlog.take_all();
             return;
         }
         let answer_ms = self.settings.detection_ms;

@@ -79,6 +79,8 @@ impl Engine {
             voters: Vec::new(),
             started_in: BTreeMap::new(),
             contacts: Contacts::default(),
+            leased_until: None,
+            backlog: super::backlog::Backlog::default(),
             heartbeats: std::collections::BTreeMap::new(),
             lease: ExecutorLease::default(),
             woke: Millis(0),
@@ -138,7 +140,7 @@ impl Engine {
         engine.start_batch = Some(batch);
         engine.announce_peers();
         engine.go_on();
-        engine.due = engine.deadline();
+        engine.conclude();
         let outputs = std::mem::take(&mut engine.outputs);
         Ok((engine, outputs))
     }

@@ -1,6 +1,6 @@
 //! What a leader does by itself, and what a pair does without one.
 
-use std::collections::{BTreeMap, btree_map};
+use std::collections::BTreeMap;
 
 use super::{Blocked, Concerned, Engine, PairFencing, Proposed};
 use crate::api::event::LogLevel;
@@ -88,12 +88,17 @@ impl Engine {
         }
     }
 
-    fn concerned_members(&self, concerned: Concerned) -> btree_map::Range<'_, u64, MemberRecord> {
-        match concerned {
-            Concerned::Nobody => self.roster.members.range(0..0),
-            Concerned::One(id) => self.roster.members.range(id..=id),
-            Concerned::All => self.roster.members.range(..),
-        }
+    fn concerned_members(
+        &self,
+        concerned: Concerned,
+    ) -> impl Iterator<Item = (&u64, &MemberRecord)> {
+        let members = &self.roster.members;
+        let (one, all) = match concerned {
+            Concerned::Nobody => (None, None),
+            Concerned::One(id) => (members.get_key_value(&id), None),
+            Concerned::All => (None, Some(members)),
+        };
+        one.into_iter().chain(all.into_iter().flatten())
     }
 
     /// Every start commits its incarnation.

@@ -17,6 +17,7 @@
 mod alone;
 pub mod api;
 mod apply;
+mod backlog;
 mod begin;
 pub mod consensus;
 pub mod contact;
@@ -106,7 +107,10 @@ pub struct Engine {
     contacts: Contacts,
     /// When a remote member that has the whole log last got a heartbeat, by number.
     heartbeats: BTreeMap<u64, Millis>,
+    backlog: backlog::Backlog,
     lease: ExecutorLease,
+    /// [`Engine::lease_until`], which is read several times for each frame.
+    leased_until: Option<Millis>,
     /// When the last long stall of this process ended: what it had asked before gives no lease.
     woke: Millis,
     succession: Succession,
@@ -238,6 +242,7 @@ impl Engine {
             EngineInput::ChangeMembers { tag, change } => self.request_change(tag, change),
             EngineInput::Send { to, bytes } => {
                 if bytes.len() <= MESSAGE_BYTES_MAX {
+                    self.send_backlog_to(&to);
                     self.send(&to, None, Body::Manager(bytes));
                 } else {
                     let length = bytes.len();
@@ -286,9 +291,15 @@ impl Engine {
             EngineInput::Force { lineage, off } => self.force(lineage, &off),
         }
         self.go_on();
-        self.due = self.deadline();
+        self.conclude();
         // The buffer keeps its capacity: growing it for each broadcast would cost a large cluster's leader more than this copy.
         self.outputs.drain(..).collect()
+    }
+
+    /// Ends a step: notes the lease and the deadline that hold until the next one.
+    fn conclude(&mut self) {
+        self.leased_until = self.compute_lease();
+        self.due = self.deadline();
     }
 
     /// When the next `Tick` is due at the latest.
@@ -322,6 +333,10 @@ impl Engine {
     /// An executor here may begin an action before this time; `None`: not at all.
     #[must_use]
     pub fn lease_until(&self) -> Option<Millis> {
+        self.leased_until
+    }
+
+    fn compute_lease(&self) -> Option<Millis> {
         if self.leads().is_some() {
             return self.leader_lease_until();
         }
@@ -461,6 +476,10 @@ impl Engine {
             "no Raft id is given twice",
         )?;
         require(
+            self.leased_until == self.compute_lease(),
+            "the cached lease is the current one",
+        )?;
+        require(
             self.roster.level <= self.life.speaks,
             "the node supports the cluster's level",
         )?;
@@ -485,6 +504,7 @@ impl Engine {
     pub fn notice_pause(&mut self, now: Millis) {
         if self.is_long_pause(self.late_ms(now)) {
             self.advance_clock(now);
+            self.leased_until = self.compute_lease();
         }
     }
 

@@ -14,6 +14,7 @@ mod notices;
 mod power;
 mod progress;
 mod promotion;
+mod question;
 mod related;
 mod takeover;
 #[cfg(test)]
@@ -30,7 +31,6 @@ use crate::api::event::{KILLED_WITHIN_MS, LogLevel};
 use crate::api::message::{Message, Order};
 use crate::api::plan::{PlanId, Scheduler, Use};
 use crate::api::reason::{FenceCause, LogLine, NodeEvent, Trigger, Wait};
-use crate::base::bounds::MANY_MEMBERS;
 use crate::base::ids::{Incarnation, LogIndex, Millis, NodeName, Session, Term};
 use crate::base::invariants::{Checked, require};
 use crate::manager::outbox::{Outbox, Purpose, To};
@@ -40,8 +40,8 @@ use crate::manager::world::World;
 use crate::state::apply::Change;
 use crate::state::entry::Entry;
 use crate::state::facts::{self, Histories};
+use crate::state::instances;
 use crate::state::{ClusterState, NodeStatus, OwedNotice, Presence, TransitionRecord};
-use crate::state::{instances, probes};
 use busy::Busy;
 use related::Related;
 
@@ -82,6 +82,8 @@ pub struct Controller {
     runner: Option<Runner>,
     /// What the last plan was made of.
     histories: Histories,
+    /// The question that is on another thread, and its number.
+    question: Option<(question::Basis, u64)>,
     /// Why a new plan is wanted.
     dirty: Option<String>,
     /// Not before this time.
@@ -164,6 +166,7 @@ impl Controller {
             numbered: 0,
             runner: None,
             histories: Histories::default(),
+            question: None,
             dirty: Some(Trigger::Elected.stored()),
             not_before: Millis(0),
             takeover_failed: None,
@@ -403,35 +406,10 @@ impl Controller {
         let running = old.and_then(takeover::candidates).unwrap_or_default();
         let under_way = old.map(|old| takeover::under_way(old, &running, world.state));
         let under_way = under_way.unwrap_or_default();
-        let options = Options {
-            to_probe: probes::to_probe(world.state, &under_way),
-            ..Self::options(world)
-        };
-        let base = |state: &ClusterState, earlier: &mut Histories| {
-            facts::cib_for_plan(state, &under_way, world.now.wall_ms, earlier)
-        };
-        let mut cib = base(world.state, &mut self.histories);
-        // The comparison costs more than a plan in a large cluster, so only the simulator and the tests make it there.
-        if cfg!(debug_assertions) || world.state.members.len() < MANY_MEMBERS {
-            let anew = base(world.state, &mut Histories::default());
-            if cib != anew {
-                debug_assert!(false, "what was taken over is what would be written");
-                // The plan is as right as ever: no reason to end a daemon.
-                out.log(
-                    LogLevel::Error,
-                    "The scheduler's cached operation history was inconsistent and has been rebuilt. Please report this as a bug.",
-                );
-                cib = anew;
-            }
-        }
-        let plan = self
-            .plans
-            .plan(&cib, &options, world.plans_are_long, out)
-            .map(instances::without_numbers);
-        self.histories.keep(world.state, cib.status.nodes);
-        let Some(plan) = plan else {
+        let Some((plan, options)) = self.ask(&under_way, world, out) else {
             return;
         };
+        let (plan, old) = (instances::without_numbers(plan), self.runner.as_ref());
         let unheard = notices::unheard(&plan, world);
         let whole = (!running.is_empty()).then(|| plan.clone());
         let planned = plan.actions.len();
@@ -440,7 +418,8 @@ impl Controller {
         let related = Related::new(world.state);
         let taken = old.map_or(Some(Vec::new()), |old| {
             let plan_for = |state: &ClusterState| {
-                let cib = base(state, &mut Histories::default());
+                let histories = &mut Histories::default();
+                let cib = facts::cib_for_plan(state, &under_way, world.now.wall_ms, histories);
                 let plan = self.plans.plan(&cib, &options, world.plans_are_long, out);
                 plan.map(instances::without_numbers)
             };

@@ -3,7 +3,7 @@
 //! A plan follows from the information base alone. For a few hosts it takes a millisecond, and is made in the step that wants it. For a
 //! thousand it takes longer than the detection time: a leader that planned in its own step would be silent meanwhile, lose the
 //! lead, and its successor after it. There the shell makes the plan on another thread (`Effect::Plan`), and the steps go on. When it is
-//! back the same question is asked again: only if nothing in it has changed does the plan count. Decision 0062.
+//! back, it counts only if nothing in the question has changed. Decision 0062.
 
 use std::sync::Arc;
 
@@ -32,7 +32,7 @@ pub struct Planner {
     /// On its way.
     wanted: Option<(u64, Arc<Question>)>,
     /// Back, and not used up: two at most.
-    made: Vec<(Arc<Question>, Plan)>,
+    made: Vec<(u64, Arc<Question>, Plan)>,
     wasted: u32,
 }
 
@@ -58,6 +58,18 @@ impl Planner {
         self.wanted.is_some()
     }
 
+    /// The number of the question that is being answered.
+    #[must_use]
+    pub fn awaited(&self) -> Option<u64> {
+        self.wanted.as_ref().map(|it| it.0)
+    }
+
+    /// The question of a number and its plan, if that is back and not used up.
+    pub(crate) fn answer_to(&self, number: u64) -> Option<(&Question, &Plan)> {
+        let made = self.made.iter().find(|it| it.0 == number)?;
+        Some((&made.1, &made.2))
+    }
+
     /// The plan for this; `None`: it is being made, and the same has to be asked again when it is there.
     pub fn plan(
         &mut self,
@@ -66,7 +78,7 @@ impl Planner {
         is_aside: bool,
         out: &mut Outbox,
     ) -> Option<Plan> {
-        if let Some((_, plan)) = self.made.iter().find(|(of, _)| of.is(cib, options)) {
+        if let Some((.., plan)) = self.made.iter().find(|(_, of, _)| of.is(cib, options)) {
             return Some(plan.clone());
         }
         if !is_aside || self.wasted >= WASTED_MAX {
@@ -92,8 +104,8 @@ impl Planner {
             (options.now - asked.options.now).abs() <= RECENT_S
                 && asked.cib.configuration.options == cib.configuration.options
         };
-        let made = self.made.pop().filter(|(asked, _)| is_recent(asked));
-        let made = made.map(|(_, plan)| plan);
+        let made = self.made.pop().filter(|(_, asked, _)| is_recent(asked));
+        let made = made.map(|(.., plan)| plan);
         if made.is_none() {
             self.want(cib, options, out);
         }
@@ -132,7 +144,7 @@ impl Planner {
         if id.term == self.term
             && let Some((_, question)) = self.wanted.take_if(is_it)
         {
-            self.made.push((question, plan));
+            self.made.push((id.number, question, plan));
             self.wasted += 1;
         }
     }

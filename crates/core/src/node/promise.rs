@@ -7,7 +7,6 @@ use crate::api::event::Effect;
 use crate::api::message::Message;
 use crate::api::promise::{Promise, Promised};
 use crate::base::ids::{Millis, NodeName};
-use crate::base::level::Level;
 use crate::engine::EngineInput;
 use crate::manager::outbox::{Outbox, Purpose, To};
 use crate::state::apply::{Change, unheard};
@@ -142,7 +141,7 @@ impl Node {
         let is_online = own.is_some_and(|own| own.presence == Presence::Online);
         if let Some(logged) = own.and_then(|own| own.promised.as_deref()) {
             self.promise.learn(logged, now, out);
-        } else if is_online && state.level < Level::SECOND && self.promise.obeyed().is_binding() {
+        } else if is_online && !state.has_promises() && self.promise.obeyed().is_binding() {
             // The level was lowered, and the others no longer rely on the promise.
             let (index, promise) = (state.applied, Promise::NOTHING);
             self.promise.learn(&Promised { index, promise }, now, out);
@@ -193,10 +192,7 @@ impl Node {
 
     /// A leader has received an offer.
     pub(super) fn promise_offered(&self, node: NodeName, offer: Promised, out: &mut Outbox) {
-        if self.controller.is_some()
-            && self.state.level >= Level::SECOND
-            && self.state.is_online(&node)
-        {
+        if self.controller.is_some() && self.state.has_promises() && self.state.is_online(&node) {
             out.propose(Purpose::Ledger, Entry::Promise { node, offer });
         }
     }

@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use quorate_model::cib::Configuration;
 
 use crate::api::event::Effect;
-use crate::base::level::Level;
 use crate::manager::outbox::Outbox;
 use crate::state::document;
 use crate::state::{ClusterState, NodeStatus, Presence, TicketRecord};
@@ -63,7 +62,7 @@ impl Node {
         let Some(own) = state.node(&self.name) else {
             return;
         };
-        if state.level >= Level::SECOND {
+        if state.has_promises() {
             // The others may still rely on what was frozen before the level rose.
             if !self.is_given_up(own) && self.frozen.take().is_some() {
                 let key = KEY.to_owned();

@@ -142,6 +142,7 @@ pub fn staying(state: &ClusterState, node: &NodeName, detection_ms: u64, wall_ms
     // This is made within a step of the leader, and of a thousand members the others would take most of the time.
     alone.members.retain(|name, _| name == node);
     alone.nodes.retain(|name, _| name == node);
+    instances::limit_anonymous(&mut alone.configuration);
     assume_running(&mut alone, node);
     // The node tries once more, and nothing says that this works.
     let records = status.resources.iter();

@@ -40,6 +40,25 @@ pub fn anonymous(configuration: &Configuration) -> BTreeSet<String> {
     names
 }
 
+/// Lowers the `clone-max` of anonymous clones for a plan with a single node, where all instances but one stay stopped anyway. It is
+/// lowered to 2, because a clone of one instance is not anonymous.
+pub(super) fn limit_anonymous(configuration: &mut Configuration) {
+    for index in 0..configuration.resources.len() {
+        let resource = &configuration.resources[index];
+        if matches!(resource, Resource::Clone(clone) if !is_unique(configuration, clone))
+            && let Resource::Clone(clone) = &mut configuration.resources[index]
+        {
+            let pairs = clone.sets.iter_mut().flat_map(|set| &mut set.pairs);
+            let limits = pairs.filter(|pair| pair.name == "clone-max");
+            for limit in limits.filter_map(|pair| pair.value.as_mut()) {
+                if quorate_scheduler::score::parse(limit) > 2 {
+                    *limit = "2".to_owned();
+                }
+            }
+        }
+    }
+}
+
 /// As the scheduler has it ([`quorate_scheduler::resolve::Copies::unique`]).
 fn is_unique(configuration: &Configuration, clone: &CloneResource) -> bool {
     // Init scripts cannot tell instances apart.

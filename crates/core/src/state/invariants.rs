@@ -1,7 +1,6 @@
 //! What holds for the replicated state after every entry.
 
 use crate::base::invariants::{Checked, require};
-use crate::base::level::Level;
 use crate::state::{
     CHANGES_MAX, ClusterState, DETECTIONS_MAX, FENCING_HISTORY_MAX, INCIDENTS_MAX, LEDGER_MAX,
     MANAGED_SINCE_MAX, NodeStatus, Presence, RECENT_MAX, TOKENS_MAX,
@@ -59,7 +58,7 @@ impl ClusterState {
             status.presence == Presence::Lost || !keeps_something,
             "only a lost node is expected to keep resources running",
         )?;
-        let has_promises = self.level >= Level::SECOND;
+        let has_promises = self.has_promises();
         require(
             match status.promised {
                 Some(_) => has_promises,

@@ -10,6 +10,14 @@ use crate::state::devices::{self, Device};
 use crate::state::{ClusterState, MemberRole, NodeStatus, Presence};
 use crate::state::{document, facts};
 
+impl ClusterState {
+    /// Whether the cluster's protocol level has promises. At level 1, `apply/unheard.rs` takes their place.
+    #[must_use]
+    pub fn has_promises(&self) -> bool {
+        self.level >= Level::SECOND
+    }
+}
+
 impl NodeStatus {
     /// The node's last committed promise.
     #[must_use]
@@ -61,7 +69,7 @@ impl<'a> Settings<'a> {
 /// The entry being applied has changed the settings of the selected nodes. It loosens their promises as far as the new settings need, so a
 /// maintenance is in force on every node that has applied it. The promise of a node that is not online stays as the others rely on it.
 pub(super) fn loosen(state: &mut ClusterState, is_selected: impl Fn(&NodeName) -> bool) {
-    if state.level < Level::SECOND {
+    if !state.has_promises() {
         return;
     }
     let mut settings = None;

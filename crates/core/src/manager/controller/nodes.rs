@@ -7,7 +7,6 @@ use crate::api::message::{Message, NodeInventory};
 use crate::api::reason::{IncidentEvent, LogLine, NodeEvent, Trigger, Wait};
 use crate::base::ids::{Incarnation, Millis, NodeName};
 use crate::base::lease::on_any_clock;
-use crate::base::level::Level;
 use crate::manager::outbox::{Outbox, Purpose, To};
 use crate::manager::world::World;
 use crate::state::entry::Entry;
@@ -100,10 +99,8 @@ impl Controller {
             if member.raft_id.0 == 0 {
                 continue;
             }
-            let presence = world
-                .state
-                .node(name)
-                .map_or(Presence::Unseen, |node| node.presence);
+            let status = world.state.node(name);
+            let presence = status.map_or(Presence::Unseen, |node| node.presence);
             if let Some(incarnation) = world.answers(name) {
                 if is_undead(world.state, name, incarnation) {
                     self.joined.remove(name);
@@ -111,14 +108,9 @@ impl Controller {
                 }
                 self.lost_at.remove(name);
                 let is_in = self.joined.get(name) == Some(&incarnation);
-                let is_known = world.state.node(name).is_some_and(|node| {
-                    node.presence == Presence::Online && node.incarnation == incarnation
-                });
-                let has_left = presence == Presence::Left
-                    && world
-                        .state
-                        .node(name)
-                        .is_some_and(|node| node.incarnation == incarnation);
+                let is_logged = status.is_some_and(|node| node.incarnation == incarnation);
+                let is_known = presence == Presence::Online && is_logged;
+                let has_left = presence == Presence::Left && is_logged;
                 let is_due = self
                     .asked
                     .get(name)
@@ -426,7 +418,7 @@ fn staying(world: &World<'_>, name: &NodeName) -> Vec<String> {
     // The promise says what else stays. But a stop may have failed since the node made it.
     let may_fail =
         status.is_some_and(|it| it.resources.values().any(|it| cut_off::cannot_stop(it)));
-    if world.state.level >= Level::SECOND && !may_fail {
+    if world.state.has_promises() && !may_fail {
         return Vec::new();
     }
     let staying = cut_off::staying(world.state, name, world.detection_ms, world.now.wall_ms);

@@ -7,7 +7,6 @@ use quorate_model::cib::{Cib, Configuration};
 use super::{Change, unheard, void};
 use crate::api::reason::Refusal;
 use crate::base::ids::{Incarnation, LogIndex, NodeName};
-use crate::base::level::Level;
 use crate::base::seeded::{self, Bug};
 use crate::state::{ClusterState, NodeStatus, Presence};
 use crate::state::{cut_off, devices, facts};
@@ -78,7 +77,7 @@ pub(super) fn node_lost(
     if !may_be_lost {
         return void(Refusal::Stale);
     }
-    let has_promises = state.level >= Level::SECOND;
+    let has_promises = state.has_promises();
     let conduct = match has_promises {
         true => promised(state, &node, status, &loss),
         false => unheard::conduct(state, &node, status, loss.applied),
@@ -145,9 +144,10 @@ pub(super) fn timeouts_end(state: &mut ClusterState, before: Configuration, wall
         quorate_scheduler::duration::each_ms(&cib, wall_ms / 1_000, &operations)
     });
     for (node, (before, now)) in nodes.iter().zip(before.into_iter().zip(now)) {
+        let has_promises = state.has_promises();
         if let Some(status) = state.nodes.get_mut(node).filter(|_| before > now) {
             status.stops_longer_ms = status.stops_longer_ms.saturating_add(before - now);
-            if state.level < Level::SECOND {
+            if !has_promises {
                 status.shortened_at = state.applied;
             }
         }

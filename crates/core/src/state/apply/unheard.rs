@@ -8,13 +8,8 @@ use quorate_model::cib::{Configuration, Constraint};
 
 use super::losses::{Conduct, has_device, has_ended};
 use crate::base::ids::{LogIndex, NodeName, base};
-use crate::base::level::Level;
 use crate::state::{ClusterState, DETECTIONS_MAX, EarlierDetection, MANAGED_SINCE_MAX, NodeStatus};
 use crate::state::{document, facts};
-
-fn has_promises(state: &ClusterState) -> bool {
-    state.level >= Level::SECOND
-}
 
 /// The level is lowered to 1 by the entry being applied. Nothing is known of what a node had heard before it.
 pub(super) fn begin(state: &mut ClusterState) {
@@ -58,7 +53,7 @@ pub(super) fn lost(status: &mut NodeStatus, heard: LogIndex) {
 
 /// Notes that the entry being applied ends a maintenance.
 pub(super) fn maintenance_ended(state: &mut ClusterState) {
-    if !has_promises(state) {
+    if !state.has_promises() {
         state.rested_at = state.applied;
     }
 }
@@ -70,7 +65,7 @@ pub(super) fn ended(
     before: &Configuration,
     was_fenced: bool,
 ) {
-    if has_promises(state) {
+    if state.has_promises() {
         return;
     }
     // Where nothing runs yet, nobody goes on with anything: most clusters without fencing begin so.
@@ -97,7 +92,7 @@ pub(super) fn ended(
 
 /// Notes that a ticket is granted: what its loss has frozen stays so on a node that does not hear of it.
 pub(super) fn granted(state: &mut ClusterState, index: LogIndex, ticket: &str) {
-    if !has_promises(state) && freezing(&state.configuration).any(|id| id == ticket) {
+    if !state.has_promises() && freezing(&state.configuration).any(|id| id == ticket) {
         for status in state.nodes.values_mut() {
             status.unblocked_at = index;
         }
@@ -117,7 +112,7 @@ fn freezing(configuration: &Configuration) -> impl Iterator<Item = &str> {
 
 /// Notes a cleanup: a failure that has blocked something goes on doing so on a node that does not hear of it.
 pub(super) fn cleaned(state: &mut ClusterState, index: LogIndex, node: &NodeName) {
-    if has_promises(state) {
+    if state.has_promises() {
         return;
     }
     if state.node(node).is_some_and(has_ended) {
@@ -132,7 +127,7 @@ pub(super) fn cleaned(state: &mut ClusterState, index: LogIndex, node: &NodeName
 /// Notes that the history of a node whose life had ended is about to be forgotten, which is a cleanup of what it has kept. Its fail counts
 /// went with that life, so only the history tells.
 pub(super) fn history_ends(state: &mut ClusterState, node: &NodeName) {
-    if has_promises(state) {
+    if state.has_promises() {
         return;
     }
     let has_failed = |id: &str| {
@@ -183,7 +178,7 @@ pub(crate) fn last_said(state: &ClusterState, node: &NodeName) -> LogIndex {
 
 /// Notes that a node is taken back in the boot in which it was given up (`node/unheard.rs`).
 pub(super) fn taken_back(state: &mut ClusterState, node: &NodeName) {
-    if has_promises(state) {
+    if state.has_promises() {
         return;
     }
     let (said, applied) = (last_said(state, node), state.applied);
@@ -279,7 +274,7 @@ fn left_alone(state: &ClusterState, node: &NodeName, heard: Option<LogIndex>) ->
 
 /// Nodes that have both a watchdog and a fence device. They keep feeding the watchdog after their lease has ended.
 pub(super) fn guarded(state: &ClusterState) -> Vec<NodeName> {
-    if has_promises(state) {
+    if state.has_promises() {
         return Vec::new();
     }
     let is_guarded =
