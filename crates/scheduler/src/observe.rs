@@ -76,7 +76,8 @@ pub fn observe<'c>(
     }
     if options.manages_all {
         for unit in &mut observed.units {
-            (unit.managed, unit.maintenance, unit.blocked) = (true, false, false);
+            (unit.managed, unit.maintenance) = (true, false);
+            (unit.blocked, unit.frozen) = (false, false);
         }
         (observed.nodes.iter_mut()).for_each(|node| node.maintenance = false);
     }

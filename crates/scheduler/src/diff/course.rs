@@ -15,7 +15,7 @@ pub(super) fn of(inputs: Inputs<'_>, unit: UnitId) -> Course {
         failed: state.failed,
         stop_failed: (state.bans.iter()).any(|it| it.cause == BanCause::StopFailed),
         doubtful: state.failed || state.active.len() > 1,
-        stuck: state.blocked,
+        stuck: state.blocked || state.frozen,
         start_pending: matches!(state.pending, Some((_, Pending::Start))),
         ..Course::default()
     };

@@ -56,7 +56,7 @@ pub struct Course {
     pub stop_failed: bool,
     /// It may not be running properly: it has failed, is active on several nodes, or has yet to be probed.
     pub doubtful: bool,
-    /// A failure has made it unmanaged.
+    /// A failure or a lost ticket has made it unmanaged.
     pub stuck: bool,
     /// Its start has begun and has no result yet. It is issued again without a stop, unless something else restarts it.
     pub start_pending: bool,

@@ -8,7 +8,9 @@ use super::promotion_scores::PromotionScores;
 use super::tally::Tally;
 use super::{Cause, Placer, Scores, Term};
 use crate::observe::Observed;
-use crate::resolve::{Catalog, Copies, NoQuorum, NodeId, Role, ScopeId, ScopeKind, UnitId};
+use crate::resolve::{
+    Catalog, Copies, NoQuorum, NodeId, Requires, Role, ScopeId, ScopeKind, UnitId,
+};
 use crate::score::{self, INF, Score};
 
 /// An instance that has a node.
@@ -215,7 +217,10 @@ fn obstacle(catalog: &Catalog, observed: &Observed, unit: UnitId) -> Option<Caus
         Some(Cause::TargetRole)
     } else if state.must_not_promote {
         Some(Cause::Failure(unit))
-    } else if !observed.has_quorum && policy == NoQuorum::Demote {
+    } else if !observed.has_quorum
+        && policy == NoQuorum::Demote
+        && catalog.unit(unit).spec.requires >= Requires::Quorum
+    {
         Some(Cause::Quorum)
     } else {
         None
