@@ -53,8 +53,8 @@ reasons! {
         "scheduling is paused: {node} has not responded since this node started alone";
     FormerMember { node: NodeName } = "former-member-not-fenced",
         "scheduling is paused until {node} is powered off: `quorate recover` gave it up, and it may have taken over while this node was down",
-        "if {node} is powered off or wiped, run `quorate fence confirm {node}`; if it will not return, remove it from the fence devices \
-         (`quorate edit`)";
+        "if its fence device is stopped, run `quorate start DEVICE`; if {node} is powered off or wiped, run `quorate fence confirm {node}`; if \
+         it will not return, remove it from the fence devices (`quorate edit`)";
     Unseen { node: NodeName } = "node-unseen", "scheduling is paused: {node} has not responded yet";
     SelfStop { node: NodeName } = "waiting-for-self-stop",
         "scheduling is paused: {node} is lost and will not be fenced (stonith-enabled=false); its resources will start elsewhere once its \
