@@ -3,6 +3,7 @@
 //! `parse` keeps the operator's text; `Document::configuration` is what it means. Edits replace single
 //! statements. The grammar is the one that crmsh 4 documents.
 
+mod acl_paths;
 mod assemble;
 mod document;
 mod edit;

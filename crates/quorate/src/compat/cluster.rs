@@ -17,7 +17,7 @@ use crate::view;
 pub const FAILED: u8 = 1;
 /// `CRM_EX_USAGE`.
 pub const USAGE: u8 = 64;
-/// `CRM_EX_DISCONNECTED`: no cluster to ask.
+/// `CRM_EX_DISCONNECT`: no cluster to ask.
 pub const DISCONNECTED: u8 = 102;
 /// `CRM_EX_NOSUCH`.
 pub const NO_SUCH: u8 = 105;

@@ -162,31 +162,36 @@ fn each<T: AsRef<str>>(names: &[T], mut one: impl FnMut(&str) -> Result) -> Resu
 
 /// `crm status`.
 fn status(settings: &Settings, words: &[&str]) -> Result {
-    let options = words.iter().map(|word| option_of_crm_mon(word));
+    let options = words.iter().flat_map(|word| match *word {
+        "full" => FULL_STATUS.map(option_of_crm_mon).to_vec(),
+        word => vec![option_of_crm_mon(word)],
+    });
     settings.tool(
         "crm_mon",
         &Vec::from_iter(["-1"].into_iter().chain(options)),
     )
 }
 
+/// What `crm status full` shows.
+const FULL_STATUS: [&str; 5] = ["bynode", "failcounts", "inactive", "tickets", "timing"];
+
 /// The words of `crm status`; what is none is an option of `crm_mon`, or refused by it.
 fn option_of_crm_mon(word: &str) -> &str {
     match word {
+        "brief" => "-b",
         "bynode" => "-n",
-        "inactive" => "-r",
-        "ops" => "-o",
-        "timing" => "-t",
+        "detail" => "-R",
         "failcounts" => "-f",
-        "verbose" => "-V",
-        "quiet" => "-Q",
         "html" => "--output-as=html",
-        "xml" => "--output-as=xml",
+        "inactive" => "-r",
+        "noheaders" => "-D",
+        "ops" => "-o",
+        "quiet" => "-Q",
         "simple" => "-s",
         "tickets" => "-c",
-        "noheaders" => "-D",
-        "detail" => "-R",
-        "brief" => "-b",
-        "full" => "-ncrft",
+        "timing" => "-t",
+        "verbose" => "-V",
+        "xml" => "--output-as=xml",
         other => other,
     }
 }

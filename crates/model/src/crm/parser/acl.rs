@@ -1,5 +1,6 @@
 //! Access control and alerts.
 
+use super::super::acl_paths;
 use super::super::lexer::Word;
 use super::super::statement::{Body, Verb};
 use super::Parser;
@@ -7,42 +8,6 @@ use crate::cib::{AclRole, AclTarget, Alert, AttributeSet, Extra, Recipient, SetK
 use crate::diag::{Code, Diagnostic};
 
 const ALERT_SECTIONS: &[&str] = &["attributes", "meta", "select", "to", "{", "}"];
-
-/// Short forms of a permission: the words, and the XPath with one `@@` for each argument.
-pub(in crate::crm) const SHORTCUTS: &[(&str, &str)] = &[
-    (
-        "meta",
-        "//primitive[@id='@@']/meta_attributes/nvpair[@name='@@']",
-    ),
-    ("meta", "//primitive[@id='@@']/meta_attributes"),
-    (
-        "params",
-        "//primitive[@id='@@']/instance_attributes/nvpair[@name='@@']",
-    ),
-    ("params", "//primitive[@id='@@']/instance_attributes"),
-    ("utilization", "//primitive[@id='@@']/utilization"),
-    // One argument in two places: the constraint that moves of the resource write.
-    (
-        "location",
-        "//rsc_location[@id='cli-prefer-@@' and @rsc='@@']",
-    ),
-    (
-        "property",
-        "//crm_config/cluster_property_set/nvpair[@name='@@']",
-    ),
-    ("property", "//crm_config/cluster_property_set"),
-    (
-        "nodeattr",
-        "//nodes/node/instance_attributes/nvpair[@name='@@']",
-    ),
-    ("nodeattr", "//nodes/node/instance_attributes"),
-    ("nodeutil", "//nodes/node[@uname='@@']/utilization"),
-    ("nodeutil", "//nodes/node/utilization"),
-    ("node", "//nodes/node[@uname='@@']"),
-    ("node", "//nodes/node"),
-    ("status", "/cib/status"),
-    ("cib", "/cib"),
-];
 
 impl Parser<'_, '_> {
     /// `role ID [description=] {read|write|deny} OBJECT ...`.
@@ -113,7 +78,7 @@ impl Parser<'_, '_> {
             has_object = true;
             if !attribute.is_empty() {
                 permission.push((attribute.to_owned(), argument.to_owned()));
-            } else if let Some(xpath) = shortcut(name, &word.text) {
+            } else if let Some(xpath) = acl_paths::xpath(&word.text) {
                 permission.push(("xpath".to_owned(), xpath));
             } else if word.text.ends_with(':') && argument.is_empty() {
                 // `read a:` carries nothing but a name.
@@ -336,24 +301,4 @@ fn split(permission: Extra) -> Vec<Extra> {
         without(&["object-type", "attribute"]),
         without(&["reference", "id"]),
     ]
-}
-
-/// The XPath of a short form such as `meta:db:target-role`.
-fn shortcut(name: &str, text: &str) -> Option<String> {
-    let arguments: Vec<&str> = text.split(':').skip(1).collect();
-    let (_, xpath) = SHORTCUTS.iter().find(|(word, xpath)| {
-        let places = xpath.matches("@@").count();
-        *word == name && (places == arguments.len() || (name == "location" && arguments.len() == 1))
-    })?;
-    if arguments.iter().any(|argument| argument.contains('\'')) {
-        return None;
-    }
-    if let ("location", [resource]) = (name, arguments.as_slice()) {
-        return Some(xpath.replace("@@", resource));
-    }
-    let mut result = (*xpath).to_owned();
-    for argument in arguments {
-        result = result.replacen("@@", argument, 1);
-    }
-    Some(result)
 }

@@ -8,8 +8,6 @@ mod rule;
 mod set;
 mod xml;
 
-pub(super) use acl::SHORTCUTS;
-
 use super::ids::Ids;
 use super::lexer::{Line, Word};
 use super::spans::Spans;

@@ -1,6 +1,6 @@
 //! Sets, rules, operations, options, alerts and roles as text.
 
-use super::super::parser::SHORTCUTS;
+use super::super::acl_paths;
 use super::{Printer, pair_text, quote, score_text};
 use crate::cib::{
     Acls, Alert, AttributeSet, Extra, Operation, Operations, Pair, Rule, RulePart, SetKind,
@@ -277,7 +277,7 @@ fn permission(permission: &Extra) -> String {
         words.push(pair_text("description", Some(description)));
     }
     if let Some(xpath) = value("xpath") {
-        words.push(short_form(xpath).unwrap_or_else(|| {
+        words.push(acl_paths::short(xpath).unwrap_or_else(|| {
             format!(
                 "xpath:\"{}\"",
                 xpath.replace('\\', "\\\\").replace('"', "\\\"")
@@ -288,33 +288,4 @@ fn permission(permission: &Extra) -> String {
     words.extend(value("object-type").map(|name| format!("type:{name}")));
     words.extend(value("attribute").map(|name| format!("attr:{name}")));
     words.join(" ")
-}
-
-/// The short form that an XPath came from.
-fn short_form(xpath: &str) -> Option<String> {
-    SHORTCUTS.iter().find_map(|(word, pattern)| {
-        let mut rest = xpath;
-        let mut result = (*word).to_owned();
-        let mut pieces = pattern.split("@@");
-        rest = rest.strip_prefix(pieces.next()?)?;
-        for piece in pieces {
-            let end = rest.find('\'')?;
-            let argument = &rest[..end];
-            // The place of `location` that names the resource again.
-            if *word == "location" && result.strip_prefix("location:") == Some(argument) {
-                rest = rest[end..].strip_prefix(piece)?;
-                continue;
-            }
-            if *word == "location" && result != *word {
-                return None;
-            }
-            if argument.is_empty() || argument.contains([':', ' ', '"', '\\']) {
-                return None;
-            }
-            result.push(':');
-            result.push_str(argument);
-            rest = rest[end..].strip_prefix(piece)?;
-        }
-        rest.is_empty().then_some(result)
-    })
 }
