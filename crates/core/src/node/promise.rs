@@ -20,6 +20,8 @@ use super::{Engine, Node};
 const KEY: &str = "promised";
 /// A review makes a plan, so results and attributes cause at most one in this time. An offer is repeated after it.
 const REVIEW_MS: u64 = 1_000;
+/// That time for each active resource, if it is longer. A plan's cost grows with them, and the node obeys its last promise meanwhile.
+const REVIEW_MS_EACH: u64 = 20;
 /// Between two looks at the disk, while an offer waits for it.
 const DISK_MS: u64 = 20;
 
@@ -72,15 +74,16 @@ impl OwnPromise {
                 .node(own)
                 .is_some_and(|it| it.transient != self.attributes)
         };
+        let pause_ms = REVIEW_MS.max(REVIEW_MS_EACH * state.holders.len() as u64);
         let at = match change {
             Change::Members | Change::Configuration => now,
             Change::Status if is_by_operator() => now,
             // Other nodes' attributes matter only for the fence devices, and not for the plan.
             Change::Status if !self.obeyed().stops || has_new_attributes() => {
-                self.reviewed.plus(REVIEW_MS)
+                self.reviewed.plus(pause_ms)
             }
             Change::Results(node, ..) if node == own && self.obeyed().stops => {
-                self.reviewed.plus(REVIEW_MS)
+                self.reviewed.plus(pause_ms)
             }
             _ => return,
         };
@@ -195,5 +198,25 @@ impl Node {
         if self.controller.is_some() && self.state.has_promises() && self.state.is_online(&node) {
             out.propose(Purpose::Ledger, Entry::Promise { node, offer });
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reviews_are_rarer_with_many_resources_except_after_a_new_configuration() {
+        let due = |resources: usize, change: Change| {
+            let mut state = ClusterState::default();
+            let ids = (0..resources).map(|it| (format!("r{it}"), BTreeMap::new()));
+            state.holders.extend(ids);
+            let mut promise = OwnPromise::default();
+            promise.changed(&change, &state, &"n1".into(), Millis(5));
+            promise.deadline()
+        };
+        assert_eq!(due(10, Change::Status), Millis(1_000));
+        assert_eq!(due(1_000, Change::Status), Millis(20_000));
+        assert_eq!(due(1_000, Change::Configuration), Millis(5));
     }
 }
