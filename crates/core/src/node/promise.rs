@@ -20,7 +20,7 @@ use super::{Engine, Node};
 const KEY: &str = "promised";
 /// A review makes a plan, so results and attributes cause at most one in this time. An offer is repeated after it.
 const REVIEW_MS: u64 = 1_000;
-/// That time for each active resource, if it is longer. A plan's cost grows with them, and the node obeys its last promise meanwhile.
+/// The pause between reviews per active resource, used if the total exceeds `REVIEW_MS`. The last promise applies meanwhile.
 const REVIEW_MS_EACH: u64 = 20;
 /// Between two looks at the disk, while an offer waits for it.
 const DISK_MS: u64 = 20;

@@ -139,8 +139,8 @@ impl Placer<'_> {
         // A preference is dropped if it would keep the dependent from running.
         let allows =
             |tally: &Tally, term: &Scores| self.room.is_open(&tally.total.zip(term, score::add));
-        // A stranded primary may still be running. It counts where that keeps the dependent as it is: it holds one that runs
-        // beside it, and repels one that does not.
+        // A stranded primary may still be running. A positive colocation counts it only where the dependent already runs,
+        // and a negative one only where it does not.
         let stranded = self.stranded(link);
         let stranded = stranded.filter(|it| self.is_settled_on(link, *it) == (link.score > 0));
         let stranded: Vec<_> = stranded.collect();

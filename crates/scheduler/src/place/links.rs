@@ -101,7 +101,7 @@ impl Links {
             if written.score.abs() < INF {
                 dependents.truncate(1);
             }
-            // A bundle follows a role with its containers, which have none themselves. Of another bundle, it sees no role.
+            // Containers have no role, so the dependent's role is ignored. If the primary is a bundle too, so is its role.
             let is_bundle = |scope| matches!(catalog.scope(scope).kind, ScopeKind::Bundle { .. });
             let (mut dependent_role, mut primary_role) =
                 (written.dependent_role, written.primary_role);

@@ -13,7 +13,7 @@ use crate::manager::world::World;
 use crate::state::facts::{self, Histories};
 use crate::state::probes;
 
-/// What a question that went to another thread was made from.
+/// The inputs from which a plan request for another thread was built.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Basis {
     applied: LogIndex,
@@ -77,15 +77,15 @@ impl Controller {
         let cib = facts::cib_for_plan(state, under_way, wall_ms, &mut self.histories);
         // The comparison costs more than a plan in a large cluster, so only the simulator and the tests make it there.
         if cfg!(debug_assertions) || state.members.len() < MANY_MEMBERS {
-            let anew = fresh(world, under_way);
-            if cib != anew {
-                debug_assert!(false, "what was taken over is what would be written");
-                // The plan is as right as ever: no reason to end a daemon.
+            let rebuilt = fresh(world, under_way);
+            if cib != rebuilt {
+                debug_assert!(false, "the cached histories equal rebuilt ones");
+                // The rebuilt CIB is correct, so the daemon can continue.
                 out.log(
                     LogLevel::Error,
                     "The scheduler's cached operation history was inconsistent and has been rebuilt. Please report this as a bug.",
                 );
-                return anew;
+                return rebuilt;
             }
         }
         cib
