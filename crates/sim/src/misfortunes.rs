@@ -81,8 +81,10 @@ pub fn draw_two_lineages(origin: &Rng, shape: &Shape, until: Time, steps: &mut V
     // A long partition gives the first one the time to fence the other and take over, and the other one the time to boot.
     let is_long = origin.fork("long partition").chance(Rate::percent(50));
     let more = if is_long { 40_000 } else { 0 };
+    // It stays for longer than a new leader waits for a silent node (`dc-deadtime`), and the time of a fencing.
+    let stays = more + 15_000;
     story.now(
-        18_000 + more..30_000 + more,
+        18_000 + stays..30_000 + stays,
         Fault::Operate(Operation::GiveUp(first)),
     );
     // What its disk says of the other one is then all that it has.
@@ -96,7 +98,7 @@ pub fn draw_two_lineages(origin: &Rng, shape: &Shape, until: Time, steps: &mut V
         };
         story.now(12_000 + more..18_000 + more, cut);
     }
-    story.at + 32 * SECOND + more * MS
+    story.at + 32 * SECOND + stays * MS
 }
 
 /// Seeds of pairs that lose each other while one of them cannot write.

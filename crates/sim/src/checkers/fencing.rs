@@ -93,7 +93,9 @@ impl Checker for Fencing {
                 // While not all have a vote, one that is cut off may be the only voter, and nobody else is company.
                 let apart = truth.machines[by.0].apart.get(target);
                 let is_apart = apart.is_some_and(|at| truth.now - at <= ANSWER_TIME);
-                let may_lead_alone = truth.all_vote_since.is_none() && is_apart;
+                // A machine that `quorate recover` gave up is refused by the survivor, and so knows that it is running.
+                let is_refused = truth.machines[by.0].is_of_former_lineage;
+                let may_lead_alone = truth.all_vote_since.is_none() && is_apart && !is_refused;
                 let innocent = self.is_innocent(truth, *target) && !may_lead_alone;
                 self.asked.insert((*target, truth.now), (*by, innocent));
             }
@@ -234,6 +236,20 @@ mod tests {
             assert_eq!(fencing.observe(&truth, &starts), Ok(()));
             assert_eq!(fencing.observe(&truth, &ask()), Ok(()));
             assert_eq!(goes_off(&mut fencing, &truth, truth.now).is_err(), is_wrong);
+        }
+    }
+
+    #[test]
+    fn a_machine_that_was_given_up_must_not_fence_the_survivor_that_it_hears() {
+        let mut truth = world();
+        (truth.now, truth.all_vote_since) = (100 * SECOND, None);
+        truth.machines[0].apart.insert(Host(1), truth.now);
+        for was_given_up in [false, true] {
+            truth.machines[0].is_of_former_lineage = was_given_up;
+            let mut fencing = Fencing::default();
+            assert_eq!(fencing.observe(&truth, &ask()), Ok(()));
+            let verdict = goes_off(&mut fencing, &truth, truth.now);
+            assert_eq!(verdict.is_err(), was_given_up);
         }
     }
 
