@@ -19,7 +19,7 @@ fn home(cluster: &Cluster) -> String {
     ["n1", "n2"]
         .into_iter()
         .find(|name| cluster.active_on(name) == ALL)
-        .unwrap_or_else(|| panic!("it runs nowhere\n{}", cluster.text()))
+        .unwrap_or_else(|| panic!("it runs nowhere"))
         .to_owned()
 }
 
@@ -38,11 +38,7 @@ fn three_nodes_start_the_group() {
     let cluster = three();
     let home = home(&cluster);
     let (first, last) = (format!("fs start {home}"), format!("db start {home}"));
-    assert!(
-        cluster.at(&last) - cluster.at(&first) <= 60,
-        "{}",
-        cluster.text()
-    );
+    assert!(cluster.at(&last) - cluster.at(&first) <= 60);
 }
 
 #[test]
@@ -53,7 +49,7 @@ fn power_loss_of_the_active_server() {
     cluster.cut(&home);
     let cut = cluster.at(&format!("power of {home} is gone"));
     cluster.run(4_000);
-    assert_eq!(cluster.active_on(next), ALL, "{}", cluster.text());
+    assert_eq!(cluster.active_on(next), ALL);
     let serving = cluster.at(&format!("db start {next}"));
     assert!(
         serving - cut < 1_500,
@@ -72,7 +68,7 @@ fn a_server_that_comes_back_stays_second() {
     assert_eq!(cluster.active_on(other(&home)), ALL);
     let name = NodeName(home);
     let presence = cluster.state("w").nodes[&name].presence;
-    assert_eq!(presence, Presence::Online, "{}", cluster.text());
+    assert_eq!(presence, Presence::Online);
 }
 
 #[test]
@@ -85,7 +81,7 @@ fn a_killed_daemon_that_comes_back_moves_nothing() {
     cluster.start_daemon(&home);
     cluster.run(10_000);
     assert_eq!(cluster.active_on(&home), ALL);
-    assert_eq!(cluster.count(" start "), starts, "{}", cluster.text());
+    assert_eq!(cluster.count(" start "), starts);
 }
 
 #[test]
@@ -94,7 +90,7 @@ fn a_cut_off_server_is_fenced() {
     let home = home(&cluster);
     cluster.cut_off(&home);
     cluster.run(5_000);
-    assert_eq!(cluster.active_on(other(&home)), ALL, "{}", cluster.text());
+    assert_eq!(cluster.active_on(other(&home)), ALL);
 }
 
 /// A fresh seed's find: what a certificate said of an earlier boot made a leader plan on a loss that was over.
@@ -105,7 +101,7 @@ fn who_was_fenced_once_is_as_soon_forgiven_as_others() {
     cluster.run(5_000);
     cluster.cut("n1");
     cluster.run(15_000);
-    assert_eq!(cluster.count("st1 off"), 1, "{}", cluster.text());
+    assert_eq!(cluster.count("st1 off"), 1);
     let losses = |cluster: &Cluster| {
         let is_n1 =
             |line: &LogLine| matches!(line, LogLine::PeerLost { node, .. } if node.0 == "n1");
@@ -120,7 +116,7 @@ fn who_was_fenced_once_is_as_soon_forgiven_as_others() {
     }
     cluster.hosts.get_mut("n1").expect("known host").is_cut_off = false;
     cluster.run(10_000);
-    assert_eq!(cluster.count("st1 off"), 1, "{}", cluster.text());
+    assert_eq!(cluster.count("st1 off"), 1);
 }
 
 #[test]
@@ -131,10 +127,10 @@ fn a_pair_goes_on_after_a_confirmed_power_off() {
     let next = other(&home);
     cluster.cut(&home);
     cluster.run(8_000);
-    assert_eq!(cluster.active_on(next), ALL, "{}", cluster.text());
+    assert_eq!(cluster.active_on(next), ALL);
     cluster.run(20_000);
     let presence = cluster.state(next).nodes[&NodeName(home)].presence;
-    assert_eq!(presence, Presence::Online, "{}", cluster.text());
+    assert_eq!(presence, Presence::Online);
     assert_eq!(cluster.active_on(next), ALL);
 }
 
@@ -146,8 +142,8 @@ fn losing_the_standby_of_a_pair_moves_nothing() {
     let starts = cluster.count(" start ");
     cluster.cut(other(&home));
     cluster.run(20_000);
-    assert_eq!(cluster.active_on(&home), ALL, "{}", cluster.text());
-    assert_eq!(cluster.count(" start "), starts, "{}", cluster.text());
+    assert_eq!(cluster.active_on(&home), ALL);
+    assert_eq!(cluster.count(" start "), starts);
 }
 
 #[test]
@@ -156,14 +152,9 @@ fn an_orderly_shutdown_fences_nobody() {
     let home = home(&cluster);
     cluster.step(&home, Event::Shutdown);
     cluster.run(10_000);
-    assert_eq!(cluster.active_on(other(&home)), ALL, "{}", cluster.text());
-    assert_eq!(cluster.count(" off "), 0, "{}", cluster.text());
-    assert_eq!(
-        cluster.count(&format!("{home} halts (true)")),
-        1,
-        "{}",
-        cluster.text()
-    );
+    assert_eq!(cluster.active_on(other(&home)), ALL);
+    assert_eq!(cluster.count(" off "), 0);
+    assert_eq!(cluster.count(&format!("{home} halts (true)")), 1);
 }
 
 #[test]
@@ -195,7 +186,7 @@ fn standby_is_asked_of_a_follower() {
     );
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     cluster.run(2_000);
-    assert_eq!(cluster.active_on(other(&home)), ALL, "{}", cluster.text());
+    assert_eq!(cluster.active_on(other(&home)), ALL);
 }
 
 #[test]
@@ -207,11 +198,7 @@ fn failed_fencing_blocks() {
         .extend(["st1".to_owned(), "st2".to_owned()]);
     cluster.cut(&home);
     cluster.run(30_000);
-    assert!(
-        cluster.active_on(other(&home)).is_empty(),
-        "{}",
-        cluster.text()
-    );
+    assert!(cluster.active_on(other(&home)).is_empty());
 }
 
 #[test]
@@ -221,9 +208,9 @@ fn an_orderly_shutdown_of_a_pair() {
     let home = home(&cluster);
     cluster.step(&home, Event::Shutdown);
     cluster.run(20_000);
-    assert_eq!(cluster.active_on(other(&home)), ALL, "{}", cluster.text());
+    assert_eq!(cluster.active_on(other(&home)), ALL);
     // It gave its vote back before it ended: the other need not fence it to go on.
-    assert_eq!(cluster.count(" off "), 0, "{}", cluster.text());
+    assert_eq!(cluster.count(" off "), 0);
 }
 
 /// A package upgrade of the one that is left: the other one may be open on a technician's table.
@@ -238,8 +225,8 @@ fn who_was_shut_down_in_good_order_is_left_alone_by_a_restarted_daemon() {
         cluster.kill_daemon("n1");
         cluster.start_daemon("n1");
         cluster.run(60_000);
-        assert_eq!(cluster.active_on("n1"), ALL, "{}", cluster.text());
-        assert_eq!(cluster.count("st2 o"), 0, "{}", cluster.text());
+        assert_eq!(cluster.active_on("n1"), ALL);
+        assert_eq!(cluster.count("st2 o"), 0);
     }
 }
 
@@ -268,9 +255,9 @@ fn moves_by_hand(more: &str) {
     let starts = cluster.count(" start ");
     maintenance(&mut cluster, Switch::Off);
     cluster.run(5_000);
-    assert_eq!(cluster.active_on(next), ALL, "{}", cluster.text());
-    assert_eq!(cluster.count(" start "), starts, "{}", cluster.text());
-    assert_eq!(cluster.count(" off "), 0, "{}", cluster.text());
+    assert_eq!(cluster.active_on(next), ALL);
+    assert_eq!(cluster.count(" start "), starts);
+    assert_eq!(cluster.count(" off "), 0);
 }
 
 /// Who asked is gone, and so may be any node: the cluster has the whole of it in its log.
@@ -289,19 +276,19 @@ fn a_restart_is_finished_whoever_dies_in_the_middle_of_it() {
         assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
         // What depends on it stops first.
         cluster.run(300);
-        assert_eq!(cluster.count("db stop"), 1, "{}", cluster.text());
+        assert_eq!(cluster.count("db stop"), 1);
         cluster.kill_daemon(victim);
         cluster.run(200);
         cluster.start_daemon(victim);
         cluster.run(20_000);
         home(&cluster);
-        assert!(cluster.count("ip stop") > 0, "{}", cluster.text());
-        assert!(cluster.count("ip start") > starts, "{}", cluster.text());
-        assert_eq!(cluster.count("fs stop"), 0, "{}", cluster.text());
+        assert!(cluster.count("ip stop") > 0);
+        assert!(cluster.count("ip start") > starts);
+        assert_eq!(cluster.count("fs stop"), 0);
         let (stops, starts) = (cluster.count("ip stop"), cluster.count("ip start"));
         cluster.run(20_000);
         let now = (cluster.count("ip stop"), cluster.count("ip start"));
-        assert_eq!(now, (stops, starts), "once is enough\n{}", cluster.text());
+        assert_eq!(now, (stops, starts), "once is enough");
     }
 }
 
@@ -316,20 +303,10 @@ fn what_is_stopped_by_hand_stays_so_until_it_is_started() {
     };
     cluster.ask("w", run(Switch::Off));
     cluster.run(2_000);
-    assert_eq!(
-        cluster.active_on(&place),
-        ["fs", "ip"],
-        "{}",
-        cluster.text()
-    );
+    assert_eq!(cluster.active_on(&place), ["fs", "ip"]);
     cluster.cut(&place);
     cluster.run(10_000);
-    assert_eq!(
-        cluster.active_on(other(&place)),
-        ["fs", "ip"],
-        "{}",
-        cluster.text()
-    );
+    assert_eq!(cluster.active_on(other(&place)), ["fs", "ip"]);
     cluster.ask("w", run(Switch::On));
     cluster.run(2_000);
     home(&cluster);

@@ -39,9 +39,9 @@ fn a_value_that_returns_in_time_moves_nothing_and_one_that_stays_does() {
         set(&mut cluster, "n1", "pingd", value);
         cluster.run(4_000);
     }
-    assert_eq!(cluster.count("db stop"), 0, "{}", cluster.text());
+    assert_eq!(cluster.count("db stop"), 0);
     cluster.run(2_000);
-    assert_eq!(cluster.active_on("n2"), ["db"], "{}", cluster.text());
+    assert_eq!(cluster.active_on("n2"), ["db"]);
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn a_change_on_all_nodes_within_the_delay_moves_nothing() {
     for status in cluster.state("n1").nodes.values() {
         assert_eq!(status.transient["pingd"], "0");
     }
-    assert_eq!(cluster.count("db stop"), 0, "{}", cluster.text());
+    assert_eq!(cluster.count("db stop"), 0);
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn a_pending_value_outlives_the_leader() {
     cluster.kill_daemon(&leader);
     cluster.start_daemon(&leader);
     cluster.run(15_000);
-    assert_eq!(cluster.active_on("n2"), ["db"], "{}", cluster.text());
+    assert_eq!(cluster.active_on("n2"), ["db"]);
 }
 
 #[test]
@@ -93,5 +93,5 @@ fn pending_values_take_effect_on_the_way_back_to_the_first_protocol_version() {
     let status = &cluster.state("n1").nodes["n1"];
     assert_eq!(status.transient["pingd"], "0");
     assert_eq!(status.private, BTreeMap::new());
-    assert_eq!(cluster.active_on("n2"), ["db"], "{}", cluster.text());
+    assert_eq!(cluster.active_on("n2"), ["db"]);
 }

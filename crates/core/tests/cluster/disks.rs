@@ -13,7 +13,7 @@ location db-first db 100: n1
 ";
     let mut cluster = Cluster::new(&["n1", "n2"], text);
     cluster.run(5_000);
-    assert_eq!(cluster.active_on("n1"), ["db"], "{}", cluster.text());
+    assert_eq!(cluster.active_on("n1"), ["db"]);
     cluster
 }
 
@@ -54,7 +54,7 @@ fn a_lost_link_costs_neither_of_them_its_storage() {
     let mut cluster = gated();
     cluster.cut_off("n1");
     cluster.run(60_000);
-    assert_eq!(cluster.count("san off"), 0, "{}", cluster.text());
+    assert_eq!(cluster.count("san off"), 0);
 }
 
 /// The device that guards the disk stands first: it cut n1 off, and the board that could have powered it off was never asked.
@@ -69,7 +69,7 @@ location db-first db 100: n1
 ";
     let mut cluster = Cluster::new(&["n1", "n2"], text);
     cluster.run(5_000);
-    assert_eq!(cluster.active_on("n1"), ["db"], "{}", cluster.text());
+    assert_eq!(cluster.active_on("n1"), ["db"]);
     cluster.cut("n1");
     cluster.run(30_000);
     let told = cluster.text();

@@ -36,12 +36,7 @@ fn peak(cluster: &mut Cluster, ms: u64) -> usize {
 }
 
 fn apply(cluster: &mut Cluster, text: String) {
-    let request = Request::Apply {
-        text,
-        based_on: None,
-        errors: quorate_core::api::admin::OnErrors::Refuse,
-        who: String::new(),
-    };
+    let request = applying(text, "");
     let answer = cluster.ask("n1", request);
     assert!(matches!(answer, Some(Response::Done { .. })), "{answer:?}");
 }
@@ -63,7 +58,7 @@ fn no_node_runs_more_than_its_limit() {
             cluster.step(host, Event::Load(load));
         }
         assert_eq!(peak(&mut cluster, 15_000), limit, "{options} {load}");
-        assert_eq!(cluster.count(" start "), 24, "{}", cluster.text());
+        assert_eq!(cluster.count(" start "), 24);
     }
 }
 
@@ -83,17 +78,13 @@ fn time_in_the_queue_counts_against_no_timeout() {
     );
     assert_eq!(peak(&mut cluster, 105_000), 1);
     assert_eq!(cluster.active_on("n1"), ["late", "slow"]);
-    assert_eq!(cluster.count("late monitor"), 1, "{}", cluster.text());
+    assert_eq!(cluster.count("late monitor"), 1);
     let state = cluster.state("n1");
     let mut triggers = state
         .ledger
         .iter()
         .map(|record| Trigger::read(&record.trigger));
-    assert!(
-        !triggers.any(|trigger| matches!(trigger, Trigger::Overdue { .. })),
-        "{}",
-        cluster.text()
-    );
+    assert!(!triggers.any(|trigger| matches!(trigger, Trigger::Overdue { .. })));
 }
 
 #[test]
@@ -107,7 +98,7 @@ fn a_recovery_goes_before_the_probes_of_other_resources() {
     apply(&mut cluster, many(60, "", "node-action-limit=2") + db);
     cluster.hosts.get_mut("n1").unwrap().active.clear();
     assert_eq!(peak(&mut cluster, 12_000), 2);
-    assert_eq!(cluster.count("db start"), 2, "{}", cluster.text());
+    assert_eq!(cluster.count("db start"), 2);
     assert!(cluster.count(" monitor n1") < 30, "probes are left");
     cluster.run(40_000);
     assert_eq!(cluster.active_on("n1").len(), 61);
@@ -127,7 +118,7 @@ fn long_starts_do_not_end_the_monitoring() {
     cluster.hosts.get_mut("n1").unwrap().active.clear();
     cluster.run(30_000);
     let is_db = |line| matches!(line, LogLine::Failed { action, resource, .. } if action == "monitor" && resource == "db");
-    assert!(cluster.logged().any(is_db), "{}", cluster.text());
+    assert!(cluster.logged().any(is_db));
 }
 
 #[test]
@@ -136,7 +127,7 @@ fn operations_that_only_wait_do_not_stall_a_loaded_node() {
     cluster.slow.insert("start", 100_000);
     cluster.step("n1", Event::Load(5_000));
     cluster.run(40_000);
-    assert_eq!(running(&cluster, "n1"), 8, "{}", cluster.text());
+    assert_eq!(running(&cluster, "n1"), 8);
 }
 
 #[test]

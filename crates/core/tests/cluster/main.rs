@@ -12,7 +12,7 @@ mod promotion;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use quorate_core::api::admin::{Request, Response};
-use quorate_core::api::batch::{Batch, Saved, StoreOp};
+use quorate_core::api::batch::Saved;
 use quorate_core::api::event::{AgentCall, AgentResult, Effect, Event, Link, Outcome};
 use quorate_core::api::reason::LogLine;
 use quorate_core::api::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
@@ -160,7 +160,7 @@ impl Cluster {
         if host.saved == Saved::default() {
             let founding =
                 quorate_core::engine::consensus::saved::founding_batch(&name.into(), &identity);
-            save(&mut host.saved, founding);
+            host.saved.apply(&founding);
         }
         let start = Start {
             name: NodeName::from(name),
@@ -229,7 +229,7 @@ impl Cluster {
     fn step(&mut self, name: &str, event: Event) {
         let now = self.clock();
         self.steps += 1;
-        assert!(self.steps < STEPS_MAX, "no end\n{}", self.text());
+        assert!(self.steps < STEPS_MAX, "no end");
         let Some(node) = self.hosts.get_mut(name).and_then(|host| host.node.as_mut()) else {
             return;
         };
@@ -252,7 +252,7 @@ impl Cluster {
                 Effect::Persist(batch) => {
                     let id = batch.id;
                     let host = self.hosts.get_mut(name).expect("known host");
-                    save(&mut host.saved, batch);
+                    host.saved.apply(&batch);
                     self.post(self.disk_ms, name, Arrival::Durable(id));
                 }
                 Effect::RunAgent { run, call } => {
@@ -455,7 +455,7 @@ impl Cluster {
             .trace
             .iter()
             .find(|line| line.ends_with(&format!(" {what}")))
-            .unwrap_or_else(|| panic!("no {what} in\n{}", self.text()));
+            .unwrap_or_else(|| panic!("no {what} in"));
         line.trim()
             .split(' ')
             .next()
@@ -475,30 +475,21 @@ impl Cluster {
     }
 }
 
-fn save(saved: &mut Saved, batch: Batch) {
-    for operation in batch.operations {
-        match operation {
-            StoreOp::Append { first, entries } => {
-                if saved.entries.is_empty() {
-                    saved.first = first;
-                }
-                let keep = usize::try_from(first - saved.first).expect("fits");
-                saved.entries.truncate(keep);
-                saved.entries.extend(entries);
-            }
-            StoreOp::Compact { upto } => {
-                let drop = (upto + 1).saturating_sub(saved.first);
-                let drop = usize::try_from(drop)
-                    .expect("fits")
-                    .min(saved.entries.len());
-                saved.entries.drain(..drop);
-                saved.first = saved.first.max(upto + 1);
-            }
-            StoreOp::ClearLog => saved.entries.clear(),
-            StoreOp::Put { key, value } => {
-                saved.records.insert(key, value);
-            }
-            StoreOp::Form(_) => {}
+/// A test that fails shows what its cluster did.
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("{}", self.text());
         }
+    }
+}
+
+/// The request to apply a configuration.
+fn applying(text: impl Into<String>, who: &str) -> Request {
+    Request::Apply {
+        text: text.into(),
+        based_on: None,
+        errors: quorate_core::api::admin::OnErrors::Refuse,
+        who: who.to_owned(),
     }
 }

@@ -53,7 +53,7 @@ fn brokers() -> (Cluster, String) {
         .extend([("start", 800), ("notify", 150), ("promote", 150)]);
     cluster.run(20_000);
     let promoted: Vec<String> = promoted(&cluster);
-    assert_eq!(promoted.len(), 1, "{}", cluster.text());
+    assert_eq!(promoted.len(), 1);
     let home = promoted[0].clone();
     (cluster, home)
 }
@@ -87,10 +87,10 @@ fn everybody_hears_of_every_start_and_promotion() {
             let heard = cluster.trace.iter().any(|line| {
                 line.contains(&format!("{name} heard post-start of ")) && line.contains(node)
             });
-            assert!(heard, "{name} of {node}\n{}", cluster.text());
+            assert!(heard, "{name} of {node}");
         }
         let text = format!("{name} heard post-promote of {home}");
-        assert!(cluster.count(&text) >= 1, "{text}\n{}", cluster.text());
+        assert!(cluster.count(&text) >= 1, "{text}");
     }
     assert!(cluster.state("n1").owed.is_empty());
 }
@@ -112,15 +112,14 @@ fn the_promoted_instance_is_monitored_after_all_have_heard_of_it() {
     cluster.run(100);
     set(&mut cluster, "n1", "master-mq", "11");
     cluster.run(20_000);
-    assert_eq!(promoted(&cluster), ["n1"], "{}", cluster.text());
+    assert_eq!(promoted(&cluster), ["n1"]);
     let counted = after(&cluster, 0, |line| line == "n1 counts brokers");
     for name in ["n1", "n2", "n3"] {
         let text = format!("{name} heard post-promote of n1");
         let heard = after(&cluster, 0, |line| line == text);
         assert!(
             heard.expect("it hears") < counted.expect("it is monitored"),
-            "{text}\n{}",
-            cluster.text()
+            "{text}"
         );
     }
 }
@@ -135,9 +134,9 @@ fn a_fenced_instance_is_announced_to_all_survivors() {
     for name in ["n1", "n2", "n3"].iter().filter(|name| **name != home) {
         let text = format!("{name} heard post-stop of {home}");
         let heard = after(&cluster, cut, |line| line == text);
-        assert!(heard.is_some(), "{text}\n{}", cluster.text());
+        assert!(heard.is_some(), "{text}");
     }
-    assert_eq!(promoted(&cluster).len(), 1, "{}", cluster.text());
+    assert_eq!(promoted(&cluster).len(), 1);
     assert!(cluster.state("n2").owed.is_empty());
 }
 
@@ -157,14 +156,14 @@ fn who_was_away_hears_of_it_when_back() {
     while cluster.count("n3 heard post-promote of n2") == 0 {
         cluster.run(10);
     }
-    assert_eq!(cluster.state("n2").owed.len(), 1, "{}", cluster.text());
+    assert_eq!(cluster.state("n2").owed.len(), 1);
     cluster.hosts.get_mut("n1").expect("known host").is_cut_off = false;
     cluster.run(5_000);
     let heard = after(&cluster, 0, |line| {
         line.starts_with("n1 heard post-promote of") && line.contains("n2")
     });
-    assert!(heard.is_some(), "{}", cluster.text());
-    assert!(cluster.state("n2").owed.is_empty(), "{}", cluster.text());
+    assert!(heard.is_some());
+    assert!(cluster.state("n2").owed.is_empty());
 }
 
 /// Nobody looked who was promoted, and whoever had the best score then was promoted beside it.
@@ -178,7 +177,7 @@ fn after_a_maintenance_one_is_promoted_also_where_nothing_is_probed() {
     let home = if first == "n2" { "n3" } else { "n2" };
     set(&mut cluster, home, "master-mq", "1000");
     cluster.run(10_000);
-    assert_eq!(promoted(&cluster), [home], "{}", cluster.text());
+    assert_eq!(promoted(&cluster), [home]);
     for switch in [Switch::On, Switch::Off] {
         let (node, who) = (None, "ann".to_owned());
         let reply = cluster.ask("n1", Request::Maintenance { node, switch, who });
@@ -186,9 +185,9 @@ fn after_a_maintenance_one_is_promoted_also_where_nothing_is_probed() {
     }
     for _ in 0..1_000 {
         cluster.run(10);
-        assert!(promoted(&cluster).len() <= 1, "{}", cluster.text());
+        assert!(promoted(&cluster).len() <= 1);
     }
-    assert_eq!(promoted(&cluster).len(), 1, "{}", cluster.text());
+    assert_eq!(promoted(&cluster).len(), 1);
 }
 
 /// Connections to a host that is confirmed dead end at once on each survivor, and never again for that fencing.
@@ -201,7 +200,7 @@ fn survivors_hang_up_on_a_fenced_host() {
     for name in ["n1", "n2", "n3"].iter().filter(|name| **name != home) {
         let text = format!("{name} hangs up on {home}");
         let at = after(&cluster, cut, |line| line == text).expect("it hangs up");
-        assert!(at - cut < 3_000, "{}", cluster.text());
+        assert!(at - cut < 3_000);
         cluster.kill_daemon(name);
         cluster.start_daemon(name);
         cluster.run(10_000);
@@ -210,7 +209,7 @@ fn survivors_hang_up_on_a_fenced_host() {
             .iter()
             .filter(|line| line.ends_with(&text))
             .count();
-        assert_eq!(times, 1, "{}", cluster.text());
+        assert_eq!(times, 1);
     }
 }
 
@@ -225,9 +224,9 @@ fn each_host_in_turn() {
         for name in ["n1", "n2", "n3"].iter().filter(|name| **name != victim) {
             let text = format!("{name} heard post-stop of {victim}");
             let heard = after(&cluster, cut, |line| line == text);
-            assert!(heard.is_some(), "{text}\n{}", cluster.text());
+            assert!(heard.is_some(), "{text}");
         }
-        assert_eq!(promoted(&cluster).len(), 1, "{}", cluster.text());
+        assert_eq!(promoted(&cluster).len(), 1);
     }
 }
 
@@ -244,7 +243,7 @@ fn a_returning_host_does_not_hold_up_the_promotion() {
         line.contains("mq") && line.ends_with(&format!(" start {home}"))
     });
     let (promoted, started) = (promoted.expect("promoted"), started.expect("started"));
-    assert!(promoted < started, "{}", cluster.text());
+    assert!(promoted < started);
     assert!(
         promoted - cut < 4_000,
         "{}\n{}",
@@ -270,7 +269,7 @@ fn notes_of_agents_void_no_transition() {
     cluster.ask("n1", request);
     cluster.run(2_000);
     let state = cluster.state("n1");
-    assert_eq!(state.next_transition, before, "{}", cluster.text());
+    assert_eq!(state.next_transition, before);
     let n3 = &state.nodes[&NodeName::from("n3")];
     assert_eq!(n3.private["rabbit-ordered-to-restart"], "99");
     assert!(!n3.transient.contains_key("rabbit-ordered-to-restart"));
@@ -295,17 +294,12 @@ fn a_healthy_promoted_instance_is_not_demoted_for_a_few_points() {
     let other = if home == "n1" { "n2" } else { "n1" };
     set(&mut cluster, other, "master-mq", "20");
     cluster.run(3_000);
-    assert_eq!(promoted(&cluster).concat(), home, "{}", cluster.text());
-    assert_eq!(
-        cluster.count(&format!("demote {home}")),
-        0,
-        "{}",
-        cluster.text()
-    );
+    assert_eq!(promoted(&cluster).concat(), home);
+    assert_eq!(cluster.count(&format!("demote {home}")), 0);
     // A score that is higher by more than the stickiness is meant.
     set(&mut cluster, other, "master-mq", "200");
     cluster.run(3_000);
-    assert_eq!(promoted(&cluster).concat(), other, "{}", cluster.text());
+    assert_eq!(promoted(&cluster).concat(), other);
 }
 
 /// Databases that replicate among equals stand still until they have missed a dead one, and again if it comes before.
@@ -332,14 +326,9 @@ fn an_equal_that_died_comes_back_when_the_others_have_missed_it() {
         let at = |what: &str| {
             let text = format!("mq {what} {home}");
             let found = after(&cluster, died, |line| line == text);
-            found.unwrap_or_else(|| panic!("no {text}\n{}", cluster.text()))
+            found.unwrap_or_else(|| panic!("no {text}"))
         };
-        assert_eq!(
-            promoted(&cluster).len(),
-            most as usize,
-            "{}",
-            cluster.text()
-        );
+        assert_eq!(promoted(&cluster).len(), most as usize);
         let said = cluster
             .logged()
             .filter(|line| matches!(line, LogLine::RestartHeld { .. }))
@@ -385,6 +374,6 @@ fn a_look_at_everything_swallows_no_notification() {
     let home = promoted(&cluster).concat();
     for name in ["n1", "n2", "n3"] {
         let text = format!("{name} heard post-promote of {home}");
-        assert!(cluster.count(&text) >= 1, "{text}\n{}", cluster.text());
+        assert!(cluster.count(&text) >= 1, "{text}");
     }
 }

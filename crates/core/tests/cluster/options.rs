@@ -73,7 +73,7 @@ fn calls(case: &Case, added: &Added) -> Vec<String> {
     );
     let mut cluster = Cluster::new(case.nodes, &text);
     (case.scenario.1)(&mut cluster, &text);
-    cluster.agents.calls
+    std::mem::take(&mut cluster.agents.calls)
 }
 
 /// A value that differs from the default and that the table says is ignored.

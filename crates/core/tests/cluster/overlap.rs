@@ -33,18 +33,14 @@ fn a_slow_start_does_not_hold_up_others() {
          location a arbiter inf: n3\nlocation b db 50: n1\nlocation c db -inf: n3\n",
     );
     cluster.run(8_000);
-    assert_eq!(cluster.active_on("n1"), ["db"], "{}", cluster.text());
+    assert_eq!(cluster.active_on("n1"), ["db"]);
     standby(&mut cluster, "n1");
     cluster.run(2_000);
-    assert!(
-        cluster.active_on("n2").contains(&"db"),
-        "{}",
-        cluster.text()
-    );
-    assert_eq!(cluster.count("arbiter start n3"), 0, "{}", cluster.text());
+    assert!(cluster.active_on("n2").contains(&"db"));
+    assert_eq!(cluster.count("arbiter start n3"), 0);
     cluster.run(30_000);
-    assert_eq!(cluster.count("arbiter start n3"), 1, "{}", cluster.text());
-    assert_eq!(cluster.count("arbiter stop"), 0, "{}", cluster.text());
+    assert_eq!(cluster.count("arbiter start n3"), 1);
+    assert_eq!(cluster.count("arbiter stop"), 0);
 }
 
 /// A replicated database and its arbitrator after the loss of everything: who is promoted is known when all instances have
@@ -59,15 +55,15 @@ fn a_promotion_does_not_wait_for_an_optional_successor() {
     );
     cluster.run(60_000);
     let promoted = ["n1", "n2"].map(|name| cluster.count(&format!("mq promote {name}")));
-    assert_eq!(promoted.iter().sum::<usize>(), 1, "{}", cluster.text());
+    assert_eq!(promoted.iter().sum::<usize>(), 1);
     let home = if promoted[0] == 1 { "n1" } else { "n2" };
     let (promotion, arbiter) = (
         cluster.at(&format!("mq promote {home}")),
         cluster.at("arbiter start n3"),
     );
-    assert!(promotion + 10_000 < arbiter, "{}", cluster.text());
-    assert_eq!(cluster.count("arbiter start n3"), 1, "{}", cluster.text());
-    assert_eq!(cluster.count("arbiter stop"), 0, "{}", cluster.text());
+    assert!(promotion + 10_000 < arbiter);
+    assert_eq!(cluster.count("arbiter start n3"), 1);
+    assert_eq!(cluster.count("arbiter stop"), 0);
 }
 
 /// What the slow one needs may not be stopped under it.
@@ -79,30 +75,14 @@ fn what_a_starting_resource_needs_is_stopped_after_it() {
          order o Mandatory: db arbiter\n",
     );
     cluster.run(8_000);
-    assert!(
-        cluster.active_on("n1").contains(&"db"),
-        "{}",
-        cluster.text()
-    );
+    assert!(cluster.active_on("n1").contains(&"db"));
     standby(&mut cluster, "n1");
     cluster.run(60_000);
     let (started, stopped) = (cluster.at("arbiter start n3"), cluster.at("db stop n1"));
-    assert!(started < stopped, "{}", cluster.text());
-    assert!(
-        cluster.at("arbiter stop n3") < stopped,
-        "{}",
-        cluster.text()
-    );
-    assert!(
-        cluster.active_on("n2").contains(&"db"),
-        "{}",
-        cluster.text()
-    );
-    assert!(
-        cluster.active_on("n3").contains(&"arbiter"),
-        "{}",
-        cluster.text()
-    );
+    assert!(started < stopped);
+    assert!(cluster.at("arbiter stop n3") < stopped);
+    assert!(cluster.active_on("n2").contains(&"db"));
+    assert!(cluster.active_on("n3").contains(&"arbiter"));
 }
 
 /// Instances that are told of each other: what they heard before the slow start is not said again, what follows it is.
@@ -123,18 +103,18 @@ fn a_slow_clone_does_not_hold_up_others() {
         cluster.run(500);
     }
     let after = cluster.state("n1").next_transition;
-    assert!(after <= before + 3, "{before} {after}\n{}", cluster.text());
+    assert!(after <= before + 3, "{before} {after}");
     cluster.run(3_000);
-    assert_eq!(cluster.count("db start n1"), 2, "{}", cluster.text());
-    assert_eq!(cluster.count("mq start"), 0, "{}", cluster.text());
+    assert_eq!(cluster.count("db start n1"), 2);
+    assert_eq!(cluster.count("mq start"), 0);
     cluster.run(40_000);
     for name in ["n1", "n2", "n3"] {
         let started = format!("mq start {name}");
-        assert_eq!(cluster.count(&started), 1, "{}", cluster.text());
+        assert_eq!(cluster.count(&started), 1);
         let heard = format!("{name} heard post-start of ");
-        assert_eq!(cluster.count(&heard), 1, "{}", cluster.text());
+        assert_eq!(cluster.count(&heard), 1);
     }
-    assert_eq!(cluster.count("mq promote"), 1, "{}", cluster.text());
+    assert_eq!(cluster.count("mq promote"), 1);
 }
 
 /// The same when the arbitrator is on its way up again while the promoted instance dies.
@@ -164,10 +144,10 @@ fn a_recovery_does_not_wait_for_an_optional_successor() {
         .expect("one is promoted");
     forget(&mut cluster, home, "mq");
     cluster.run(8_000);
-    assert!(promoted(&cluster) > before, "{}", cluster.text());
-    assert_eq!(cluster.count("arbiter start n3"), 1, "{}", cluster.text());
+    assert!(promoted(&cluster) > before);
+    assert_eq!(cluster.count("arbiter start n3"), 1);
     cluster.run(30_000);
-    assert_eq!(cluster.count("arbiter start n3"), 2, "{}", cluster.text());
+    assert_eq!(cluster.count("arbiter start n3"), 2);
 }
 
 /// `vm` is to go from n3 to n2, and one part of that takes a minute; n1 runs `db`.
@@ -180,8 +160,8 @@ fn migrates(slow: &'static str) -> Cluster {
     );
     cluster.slow.insert(slow, 60_000);
     cluster.run(8_000);
-    assert_eq!(cluster.active_on("n3"), ["vm"], "{}", cluster.text());
-    assert_eq!(cluster.active_on("n1"), ["db"], "{}", cluster.text());
+    assert_eq!(cluster.active_on("n3"), ["vm"]);
+    assert_eq!(cluster.active_on("n1"), ["db"]);
     let node = cluster.hosts["n3"].node.as_ref().expect("it lives");
     assert_ne!(node.local_view().leader, Some("n1".into()));
     standby(&mut cluster, "n3");
@@ -218,17 +198,13 @@ fn a_machine_that_a_lost_host_sends_off_is_looked_for_when_that_one_is_off() {
     cluster.dead_bmcs.extend(devices);
     cluster.hosts.get_mut("n3").expect("a host").is_cut_off = true;
     cluster.run(70_000);
-    assert_eq!(cluster.active_on("n2"), ["vm"], "{}", cluster.text());
+    assert_eq!(cluster.active_on("n2"), ["vm"]);
     // Wherever it is wanted now, it is on n2.
     standby(&mut cluster, "n2");
     cluster.dead_bmcs.clear();
     cluster.run(200_000);
-    assert!(
-        cluster.active_on("n1").contains(&"vm"),
-        "{}",
-        cluster.text()
-    );
-    assert!(cluster.active_on("n2").is_empty(), "{}", cluster.text());
+    assert!(cluster.active_on("n1").contains(&"vm"));
+    assert!(cluster.active_on("n2").is_empty());
 }
 
 /// Where it is to go is another host now: what is under way leads to the first one, and was taken for the way to the second.
@@ -262,5 +238,5 @@ fn an_instance_that_a_starting_resource_needs_is_stopped_after_it() {
     cluster.ask("n1", request);
     cluster.run(60_000);
     let (started, stopped) = (cluster.at("arbiter start n1"), cluster.at("db stop n1"));
-    assert!(started < stopped, "{}", cluster.text());
+    assert!(started < stopped);
 }

@@ -43,7 +43,7 @@ fn given_up() -> Cluster {
     cluster.dead_bmcs.insert("st1".to_owned());
     cluster.cut("n1");
     cluster.run(60_000);
-    assert_eq!(failures(&cluster), 3, "{}", cluster.trace.join("\n"));
+    assert_eq!(failures(&cluster), 3);
     cluster
 }
 
@@ -56,7 +56,7 @@ fn after_its_attempts_a_dead_device_is_hardly_asked_any_more() {
     let mut cluster = given_up();
     let told = cluster.trace.join("\n");
     let said = "Fencing n1 has failed 3 times; it is now retried only every 10 min. To retry now, run `quorate fence n1`.";
-    assert!(told.contains(said), "{told}");
+    assert!(told.contains(said));
     cluster.run(500_000);
     assert_eq!(failures(&cluster), 3);
     cluster.run(60_000);
@@ -65,12 +65,7 @@ fn after_its_attempts_a_dead_device_is_hardly_asked_any_more() {
     // The board's switch is back, and nobody is there.
     cluster.dead_bmcs.clear();
     cluster.run(610_000);
-    assert_eq!(
-        cluster.active_on("n2"),
-        ["db"],
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.active_on("n2"), ["db"]);
 }
 
 /// The device answers one node alone, and each attempt asked the same two others.
@@ -90,10 +85,9 @@ fn whoever_has_access_to_the_device_is_asked_at_last() {
         }
         cluster.cut("n1");
         cluster.run(30_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.count(&format!("st1 off {only}")), 1, "{told}");
-        assert_eq!(cluster.count(&format!("st1 on {only}")), 1, "{told}");
-        assert_eq!(cluster.count("db start n2"), 1, "{told}");
+        assert_eq!(cluster.count(&format!("st1 off {only}")), 1);
+        assert_eq!(cluster.count(&format!("st1 on {only}")), 1);
+        assert_eq!(cluster.count("db start n2"), 1);
     }
 }
 
@@ -117,9 +111,8 @@ fn whoever_asks_again_reaches_the_fifth_of_them_too() {
         cluster.ask("n2", fence("n1", FenceAction::Reboot));
         cluster.run(5_000);
     }
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st1 off n6"), 1, "{told}");
-    assert_eq!(cluster.count("db start n2"), 1, "{told}");
+    assert_eq!(cluster.count("st1 off n6"), 1);
+    assert_eq!(cluster.count("db start n2"), 1);
 }
 
 #[test]
@@ -132,23 +125,13 @@ fn without_a_regular_look_the_attempts_end() {
     cluster.dead_bmcs.clear();
     cluster.ask("n2", fence("n1", FenceAction::Reboot));
     cluster.run(5_000);
-    assert_eq!(
-        cluster.active_on("n2"),
-        ["db"],
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.active_on("n2"), ["db"]);
 }
 
 #[test]
 fn whoever_sees_to_the_device_has_all_attempts_again() {
     let who = || "ann".to_owned();
-    let apply = |text: &str| Request::Apply {
-        text: text.to_owned(),
-        based_on: None,
-        errors: crate::api::admin::OnErrors::Refuse,
-        who: who(),
-    };
+    let apply = |text: &str| applying(text, &who());
     let mut cluster = given_up();
     let text = cluster.state().document.text.clone();
     let corrected = text.replace("hostname=n1", "hostname=n1 userid=admin");
@@ -169,7 +152,7 @@ fn whoever_sees_to_the_device_has_all_attempts_again() {
         cluster.run(60_000);
         let tried = runs(&cluster, "st1 off") - before;
         // Each attempt asks the device twice.
-        assert_eq!(tried, 2 * more, "{request:?}\n{}", cluster.trace.join("\n"));
+        assert_eq!(tried, 2 * more, "{request:?}");
         assert_eq!(failures(&cluster), 3);
     }
     cluster.power_on("n1");
@@ -232,8 +215,7 @@ fn a_power_on_under_way_is_no_power_off() {
     loses_quorum(&mut cluster, "n1");
     cluster.inject("n1", pair_fence(1));
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("verdict true"), 1, "{told}");
+    assert_eq!(cluster.count("verdict true"), 1);
     assert!(cluster.position("st2 off n1") < cluster.position("verdict true"));
 }
 
@@ -245,10 +227,9 @@ fn who_wants_a_machine_to_stay_off_gets_that_though_it_is_being_fenced() {
     cluster.run(2_000);
     assert_eq!(cluster.ask("n2", fence("n1", FenceAction::Off)), None);
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(runs(&cluster, "st1 off"), 1, "{told}");
-    assert_eq!(runs(&cluster, "st1 on"), 0, "{told}");
-    assert_eq!(cluster.active_on("n2"), ["db"], "{told}");
+    assert_eq!(runs(&cluster, "st1 off"), 1);
+    assert_eq!(runs(&cluster, "st1 on"), 0);
+    assert_eq!(cluster.active_on("n2"), ["db"]);
 }
 
 /// The next leader knew nothing of it, and had the machine powered off once more while it booted.
@@ -260,8 +241,7 @@ fn what_a_former_leader_has_fenced_is_known_to_the_next() {
     assert_eq!(cluster.ask("n2", fence("w", FenceAction::Off)), None);
     cluster.elect_node("n1");
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(runs(&cluster, "stw off"), 1, "{told}");
+    assert_eq!(runs(&cluster, "stw off"), 1);
     let record = cluster.state().fencing.back().expect("a record");
     assert_eq!(record.reason, "ann asked for it");
     assert_eq!(record.outcome, FenceOutcome::Confirmed(Evidence::PowerOff));
@@ -285,9 +265,8 @@ fn what_a_dead_leader_has_left_off_the_next_one_powers_on() {
         assert_eq!(presence(&cluster), Presence::Fenced);
         cluster.cut("n2");
         cluster.run(10_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.count("st1 on w"), times, "{told}");
-        assert_eq!(presence(&cluster), after, "{told}");
+        assert_eq!(cluster.count("st1 on w"), times);
+        assert_eq!(presence(&cluster), after);
         cluster.check_equal();
     }
 }
@@ -316,8 +295,7 @@ fn who_was_left_off_is_powered_on_as_soon_as_a_device_can() {
     assert_eq!(cluster.count("st1 on w"), 0);
     device(&mut cluster, Switch::On);
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st1 on w"), 1, "{told}");
+    assert_eq!(cluster.count("st1 on w"), 1);
 }
 
 /// Whoever has switched it off, or has found it off for minutes, may be at work on it.
@@ -334,8 +312,7 @@ fn a_machine_that_is_to_be_off_or_was_left_for_long_stays_off() {
             cluster.elect_node(leader);
             cluster.run(5_000);
         }
-        let told = cluster.trace.join("\n");
-        assert_eq!(runs(&cluster, "st1 on"), 5 * more, "{told}");
+        assert_eq!(runs(&cluster, "st1 on"), 5 * more);
         cluster.cut("n1");
         cluster.run(300_000);
         cluster.restart_daemon("w");
@@ -366,9 +343,9 @@ fn after_many_failures_without_a_log_the_success_is_remembered() {
     cluster.elect_node("n1");
     cluster.run(5_000);
     assert_eq!(cluster.count("st2 off n1"), tried);
-    let is_off = |record: &&FenceRecord| matches!(record.outcome, FenceOutcome::Confirmed(_));
+    let is_off = |record: &&FenceRecord| record.outcome.is_confirmed();
     let confirmed = cluster.state().fencing.iter().filter(is_off).count();
-    assert_eq!(confirmed, 1, "{}", cluster.trace.join("\n"));
+    assert_eq!(confirmed, 1);
 }
 
 /// A device that lets nobody in was asked dozens of times a minute, with an alert for each.
@@ -385,8 +362,7 @@ location db-first db 100: n1
         cluster.scripted.insert(on, [1; 10].into());
     }
     cluster.run(30_000);
-    let told = cluster.trace.join("\n");
-    assert!(cluster.active_on("n1").is_empty(), "{told}");
+    assert!(cluster.active_on("n1").is_empty());
     let tried = cluster.count("san on n1");
     assert!((4..10).contains(&tried), "{tried} in half a minute");
     cluster.run(60_000);
@@ -409,12 +385,11 @@ fn nobody_but_the_node_itself_lets_it_in_again() {
     cluster.comes_back = false;
     cluster.ask("n2", fence("n1", FenceAction::On));
     cluster.run(2_000);
-    let told = cluster.trace.join("\n");
     assert!(cluster.position("san off n2") < cluster.position("db start n2"));
     // Its own, once.
-    assert_eq!(cluster.count("san on n2"), 1, "{told}");
-    assert_eq!(cluster.count("san on w"), 0, "{told}");
-    assert!(cluster.count("san on n1") >= 2, "{told}");
+    assert_eq!(cluster.count("san on n2"), 1);
+    assert_eq!(cluster.count("san on w"), 0);
+    assert!(cluster.count("san on n1") >= 2);
 }
 
 /// A lost node with a fence device feeds its watchdog whatever becomes of its lease. To delete the device that does not work
@@ -436,12 +411,7 @@ fn nobody_counts_on_a_watchdog_because_the_device_was_deleted() {
     assert_eq!(cluster.active_on("n1"), ["db"]);
     assert!(cluster.fed_until["n1"] > cluster.now, "it is not reset");
     let line = "primitive st1 stonith:external/ipmi params hostname=n1\n";
-    let request = Request::Apply {
-        text: text.replace(line, ""),
-        based_on: None,
-        errors: crate::api::admin::OnErrors::Refuse,
-        who: "ann".to_owned(),
-    };
+    let request = applying(text.replace(line, ""), "ann");
     let reply = cluster.ask("n2", request);
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     // The harness ends the test where a resource is active twice.
@@ -462,12 +432,7 @@ fn fencing_switched_off_after_a_loss_needs_an_operator_to_vouch() {
     cluster.slow.insert("db stop".to_owned(), 19_990);
     loses_quorum(&mut cluster, "n1");
     silent(&mut cluster, "n1");
-    let request = Request::Apply {
-        text: format!("{DATABASE}property stonith-enabled=false\n"),
-        based_on: None,
-        errors: crate::api::admin::OnErrors::Refuse,
-        who: "ann".to_owned(),
-    };
+    let request = applying(format!("{DATABASE}property stonith-enabled=false\n"), "ann");
     let reply = cluster.ask("n2", request);
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     // The harness ends the test where a resource is active twice.
@@ -494,7 +459,7 @@ primitive st2 stonith:external/ipmi params hostname=n2
         let places = ["n1", "n2"].map(|node| cluster.active_on(node).contains(&"quick"));
         places.iter().any(|is_there| *is_there)
     };
-    assert!(runs_quick(&cluster), "{}", cluster.trace.join("\n"));
+    assert!(runs_quick(&cluster));
     for node in ["n1", "n2"] {
         let host = cluster.hosts.get_mut(node).expect("known host");
         host.active.remove("quick");
@@ -506,11 +471,7 @@ primitive st2 stonith:external/ipmi params hostname=n2
     };
     cluster.ask("n1", request);
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert!(
-        runs_quick(&cluster),
-        "it waits for the other's start\n{told}"
-    );
+    assert!(runs_quick(&cluster), "it waits for the other's start");
 }
 
 /// Its board takes its time, and after a cleanup the device was to be looked at elsewhere first: for so long a promotion was told to
@@ -549,8 +510,7 @@ fn a_slow_fence_device_holds_up_nobody() {
     let resource = "db".to_owned();
     cluster.step("n1", Event::ProcessExited { resource });
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("db start n1"), 2, "{told}");
+    assert_eq!(cluster.count("db start n1"), 2);
 }
 
 /// Soak seed 148731: its board was busy when the device was started anew, and it stayed stopped for good.
@@ -562,12 +522,10 @@ fn a_fence_device_whose_board_was_busy_is_started_again() {
         let mut cluster = Cluster::new(&["n1", "n2", "w"], &format!("{text}{more}"));
         cluster.dead_bmcs.insert("st1".to_owned());
         cluster.run(60_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.count("st1 monitor n2"), 1, "{told}");
+        assert_eq!(cluster.count("st1 monitor n2"), 1);
         cluster.dead_bmcs.clear();
         cluster.run(1_000_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.count("st1 monitor n2"), starts, "{told}");
+        assert_eq!(cluster.count("st1 monitor n2"), starts);
     }
 }
 
@@ -580,7 +538,6 @@ fn a_fence_device_that_works_elsewhere_is_left_there() {
     cluster.run(10);
     cluster.dead_bmcs.clear();
     cluster.run(4_000_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st1 monitor n2"), 1, "{told}");
-    assert_eq!(cluster.count("st1 monitor n1"), 1, "{told}");
+    assert_eq!(cluster.count("st1 monitor n2"), 1);
+    assert_eq!(cluster.count("st1 monitor n1"), 1);
 }

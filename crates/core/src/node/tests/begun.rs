@@ -41,15 +41,14 @@ fn a_pair_that_died_one_by_the_other_is_powered_on_by_the_one_that_is_back() {
     cluster.run(4_000);
     assert_eq!(cluster.count("st2 on n1"), 0, "it may be on its way");
     cluster.run(2_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st2 on n1"), 1, "{told}");
+    assert_eq!(cluster.count("st2 on n1"), 1);
     assert!(cluster.hosts["n2"].is_powered);
     cluster.run(120_000);
-    assert_eq!(cluster.count("st2 on n1"), 1, "{told}");
+    assert_eq!(cluster.count("st2 on n1"), 1);
     // The disk knows of nothing any more.
     cluster.restart_daemon("n1");
     cluster.run(60_000);
-    assert_eq!(cluster.count("st2 on n1"), 1, "{told}");
+    assert_eq!(cluster.count("st2 on n1"), 1);
 }
 
 /// Seed 1798060111805: alone it cannot tell how much of its log counts, and took the other one's boot for an unknown one.
@@ -60,8 +59,7 @@ fn it_is_powered_on_also_where_the_log_knows_less_than_before() {
     cluster.power_on("n1");
     loses_quorum(&mut cluster, "n1");
     cluster.run(6_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st2 on n1"), 1, "{told}");
+    assert_eq!(cluster.count("st2 on n1"), 1);
 }
 
 /// Its disk stands still, and n2 is to be switched off for quorum.
@@ -114,16 +112,14 @@ fn it_is_powered_on_also_where_a_slow_device_has_ended_its_next_boot() {
     cluster.power_on("n2");
     cluster.elect_node("n1");
     cluster.run(2_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(presence(&cluster, "n2"), Presence::Online, "{told}");
+    assert_eq!(presence(&cluster, "n2"), Presence::Online);
     cluster.cut("n1");
     cluster.cut("n2");
     cluster.leader = None;
     cluster.power_on("n1");
     loses_quorum(&mut cluster, "n1");
     cluster.run(6_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st2 on n1"), 1, "{told}");
+    assert_eq!(cluster.count("st2 on n1"), 1);
 }
 
 /// Whoever found it off may be at work on it.
@@ -168,8 +164,7 @@ fn who_was_asked_to_switch_its_leader_off_powers_it_on_where_nobody_leads() {
     cluster.run(20_000);
     assert!(!cluster.hosts["n1"].is_powered);
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st1 on n2"), 1, "{told}");
+    assert_eq!(cluster.count("st1 on n2"), 1);
     assert!(cluster.hosts["n1"].is_powered);
 }
 
@@ -189,8 +184,7 @@ fn what_a_device_did_not_own_up_to_is_powered_on_too() {
     cluster.power_on("n1");
     loses_quorum(&mut cluster, "n1");
     cluster.run(6_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st2 on n1"), 1, "{told}");
+    assert_eq!(cluster.count("st2 on n1"), 1);
 }
 
 /// Two outlets feed n1. The first one is off, and n1 runs on the other.
@@ -206,15 +200,13 @@ fn who_was_lost_to_an_earlier_leader_gets_all_its_outlets_back() {
     half_off(&mut cluster);
     silent(&mut cluster, "n1");
     cluster.run(2_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("left off n2"), 1, "{told}");
+    assert_eq!(cluster.count("left off n2"), 1);
     cluster.cut("n2");
     answers(&mut cluster, "n1");
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("left on w"), 1, "{told}");
-    assert_eq!(cluster.count("right power-status w"), 1, "{told}");
-    assert_eq!(cluster.count("right on w"), 0, "it reads on: {told}");
+    assert_eq!(cluster.count("left on w"), 1);
+    assert_eq!(cluster.count("right power-status w"), 1);
+    assert_eq!(cluster.count("right on w"), 0, "it reads on");
 }
 
 /// Seed 1798126209383: those that had begun to switch it off were destroyed, and an operator had it go on alone.
@@ -258,10 +250,9 @@ fencing_topology n1: left,right
         for _ in 0..2 {
             cluster.elect_node("n1");
             cluster.run(5_000);
-            let told = cluster.trace.join("\n");
-            assert_eq!(cluster.count("left on n1"), 1, "{told}");
-            assert_eq!(cluster.count("right on n1"), 1, "{told}");
-            assert_eq!(cluster.count("right power-status n1"), 2, "{told}");
+            assert_eq!(cluster.count("left on n1"), 1);
+            assert_eq!(cluster.count("right on n1"), 1);
+            assert_eq!(cluster.count("right power-status n1"), 2);
         }
     }
 }
@@ -295,8 +286,8 @@ fn an_outlet_is_switched_on_again_whose_device_never_answered() {
     answers(&mut cluster, "n1");
     cluster.run(70_000);
     let told = cluster.trace.join("\n");
-    assert!(told.contains("left on "), "{told}");
-    assert!(cluster.hosts["n1"].is_powered, "{told}");
+    assert!(told.contains("left on "));
+    assert!(cluster.hosts["n1"].is_powered);
 }
 
 /// Nobody had lost it: an operator wanted it rebooted, and only who had begun with that knew.
@@ -312,8 +303,7 @@ fn who_had_begun_to_reboot_a_healthy_machine_ends_that_when_it_is_back() {
     assert_eq!(cluster.count("left on w"), 0);
     cluster.power_on("n2");
     cluster.run(6_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("left on n2"), 1, "{told}");
+    assert_eq!(cluster.count("left on n2"), 1);
 }
 
 /// The record that it was to stay off could not get into the log without the machine's own vote: the power-off for quorum came after it, and
@@ -331,9 +321,8 @@ fn whom_an_operator_has_switched_off_stays_off_when_the_other_one_goes_on_alone(
     cluster.leader = None;
     cluster.inject("n1", pair_fence(1));
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("verdict true"), 1, "{told}");
-    assert_eq!(cluster.count("st2 on n1"), 0, "{told}");
+    assert_eq!(cluster.count("verdict true"), 1);
+    assert_eq!(cluster.count("st2 on n1"), 0);
 }
 
 /// The daemon woke every millisecond until the maintenance was over.
@@ -382,8 +371,7 @@ fn a_device_may_act_after_both_have_met_again() {
     cluster.power_on("n1");
     loses_quorum(&mut cluster, "n1");
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st2 on n1"), 1, "{told}");
+    assert_eq!(cluster.count("st2 on n1"), 1);
 }
 
 /// Seed 1798074848888: its next boot had to be let in first, which took the place of its fencing, and the slow device ended that boot.
@@ -402,9 +390,9 @@ fn who_is_let_in_while_a_slow_device_is_still_at_it_is_powered_on_after_that() {
     cluster.elect_node("n1");
     cluster.run(30_000);
     let told = cluster.trace.join("\n");
-    assert!(told.contains("Unfencing n2"), "{told}");
-    assert!(cluster.count("st2 on n1") > 0, "{told}");
-    assert_eq!(presence(&cluster, "n2"), Presence::Online, "{told}");
+    assert!(told.contains("Unfencing n2"));
+    assert!(cluster.count("st2 on n1") > 0);
+    assert_eq!(presence(&cluster, "n2"), Presence::Online);
 }
 
 #[test]

@@ -22,7 +22,7 @@ fn three() -> Cluster {
 
 fn all_on(cluster: &Cluster, node: &str) {
     let active = cluster.active_on(node);
-    assert_eq!(active, ["db", "fs", "ip"], "{}", cluster.trace.join("\n"));
+    assert_eq!(active, ["db", "fs", "ip"]);
 }
 
 #[test]
@@ -46,11 +46,7 @@ fn a_group_starts_in_order_within_milliseconds() {
             .and_then(|t| t.parse().ok())
             .expect("a time")
     };
-    assert!(
-        at("db start n1") - at("fs start n1") <= 40,
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert!(at("db start n1") - at("fs start n1") <= 40);
 }
 
 #[test]
@@ -194,11 +190,7 @@ fn failed_fencing_blocks_until_an_operator_vouches() {
     cluster.dead_bmcs.insert("st1".to_owned());
     cluster.cut("n1");
     cluster.run(60_000);
-    assert!(
-        cluster.active_on("n2").is_empty(),
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert!(cluster.active_on("n2").is_empty());
     let failures = cluster.state().nodes[&NodeName::from("n1")].fence_failures;
     assert!((2..10).contains(&failures), "{failures} attempts");
     is_vouched_for(&mut cluster, "n1");
@@ -219,9 +211,9 @@ fn who_vouches_for_a_node_waits_for_no_device() {
     is_vouched_for(&mut cluster, "n1");
     all_on(&cluster, "n2");
     // The device's run is ended, and none tries again: the machine may be on its way back.
-    assert_eq!(tries(&cluster), 1, "{}", cluster.trace.join("\n"));
+    assert_eq!(tries(&cluster), 1);
     cluster.run(120_000);
-    assert_eq!(tries(&cluster), 1, "{}", cluster.trace.join("\n"));
+    assert_eq!(tries(&cluster), 1);
     all_on(&cluster, "n2");
     assert_eq!(cluster.count("db start n2"), 1);
 }
@@ -260,7 +252,7 @@ fn a_start_whose_failure_is_taken_back_is_tried_again() {
             .flat_map(|node| cluster.active_on(node))
             .any(|id| id == "db")
     };
-    assert!(!is_running(&cluster), "{}", cluster.trace.join("\n"));
+    assert!(!is_running(&cluster));
     for node in ["n1", "n2"] {
         let request = Request::Attribute {
             node: NodeName::from(node),
@@ -272,7 +264,7 @@ fn a_start_whose_failure_is_taken_back_is_tried_again() {
         cluster.ask("n1", request);
     }
     cluster.run(1_000);
-    assert!(is_running(&cluster), "{}", cluster.trace.join("\n"));
+    assert!(is_running(&cluster));
     cluster.check_equal();
 }
 
@@ -334,7 +326,7 @@ fn a_restarted_daemon_restarts_nothing() {
     cluster.restart_daemon("n1");
     cluster.run(30_000);
     all_on(&cluster, "n1");
-    assert_eq!(starts(&cluster), before, "{}", cluster.trace.join("\n"));
+    assert_eq!(starts(&cluster), before);
     assert_eq!(
         cluster
             .trace
@@ -357,12 +349,7 @@ fn a_start_that_outlives_its_daemon_is_awaited() {
     cluster.restart_daemon("n1");
     cluster.run(5_000);
     all_on(&cluster, "n1");
-    assert_eq!(
-        cluster.count("db start n1"),
-        1,
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.count("db start n1"), 1);
     assert_eq!(cluster.count("db start n2"), 0);
 }
 
@@ -376,7 +363,7 @@ fn a_new_leader_goes_on_in_the_middle() {
     all_on(&cluster, "n1");
     for resource in ["fs", "ip", "db"] {
         let starts = cluster.count(&format!("{resource} start n1"));
-        assert_eq!(starts, 1, "{resource}\n{}", cluster.trace.join("\n"));
+        assert_eq!(starts, 1, "{resource}");
     }
 }
 
@@ -396,11 +383,7 @@ fn a_drained_node_leaves_without_being_fenced() {
     cluster.step("n1", Event::Shutdown);
     cluster.run(5_000);
     all_on(&cluster, "n2");
-    assert!(
-        cluster.hosts["n1"].node.is_none(),
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert!(cluster.hosts["n1"].node.is_none());
     assert_eq!(
         cluster.state().nodes[&NodeName::from("n1")].presence,
         Presence::Left
@@ -424,13 +407,11 @@ fn an_empty_cluster_is_left_at_once() {
     cluster.run(1_000);
     cluster.step("n1", Event::Shutdown);
     cluster.run(500);
-    let told = cluster.trace.join("\n");
-    assert!(cluster.hosts["n1"].node.is_none(), "{told}");
+    assert!(cluster.hosts["n1"].node.is_none());
     assert!(
         !cluster
             .logged()
-            .any(|line| matches!(line, LogLine::NoProgress { .. })),
-        "{told}"
+            .any(|line| matches!(line, LogLine::NoProgress { .. }))
     );
 }
 
@@ -451,15 +432,7 @@ fn two_administrators_at_once_give_a_conflict() {
     };
     assert_eq!(revision, 2);
     assert!(text.ends_with("# one\n"));
-    let wrong = cluster.ask(
-        "n2",
-        Request::Apply {
-            text: "primitive".to_owned(),
-            based_on: None,
-            errors: OnErrors::Refuse,
-            who: String::new(),
-        },
-    );
+    let wrong = cluster.ask("n2", applying("primitive", ""));
     assert!(matches!(wrong, Some(Response::Refused { .. })), "{wrong:?}");
     cluster.check_equal();
 }
@@ -476,12 +449,7 @@ fn no_configuration_gives_a_revoked_operator_his_rights_back() {
     assert!(matches!(early, Some(Response::Refused { .. })), "{early:?}");
     cluster.ask("n1", rights(Switch::Off));
     assert!(cluster.state().revoked.contains("bob"));
-    let apply = Request::Apply {
-        text: format!("{WIKI}# a former text\n"),
-        based_on: None,
-        errors: OnErrors::Refuse,
-        who: "root".to_owned(),
-    };
+    let apply = applying(format!("{WIKI}# a former text\n"), "root");
     let applied = cluster.ask("n2", apply);
     assert!(
         matches!(applied, Some(Response::Done { .. })),
@@ -546,12 +514,7 @@ fn lied_about() -> Cluster {
 #[test]
 fn a_device_that_lied_is_not_asked_again() {
     let mut cluster = lied_about();
-    assert_eq!(
-        cluster.count("st1 off n2"),
-        1,
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.count("st1 off n2"), 1);
     assert_eq!(
         cluster.state().nodes[&NodeName::from("n1")].presence,
         Presence::Fenced
@@ -562,18 +525,8 @@ fn a_device_that_lied_is_not_asked_again() {
     cluster.inject("n2", contact("n1", ContactState::Back { incarnation }));
     cluster.inject("n2", EngineOutput::FencingDisproved { target, boot });
     cluster.run(1_000);
-    assert_eq!(
-        cluster.count("st1 off n2"),
-        1,
-        "{}",
-        cluster.trace.join("\n")
-    );
-    assert_eq!(
-        cluster.count("st1b off n2"),
-        1,
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.count("st1 off n2"), 1);
+    assert_eq!(cluster.count("st1b off n2"), 1);
 }
 
 /// Whoever has the entry of its fencing from a snapshot only is to find out, too, that a machine lives whose device has called it off; also
@@ -602,7 +555,7 @@ fn a_snapshot_tells_whose_boot_has_ended() {
             "the engine of w hears that boot {} of n1 has ended",
             incarnation.boot.0
         );
-        assert!(told.contains(&line), "{told}");
+        assert!(told.contains(&line));
     }
 }
 
@@ -618,16 +571,14 @@ fn a_leader_that_counts_as_off_says_that_its_device_lied() {
     }
     cluster.elect_node("n1");
     cluster.run(100);
-    let told = cluster.trace.join("\n");
     assert!(
         cluster
             .logged()
-            .any(|line| matches!(line, LogLine::FencingRefuted { .. })),
-        "{told}"
+            .any(|line| matches!(line, LogLine::FencingRefuted { .. }))
     );
     // Another device ends it.
     let ended = cluster.count("st1b off n2") + cluster.count("st1b off w");
-    assert!(ended >= 1, "{told}");
+    assert!(ended >= 1);
 }
 
 #[test]
@@ -642,7 +593,7 @@ fn powering_on_again_is_tried_more_than_once() {
     cluster.cut("n1");
     cluster.run(10_000);
     let tries = [cluster.count("st1 on n2"), cluster.count("st1 on w")];
-    assert_eq!(tries, [2, 1], "{}", cluster.trace.join("\n"));
+    assert_eq!(tries, [2, 1]);
     assert_eq!(
         cluster.state().nodes[&NodeName::from("n1")].presence,
         Presence::Online
@@ -678,9 +629,8 @@ fn what_fails_in_maintenance_is_recovered_after_it() {
     let resource = "db".to_owned();
     cluster.step("n1", Event::ProcessExited { resource });
     cluster.run(30_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n1"), ["fs", "ip"], "{told}");
-    assert!(cluster.active_on("n2").is_empty(), "{told}");
+    assert_eq!(cluster.active_on("n1"), ["fs", "ip"]);
+    assert!(cluster.active_on("n2").is_empty());
     // Nobody looks, so there is no failure to be shown; that nobody looks is.
     assert_eq!(failures(&cluster), []);
     let attributes = &cluster.state().nodes[&NodeName::from("n1")].permanent;
@@ -703,11 +653,10 @@ fn a_fence_device_whose_monitor_fails_is_shown_and_stops_nothing() {
     assert_eq!(failures(&cluster), []);
     cluster.dead_bmcs.insert("st1b".to_owned());
     cluster.run(30_000);
-    let told = cluster.trace.join("\n");
     // It was tried on the other one, too.
     let failed = |node: &str| ("st1b".to_owned(), node.to_owned(), 1);
-    assert_eq!(failures(&cluster), [failed("n1"), failed("n2")], "{told}");
+    assert_eq!(failures(&cluster), [failed("n1"), failed("n2")]);
     all_on(&cluster, "n1");
-    assert_eq!(cluster.count("db start n1"), 1, "{told}");
-    assert!(cluster.state().fencing.is_empty(), "{told}");
+    assert_eq!(cluster.count("db start n1"), 1);
+    assert!(cluster.state().fencing.is_empty());
 }

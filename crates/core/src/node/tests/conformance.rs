@@ -13,7 +13,6 @@ use super::attempts::DATABASE;
 use super::finds::{answers, finds_its_leader_again, loses_quorum, silent};
 use super::*;
 use crate::api::admin::{Lifetime, Switch};
-use crate::api::evidence::FenceOutcome;
 use crate::base::rng::Rng;
 use crate::base::seeded::{Bug, Careless};
 use crate::engine::tests::model::{A, B, Model, Node as Known, W, What, World, peer_of};
@@ -342,7 +341,7 @@ impl<'a> Day<'a> {
                 self.logs(What::Joined(number_of(&node.0), small(incarnation.boot)));
             }
             Entry::Fencing(record) if !record.is_on() => {
-                if matches!(record.outcome, FenceOutcome::Confirmed(_)) {
+                if record.outcome.is_confirmed() {
                     let (target, boot) = (number_of(&record.target.0), small(record.boot));
                     self.logs(What::Fenced(target, boot));
                 }

@@ -39,21 +39,21 @@ fn who_loses_all_others_at_once_waits_for_them() {
             answers(&mut cluster, "r2");
         }
         cluster.run(10_000);
-        assert_eq!(fencings(&cluster), count, "{}", cluster.trace.join("\n"));
+        assert_eq!(fencings(&cluster), count);
     }
 }
 
 #[test]
 fn who_loses_one_and_hears_another_fences_it_at_once() {
     let mut cluster = loses(&["r1"], true);
-    assert_eq!(fencings(&cluster), 1, "{}", cluster.trace.join("\n"));
+    assert_eq!(fencings(&cluster), 1);
     // Then nobody is left but the other one.
     cluster.run(5_000);
     let last = Millis(cluster.now - DETECTION_MS);
     cluster.engine_of("n1").heard = Some(last);
     silent(&mut cluster, "r2");
     cluster.run(300);
-    assert_eq!(fencings(&cluster), 2, "{}", cluster.trace.join("\n"));
+    assert_eq!(fencings(&cluster), 2);
 }
 
 /// Seed 1798134442149: a leader froze while a plan was made that had n1 fenced. It woke with that plan, long after n1 was back and others
@@ -76,14 +76,14 @@ fn who_wakes_with_an_old_plan_fences_nobody_without_a_lease() {
         cluster.step("n2", Event::Planned { id, plan });
     }
     let told = cluster.trace.join("\n");
-    assert!(!told.contains("Fencing n1"), "{told}");
+    assert!(!told.contains("Fencing n1"));
     // Nobody else was elected after all.
     cluster.engine_of("n2").has_lease = true;
     let leader = cluster.hosts.get_mut("n2").and_then(|n2| n2.node.as_mut());
     leader.expect("it lives").timing.plans_aside_from = 100;
     cluster.run(1_000);
     let told = cluster.trace.join("\n");
-    assert!(told.contains("st1 off"), "{told}");
+    assert!(told.contains("st1 off"));
 }
 
 /// Seed 1798240847434: a start that cannot be done without a quorum was taken for a demotion that cannot, and blocked a stop.

@@ -21,16 +21,9 @@ fn what_has_just_started_is_stopped_before_what_lies_under_it() {
     assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
     loses_quorum(&mut cluster, "n1");
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert!(
-        cluster.active_on("n1").is_empty(),
-        "something runs on: {told}"
-    );
+    assert!(cluster.active_on("n1").is_empty(), "something runs on");
     let position = |what| cluster.position(what);
-    assert!(
-        position("db stop n1") < position("address stop n1"),
-        "{told}"
-    );
+    assert!(position("db stop n1") < position("address stop n1"));
 }
 
 /// The same of what has just come from another node, which its log still names: it was left running, and without fencing started
@@ -60,8 +53,7 @@ fn what_has_just_arrived_is_stopped() {
         assert_eq!(cluster.active_on("n1"), ["vm"]);
         loses_quorum(&mut cluster, "n1");
         cluster.run(20_000);
-        let told = cluster.trace.join("\n");
-        assert!(cluster.active_on("n1").is_empty(), "{told}");
+        assert!(cluster.active_on("n1").is_empty());
     }
 }
 
@@ -86,7 +78,7 @@ primitive st2 stonith:external/ipmi params hostname=n2
     cluster.cut("n1");
     cluster.run(2_000);
     let told = cluster.trace.join("\n");
-    assert!(told.contains("Fencing n1"), "{told}");
+    assert!(told.contains("Fencing n1"));
     cluster.power_on("n1");
     cluster.run(1_700);
     // It is lost for a moment when the devices' delay for its earlier life is over.
@@ -95,9 +87,9 @@ primitive st2 stonith:external/ipmi params hostname=n2
     answers(&mut cluster, "n1");
     cluster.run(10_000);
     let told = cluster.trace.join("\n");
-    assert!(!told.contains("st1 off"), "{told}");
+    assert!(!told.contains("st1 off"));
     let status = &cluster.state().nodes[&NodeName::from("n1")];
-    assert_eq!(status.presence, Presence::Online, "{told}");
+    assert_eq!(status.presence, Presence::Online);
 }
 
 #[test]
@@ -115,8 +107,7 @@ fn a_restarted_daemon_stops_what_it_runs_a_second_time() {
     cluster.run(3_000);
     cluster.slow.insert("db stop".to_owned(), 500);
     for _ in 0..2 {
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"], "{told}");
+        assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
         loses_quorum(&mut cluster, "n1");
         cluster.run(DETECTION_MS);
         for _ in 0..1_000 {
@@ -129,13 +120,9 @@ fn a_restarted_daemon_stops_what_it_runs_a_second_time() {
             .map(|stop| (stop.run, stop.call.clone()))
             .expect("it stops");
         cluster.run(20_000);
-        let told = cluster.trace.join("\n");
-        assert!(cluster.active_on("n1").is_empty(), "{told}");
+        assert!(cluster.active_on("n1").is_empty());
         let position = |what| cluster.position(what);
-        assert!(
-            position("db stop n1") < position("address stop n1"),
-            "{told}"
-        );
+        assert!(position("db stop n1") < position("address stop n1"));
         finds_its_leader_again(&mut cluster, "n1");
         cluster.run(5_000);
         // The journal of this boot tells the next daemon of it.

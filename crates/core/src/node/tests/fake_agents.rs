@@ -108,8 +108,7 @@ impl Cluster {
             .collect();
         assert!(
             places.len() <= 1 || resource == CLONED,
-            "{resource} is active on {places:?}\n{}",
-            self.trace.join("\n")
+            "{resource} is active on {places:?}"
         );
     }
 

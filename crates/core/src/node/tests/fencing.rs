@@ -53,11 +53,7 @@ fn the_next_level_follows_and_what_the_first_switched_off_is_switched_on() {
     cluster.run(10_000);
     assert!(cluster.position("left off n2") < cluster.position("ipmi off n2"));
     assert!(cluster.position("ipmi off n2") < cluster.position("db start n2"));
-    assert!(
-        cluster.count("left on n2") >= 1,
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert!(cluster.count("left on n2") >= 1);
     assert!(cluster.count("ipmi on n2") >= 1);
 }
 
@@ -74,9 +70,8 @@ fn what_was_switched_off_for_a_silence_that_is_over_is_switched_on() {
     assert!(cluster.count("left off n2") > 0);
     super::finds::answers(&mut cluster, "n1");
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(presence(&cluster, "n1"), Presence::Online, "{told}");
-    assert!(cluster.count("left on n2") > 0, "{told}");
+    assert_eq!(presence(&cluster, "n1"), Presence::Online);
+    assert!(cluster.count("left on n2") > 0);
 }
 
 /// It was back on the first one before its leader had died, and ran on that one alone from then on.
@@ -90,8 +85,7 @@ fn the_next_leader_switches_on_the_second_outlet_too() {
     assert_eq!(presence(&cluster, "n1"), Presence::Online);
     cluster.cut("n2");
     cluster.run(3_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("right on w"), 1, "{told}");
+    assert_eq!(cluster.count("right on w"), 1);
 }
 
 /// One of two power supplies proves nothing.
@@ -158,12 +152,12 @@ primitive ipmi stonith:external/ipmi params hostname=n1 pcmk_delay_base=4s
 fn who_stood_still_looks_again_before_it_fences() {
     let mut cluster = waits_for_delay();
     let told = cluster.trace.join("\n");
-    assert!(told.contains("Fencing n1"), "{told}");
+    assert!(told.contains("Fencing n1"));
     cluster.now += 9_000;
     cluster.step("n2", Event::Tick);
     super::finds::answers(&mut cluster, "n1");
     cluster.run(10_000);
-    assert_eq!(offs(&cluster, "ipmi"), 0, "{}", cluster.trace.join("\n"));
+    assert_eq!(offs(&cluster, "ipmi"), 0);
 }
 
 /// Seed 1798059047769: a node was back within a second, and was powered off for that silence when the leader had lost it once more.
@@ -174,9 +168,9 @@ fn who_answers_during_the_delay_is_spared_at_once() {
     cluster.run(1_000);
     super::finds::silent(&mut cluster, "n1");
     cluster.run(3_000);
-    assert_eq!(offs(&cluster, "ipmi"), 0, "{}", cluster.trace.join("\n"));
+    assert_eq!(offs(&cluster, "ipmi"), 0);
     cluster.run(2_000);
-    assert_eq!(offs(&cluster, "ipmi"), 1, "{}", cluster.trace.join("\n"));
+    assert_eq!(offs(&cluster, "ipmi"), 1);
 }
 
 /// A leader waits for a device's delay, and loses the lead: the next one sees to it.
@@ -185,7 +179,7 @@ fn what_waits_for_a_delay_ends_with_the_lead() {
     let mut cluster = waits_for_delay();
     cluster.elect_node("w");
     cluster.run(20_000);
-    assert_eq!(offs(&cluster, "ipmi"), 1, "{}", cluster.trace.join("\n"));
+    assert_eq!(offs(&cluster, "ipmi"), 1);
 }
 
 /// Seed 101755: a machine boots as fast as its two outlets are switched off. It answered each time when the second one was at it, which
@@ -203,9 +197,9 @@ fn who_boots_as_fast_as_it_is_fenced_is_given_the_time() {
     // The second outlet has ended this boot.
     cluster.cut("n1");
     cluster.run(4_000);
-    assert_eq!(offs(&cluster, "left"), 1, "{}", cluster.trace.join("\n"));
+    assert_eq!(offs(&cluster, "left"), 1);
     cluster.run(10_000);
-    assert!(offs(&cluster, "left") >= 2, "{}", cluster.trace.join("\n"));
+    assert!(offs(&cluster, "left") >= 2);
 }
 
 /// A machine that died while it was let in was asked to do that itself, and half a minute later it was fenced: until then
@@ -228,8 +222,7 @@ location db-first db 100: n2
     assert_eq!(presence(&cluster, "n2"), Presence::Online, "it is back");
     cluster.cut("n2");
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("ipmi off n1"), 2, "{told}");
+    assert_eq!(cluster.count("ipmi off n1"), 2);
 }
 
 #[test]
@@ -259,8 +252,7 @@ fn attempts_end_and_come_ever_more_rarely() {
     cluster.run(600_000);
     let attempts = cluster.count("ipmi off n2") + cluster.count("ipmi off w");
     assert!((10..30).contains(&attempts), "{attempts} in ten minutes");
-    let failed =
-        |record: &&crate::state::FenceRecord| matches!(record.outcome, FenceOutcome::Failed(_));
+    let failed = |record: &&crate::state::FenceRecord| record.outcome.is_failed();
     assert!(cluster.state().fencing.iter().filter(failed).count() >= 5);
 }
 
@@ -373,11 +365,11 @@ fn fenced_for_quorum(devices: &str, dead: &str) -> (Cluster, String) {
     cluster.run(60_000);
     let said = |line: &&String| line.contains(" verdict ");
     let verdicts: Vec<&String> = cluster.trace.iter().filter(said).collect();
-    assert_eq!(verdicts.len(), 1, "{}", cluster.trace.join("\n"));
+    assert_eq!(verdicts.len(), 1);
     let (_, verdict) = verdicts[0].split_once("verdict ").expect("it says which");
     // When both speak again, what is on record decides whether anything starts beside what runs there.
     let record = cluster.state().fencing.back().expect("a record");
-    let is_confirmed = matches!(record.outcome, FenceOutcome::Confirmed(_));
+    let is_confirmed = record.outcome.is_confirmed();
     assert_eq!(is_confirmed, verdict == "true", "{record:?}");
     let verdict = verdict.to_owned();
     (cluster, verdict)
@@ -397,10 +389,9 @@ fn a_node_that_was_cut_off_from_its_storage_is_not_off() {
     for levels in ["ipmi san", "san ipmi", "ipmi,san", "san,ipmi"] {
         let devices = format!("{both}{levels}\n");
         let (cluster, verdict) = fenced_for_quorum(&devices, "ipmi");
-        let told = cluster.trace.join("\n");
-        assert_eq!(verdict, "false", "{told}");
-        assert!(cluster.count("ipmi off n1") > 0, "{told}");
-        assert_eq!(cluster.count("san off n1"), 0, "{levels}: {told}");
+        assert_eq!(verdict, "false");
+        assert!(cluster.count("ipmi off n1") > 0);
+        assert_eq!(cluster.count("san off n1"), 0, "{levels}");
     }
 }
 
@@ -415,14 +406,13 @@ fn the_devices_of_a_level_must_be_off_at_the_same_time() {
         .insert("left power-status n2".to_owned(), reads);
     cluster.cut("n1");
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
     let count =
         |what: &str| cluster.count(&format!("{what} n2")) + cluster.count(&format!("{what} w"));
-    assert_eq!(count("left off"), 2, "{told}");
+    assert_eq!(count("left off"), 2);
     let reads =
         ["n2", "w"].map(|by| cluster.count_until_fenced(&format!("left power-status {by}")));
-    assert_eq!(reads, [2, 2], "{told}");
-    assert_eq!(cluster.active_on("n2"), ["db"], "{told}");
+    assert_eq!(reads, [2, 2]);
+    assert_eq!(cluster.active_on("n2"), ["db"]);
 }
 
 /// A management board that was off once needs no second word when the outlet behind it, and with it its own power, is off.
@@ -434,14 +424,9 @@ fn a_board_that_lost_its_own_power_is_not_asked_for_more() {
         .insert("ipmi power-status n2".to_owned(), [2, 1].into());
     cluster.cut("n1");
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(
-        cluster.count_until_fenced("ipmi power-status n2"),
-        2,
-        "{told}"
-    );
-    assert_eq!(cluster.count("ipmi off n2"), 1, "{told}");
-    assert_eq!(cluster.active_on("n2"), ["db"], "{told}");
+    assert_eq!(cluster.count_until_fenced("ipmi power-status n2"), 2);
+    assert_eq!(cluster.count("ipmi off n2"), 1);
+    assert_eq!(cluster.active_on("n2"), ["db"]);
 }
 
 /// Of two outlets each must say that it is off; that it could not be asked again says nothing.
@@ -454,11 +439,10 @@ fn an_outlet_that_could_not_be_asked_again_is_switched_again() {
         .insert("left power-status n2".to_owned(), reads);
     cluster.cut("n1");
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
     let count =
         |what: &str| cluster.count(&format!("{what} n2")) + cluster.count(&format!("{what} w"));
-    assert_eq!(count("left off"), 2, "{told}");
-    assert_eq!(cluster.active_on("n2"), ["db"], "{told}");
+    assert_eq!(count("left off"), 2);
+    assert_eq!(cluster.active_on("n2"), ["db"]);
 }
 
 /// Seed 197 of those with delays: it answered the new leader all the time, and was powered off since another one was lost.
@@ -483,9 +467,9 @@ fn who_answers_is_not_fenced_along_with_another_one() {
     cluster.elect_node("n2");
     cluster.run(6_000);
     let told = cluster.trace.join("\n");
-    assert!(told.contains("st-n5 off"), "{told}");
-    assert!(!told.contains("st-n3 off"), "{told}");
-    assert_eq!(presence(&cluster, "n3"), Presence::Online, "{told}");
+    assert!(told.contains("st-n5 off"));
+    assert!(!told.contains("st-n3 off"));
+    assert_eq!(presence(&cluster, "n3"), Presence::Online);
 }
 
 /// One that leads alone, and whose only companion was fenced before both lost their power.
@@ -538,14 +522,9 @@ fn who_makes_sure_that_a_machine_is_off_leaves_it_as_an_operator_wants_it() {
     ] {
         let mut cluster = alone_after(orders);
         cluster.run(120_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.active_on("n1"), ["db"], "{told}");
-        assert_eq!(cluster.count("st off n1"), 1, "{told}");
-        assert_eq!(
-            cluster.count("st on n1"),
-            usize::from(is_on),
-            "{orders:?}: {told}"
-        );
+        assert_eq!(cluster.active_on("n1"), ["db"]);
+        assert_eq!(cluster.count("st off n1"), 1);
+        assert_eq!(cluster.count("st on n1"), usize::from(is_on), "{orders:?}");
     }
 }
 
@@ -576,9 +555,9 @@ fn a_fencing_outlives_the_daemon_that_had_it_done() {
     cluster.elect_node("n2");
     cluster.run(5_000);
     let told = cluster.trace.join("\n");
-    assert_eq!(presence(&cluster, "n1"), Presence::Fenced, "{told}");
-    assert!(!told.contains("Fencing n1"), "{told}");
-    assert_eq!(cluster.active_on("n2"), ["db"], "{told}");
+    assert_eq!(presence(&cluster, "n1"), Presence::Fenced);
+    assert!(!told.contains("Fencing n1"));
+    assert_eq!(cluster.active_on("n2"), ["db"]);
     let left = cluster.hosts["n2"].tmpfs.keys();
     assert_eq!(left.filter(|key| key.starts_with("fenced/")).count(), 0);
 }
@@ -616,5 +595,5 @@ fn a_late_record_powers_on_nothing_that_was_switched_off_since() {
     cluster.elect_node("w");
     cluster.run(5_000);
     let told = cluster.trace.join("\n");
-    assert!(!told.contains("ipmi on"), "{told}");
+    assert!(!told.contains("ipmi on"));
 }

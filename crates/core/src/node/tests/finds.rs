@@ -86,12 +86,7 @@ fn a_lost_asking_for_a_device_is_repeated() {
     cluster.run(3_500);
     assert_eq!(cluster.lost_askings, 0, "it was asked for elsewhere");
     let status = &cluster.state().nodes[&NodeName::from("n2")];
-    assert_eq!(
-        status.presence,
-        Presence::Fenced,
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(status.presence, Presence::Fenced);
 }
 
 /// The same find: who answers again before a device has done anything is not fenced any more.
@@ -110,7 +105,7 @@ fn who_answers_again_is_not_fenced_for_its_silence() {
     assert!(!leader.fencing.is_fencing(&"n2".into()), "it is over");
     cluster.run(120_000);
     let offs = cluster.trace.iter().filter(|line| line.contains(" off "));
-    assert_eq!(offs.count(), 0, "{}", cluster.trace.join("\n"));
+    assert_eq!(offs.count(), 0);
     let status = &cluster.state().nodes[&NodeName::from("n2")];
     assert_eq!(status.presence, Presence::Online);
     assert!(cluster.hosts["n2"].is_powered);
@@ -124,8 +119,7 @@ fn who_answers_the_one_with_the_device_is_switched_off_only_when_that_is_meant()
     let since = Millis(cluster.now);
     cluster.inject("n3", contact("n2", ContactState::Lost { since }));
     cluster.run(3_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st2 off n1"), 1, "{told}");
+    assert_eq!(cluster.count("st2 off n1"), 1);
     assert!(!obeys_a_late_word(0, false));
 }
 
@@ -181,7 +175,7 @@ fn who_was_away_itself_is_not_asked_at_once_to_fence_another_one() {
         answers(&mut cluster, "n2");
         cluster.run(5_000);
         let offs = cluster.trace.iter().any(|line| line.contains("st2 off"));
-        assert!(!offs, "{ms}\n{}", cluster.trace.join("\n"));
+        assert!(!offs, "{ms}");
     }
 }
 
@@ -267,12 +261,7 @@ fn a_watchdog_is_not_fed_without_a_lease() {
     let text = format!("{NO_DEVICES}\nprimitive db ocf:sim:Database op monitor interval=10s\n");
     let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
     cluster.run(3_000);
-    assert_eq!(
-        cluster.active_on("n1"),
-        ["db"],
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.active_on("n1"), ["db"]);
     assert!(cluster.fed_until["n1"] > cluster.now);
     cluster
         .scripted
@@ -316,31 +305,13 @@ group all fs db
     cluster.inject("n2", EngineOutput::DispatchReady { term });
     cluster.inject("w", EngineOutput::Following { leader, term });
     cluster.run(6_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(
-        cluster.count("fs start n1"),
-        1,
-        "what was begun ends\n{told}"
-    );
-    assert_eq!(
-        cluster.count("db start n1"),
-        0,
-        "nothing more is begun\n{told}"
-    );
-    assert_eq!(
-        cluster.count("fs start n2"),
-        0,
-        "it is not fenced yet\n{told}"
-    );
+    assert_eq!(cluster.count("fs start n1"), 1, "what was begun ends");
+    assert_eq!(cluster.count("db start n1"), 0, "nothing more is begun");
+    assert_eq!(cluster.count("fs start n2"), 0, "it is not fenced yet");
     cluster.dead_bmcs.clear();
     cluster.slow.clear();
     cluster.run(60_000);
-    assert_eq!(
-        cluster.active_on("n2"),
-        ["db", "fs"],
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.active_on("n2"), ["db", "fs"]);
     assert!(cluster.position("power of n1 is gone") < cluster.position("fs start n2"));
 }
 
@@ -391,9 +362,8 @@ fn only_who_can_be_fenced_waits_for_a_second_election() {
         cluster.run(2 * DETECTION_MS + DETECTION_MS / 2);
         finds_its_leader_again(&mut cluster, "n1");
         cluster.run(5_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.count("db stop n1"), stops, "{told}");
-        assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"], "{told}");
+        assert_eq!(cluster.count("db stop n1"), stops);
+        assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
     }
 }
 
@@ -414,12 +384,8 @@ fn who_loses_its_quorum_after_a_cleanup_looks_and_stops() {
     cluster.ask("n2", request);
     loses_quorum(&mut cluster, "n1");
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert!(cluster.active_on("n1").is_empty(), "{told}");
-    assert!(
-        cluster.position("db stop n1") < cluster.position("fs stop n1"),
-        "{told}"
-    );
+    assert!(cluster.active_on("n1").is_empty());
+    assert!(cluster.position("db stop n1") < cluster.position("fs stop n1"));
 }
 
 /// Without fencing the others wait as long as that look and all stops may take.
@@ -444,11 +410,7 @@ fn a_look_before_the_stops_counts_for_those_that_take_over() {
     silent(&mut cluster, "n1");
     // Two owners at once end the test.
     cluster.run(150_000);
-    assert!(
-        cluster.active_on("n1").is_empty(),
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert!(cluster.active_on("n1").is_empty());
 }
 
 /// Seed 1797529881397: a leader that had been frozen heard that the database had been stopped for want of a quorum, and
@@ -473,14 +435,10 @@ fn nothing_starts_on_top_of_what_a_node_still_stops_by_itself() {
     cluster.trace.clear();
     finds_its_leader_again(&mut cluster, "n1");
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"], "{told}");
+    assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
     assert!(cluster.position("address stop n1") < cluster.position("address start n1"));
-    assert!(
-        cluster.position("address start n1") < cluster.position("db start n1"),
-        "{told}"
-    );
-    assert_eq!(cluster.count("db start n1"), 1, "{told}");
+    assert!(cluster.position("address start n1") < cluster.position("db start n1"));
+    assert_eq!(cluster.count("db start n1"), 1);
 }
 
 /// An order that was given before the node lost its quorum comes when it has stopped what lies under it by itself.
@@ -503,12 +461,8 @@ fn an_older_order_begins_nothing_on_top_of_what_a_node_has_stopped_by_itself() {
     finds_its_leader_again(&mut cluster, "n1");
     cluster.lost_orders.clear();
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"], "{told}");
-    assert!(
-        cluster.position("address start n1") < cluster.position("db start n1"),
-        "{told}"
-    );
+    assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
+    assert!(cluster.position("address start n1") < cluster.position("db start n1"));
 }
 
 /// Results that a node finds in a snapshot are in the log: their entries never come.
@@ -547,9 +501,8 @@ fn what_a_former_leader_only_meant_to_start_is_started() {
     cluster.elect_node("n3");
     cluster.lost_orders.clear();
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"], "{told}");
-    assert_eq!(cluster.count("db start n1"), 1, "{told}");
+    assert_eq!(cluster.active_on("n1"), ["address", "db", "fs"]);
+    assert_eq!(cluster.count("db start n1"), 1);
 }
 
 /// Seed 39: a cleanup forgot that the address was there, and before the look at it was over the disk under it was stopped.
@@ -575,8 +528,7 @@ fn what_lies_under_a_forgotten_resource_waits_for_the_look_at_it() {
     cluster.ask("n2", cleanup);
     cluster.ask("n2", standby);
     cluster.run(15_000);
-    let told = cluster.trace.join("\n");
-    assert!(cluster.active_on("n1").is_empty(), "{told}");
+    assert!(cluster.active_on("n1").is_empty());
     let stopped = ["db", "address", "fs"].map(|id| cluster.position(&format!("{id} stop n1")));
-    assert!(stopped.is_sorted(), "{told}");
+    assert!(stopped.is_sorted());
 }

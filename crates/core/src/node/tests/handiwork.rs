@@ -64,12 +64,7 @@ fn the_monitor_of_what_was_moved_by_hand_ends() {
     moves_by_hand(&mut cluster);
     applies(&mut cluster, &text);
     cluster.run(130_000);
-    assert_eq!(
-        cluster.count("db stop n3"),
-        0,
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.count("db stop n3"), 0);
 }
 
 /// A node's maintenance begins and ends; `text` is the configuration without it.

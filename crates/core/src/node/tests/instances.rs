@@ -2,7 +2,7 @@
 
 use super::unfenced::{applies, elsewhere, hears_no_more, is_lost, maintenance};
 use super::*;
-use crate::api::admin::{OnErrors, Switch};
+use crate::api::admin::Switch;
 
 fn running(text: &str) -> Cluster {
     let mut cluster = Cluster::new(&["n1", "n2"], &unfenced(text));
@@ -32,20 +32,14 @@ fn an_instance_that_became_one_too_many_in_a_maintenance_is_stopped() {
     applies(&mut cluster, &text);
     maintenance(&mut cluster, Switch::Off);
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert!(cluster.active_on("n2").is_empty(), "{told}");
+    assert!(cluster.active_on("n2").is_empty());
 }
 
 /// `db:0` was stopped as `db`, again and again, and ran on.
 #[test]
 fn running_instances_keep_their_names() {
     let mut cluster = running(&cloned("globally-unique=true"));
-    let request = Request::Apply {
-        text: unfenced(&cloned("globally-unique=false")),
-        based_on: None,
-        errors: OnErrors::Refuse,
-        who: String::new(),
-    };
+    let request = applying(unfenced(&cloned("globally-unique=false")), "");
     let reply = cluster.ask("n1", request);
     assert_eq!(
         reply.as_ref().and_then(Response::refusal),

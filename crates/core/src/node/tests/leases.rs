@@ -25,8 +25,8 @@ fn who_stood_still_while_it_wrote_looks_again_before_it_fences() {
         silent(&mut cluster, "n1");
         cluster.run(100);
         let told = cluster.trace.join("\n");
-        assert!(told.contains("Fencing n1"), "{told}");
-        assert_eq!(offs(&cluster, "left"), 0, "{told}");
+        assert!(told.contains("Fencing n1"));
+        assert_eq!(offs(&cluster, "left"), 0);
         cluster.now += 9_000;
         cluster.engine_of("n2").has_lease = has_lease;
         if is_written {
@@ -41,9 +41,9 @@ fn who_stood_still_while_it_wrote_looks_again_before_it_fences() {
         cluster.run(3_000);
         cluster.engine_of("n2").has_lease = true;
         cluster.run(5_000);
-        let told = cluster.trace.join("\n");
+        let _told = cluster.trace.join("\n");
         let case = format!("{has_lease} {is_written} {is_back}");
-        assert_eq!(offs(&cluster, "left") == 0, is_back, "{case}: {told}");
+        assert_eq!(offs(&cluster, "left") == 0, is_back, "{case}");
     }
 }
 
@@ -57,8 +57,7 @@ fn who_stood_still_during_an_attempt_looks_again_before_the_next_one() {
         cluster.lost_askings = usize::MAX;
         silent(&mut cluster, "n1");
         cluster.run(1_000);
-        let told = cluster.trace.join("\n");
-        assert!(cluster.lost_askings < usize::MAX, "{told}");
+        assert!(cluster.lost_askings < usize::MAX);
         cluster.lost_askings = 0;
         cluster.now += 90_000;
         cluster.engine_of("n2").has_lease = false;
@@ -67,11 +66,10 @@ fn who_stood_still_during_an_attempt_looks_again_before_the_next_one() {
             answers(&mut cluster, "n1");
         }
         cluster.run(3_000);
-        assert_eq!(offs(&cluster, "ipmi"), 0, "{}", cluster.trace.join("\n"));
+        assert_eq!(offs(&cluster, "ipmi"), 0);
         cluster.engine_of("n2").has_lease = true;
         cluster.run(5_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(offs(&cluster, "ipmi") == 0, is_back, "{told}");
+        assert_eq!(offs(&cluster, "ipmi") == 0, is_back);
     }
 }
 
@@ -98,11 +96,10 @@ fn who_does_not_lead_any_more_switches_off_no_second_outlet() {
         cluster.run(5_000);
         cluster.inject("n2", EngineOutput::NoLeader { term });
         cluster.run(5_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.count("left off n2"), 1, "{told}");
-        assert_eq!(cluster.count("left on n2"), 1, "{told}");
-        assert_eq!(offs(&cluster, "right"), 0, "{told}");
-        assert_eq!(presence(&cluster, "n1"), Presence::Online, "{told}");
+        assert_eq!(cluster.count("left off n2"), 1);
+        assert_eq!(cluster.count("left on n2"), 1);
+        assert_eq!(offs(&cluster, "right"), 0);
+        assert_eq!(presence(&cluster, "n1"), Presence::Online);
     }
 }
 
@@ -120,10 +117,10 @@ fn who_does_not_lead_any_more_has_no_device_begin() {
     cluster.engine_of("n2").has_lease = false;
     cluster.inject("n2", EngineOutput::NoLeader { term });
     cluster.run(90_000);
-    assert_eq!(offs(&cluster, "ipmi"), 0, "{}", cluster.trace.join("\n"));
+    assert_eq!(offs(&cluster, "ipmi"), 0);
     cluster.elect_node("w");
     cluster.run(5_000);
-    assert_eq!(offs(&cluster, "ipmi"), 1, "{}", cluster.trace.join("\n"));
+    assert_eq!(offs(&cluster, "ipmi"), 1);
 }
 
 /// The daemon that had a device switch off the first of two outlets was started anew meanwhile, and knows nothing of it when the machine
@@ -140,7 +137,7 @@ fn an_outlet_whose_runner_has_forgotten_it_is_switched_on_again() {
         cluster.lost_askings = usize::MAX;
         cluster.restart_daemon("w");
         cluster.run(3_000);
-        assert_eq!(offs(&cluster, "left"), 1, "{}", cluster.trace.join("\n"));
+        assert_eq!(offs(&cluster, "left"), 1);
         let incarnation = cluster.incarnation("n1");
         for node in ["n2", "w"] {
             if node == "n2" || answers_the_runner {
@@ -150,8 +147,8 @@ fn an_outlet_whose_runner_has_forgotten_it_is_switched_on_again() {
         cluster.lost_askings = 0;
         cluster.run(5_000);
         let told = cluster.trace.join("\n");
-        assert_eq!(offs(&cluster, "right"), 0, "{told}");
-        assert!(told.contains("left on "), "{told}");
+        assert_eq!(offs(&cluster, "right"), 0);
+        assert!(told.contains("left on "));
     }
 }
 

@@ -4,7 +4,7 @@ use super::attempts::fence;
 use super::fencing::{offs, waits_for_delay};
 use super::finds::loses_quorum;
 use super::*;
-use crate::api::admin::{Access, FenceAction, Lifetime, OnErrors, Switch};
+use crate::api::admin::{Access, FenceAction, Lifetime, Switch};
 use crate::engine::{Blocked, PairFencing};
 
 /// What an agent answers whose program is not there.
@@ -60,14 +60,12 @@ fn with_three_voters_nobody_is_fenced_before_the_maintenance_ends() {
     cluster.run(1_000);
     cluster.cut("n1");
     cluster.run(120_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(fencings(&cluster), 0, "{told}");
-    assert!(cluster.active_on("n2").is_empty(), "{told}");
+    assert_eq!(fencings(&cluster), 0);
+    assert!(cluster.active_on("n2").is_empty());
     maintenance(&mut cluster, Switch::Off, None);
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
     assert!(cluster.position("st1 off n2") < cluster.position("fs start n2"));
-    assert_eq!(cluster.active_on("n2"), ["db", "fs"], "{told}");
+    assert_eq!(cluster.active_on("n2"), ["db", "fs"]);
 }
 
 /// Seed 1798135080561: its fence device was to wait for some seconds, in which a maintenance began.
@@ -76,10 +74,10 @@ fn a_fencing_that_was_decided_before_does_not_begin() {
     let mut cluster = waits_for_delay();
     maintenance(&mut cluster, Switch::On, None);
     cluster.run(20_000);
-    assert_eq!(offs(&cluster, "ipmi"), 0, "{}", cluster.trace.join("\n"));
+    assert_eq!(offs(&cluster, "ipmi"), 0);
     maintenance(&mut cluster, Switch::Off, None);
     cluster.run(10_000);
-    assert_eq!(offs(&cluster, "ipmi"), 1, "{}", cluster.trace.join("\n"));
+    assert_eq!(offs(&cluster, "ipmi"), 1);
 }
 
 /// Whose disk hangs ends for the sake of the others: only where they go on with what it runs.
@@ -179,12 +177,7 @@ fn the_maintenance_that_a_nodes_statement_has_is_ended_as_well() {
     assert!(is_refused, "{reply:?}");
     maintenance(&mut cluster, Switch::Off, Some("n1"));
     cluster.run(10_000);
-    assert_eq!(
-        cluster.active_on("n1"),
-        ["db", "fs"],
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.active_on("n1"), ["db", "fs"]);
     let rest = maintenance(&mut cluster, Switch::Off, None);
     assert!(
         rest.ends_with("the cluster is not in maintenance"),
@@ -221,9 +214,8 @@ fn in_a_pair_nobody_is_fenced_and_what_runs_goes_on() {
     cluster.inject("n1", contact("n2", ContactState::Lost { since }));
     loses_quorum(&mut cluster, "n1");
     cluster.run(120_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n1"), ["db", "fs"], "{told}");
-    assert_eq!(fencings(&cluster), 0, "{told}");
+    assert_eq!(cluster.active_on("n1"), ["db", "fs"]);
+    assert_eq!(fencings(&cluster), 0);
 }
 
 /// Without a quorum the maintenance cannot be ended; the operator's order is the way out, for this one loss.
@@ -260,9 +252,9 @@ fn powers_off_in_maintenance(action: FenceAction) {
     cluster.inject("n1", request);
     cluster.run(5_000);
     let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("verdict true"), 1, "{told}");
+    assert_eq!(cluster.count("verdict true"), 1);
     let cause = crate::api::reason::FenceCause::Requested { who: "ann".into() };
-    assert!(told.contains(&cause.to_string()), "{told}");
+    assert!(told.contains(&cause.to_string()));
     let reply = cluster.replies.pop_back();
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     assert_eq!(pair_fencing(&cluster, "n1"), PairFencing::Maintenance);
@@ -272,12 +264,7 @@ fn powers_off_in_maintenance(action: FenceAction) {
 fn a_pair_whose_fencing_is_switched_off_fences_nobody() {
     let mut cluster = Cluster::new(&["n1", "n2"], GROUP);
     cluster.run(1_000);
-    let request = Request::Apply {
-        text: format!("{GROUP}property stonith-enabled=false\n"),
-        based_on: None,
-        errors: OnErrors::Refuse,
-        who: "root".to_owned(),
-    };
+    let request = applying(format!("{GROUP}property stonith-enabled=false\n"), "root");
     let reply = cluster.ask("n1", request);
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     assert_eq!(pair_fencing(&cluster, "n1"), PairFencing::Disabled);
@@ -302,9 +289,8 @@ primitive st2 stonith:external/ipmi params hostname=n2
         cluster.run(5_000);
         let number = cluster.state().next_transition;
         cluster.run(60_000);
-        let told = cluster.trace.join("\n");
         // The harness ends the test if the database is active twice.
-        assert_eq!(cluster.active_on("n1"), ["db"], "{told}");
+        assert_eq!(cluster.active_on("n1"), ["db"]);
         assert_eq!(
             cluster.state().next_transition,
             number,
@@ -334,7 +320,7 @@ primitive st2 stonith:external/ipmi params hostname=n2
             true => [&[], &["db"]],
             false => [&["db"], &[]],
         };
-        assert_eq!(places, expected, "{}", cluster.trace.join("\n"));
+        assert_eq!(places, expected);
     }
 }
 
@@ -359,7 +345,7 @@ fn a_monitor_that_has_failed_is_cancelled_once_and_begun_again() {
         cluster.run(1_000);
         let remembered = cluster.hosts["n1"].tmpfs.keys();
         let running = remembered.filter(|key| key.starts_with("monitor/"));
-        assert_eq!(running.count(), monitors, "{}", cluster.trace.join("\n"));
+        assert_eq!(running.count(), monitors);
     }
     assert!(cluster.state().next_transition < before + 8);
 }
@@ -376,12 +362,7 @@ fn who_cannot_look_for_what_it_never_ran_keeps_nobody_from_starting_it() {
             .insert("db monitor n2".to_owned(), [answer; 9].into());
         super::unfenced::applies(&mut cluster, text);
         cluster.run(5_000);
-        assert_eq!(
-            cluster.active_on("n1"),
-            ["db"],
-            "{answer}: {}",
-            cluster.trace.join("\n")
-        );
+        assert_eq!(cluster.active_on("n1"), ["db"], "{answer}");
     }
 }
 
@@ -399,7 +380,7 @@ fn nothing_is_promoted_beside_a_promoted_instance_that_nobody_can_look_at() {
         maintenance(&mut cluster, Switch::Off, None);
         cluster.run(60_000);
         let promotions = ["n1", "n2"].map(|node| cluster.count(&format!("web promote {node}")));
-        assert_eq!(promotions, [1, 0], "{answer}: {}", cluster.trace.join("\n"));
+        assert_eq!(promotions, [1, 0], "{answer}");
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::attempts::fence;
 use super::*;
-use crate::api::admin::{Access, FenceAction, Lifetime, OnErrors};
+use crate::api::admin::{Access, FenceAction, Lifetime};
 use crate::api::reason::{Refusal, RefusalCode};
 use crate::engine::Blocked;
 use crate::manager::outbox::Outbox;
@@ -40,7 +40,7 @@ fn a_node_is_not_removed_while_a_start_there_is_on_its_way_into_the_log() {
     cluster.removals = Some(BTreeMap::new());
     cluster.holds_intents = true;
     cluster.run(1_000);
-    assert!(cluster.held_from.is_some(), "{}", cluster.trace.join("\n"));
+    assert!(cluster.held_from.is_some());
     assert_eq!(cluster.ask("n1", remove("n3")), None);
     cluster.held_from = None;
     cluster.commit();
@@ -63,28 +63,14 @@ fn who_is_about_to_be_removed_takes_nothing_and_takes_it_again_if_it_stays() {
     assert_eq!(cluster.active_on("n1"), ["db"]);
     // The engine has not answered yet.
     assert_eq!(cluster.ask("n1", remove("n3")), None);
-    let request = Request::Apply {
-        text: DATABASE.replace("db 100: n3", "db inf: n3"),
-        based_on: None,
-        errors: OnErrors::Refuse,
-        who: String::new(),
-    };
+    let request = applying(DATABASE.replace("db 100: n3", "db inf: n3"), "");
     cluster.ask("n1", request);
     cluster.run(2_000);
-    assert!(
-        cluster.active_on("n3").is_empty(),
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert!(cluster.active_on("n3").is_empty());
     // Another one leads: the removal is not in its log.
     cluster.elect_node("n2");
     cluster.run(3_000);
-    assert_eq!(
-        cluster.active_on("n3"),
-        ["db"],
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.active_on("n3"), ["db"]);
 }
 
 /// Seed 1798138443336: an operator had ended its maintenance, but the configuration said so still, and that was in force again.
@@ -315,9 +301,8 @@ fn who_leads_no_more_carries_out_nothing_that_was_passed_on() {
             cluster.inject("n1", EngineOutput::Message { from, bytes });
         }
         cluster.run(2_000);
-        let told = cluster.trace.join("\n");
-        assert!(cluster.hosts["n3"].is_powered, "{told}");
-        assert_eq!(cluster.leader, leader, "{told}");
+        assert!(cluster.hosts["n3"].is_powered);
+        assert_eq!(cluster.leader, leader);
     }
 }
 
@@ -332,13 +317,11 @@ fn a_late_fencing_spares_the_next_boot() {
     for asked in 1..=2 {
         cluster.ask("n2", fence("n3", FenceAction::Reboot));
         cluster.run(5_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.count("power of n3 is gone"), asked, "{told}");
+        assert_eq!(cluster.count("power of n3 is gone"), asked);
         let (from, bytes) = (NodeName::from("n2"), bytes.clone());
         cluster.inject("n1", EngineOutput::Message { from, bytes });
         cluster.run(5_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.count("power of n3 is gone"), asked, "{told}");
+        assert_eq!(cluster.count("power of n3 is gone"), asked);
     }
 }
 
@@ -453,18 +436,12 @@ primitive st2 stonith:external/ipmi params hostname=n2
         let mut cluster = Cluster::new(&["n1", "n2", "w"], &tied);
         cluster.run(1_000);
         assert_eq!(cluster.active_on("w"), ["db"]);
-        let request = Request::Apply {
-            text: text.to_owned(),
-            based_on: None,
-            errors: OnErrors::Refuse,
-            who: String::new(),
-        };
+        let request = applying(text, "");
         let reply = cluster.ask("n1", request);
         assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
         cluster.run(5_000);
-        let told = cluster.trace.join("\n");
-        assert!(cluster.active_on("w").is_empty(), "{told}");
-        assert_eq!(cluster.active_on("n1"), left, "{told}");
+        assert!(cluster.active_on("w").is_empty());
+        assert_eq!(cluster.active_on("n1"), left);
         assert!(!crate::state::facts::takes_part(
             cluster.state(),
             &"w".into()
@@ -494,7 +471,7 @@ fn a_new_leader_takes_back_what_is_blocked_no_more() {
     assert_eq!(told(&cluster), Some(1));
     cluster.elect_node("n2");
     cluster.run(5_000);
-    assert_eq!(told(&cluster), Some(0), "{}", cluster.trace.join("\n"));
+    assert_eq!(told(&cluster), Some(0));
     let number = cluster.state().next_transition;
     cluster.elect_node("n3");
     cluster.run(5_000);

@@ -48,8 +48,7 @@ fn is_found_when_its_source_is_off(cluster: &mut Cluster) {
     applies(cluster, &placed("n2").replace("true", "false"));
     confirms(cluster, "n3");
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(elsewhere(cluster), ["vm"], "{told}");
+    assert_eq!(elsewhere(cluster), ["vm"]);
     assert!(cluster.position("vm stop n1") < cluster.position("vm start n2"));
 }
 
@@ -82,13 +81,12 @@ fn what_a_source_that_is_back_has_sent_runs_on() {
     arrives(&mut cluster);
     cluster.run(20_000);
     let holders: Vec<_> = cluster.state().holders_of("vm").collect();
-    let told = cluster.trace.join("\n");
     assert!(
         matches!(holders[..], [(node, holder)] if node.0 == "n1" && !holder.is_open),
-        "{holders:?}\n{told}"
+        "{holders:?}"
     );
     let restarts = cluster.count("vm stop n1") + cluster.count("vm start n1");
-    assert_eq!(restarts, 0, "{told}");
+    assert_eq!(restarts, 0);
 }
 
 /// The look was ordered by an operator, and what it saw before the arrival is told when the source is off.
@@ -136,7 +134,7 @@ fn a_fencing_does_not_wait_for_the_look_at_the_source() {
     let before = attempts(&cluster);
     cluster.run(5_000);
     assert_eq!(cluster.count("vm migrate_to n3"), 0);
-    assert!(attempts(&cluster) > before, "{}", cluster.trace.join("\n"));
+    assert!(attempts(&cluster) > before);
 }
 
 /// No result of that order will ever come: a look at the source ends the doubt.
@@ -181,8 +179,7 @@ fn what_may_have_arrived_is_looked_for_before_it_is_started() {
     cluster.cut("n3");
     silent(&mut cluster, "n3");
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("vm start n1"), 0, "{told}");
+    assert_eq!(cluster.count("vm start n1"), 0);
     assert!(cluster.state().holders_of("vm").all(|(_, it)| !it.is_open));
 }
 
@@ -199,8 +196,7 @@ fn what_stays_after_a_migration_that_was_given_up_is_monitored_again() {
     assert_eq!(cluster.active_on("n3"), ["vm"]);
     cluster.hosts.get_mut("n3").expect("n3").active.clear();
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n3"), ["vm"], "{told}");
+    assert_eq!(cluster.active_on("n3"), ["vm"]);
 }
 
 /// An agent that is told of another guest finds none, and stops none.
@@ -235,9 +231,8 @@ fn a_migration_that_failed_by_a_clock_that_was_ahead_is_recovered_from_once() {
     cluster.ahead_ms.clear();
     applies(&mut cluster, &placed("n3"));
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n3"), ["vm"], "{told}");
-    assert_eq!(cluster.count("vm start n3"), 1, "{told}");
+    assert_eq!(cluster.active_on("n3"), ["vm"]);
+    assert_eq!(cluster.count("vm start n3"), 1);
 }
 
 /// Its target was fenced, and never stopped anything. When that was back its look seemed older than the failure.
@@ -259,7 +254,6 @@ fn so_is_one_whose_target_comes_back_with_a_clock_that_is_behind() {
     let stops = cluster.count("vm stop n3");
     cluster.power_on("n1");
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n3"), ["vm"], "{told}");
-    assert_eq!(cluster.count("vm stop n3"), stops, "{told}");
+    assert_eq!(cluster.active_on("n3"), ["vm"]);
+    assert_eq!(cluster.count("vm stop n3"), stops);
 }

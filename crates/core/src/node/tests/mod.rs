@@ -630,7 +630,7 @@ impl Cluster {
         self.trace
             .iter()
             .position(|line| line.ends_with(&format!(" {what}")))
-            .unwrap_or_else(|| panic!("no {what} in\n{}", self.trace.join("\n")))
+            .unwrap_or_else(|| panic!("no {what} in"))
     }
 
     /// Equal index, equal state.
@@ -653,5 +653,24 @@ fn contact(peer: &str, state: ContactState) -> EngineOutput {
     EngineOutput::Contact {
         peer: NodeName::from(peer),
         state,
+    }
+}
+
+/// A test that fails shows what its cluster did.
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("{}", self.trace.join("\n"));
+        }
+    }
+}
+
+/// The request to apply a configuration.
+fn applying(text: impl Into<String>, who: &str) -> Request {
+    Request::Apply {
+        text: text.into(),
+        based_on: None,
+        errors: crate::api::admin::OnErrors::Refuse,
+        who: who.to_owned(),
     }
 }

@@ -4,17 +4,12 @@ use super::attempts::fence;
 use super::fencing::{presence, with};
 use super::finds::{answers, silent};
 use super::*;
-use crate::api::admin::{FenceAction, OnErrors, Switch};
+use crate::api::admin::{FenceAction, Switch};
 use crate::api::evidence::FenceOutcome;
 use crate::state::Presence;
 
 fn apply(cluster: &mut Cluster, text: &str) {
-    let request = Request::Apply {
-        text: text.to_owned(),
-        based_on: None,
-        errors: OnErrors::Refuse,
-        who: "ann".to_owned(),
-    };
+    let request = applying(text, "ann");
     let reply = cluster.ask("n2", request);
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
 }
@@ -41,8 +36,7 @@ location db-first db 100: n1
     let reply = cluster.ask("n2", fence("n1", FenceAction::Reboot));
     assert!(matches!(reply, Some(Response::Refused { .. })), "{reply:?}");
     cluster.run(30_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n1"), ["db"], "{told}");
+    assert_eq!(cluster.active_on("n1"), ["db"]);
 }
 
 /// It answered on the second outlet while the first one was being switched off, and was switched off all the same.
@@ -55,10 +49,9 @@ fn who_answers_between_two_outlets_keeps_the_second() {
     cluster.run(1_000);
     answers(&mut cluster, "n1");
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("right off n2"), 0, "{told}");
-    assert_eq!(cluster.count("left on n2"), 1, "{told}");
-    assert_eq!(presence(&cluster, "n1"), Presence::Online, "{told}");
+    assert_eq!(cluster.count("right off n2"), 0);
+    assert_eq!(cluster.count("left on n2"), 1);
+    assert_eq!(presence(&cluster, "n1"), Presence::Online);
 }
 
 /// A former leader was still at it to reboot the machine, and switched it on when that was done.
@@ -73,12 +66,11 @@ fn who_was_switched_off_by_order_stays_off_whatever_else_was_begun() {
     cluster.elect_node("w");
     cluster.ask("w", fence("n1", FenceAction::Off));
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
     let count = |what: &str| ["n2", "w"].map(|by| cluster.count(&format!("ipmi {what} {by}")));
-    assert_eq!(count("off").iter().sum::<usize>(), 2, "{told}");
+    assert_eq!(count("off").iter().sum::<usize>(), 2);
     let on = count("on").iter().sum::<usize>();
-    assert_eq!(on, 0, "{told}");
-    assert_eq!(presence(&cluster, "n1"), Presence::Fenced, "{told}");
+    assert_eq!(on, 0);
+    assert_eq!(presence(&cluster, "n1"), Presence::Fenced);
 }
 
 /// The one that had it fenced died in a maintenance, and nobody looked again when that was over.
@@ -102,8 +94,7 @@ fn what_was_left_off_in_a_maintenance_is_powered_on_after_it() {
     assert_eq!(cluster.count("ipmi on w"), 0);
     cluster.ask("w", maintenance(Switch::Off));
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("ipmi on w"), 1, "{told}");
+    assert_eq!(cluster.count("ipmi on w"), 1);
 }
 
 /// It counted on being fenced, and went on without a quorum; then fencing was switched off, and the others did not wait for it.
@@ -131,9 +122,8 @@ fn who_goes_on_until_it_is_fenced_has_no_second_owner_when_fencing_is_switched_o
             apply(&mut cluster, &unfenced);
         }
         cluster.run(400_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.active_on("n1"), ["db"], "{policy}\n{told}");
-        assert!(cluster.active_on("n2").is_empty(), "{policy}\n{told}");
+        assert_eq!(cluster.active_on("n1"), ["db"], "{policy}");
+        assert!(cluster.active_on("n2").is_empty(), "{policy}");
         // An operator has looked, and pulls its plug.
         cluster.cut("n1");
         let node = "n1".into();
@@ -163,11 +153,10 @@ fn a_new_leader_listens_to_remote_members_before_it_judges_them() {
             answers(&mut cluster, "r1");
         }
         cluster.run(20_000);
-        let told = cluster.trace.join("\n");
         let fenced = ["n1", "n2", "n3"].map(|by| cluster.count(&format!("far off {by}")));
         let is_fenced = fenced.iter().sum::<usize>() > 0;
-        assert_eq!(is_fenced, is_dead, "{told}");
-        let failed = |outcome: &FenceOutcome| matches!(outcome, FenceOutcome::Failed(_));
+        assert_eq!(is_fenced, is_dead);
+        let failed = |outcome: &FenceOutcome| outcome.is_failed();
         assert!(
             !cluster
                 .state()
@@ -200,7 +189,6 @@ location db-first db 100: n1
     cluster.run(1_000);
     answers(&mut cluster, "n1");
     cluster.run(60_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(presence(&cluster, "n1"), Presence::Online, "{told}");
-    assert_eq!(cluster.count("san on n1"), 2, "{told}");
+    assert_eq!(presence(&cluster, "n1"), Presence::Online);
+    assert_eq!(cluster.count("san on n1"), 2);
 }

@@ -68,9 +68,8 @@ fn nothing_is_planned_without_a_result_that_the_log_has_refused() {
     // What it tells again takes a while.
     cluster.cut_off.insert("n1".to_owned());
     cluster.run(600);
-    let told = cluster.trace.join("\n");
     let plans_stop = |line| matches!(line, LogLine::Planned { steps, .. } if steps.split("; ").next() == Some(&crate::manager::told::deed("stop", &["fs"], "n1")));
-    assert!(!cluster.logged().any(plans_stop), "{told}");
+    assert!(!cluster.logged().any(plans_stop));
     cluster.cut_off.clear();
     cluster.catch_up("n1");
     cluster.run(3_000);

@@ -29,9 +29,8 @@ fn who_is_powered_on_is_not_let_in_by_that() {
     cluster.run(1_000);
     cluster.ask("n1", fence("n1", FenceAction::On));
     cluster.run(30_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("ipmi on n2"), 1, "{told}");
-    assert_eq!(cluster.count("db start n1"), 0, "{told}");
+    assert_eq!(cluster.count("ipmi on n2"), 1);
+    assert_eq!(cluster.count("db start n1"), 0);
     cluster.scripted.clear();
     cluster.run(90_000);
     assert_eq!(cluster.count("db start n1"), 1);
@@ -46,9 +45,8 @@ fn letting_in_and_powering_on_do_not_stand_in_for_each_other() {
     cluster.run(1_000);
     assert_eq!(cluster.ask("n1", fence("n1", FenceAction::On)), None);
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert!(cluster.count("san on n1") >= 2, "{told}");
-    assert_eq!(cluster.active_on("n1"), ["db"], "{told}");
+    assert!(cluster.count("san on n1") >= 2);
+    assert_eq!(cluster.active_on("n1"), ["db"]);
     let reply = cluster.replies.pop_back();
     let is_on = |text: &str| text == "n1 is powered on";
     assert!(
@@ -93,11 +91,10 @@ fn who_wants_a_machine_on_gets_that_though_it_is_being_powered_off() {
         let is_told = matches!(reply, Some(Response::Done { text: told, .. }) if told == text);
         assert_eq!(is_told, action == FenceAction::On);
         cluster.run(10_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.count("st2 off n1"), 1, "{told}");
-        assert_eq!(cluster.count("st2 on n1"), usize::from(is_on), "{told}");
+        assert_eq!(cluster.count("st2 off n1"), 1);
+        assert_eq!(cluster.count("st2 on n1"), usize::from(is_on));
         let is_online = presence(&cluster, "n2") == Presence::Online;
-        assert_eq!(is_online, is_on, "{told}");
+        assert_eq!(is_online, is_on);
     }
 }
 
@@ -114,9 +111,8 @@ fn no_plan_leaves_off_what_an_operator_wants_on() {
     cluster.ask("n1", fence("n2", FenceAction::On));
     cluster.elect_node("n1");
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st2 off n1"), 1, "{told}");
-    assert_eq!(presence(&cluster, "n2"), Presence::Online, "{told}");
+    assert_eq!(cluster.count("st2 off n1"), 1);
+    assert_eq!(presence(&cluster, "n2"), Presence::Online);
 }
 
 /// An outlet, and a board that switches the machine off where the outlet does not.
@@ -152,9 +148,8 @@ fn whatever_can_power_a_machine_on_is_asked_to() {
     }
     assert_eq!(cluster.ask("n2", fence("n1", FenceAction::On)), None);
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("ipmi on n2"), 1, "{told}");
-    assert_eq!(presence(&cluster, "n1"), Presence::Online, "{told}");
+    assert_eq!(cluster.count("ipmi on n2"), 1);
+    assert_eq!(presence(&cluster, "n1"), Presence::Online);
     let reply = cluster.replies.pop_back();
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
 }
@@ -165,8 +160,7 @@ fn a_machine_is_on_when_one_of_its_devices_has_done_it() {
     let mut cluster = switched_off_by_its_board();
     assert_eq!(cluster.ask("n2", fence("n1", FenceAction::On)), None);
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(presence(&cluster, "n1"), Presence::Online, "{told}");
+    assert_eq!(presence(&cluster, "n1"), Presence::Online);
     let reply = cluster.replies.pop_back();
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
 }
@@ -207,8 +201,7 @@ fn a_board_that_is_busy_for_a_while_powers_on_in_the_end() {
             cluster.ask("n2", fence("n1", FenceAction::Off));
         }
         cluster.run(60_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.hosts["n1"].is_powered, !is_wanted_off, "{told}");
+        assert_eq!(cluster.hosts["n1"].is_powered, !is_wanted_off);
     }
 }
 
@@ -234,12 +227,7 @@ fencing_topology n1: ipmi a,b
     assert_eq!(switched_on(&cluster), [0, 0]);
     cluster.elect_node("n3");
     cluster.run(5_000);
-    assert_eq!(
-        switched_on(&cluster),
-        [1, 1],
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(switched_on(&cluster), [1, 1]);
 }
 
 /// Seed 1798249076452: the board carried out a slow "on" after the operator's "off", and he was told that the machine was off.
@@ -253,12 +241,11 @@ fn nobody_is_told_that_a_machine_is_off_while_it_is_being_switched_on() {
     cluster.run(1_000);
     assert_eq!(cluster.replies.pop_back(), None);
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert!(
-        matches!(cluster.replies.pop_back(), Some(Response::Done { .. })),
-        "{told}"
-    );
-    assert!(!cluster.hosts["n1"].is_powered, "{told}");
+    assert!(matches!(
+        cluster.replies.pop_back(),
+        Some(Response::Done { .. })
+    ));
+    assert!(!cluster.hosts["n1"].is_powered);
 }
 
 /// The board has no power any more when the outlets are off: asked once more, it made a failure of it.
@@ -279,18 +266,17 @@ fencing_topology n1: ipmi,a,b
     cluster.run(2_000);
     cluster.ask("n2", fence("n1", FenceAction::Off));
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
     let offs = |device| {
         ["n2", "n3"]
             .map(|by| cluster.count(&format!("{device} off {by}")))
             .iter()
             .sum::<usize>()
     };
-    assert!(offs("ipmi") == 2 && offs("a") > 2, "{told}");
-    assert!(
-        matches!(cluster.replies.back(), Some(Response::Done { .. })),
-        "{told}"
-    );
+    assert!(offs("ipmi") == 2 && offs("a") > 2);
+    assert!(matches!(
+        cluster.replies.back(),
+        Some(Response::Done { .. })
+    ));
 }
 
 /// Its first "on" had failed, and the second one did not look at what the next leader had been told meanwhile.
@@ -310,7 +296,7 @@ fn a_former_leader_does_not_try_again_to_power_on_what_is_to_stay_off() {
     cluster.ask("w", fence("n1", FenceAction::Off));
     cluster.run(30_000);
     let ons = ["n2", "w"].map(|by| cluster.count(&format!("st1 on {by}")));
-    assert_eq!(ons, [2, 0], "{}", cluster.trace.join("\n"));
+    assert_eq!(ons, [2, 0]);
 }
 
 /// Seed 1798252129065: an operator had powered it on by hand, and stopped its device, which was asked again and again.
@@ -337,7 +323,7 @@ fn a_stopped_device_is_not_asked_again_to_power_on_what_runs() {
     );
     cluster.run(60_000);
     let ons = ["n2", "w"].map(|by| cluster.count(&format!("st1 on {by}")));
-    assert_eq!(ons, [1, 0], "{}", cluster.trace.join("\n"));
+    assert_eq!(ons, [1, 0]);
 }
 
 /// Seed 1798253212672: a former leader's "off" ended during the next one's fencing, and counted for more than the "on" that was ordered later.
@@ -354,7 +340,7 @@ fn an_order_to_power_on_counts_for_more_than_an_off_that_had_ended_before_it() {
     cluster.ask("w", fence("n1", FenceAction::On));
     cluster.run(10_000);
     let ons = ["n2", "w"].map(|by| cluster.count(&format!("st1 on {by}")));
-    assert_ne!(ons, [0, 0], "{}", cluster.trace.join("\n"));
+    assert_ne!(ons, [0, 0]);
 }
 
 /// Seed 1798262568110: the next leader had fenced it anew and powered it on when the first leader's command took effect.
@@ -373,8 +359,8 @@ fn what_a_slow_device_switches_off_after_another_fencing_is_powered_on() {
     cluster.restart_daemon("w");
     cluster.run(60_000);
     let told = cluster.trace.join("\n");
-    assert_eq!(told.matches("ipmi off").count(), 2, "{told}");
-    assert!(told.rfind("ipmi on") > told.rfind("ipmi off"), "{told}");
+    assert_eq!(told.matches("ipmi off").count(), 2);
+    assert!(told.rfind("ipmi on") > told.rfind("ipmi off"));
 }
 
 /// A board that has just switched off may acknowledge an `on` and ignore it.
@@ -390,9 +376,9 @@ fn a_power_on_is_repeated_until_the_machine_reads_on() {
         cluster.cut("n1");
         cluster.run(200_000);
         let told = cluster.trace.join("\n");
-        assert_eq!(cluster.hosts["n1"].is_powered, is_on, "{told}");
+        assert_eq!(cluster.hosts["n1"].is_powered, is_on);
         let gives_up = told.matches("Could not power on n1 with st1.").count();
-        assert_eq!(gives_up, usize::from(!is_on), "{told}");
+        assert_eq!(gives_up, usize::from(!is_on));
     }
 }
 
@@ -405,8 +391,8 @@ fn a_new_leader_sends_no_command_to_a_machine_that_reads_on() {
     cluster.elect_node("w");
     cluster.run(100_000);
     let told = cluster.trace.join("\n");
-    assert_eq!(told.matches("st1 power-status").count(), 1, "{told}");
-    assert!(!told.contains("st1 on "), "{told}");
+    assert_eq!(told.matches("st1 power-status").count(), 1);
+    assert!(!told.contains("st1 on "));
 }
 
 /// Seed 103611: the board had reported a failure, and switched the machine off after it was on again.
@@ -419,6 +405,5 @@ fn a_machine_is_read_again_after_an_off_that_failed() {
     assert_eq!(cluster.count("st1 on n2"), 1);
     cluster.cut("n1");
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st1 on n2"), 2, "{told}");
+    assert_eq!(cluster.count("st1 on n2"), 2);
 }

@@ -20,10 +20,9 @@ fn a_device_that_has_told_its_power_state_has_one() {
     silent(&mut cluster, "n1");
     // The harness ends the test where a resource is active twice.
     cluster.run(25_000);
-    let told = cluster.trace.join("\n");
-    assert!(cluster.count("ipmi power-status n2") > 2, "{told}");
-    assert!(cluster.active_on("n2").is_empty(), "{told}");
-    assert_eq!(presence(&cluster, "n1"), Presence::Lost, "{told}");
+    assert!(cluster.count("ipmi power-status n2") > 2);
+    assert!(cluster.active_on("n2").is_empty());
+    assert_eq!(presence(&cluster, "n1"), Presence::Lost);
 }
 
 /// The second outlet took two attempts, and the first one was then read by a witness, which has no agents.
@@ -36,13 +35,8 @@ fn whoever_had_a_device_act_reads_its_power_state() {
     cluster.scripted.insert(is_on, [0].into());
     cluster.cut("n1");
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("right off w"), 1, "{told}");
-    assert_eq!(
-        cluster.count_until_fenced("left power-status n2"),
-        2,
-        "{told}"
-    );
-    assert_eq!(cluster.count("left power-status w"), 0, "{told}");
-    assert_eq!(cluster.active_on("n2"), ["db"], "{told}");
+    assert_eq!(cluster.count("right off w"), 1);
+    assert_eq!(cluster.count_until_fenced("left power-status n2"), 2);
+    assert_eq!(cluster.count("left power-status w"), 0);
+    assert_eq!(cluster.active_on("n2"), ["db"]);
 }

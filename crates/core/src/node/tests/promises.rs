@@ -52,8 +52,7 @@ fn a_committed_promise_keeps_a_blocked_resource_and_what_it_needs() {
     assert_eq!(Vec::from_iter(&promise(&cluster).keeps), ["db", "fs"]);
     is_cut_off(&mut cluster);
     cluster.run(400_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n1"), ["db", "fs"], "{told}");
+    assert_eq!(cluster.active_on("n1"), ["db", "fs"]);
     assert_eq!(elsewhere(&cluster), ["address"]);
 }
 

@@ -29,9 +29,8 @@ fn a_power_state_is_read_where_the_fencing_would_be_carried_out() {
             "asked {asked}"
         );
     }
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("ipmi power-status n2"), 3, "{told}");
-    assert_eq!(cluster.count("ipmi power-status n1"), 0, "{told}");
+    assert_eq!(cluster.count("ipmi power-status n2"), 3);
+    assert_eq!(cluster.count("ipmi power-status n1"), 0);
 }
 
 #[test]

@@ -28,8 +28,8 @@ fn a_majority_that_was_given_up_does_not_fence_the_survivor() {
     cluster.cut("n1");
     cluster.run(120_000);
     let told = cluster.trace.join("\n");
-    assert!(!told.contains("st1 off"), "{told}");
-    assert!(cluster.active_on("n2").is_empty(), "{told}");
+    assert!(!told.contains("st1 off"));
+    assert!(cluster.active_on("n2").is_empty());
 }
 
 #[test]

@@ -22,12 +22,7 @@ fn a_start_that_the_daemon_did_not_get_to_is_ordered_anew() {
     cluster.restart_daemon("n1");
     cluster.step("n1", Event::Tick);
     cluster.run(5_000);
-    assert_eq!(
-        cluster.active_on("n1"),
-        ["db"],
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.active_on("n1"), ["db"]);
     let status = &cluster.state().nodes[&NodeName::from("n1")];
     let mut attributes = status.transient.keys();
     assert!(!attributes.any(|name| name.starts_with("fail-count-")));
@@ -58,7 +53,7 @@ fn that_a_service_is_well_again_after_a_restart_is_told() {
         .active
         .insert("db".to_owned());
     cluster.run(15_000);
-    assert_eq!(last(&cluster).rc, 0, "{}", cluster.trace.join("\n"));
+    assert_eq!(last(&cluster).rc, 0);
     // From then on it has no news.
     let told = last(&cluster).call_id;
     cluster.run(60_000);
@@ -100,14 +95,13 @@ location all-on-n2 all inf: n2
     cluster.run(2_000);
     cluster.engine_of("n1").has_lease = true;
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("fs start n2"), 2, "{told}");
+    assert_eq!(cluster.count("fs start n2"), 2);
     let last = |what: &str| {
         let mut lines = cluster.trace.iter();
         lines.rposition(|line| line.ends_with(what))
     };
-    assert!(last("fs start n2") < last("db start n2"), "{told}");
-    assert_eq!(cluster.count("db start n2"), 1, "{told}");
+    assert!(last("fs start n2") < last("db start n2"));
+    assert_eq!(cluster.count("db start n2"), 1);
 }
 
 /// Seed 1798259859119: nobody led until its failure had expired. It counted as running, and what comes after it was started.
@@ -125,6 +119,6 @@ fn what_was_found_dead_is_not_taken_to_run_when_its_failure_has_expired() {
     cluster.elect_node("w");
     cluster.run(3_000);
     let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n1"), ["fs"], "{told}");
-    assert!(!told.contains("FAILED"), "{told}");
+    assert_eq!(cluster.active_on("n1"), ["fs"]);
+    assert!(!told.contains("FAILED"));
 }

@@ -26,7 +26,7 @@ fn leaves(cluster: &mut Cluster, node: &str) {
     cluster.step(node, Event::Shutdown);
     cluster.run(5_000);
     let presence = cluster.state().nodes[&NodeName::from(node)].presence;
-    assert_eq!(presence, Presence::Left, "{}", cluster.trace.join("\n"));
+    assert_eq!(presence, Presence::Left);
     assert!(cluster.hosts[node].node.is_none());
 }
 
@@ -41,12 +41,7 @@ fn what_was_started_by_hand_meanwhile_is_found() {
     cluster.start_daemon("n1");
     cluster.run(2_000);
     let places = ["n1", "n2"].map(|node| cluster.active_on(node).contains(&CLONED));
-    assert_eq!(
-        places.iter().filter(|is_there| **is_there).count(),
-        1,
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(places.iter().filter(|is_there| **is_there).count(), 1);
     // What was not touched goes on.
     assert_eq!(cluster.count("db start n2"), 1);
     assert_eq!(cluster.count("db stop n2"), 0);
@@ -71,12 +66,7 @@ fn a_lock_outlives_the_reboot_that_it_is_for() {
     assert!(cluster.active_on("n1").is_empty(), "they wait for n2");
     cluster.power_on("n2");
     cluster.run(2_000);
-    assert_eq!(
-        cluster.active_on("n2"),
-        ["db", "web"],
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.active_on("n2"), ["db", "web"]);
 }
 
 /// Its board is dead with it, so no device can say that it is off; it could not be removed either.
@@ -100,12 +90,7 @@ fn an_operator_vouches_for_a_node_that_left_something_running() {
     let reply = cluster.ask("w", confirm());
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     cluster.run(2_000);
-    assert_eq!(
-        cluster.active_on("n2"),
-        ["db", "web"],
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.active_on("n2"), ["db", "web"]);
     let reply = cluster.ask("w", confirm());
     assert!(
         matches!(reply, Some(Response::Refused { .. })),
@@ -145,10 +130,7 @@ fn what_was_under_way_in_an_earlier_boot_is_not_ordered_from_the_next_one() {
         .split_once("power of n1 is gone")
         .expect("it lost its power");
     let first = since.lines().find(|line| line.contains(" start n"));
-    assert!(
-        first.is_some_and(|line| line.contains(" fs start ")),
-        "{told}"
-    );
+    assert!(first.is_some_and(|line| line.contains(" fs start ")));
 }
 
 /// n1 leads and fails to stop its database. Gives the boots of which the history tells when it has booted again, one way or another, and
@@ -223,6 +205,6 @@ fn a_slow_command_is_made_good_although_another_fencing_came_between() {
             |line: &String| !line.contains('[') && line.contains(&format!(" st1 {action} "));
         cluster.trace.iter().rposition(is_it)
     };
-    assert_eq!(told.matches(" st1 off ").count(), 2, "{told}");
-    assert!(last("on") > last("off"), "{told}");
+    assert_eq!(told.matches(" st1 off ").count(), 2);
+    assert!(last("on") > last("off"));
 }

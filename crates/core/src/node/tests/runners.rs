@@ -35,7 +35,7 @@ location st1-not-here st1 -inf: w
     assert_eq!(cluster.active_on("n2"), ["db"]);
     silent(&mut cluster, "n1");
     cluster.run(1_000);
-    assert_eq!(at_it(&cluster), ["n2"], "{}", cluster.trace.join("\n"));
+    assert_eq!(at_it(&cluster), ["n2"]);
     cluster
 }
 
@@ -47,10 +47,9 @@ fn who_is_back_does_not_wait_for_a_runner_that_is_dead() {
     answers(&mut cluster, "n1");
     cluster.cut("n2");
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert!(at_it(&cluster).is_empty(), "{told}");
+    assert!(at_it(&cluster).is_empty());
     let places = ["n1", "n3", "n4"].map(|node| cluster.active_on(node));
-    assert!(places.concat().contains(&"db"), "{told}");
+    assert!(places.concat().contains(&"db"));
 }
 
 #[test]
@@ -58,9 +57,8 @@ fn another_one_is_asked_as_soon_as_the_runner_is_fenced() {
     let mut cluster = asked();
     cluster.cut("n2");
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(presence(&cluster, "n2"), Presence::Fenced, "{told}");
-    assert_eq!(at_it(&cluster).len(), 1, "{told}");
+    assert_eq!(presence(&cluster, "n2"), Presence::Fenced);
+    assert_eq!(at_it(&cluster).len(), 1);
 }
 
 /// It was back before anybody had missed it.
@@ -70,7 +68,6 @@ fn another_one_is_asked_as_soon_as_the_runner_has_booted_anew() {
     cluster.cut("n2");
     cluster.power_on("n2");
     cluster.run(2_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(presence(&cluster, "n2"), Presence::Online, "{told}");
-    assert_eq!(at_it(&cluster).len(), 1, "{told}");
+    assert_eq!(presence(&cluster, "n2"), Presence::Online);
+    assert_eq!(at_it(&cluster).len(), 1);
 }

@@ -31,19 +31,18 @@ pub(super) fn is_cut_off(cluster: &mut Cluster) {
 #[track_caller]
 fn stays_until_vouched(cluster: &mut Cluster, staying: &[&str]) {
     cluster.run(400_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n1"), staying, "{told}");
+    assert_eq!(cluster.active_on("n1"), staying);
     let last = cluster.state().ledger.back().expect("a decision");
     for id in ["address", "db", "fs"] {
         let stays = staying.contains(&id);
-        assert_eq!(elsewhere(cluster).contains(&id), !stays, "{id}\n{told}");
+        assert_eq!(elsewhere(cluster).contains(&id), !stays, "{id}");
         let mut blocked = last.blocked.iter();
         let is_told = blocked.any(|(what, _, out)| what == id && out.contains("fence confirm n1"));
         assert_eq!(is_told, stays, "{id}: {last:?}");
     }
     cluster.cut("n1");
     confirms(cluster, "n1");
-    assert!(elsewhere(cluster).contains(&"fs"), "{told}");
+    assert!(elsewhere(cluster).contains(&"fs"));
 }
 
 /// The harness begins on 2023-11-14 at 22:30:00 UTC. What the rule had left alone started elsewhere in the moment in which it ended, and in
@@ -397,7 +396,7 @@ pub(super) fn what_was_being_taken_up_is_recovered() {
     cluster.engine_of("n2").applied.insert("n1".into(), heard);
     cluster.cut("n1");
     cluster.run(400_000);
-    assert_eq!(elsewhere(&cluster), ["vm"], "{}", cluster.trace.join("\n"));
+    assert_eq!(elsewhere(&cluster), ["vm"]);
 }
 
 /// What its source remembered of that was taken for the end of the present one.

@@ -11,10 +11,9 @@ fn a_pattern_that_cannot_be_read_fences_nobody_and_the_log_says_why() {
     let mut cluster = with("fencing_topology pattern:n[1-2 left,right\n");
     cluster.cut("n1");
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("left off n2"), 0, "{told}");
-    assert_eq!(presence(&cluster, "n1"), Presence::Lost, "{told}");
-    assert!(cluster.active_on("n2").is_empty(), "{told}");
+    assert_eq!(cluster.count("left off n2"), 0);
+    assert_eq!(presence(&cluster, "n1"), Presence::Lost);
+    assert!(cluster.active_on("n2").is_empty());
     let record = cluster.state().fencing.back().expect("a record");
     let why = format!("{:?}", record.outcome);
     assert!(why.contains("`n[1-2`"), "{why}");
@@ -27,10 +26,9 @@ fn a_pattern_adds_nothing_to_what_a_node_has_of_its_own() {
     cluster.dead_bmcs.insert("right".to_owned());
     cluster.cut("n1");
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert!(cluster.count("right off n2") >= 1, "{told}");
-    assert_eq!(presence(&cluster, "n1"), Presence::Lost, "{told}");
-    assert!(cluster.active_on("n2").is_empty(), "{told}");
+    assert!(cluster.count("right off n2") >= 1);
+    assert_eq!(presence(&cluster, "n1"), Presence::Lost);
+    assert!(cluster.active_on("n2").is_empty());
 }
 
 fn stop(resource: &str) -> Request {
@@ -58,12 +56,12 @@ fn a_stopped_device_is_not_asked_and_fences_nobody() {
         cluster.run(20_000);
         let told = cluster.trace.join("\n");
         for device in ["ipmi", "left", "right"] {
-            assert_eq!(cluster.count(&format!("{device} off n2")), 0, "{told}");
-            assert_eq!(cluster.count(&format!("{device} off w")), 0, "{told}");
+            assert_eq!(cluster.count(&format!("{device} off n2")), 0);
+            assert_eq!(cluster.count(&format!("{device} off w")), 0);
         }
-        assert_eq!(presence(&cluster, "n1"), Presence::Lost, "{told}");
-        assert!(cluster.active_on("n2").is_empty(), "{told}");
-        assert!(told.contains("stopped"), "{told}");
+        assert_eq!(presence(&cluster, "n1"), Presence::Lost);
+        assert!(cluster.active_on("n2").is_empty());
+        assert!(told.contains("stopped"));
     }
 }
 
@@ -80,10 +78,9 @@ fn a_device_that_is_stopped_meanwhile_switches_nothing_off_any_more() {
     let reply = cluster.ask("n2", stop("st1"));
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     cluster.run(30_000);
-    let told = cluster.trace.join("\n");
     let asked = cluster.count("st1 off n2") + cluster.count("st1 off w");
-    assert_eq!(asked, 1, "{told}");
-    assert_eq!(presence(&cluster, "n1"), Presence::Lost, "{told}");
+    assert_eq!(asked, 1);
+    assert_eq!(presence(&cluster, "n1"), Presence::Lost);
 }
 
 /// Seed 1798122171422: what such a device had switched off would have stayed off until an operator started the device again.
@@ -99,9 +96,8 @@ fn a_device_that_is_stopped_meanwhile_ends_what_it_has_begun() {
     let reply = cluster.ask("n2", stop("st1"));
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("st1 on n2"), 1, "{told}");
-    assert_eq!(presence(&cluster, "n1"), Presence::Online, "{told}");
+    assert_eq!(cluster.count("st1 on n2"), 1);
+    assert_eq!(presence(&cluster, "n1"), Presence::Online);
 }
 
 #[test]
@@ -115,9 +111,9 @@ location db-first db inf: n1
     let mut cluster = Cluster::new(&["n1", "n2", "w"], text);
     cluster.run(5_000);
     let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("san on n1"), 0, "{told}");
-    assert_eq!(cluster.count("db start n1"), 0, "{told}");
-    assert!(told.contains("quorate start san"), "{told}");
+    assert_eq!(cluster.count("san on n1"), 0);
+    assert_eq!(cluster.count("db start n1"), 0);
+    assert!(told.contains("quorate start san"));
 }
 
 /// A lost node that does not know that its device was stopped feeds its watchdog: nobody may count on that.
@@ -150,8 +146,8 @@ fn a_level_is_not_gone_through_whose_device_is_for_another_node() {
     cluster.cut("n1");
     cluster.run(20_000);
     let told = cluster.trace.join("\n");
-    assert!(!told.contains("st2 off"), "{told}");
-    assert_eq!(cluster.active_on("n2"), ["db"], "{told}");
+    assert!(!told.contains("st2 off"));
+    assert_eq!(cluster.active_on("n2"), ["db"]);
 }
 
 /// n1 has joined and has no `node` line. It lived on the right outlet when it counted as off.
@@ -211,9 +207,8 @@ fn two_devices_that_lie_are_not_asked_in_turns_for_ever() {
             cluster.inject("n2", EngineOutput::FencingDisproved { target, boot });
         }
     }
-    let told = cluster.trace.join("\n");
     let is_n1 = |line: &LogLine| matches!(line, LogLine::Fenced { node, .. } if node.0 == "n1");
-    assert_eq!(cluster.logged().filter(is_n1).count(), 2, "{told}");
+    assert_eq!(cluster.logged().filter(is_n1).count(), 2);
 }
 
 /// It had a lease all the time, and kept its address beside the one that the others had started.
@@ -232,7 +227,6 @@ property no-quorum-policy=ignore
     cluster.lying_bmcs.insert("gate".to_owned());
     super::finds::silent(&mut cluster, "n1");
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(presence(&cluster, "n1"), Presence::Fenced, "{told}");
-    assert!(cluster.active_on("n1").is_empty(), "{told}");
+    assert_eq!(presence(&cluster, "n1"), Presence::Fenced);
+    assert!(cluster.active_on("n1").is_empty());
 }

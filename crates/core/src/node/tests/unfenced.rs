@@ -2,7 +2,7 @@
 
 use super::finds::{GROUP, silent};
 use super::*;
-use crate::api::admin::{OnErrors, Switch};
+use crate::api::admin::Switch;
 use crate::state::Presence;
 
 const ALL: [&str; 3] = ["address", "db", "fs"];
@@ -50,9 +50,8 @@ pub(super) fn who_hears_a_leader_that_does_not_hear_it_stops_what_it_runs() {
         let mut cluster = with(&format!("no-quorum-policy={policy}"));
         is_lost(&mut cluster, "n1");
         cluster.run(400_000);
-        let told = cluster.trace.join("\n");
-        assert!(cluster.active_on("n1").is_empty(), "{policy}\n{told}");
-        assert_eq!(cluster.active_on("n2"), ALL, "{policy}\n{told}");
+        assert!(cluster.active_on("n1").is_empty(), "{policy}");
+        assert_eq!(cluster.active_on("n2"), ALL, "{policy}");
     }
 }
 
@@ -71,9 +70,8 @@ fn cut_off_in_maintenance() -> Cluster {
 #[test]
 pub(super) fn what_was_cut_off_in_maintenance_starts_nowhere_else_until_somebody_vouches() {
     let mut cluster = cut_off_in_maintenance();
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n1"), ALL, "{told}");
-    assert_eq!(cluster.count("fs start n2"), 0, "{told}");
+    assert_eq!(cluster.active_on("n1"), ALL);
+    assert_eq!(cluster.count("fs start n2"), 0);
     let last = cluster.state().ledger.back().expect("a decision");
     let mut blocked = last.blocked.iter();
     assert!(
@@ -85,8 +83,7 @@ pub(super) fn what_was_cut_off_in_maintenance_starts_nowhere_else_until_somebody
     let reply = cluster.ask("n2", request);
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n2"), ALL, "{told}");
+    assert_eq!(cluster.active_on("n2"), ALL);
 }
 
 #[test]
@@ -98,10 +95,9 @@ fn what_was_cut_off_in_maintenance_is_looked_after_again_when_its_node_is_back()
     super::finds::answers(&mut cluster, "n1");
     let looks = cluster.count("db monitor n1");
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n1"), ALL, "{told}");
-    assert_eq!(cluster.count("db start n1"), 1, "{told}");
-    assert!(cluster.count("db monitor n1") > looks, "{told}");
+    assert_eq!(cluster.active_on("n1"), ALL);
+    assert_eq!(cluster.count("db start n1"), 1);
+    assert!(cluster.count("db monitor n1") > looks);
     // From now on it is watched, and what dies there is started again.
     assert_eq!(
         cluster.state().nodes[&NodeName::from("n1")].presence,
@@ -144,12 +140,10 @@ fn a_shorter_detection_time_holds_for_nobody_who_has_not_heard_of_it() {
     cluster.cut_off.insert("n1".to_owned());
     is_lost(&mut cluster, "n1");
     cluster.run(12_000);
-    let request = Request::Apply {
-        text: format!("{GROUP}property stonith-enabled=false detection-time=1s\n"),
-        based_on: None,
-        errors: OnErrors::Refuse,
-        who: "root".to_owned(),
-    };
+    let request = applying(
+        format!("{GROUP}property stonith-enabled=false detection-time=1s\n"),
+        "root",
+    );
     let reply = cluster.ask("n2", request);
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     cluster.run(400_000);
@@ -167,12 +161,7 @@ location fs-on-n1 fs 100: n1
 const UNFENCED: [&str; 2] = ["property stonith-enabled=false\n", "# no devices\n"];
 
 pub(super) fn applies(cluster: &mut Cluster, text: &str) {
-    let request = Request::Apply {
-        text: text.to_owned(),
-        based_on: None,
-        errors: OnErrors::Refuse,
-        who: "root".to_owned(),
-    };
+    let request = applying(text, "root");
     let reply = cluster.ask("n2", request);
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
     cluster.run(100);
@@ -310,12 +299,11 @@ fn a_cleanup_while_a_node_is_away_promotes_nothing_beside_what_it_was_to_leave_a
         let reply = cluster.ask("n2", request);
         assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
         cluster.run(100_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.count("web promote n2"), 0, "{told}");
+        assert_eq!(cluster.count("web promote n2"), 0);
         cluster.cut("n1");
         let reply = confirms(&mut cluster, "n1");
         assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
-        assert_eq!(cluster.count("web promote n2"), 1, "{told}");
+        assert_eq!(cluster.count("web promote n2"), 1);
     }
 }
 
@@ -336,11 +324,10 @@ fn a_cleanup_just_before_a_node_is_missed_promotes_nothing_beside_what_it_leaves
     assert_eq!(cluster.active_on("n1"), ["web"]);
     applies(&mut cluster, PROMOTED);
     cluster.run(100_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("web promote n2"), 0, "{told}");
+    assert_eq!(cluster.count("web promote n2"), 0);
     cluster.cut("n1");
     confirms(&mut cluster, "n1");
-    assert_eq!(cluster.count("web promote n2"), 1, "{told}");
+    assert_eq!(cluster.count("web promote n2"), 1);
 }
 
 /// The log has the intent only, and the history says that it was started.
@@ -364,12 +351,7 @@ fn a_promotion_whose_result_never_came_counts_where_it_is_left_alone() {
     assert_eq!(cluster.count("web promote n1"), 1);
     applies(&mut cluster, PROMOTED);
     cluster.run(100_000);
-    assert_eq!(
-        cluster.count("web promote n2"),
-        0,
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.count("web promote n2"), 0);
 }
 
 /// The same configuration without the database.
@@ -417,8 +399,7 @@ fn what_was_deleted_is_stopped_though_its_history_is_cleaned_up() {
             Request::Reprobe { node: None, who }
         };
         cluster.run(5_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.active_on("n1"), ["db", "fs"], "{told}");
+        assert_eq!(cluster.active_on("n1"), ["db", "fs"]);
         cluster.scripted.clear();
         let reply = cluster.ask("n2", request);
         assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
@@ -427,9 +408,8 @@ fn what_was_deleted_is_stopped_though_its_history_is_cleaned_up() {
             applies(&mut cluster, &deleted);
         }
         cluster.run(20_000);
-        let told = cluster.trace.join("\n");
-        assert_eq!(cluster.active_on("n1"), ["fs"], "{told}");
-        assert!(!cluster.state().holders.contains_key("db"), "{told}");
+        assert_eq!(cluster.active_on("n1"), ["fs"]);
+        assert!(!cluster.state().holders.contains_key("db"));
     }
 }
 

@@ -11,11 +11,10 @@ const ALL: [&str; 3] = ["address", "db", "fs"];
 #[track_caller]
 fn stays_until_vouched(cluster: &mut Cluster) {
     cluster.run(400_000);
-    let told = cluster.trace.join("\n");
-    assert!(!cluster.active_on("n1").is_empty(), "{told}");
+    assert!(!cluster.active_on("n1").is_empty());
     cluster.cut("n1");
     confirms(cluster, "n1");
-    assert_eq!(elsewhere(cluster), ALL, "{told}");
+    assert_eq!(elsewhere(cluster), ALL);
 }
 
 /// The node counts on being fenced, and stops nothing that needs no quorum.
@@ -157,11 +156,7 @@ pub(super) fn nor_does_it_feed_its_watchdog() {
     is_lost(&mut cluster, "n1");
     maintenance(&mut cluster, Switch::On);
     cluster.run(800);
-    assert!(
-        cluster.fed_until["n1"] < cluster.now,
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert!(cluster.fed_until["n1"] < cluster.now);
     cluster.run(30_000);
     assert!(cluster.active_on("n1").is_empty());
 }

@@ -57,8 +57,7 @@ fn what_was_cleaned_up_is_stopped_without_a_quorum() {
     cluster.ask("n2", request);
     loses_quorum(&mut cluster, "n1");
     cluster.run(20_000);
-    let told = cluster.trace.join("\n");
-    assert!(cluster.active_on("n1").is_empty(), "{told}");
+    assert!(cluster.active_on("n1").is_empty());
 }
 
 /// Seed 1798254656480: a plan that only looks had taken over the start of a fence device, and the next one came when that had timed out.
@@ -82,6 +81,5 @@ fn what_waits_for_a_look_does_not_wait_for_what_was_begun_before() {
     };
     cluster.ask("n2", request);
     cluster.run(5_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.active_on("n1"), ["db"], "{told}");
+    assert_eq!(cluster.active_on("n1"), ["db"]);
 }

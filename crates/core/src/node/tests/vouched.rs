@@ -31,9 +31,8 @@ fn what_an_ended_command_has_switched_off_all_the_same_is_switched_on_again() {
     cluster.cut("n1");
     cluster.comes_back = true;
     cluster.run(70_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(cluster.count("ipmi on n2"), 2, "{told}");
-    assert_eq!(presence(&cluster, "n1"), Presence::Online, "{told}");
+    assert_eq!(cluster.count("ipmi on n2"), 2);
+    assert_eq!(presence(&cluster, "n1"), Presence::Online);
 }
 
 /// Seed 1798137419678: it ran on one outlet from then on, and nobody was told.
@@ -54,8 +53,7 @@ fn who_is_back_since_gets_all_its_outlets_whoever_leads() {
         .switches
         .insert(("right".to_owned(), "n1".to_owned()), false);
     cluster.run(60_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(by_w(&cluster), [0, 1], "{told}");
+    assert_eq!(by_w(&cluster), [0, 1]);
 }
 
 /// Whoever led before goes by what the log says since.
@@ -71,10 +69,9 @@ fn whom_an_operator_has_switched_off_since_stays_off() {
     let before = cluster.count("ipmi on n2") + cluster.count("ipmi on w");
     cluster.ask("w", super::attempts::fence("n1", FenceAction::Off));
     cluster.run(90_000);
-    let told = cluster.trace.join("\n");
     let after = cluster.count("ipmi on n2") + cluster.count("ipmi on w");
-    assert_eq!(after, before, "{told}");
-    assert!(!cluster.hosts["n1"].is_powered, "{told}");
+    assert_eq!(after, before);
+    assert!(!cluster.hosts["n1"].is_powered);
 }
 
 /// The next leader looked while one of two outlets was stopped, and never looked at that one again.
@@ -111,6 +108,5 @@ fn an_outlet_that_was_stopped_is_switched_on_when_it_can() {
     assert_eq!(asked(&cluster), [1, 0]);
     right(&mut cluster, Switch::On);
     cluster.run(10_000);
-    let told = cluster.trace.join("\n");
-    assert_eq!(asked(&cluster), [1, 1], "{told}");
+    assert_eq!(asked(&cluster), [1, 1]);
 }

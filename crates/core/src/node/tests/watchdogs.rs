@@ -1,7 +1,6 @@
 //! What watchdogs promise, and when nobody may count on them.
 
 use super::*;
-use crate::api::admin::OnErrors;
 
 /// Three nodes with watchdogs and without fence devices; n1 runs a database.
 fn with(more: &str) -> Cluster {
@@ -9,12 +8,7 @@ fn with(more: &str) -> Cluster {
         format!("{NO_DEVICES}\nprimitive db ocf:sim:Database op monitor interval=10s\n{more}");
     let mut cluster = Cluster::new(&["n1", "n2", "n3"], &text);
     cluster.run(3_000);
-    assert_eq!(
-        cluster.active_on("n1"),
-        ["db"],
-        "{}",
-        cluster.trace.join("\n")
-    );
+    assert_eq!(cluster.active_on("n1"), ["db"]);
     cluster
 }
 
@@ -54,12 +48,7 @@ fn no_detection_time_is_set_that_makes_watchdogs_reset_healthy_hosts() {
     let mut cluster = with("");
     let text = cluster.state().document.text.clone();
     let mut set = |value: &str| {
-        let request = Request::Apply {
-            text: format!("{text}property detection-time={value}\n"),
-            based_on: None,
-            errors: OnErrors::Refuse,
-            who: "ann".to_owned(),
-        };
+        let request = applying(format!("{text}property detection-time={value}\n"), "ann");
         let leader = cluster.leader.clone().expect("it has one");
         cluster.ask(&leader, request)
     };
@@ -83,12 +72,7 @@ fn nor_is_the_option_taken_out_that_kept_them_from_it() {
     let mut cluster = with("property detection-time=200ms\n");
     let text = cluster.state().document.text.clone();
     for (more, is_taken) in [("detection-time=2s", false), ("detection-time=300ms", true)] {
-        let request = Request::Apply {
-            text: text.replace("detection-time=200ms", more),
-            based_on: None,
-            errors: OnErrors::Refuse,
-            who: "ann".to_owned(),
-        };
+        let request = applying(text.replace("detection-time=200ms", more), "ann");
         let leader = cluster.leader.clone().expect("it has one");
         let reply = cluster.ask(&leader, request);
         let has_taken = matches!(reply, Some(Response::Done { .. }));
@@ -104,7 +88,7 @@ fn a_host_whose_boot_has_promised_nothing_is_fed_after_a_restart_too() {
     cluster.hosts.get_mut("n1").expect("n1").session += 1;
     cluster.start_daemon("n1");
     let (fed_until, now) = fed_without_a_lease(&mut cluster);
-    assert!(fed_until > now, "{}", cluster.trace.join("\n"));
+    assert!(fed_until > now);
 
     let mut cluster = with("property stonith-enabled=false detection-time=1s\n");
     cluster.leader = None;
@@ -127,7 +111,7 @@ fn what_an_earlier_session_has_promised_holds_though_this_one_promises_nothing()
     cluster.hosts.get_mut("n1").expect("n1").session += 1;
     cluster.start_daemon("n1");
     let (fed_until, now) = fed_without_a_lease(&mut cluster);
-    assert!(fed_until < now, "{}", cluster.trace.join("\n"));
+    assert!(fed_until < now);
 }
 
 /// It promised by the `detection-time` of its old log, and could be reset while a leader was elected.
@@ -135,12 +119,7 @@ fn what_an_earlier_session_has_promised_holds_though_this_one_promises_nothing()
 fn who_is_back_promises_nothing_before_it_knows_the_configuration_in_force() {
     let mut cluster = with("");
     let text = cluster.state().document.text.clone();
-    let request = Request::Apply {
-        text: format!("{text}property detection-time=500ms\n"),
-        based_on: None,
-        errors: OnErrors::Refuse,
-        who: "ann".to_owned(),
-    };
+    let request = applying(format!("{text}property detection-time=500ms\n"), "ann");
     let leader = cluster.leader.clone().expect("it has one");
     cluster.ask(&leader, request);
     let revision = cluster.state().document.revision;
@@ -171,20 +150,11 @@ fn whoever_does_not_know_that_its_device_is_gone_is_not_recovered_from() {
     cluster.elect_node("n2");
     cluster.cut("n1");
     let text = cluster.state().document.text.replace(device, "");
-    let request = Request::Apply {
-        text,
-        based_on: None,
-        errors: OnErrors::Refuse,
-        who: "ann".to_owned(),
-    };
+    let request = applying(text, "ann");
     let done = cluster.ask("n2", request);
     assert!(matches!(done, Some(Response::Done { .. })), "{done:?}");
     cluster.run(120_000);
-    let told = cluster.trace.join("\n");
-    assert!(
-        cluster.active_on("n2").is_empty() && cluster.active_on("n3").is_empty(),
-        "{told}"
-    );
+    assert!(cluster.active_on("n2").is_empty() && cluster.active_on("n3").is_empty());
 }
 
 #[test]

@@ -2,10 +2,11 @@
 //!
 //! Every configuration also has the resource `a`, which prefers `n2`, and a fence device `st-NODE` for each node.
 
-use quorate_core::api::admin::{Lifetime, OnErrors, Request, Switch};
+use quorate_core::api::admin::{Lifetime, Request, Switch};
 use quorate_core::api::event::Event;
 
 use crate::Cluster;
+use crate::applying;
 
 /// A name, and what happens to a new cluster with the given configuration.
 type Scenario = (&'static str, fn(&mut Cluster, &str));
@@ -53,15 +54,7 @@ fn lose_n2_with_failing(cluster: &mut Cluster, action: &str) {
 fn edit(cluster: &mut Cluster, text: String) {
     after_startup(cluster, 3_000, |cluster| {
         let who = String::new();
-        cluster.ask(
-            "n1",
-            Request::Apply {
-                text,
-                based_on: None,
-                errors: OnErrors::Refuse,
-                who,
-            },
-        );
+        cluster.ask("n1", applying(text, &who));
     });
 }
 
