@@ -1,6 +1,7 @@
 //! Identifiers, protocol levels, time and limits. This layer uses no other.
 
 pub mod bounds;
+pub(crate) mod cbor;
 pub mod ids;
 pub mod invariants;
 pub mod lease;

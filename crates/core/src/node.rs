@@ -34,6 +34,8 @@ use crate::api::start::{Start, Timing};
 use crate::base::bounds::detection_ms;
 use crate::base::ids::{Incarnation, Lineage, LogIndex, Millis, NodeName, Now, Tag, Term};
 use crate::base::level::Level;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 #[cfg(not(test))]
 use crate::engine::Engine;
 use crate::engine::{EngineInput, EngineOutput, EngineStart, PairFencing, Settings};
@@ -43,9 +45,9 @@ use crate::manager::fencing::{self, FencingCoordinator};
 use crate::manager::outbox::{Outbox, Purpose, To};
 use crate::manager::requests::{Origin, Requests};
 use crate::manager::world::{Contact, World};
+use crate::state::ClusterState;
 use crate::state::devices;
 use crate::state::entry::Entry;
-use crate::state::{ClusterState, MemberRole};
 #[cfg(test)]
 use tests::fake::Engine;
 use unlogged::Unlogged;
@@ -96,8 +98,7 @@ pub struct Node {
     /// It leads by an operator's word, and has not dispatched anything yet.
     is_recovered: bool,
     settings: Settings,
-    /// The state last shown to watchers.
-    shown: LogIndex,
+
     show_at: Option<Millis>,
     /// Readings of power states for requests.
     checks: BTreeMap<u64, readings::Check>,
@@ -206,7 +207,7 @@ impl Node {
             forced: Vec::new(),
             is_recovered: false,
             settings,
-            shown: LogIndex(0),
+
             show_at: None,
             checks: BTreeMap::new(),
             promise: promise::OwnPromise::remembered(&start.inventory.remembered, now.mono),
@@ -250,7 +251,7 @@ impl Node {
             Event::Tick => {
                 self.step_calmly(EngineInput::Tick, before, 0);
                 self.executor.tick(now, &mut out);
-                self.fencing_tick(&mut out);
+                self.step_fencing(&mut out, FencingCoordinator::tick);
                 self.log_fencings(&mut out);
                 self.check_tick(&mut out);
             }
@@ -422,6 +423,11 @@ impl Node {
         }
     }
 
+    /// Whether another node answers.
+    fn is_up(&self, node: &NodeName) -> bool {
+        self.contacts.get(node).is_some_and(|contact| contact.is_up)
+    }
+
     fn lease(&self) -> Lease {
         let until = self.engine.as_ref().and_then(Engine::lease_until);
         match until {
@@ -475,7 +481,7 @@ impl Node {
         for (purpose, entry) in std::mem::take(&mut out.proposals) {
             had_any = true;
             if let Purpose::Answer { request, text } = &purpose
-                && crate::base::seeded::has(crate::base::seeded::Bug::AcknowledgedEarly)
+                && seeded::has(Bug::AcknowledgedEarly)
             {
                 let index = LogIndex(self.state.applied.0 + 1);
                 let text = text.clone();
@@ -499,12 +505,9 @@ impl Node {
         }
         for request in std::mem::take(&mut out.fences) {
             had_any = true;
-            let finished = self.with_fencing(|fencing, context, executor| {
-                fencing.request(request, context, executor, &mut next)
+            self.step_fencing(&mut next, |fencing, context| {
+                fencing.request(request, context)
             });
-            if let Some(finished) = finished {
-                self.fenced(finished, &mut next);
-            }
         }
         for (request, confirmed) in std::mem::take(&mut out.verdicts) {
             had_any = true;
@@ -530,8 +533,7 @@ impl Node {
             had_any = true;
             self.device_done(device.id, device.term, &device.result, &mut next);
         }
-        if let Some((number, value)) =
-            self.with_fencing(|fencing, context, _| fencing.note(context))
+        if let Some((number, value)) = self.with_fencing(&mut next, |it, context| it.note(context))
         {
             had_any = true;
             let key = fencing::begun::KEY;
@@ -723,8 +725,7 @@ impl Node {
                 .and_then(crate::state::document::milliseconds)
         };
         // What follows matters to a pair only: the other voter.
-        let members = self.state.members.iter();
-        let voters = members.filter(|(_, member)| member.role == MemberRole::Voter);
+        let voters = self.state.voters();
         let others: Vec<&NodeName> = voters
             .map(|(name, _)| name)
             .filter(|name| **name != self.name)

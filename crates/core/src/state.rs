@@ -29,10 +29,15 @@ use quorate_model::cib::Configuration;
 
 use crate::api::event::Digests;
 use crate::api::evidence::{Evidence, FenceOutcome};
+pub use crate::api::members::MemberRole;
 use crate::api::promise::Promised;
+use crate::api::reason::FenceCause;
 use crate::api::reason::Halt;
+use crate::api::start::Founder;
 use crate::base::ids::{Boot, Incarnation, Lineage, LogIndex, NodeName, RaftId, Session, Term};
 use crate::base::level::Level;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::base::shared::Shared;
 
 /// Entries of the fencing history that are kept.
@@ -225,20 +230,18 @@ pub struct Member {
     pub is_remote: bool,
 }
 
-/// A member's part in the consensus.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
-#[cbor(index_only)]
-pub enum MemberRole {
-    /// Votes.
-    #[n(0)]
-    Voter,
-    /// Follows, and votes once it has caught up.
-    #[n(1)]
-    #[default]
-    Learner,
-    /// Was taken out of a pair by its fencing; comes back by itself as a learner.
-    #[n(2)]
-    Returning,
+impl Member {
+    /// A founder, or a node that is being admitted; without a vote.
+    pub(crate) fn new(node: &Founder) -> Self {
+        Self {
+            raft_id: node.raft_id,
+            addresses: node.addresses.clone(),
+            fingerprint: node.fingerprint.clone(),
+            is_witness: node.is_witness,
+            is_remote: node.is_remote,
+            ..Self::default()
+        }
+    }
 }
 
 /// What is known of a node.
@@ -612,6 +615,33 @@ pub struct FenceRecord {
 }
 
 impl FenceRecord {
+    /// An operator, `who`, has confirmed to the node `by` that this boot is off.
+    pub(crate) fn vouched(
+        target: &NodeName,
+        boot: Boot,
+        who: &str,
+        by: &NodeName,
+        wall_ms: i64,
+    ) -> Self {
+        Self {
+            target: target.clone(),
+            boot,
+            action: "off".to_owned(),
+            devices: vec![format!("confirmation by {who}")],
+            by: by.clone(),
+            reason: FenceCause::Confirmed.stored(),
+            outcome: FenceOutcome::Confirmed(Evidence::Operator),
+            wall_ms,
+            took_ms: 0,
+            is_ordered: true,
+        }
+    }
+
+    /// Whether it is about this boot of this node.
+    pub(crate) fn is_of(&self, target: &NodeName, boot: Boot) -> bool {
+        self.target == *target && self.boot == boot
+    }
+
     /// It was to let the node in again, or to power it on.
     #[must_use]
     pub fn is_on(&self) -> bool {
@@ -809,18 +839,51 @@ impl ClusterState {
         let source = nodes.get(target)?.awaited_source(self.applied)?;
         let may_act = match self.node(source)?.presence {
             Presence::Lost => true,
-            Presence::Online => {
-                !crate::base::seeded::has(crate::base::seeded::Bug::SenderNotAwaited)
-            }
+            Presence::Online => !seeded::has(Bug::SenderNotAwaited),
             _ => false,
         };
         (may_act && nodes.contains_key(source)).then_some(source)
     }
 
+    /// Where the log has the node, if it has it.
+    pub(crate) fn presence(&self, node: &NodeName) -> Option<Presence> {
+        self.node(node).map(|status| status.presence)
+    }
+
     /// Whether the log has the node as online.
     pub(crate) fn is_online(&self, node: &NodeName) -> bool {
-        let status = self.node(node);
-        status.is_some_and(|status| status.presence == Presence::Online)
+        self.presence(node) == Some(Presence::Online)
+    }
+
+    /// The members that vote.
+    pub(crate) fn voters(&self) -> impl Iterator<Item = (&NodeName, &Member)> {
+        self.members
+            .iter()
+            .filter(|(_, member)| member.role == MemberRole::Voter)
+    }
+
+    pub(crate) fn is_voter(&self, node: &NodeName) -> bool {
+        self.members
+            .get(node)
+            .is_some_and(|it| it.role == MemberRole::Voter)
+    }
+
+    pub(crate) fn is_witness(&self, node: &NodeName) -> bool {
+        self.members.get(node).is_some_and(|it| it.is_witness)
+    }
+
+    pub(crate) fn is_remote(&self, node: &NodeName) -> bool {
+        self.members.get(node).is_some_and(|it| it.is_remote)
+    }
+
+    /// The node as a holder of this resource instance, if it may be running it.
+    pub(crate) fn holder(&self, node: &NodeName, resource: &str) -> Option<&Holder> {
+        self.holders.get(resource)?.get(node)
+    }
+
+    /// The history of a resource instance on a node.
+    pub(crate) fn record(&self, node: &NodeName, resource: &str) -> Option<&ResourceRecord> {
+        Some(self.node(node)?.resources.get(resource)?)
     }
 
     /// The nodes that may be running this resource instance.

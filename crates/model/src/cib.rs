@@ -67,6 +67,27 @@ impl Resource {
             Resource::Template(_) => &[],
         }
     }
+
+    /// The group, clone or bundle around its primitives, each with its id and its attribute sets; the outermost first.
+    pub fn containers(&self) -> impl DoubleEndedIterator<Item = (&str, &[AttributeSet])> {
+        let (outer, group) = match self {
+            Resource::Primitive(_) | Resource::Template(_) => (None, None),
+            Resource::Group(group) => (None, Some(group)),
+            Resource::Clone(clone) => match &clone.child {
+                CloneChild::Primitive(_) => (Some((&clone.id, &clone.sets)), None),
+                CloneChild::Group(group) => (Some((&clone.id, &clone.sets)), Some(group)),
+            },
+            Resource::Bundle(bundle) => (Some((&bundle.id, &bundle.sets)), None),
+        };
+        let all = outer.into_iter().chain(group.map(|it| (&it.id, &it.sets)));
+        all.map(|(id, sets)| (id.as_str(), sets.as_slice()))
+    }
+
+    /// The ids of its containers and primitives, its own first; a template has none.
+    pub fn ids(&self) -> impl Iterator<Item = &str> {
+        let primitives = self.primitives().iter().map(|it| it.id.as_str());
+        self.containers().map(|(id, _)| id).chain(primitives)
+    }
 }
 
 /// What an attribute set is for: the element name differs, the content does not.

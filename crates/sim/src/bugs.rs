@@ -90,7 +90,8 @@ mod search {
         /// in `plain` like any other.
         pub fn find_bugs(&self, plain: &Mutex<Found>) -> Vec<Bitten> {
             let wanted: Vec<_> = seeded::ALL
-                .into_iter()
+                .iter()
+                .copied()
                 .filter(|(name, _)| self.bug.is_empty() || self.bug.iter().any(|only| only == name))
                 .collect();
             let begun = Instant::now();

@@ -78,7 +78,7 @@ struct Sim {
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     finders: u64,
     /// Only these bugs; `replay` puts the first one into the core.
-    #[arg(long, global = true, hide_possible_values = true, value_parser = seeded::ALL.map(|(name, _)| name))]
+    #[arg(long, global = true, hide_possible_values = true, value_parser = Vec::from_iter(seeded::ALL.iter().map(|(name, _)| *name)))]
     bug: Vec<String>,
     /// Threads; each runs seeds of its own.
     #[arg(long, value_parser = clap::value_parser!(u8).range(1..))]
@@ -400,9 +400,8 @@ impl Sim {
     fn choose_bug(&self) {
         #[cfg(feature = "seeded-bugs")]
         if let Some(name) = self.bug.first() {
-            let all = seeded::ALL;
-            let found = all.into_iter().find(|(known, _)| known == name);
-            quorate_core::base::seeded::choose(found.map(|(_, bug)| bug));
+            let found = seeded::ALL.iter().find(|(known, _)| known == name);
+            quorate_core::base::seeded::choose(found.map(|(_, bug)| *bug));
         }
     }
 

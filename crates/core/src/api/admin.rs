@@ -5,6 +5,7 @@
 //! Writing is a proposal that becomes a log entry; a node that does not lead passes it on to the leader.
 
 use crate::api::start::{Founder, Identity};
+use crate::base::cbor;
 use crate::base::ids::{Boot, Incarnation, LogIndex, NodeName, RaftId, Term};
 use crate::base::level::Level;
 
@@ -591,7 +592,7 @@ impl Request {
     /// Encodes it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        minicbor::to_vec(self).expect("encoding into memory cannot fail")
+        cbor::encode(self)
     }
 
     /// Decodes one.
@@ -607,7 +608,7 @@ impl Response {
     /// Encodes it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        minicbor::to_vec(self).expect("encoding into memory cannot fail")
+        cbor::encode(self)
     }
 
     /// Decodes one.

@@ -41,3 +41,17 @@ pub enum FenceOutcome {
     #[n(2)]
     Refuted,
 }
+
+impl FenceOutcome {
+    /// A device, a watchdog or an operator has confirmed it.
+    #[must_use]
+    pub fn is_confirmed(&self) -> bool {
+        matches!(self, Self::Confirmed(_))
+    }
+
+    /// No device has done it.
+    #[must_use]
+    pub fn is_failed(&self) -> bool {
+        matches!(self, Self::Failed(_))
+    }
+}

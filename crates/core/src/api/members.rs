@@ -21,13 +21,18 @@ pub struct Member {
 }
 
 /// Whether a member votes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+#[cbor(index_only)]
 pub enum MemberRole {
     /// It votes.
+    #[n(0)]
     Voter,
     /// It receives the log only.
+    #[n(1)]
+    #[default]
     Learner,
     /// Removed by a confirmed power-off of a pair (R5); it comes back as a learner by itself once it is met again.
+    #[n(2)]
     Returning,
 }
 

@@ -8,6 +8,7 @@ use crate::api::admin::{Request, Response, TransitionView};
 use crate::api::event::{AgentCall, AgentResult};
 use crate::api::promise::Promised;
 use crate::api::report::{FailureWeight, Report};
+use crate::base::cbor;
 use crate::base::ids::{Boot, Incarnation, Term};
 
 /// A message.
@@ -230,7 +231,7 @@ impl Message {
     /// Encodes it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        minicbor::to_vec(self).expect("encoding into memory cannot fail")
+        cbor::encode(self)
     }
 
     /// Decodes one.

@@ -1,5 +1,7 @@
 //! Limits that more than one layer must agree on.
 
+use std::collections::VecDeque;
+
 /// The greatest `detection-time`, in milliseconds; whatever is above it counts as this.
 pub(crate) const DETECTION_MS_MAX: u64 = 600_000;
 
@@ -19,3 +21,11 @@ pub const DECODED_BYTES_MAX: usize = 3 << 30;
 
 /// From this many members on, a leader plans on another thread and sends remote members fewer messages.
 pub const MANY_MEMBERS: usize = 100;
+
+/// Appends an item to a history of at most `most`, and drops the oldest if it is full.
+pub(crate) fn push_bounded<T>(history: &mut VecDeque<T>, most: usize, item: T) {
+    if history.len() >= most {
+        history.pop_front();
+    }
+    history.push_back(item);
+}

@@ -1,197 +1,149 @@
 //! Bugs on request, to prove that the simulator and the tests bite: each drops one rule. They exist only in this crate's own
 //! tests and with the feature `seeded-bugs`, which no shipped program has; one is chosen at run time, so that the same binary runs all.
 
-/// A rule to be dropped.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[repr(u8)]
-pub enum Bug {
+/// A row is `Variant = "name",`. One without a name is for unit tests only.
+macro_rules! bugs {
+    ($($(#[$doc:meta])* $bug:ident $(= $name:literal)?,)*) => {
+        /// A rule to be dropped.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub enum Bug {
+            $($(#[$doc])* $bug,)*
+        }
+
+        /// What the simulator must find, with its name.
+        pub const ALL: &[(&str, Bug)] = &[$($(($name, Bug::$bug),)?)*];
+    };
+}
+
+bugs! {
     /// R1: messages leave before what they rest on is on disk.
-    SendsBeforeDurable = 1,
+    SendsBeforeDurable = "R1-sends-before-durable",
     /// R2: every node of a pair is eligible, whatever it knows of its peer's life.
-    AlwaysEligible,
+    AlwaysEligible = "R2-always-eligible",
     /// R3: a node of a pair that has just lost some answers takes its peer for lost.
-    FencesTooEarly,
+    FencesTooEarly = "R3-fences-too-early",
     /// R4: what the device says counts, the power is not read back.
-    NoReadBack,
+    NoReadBack = "R4-no-read-back",
     /// R4: that a boot was powered off once counts for the next ones, too.
-    EndedOnceIsGone,
+    EndedOnceIsGone = "R4-ended-once-is-gone",
     /// R5: the survivor goes on in the same term.
-    SameTermAfterSeizure,
+    SameTermAfterSeizure = "R5-same-term",
     /// R6: who leads alone after a start believes what its log says of the other one's end.
-    OffForGood,
+    OffForGood = "R6-off-for-good",
     /// R7: a node of a pair does not wait for its peer after a start.
-    StartsAlone,
+    StartsAlone = "R7-starts-alone",
     /// R8: who may hold a resource does not matter, and a lost node counts as gone.
-    LostIsGone,
+    LostIsGone = "R8-lost-is-gone",
     /// An executor obeys an older term.
-    OlderTermObeyed,
+    OlderTermObeyed = "older-term-obeyed",
     /// An executor obeys an order for another boot.
-    OtherBootObeyed,
+    OtherBootObeyed = "other-boot-obeyed",
     /// A repeated order is carried out again.
-    RunsTwice,
+    RunsTwice = "runs-twice",
     /// An executor begins without a lease.
-    LeaseIgnored,
+    LeaseIgnored = "lease-ignored",
     /// A start does not wait for the stop before it.
-    StartBeforeStop,
+    StartBeforeStop = "start-before-stop",
     /// A commit does not wait for the disk.
-    NoSync,
+    NoSync = "no-sync",
     /// A second candidate of the same term gets the vote, too.
-    VotesTwice,
+    VotesTwice = "votes-twice",
     /// A fencing that failed counts as one that worked.
-    FailedFencingCounts,
+    FailedFencingCounts = "failed-fencing-counts",
     /// A fencing goes on against the next boot.
-    NextBootFenced,
+    NextBootFenced = "next-boot-fenced",
     /// A lost quorum stops what the log says, not what was begun.
-    LocalStopForgets,
+    LocalStopForgets = "local-stop-forgets",
     /// A restarted daemon forgets what an earlier session of it left running.
-    InventoryForgotten,
+    InventoryForgotten = "inventory-forgotten",
     /// A lost quorum stops what the log says, not what was begun here since.
-    UnrecordedForgotten,
+    UnrecordedForgotten = "unrecorded-forgotten",
     /// The watchdog is fed although the lease has ended and something runs.
-    WatchdogAlwaysFed,
+    WatchdogAlwaysFed = "watchdog-always-fed",
     /// A node without a fence device is recovered from as soon as it is lost, whatever its lease and watchdog say.
-    WatchdogNotAwaited,
+    WatchdogNotAwaited = "watchdog-not-awaited",
     /// What a repeated stop of an earlier session is for does not wait for the run that still hangs.
-    AdoptedNotAwaited,
+    AdoptedNotAwaited = "adopted-not-awaited",
     /// A log entry is acknowledged as soon as its leader has it.
-    AcknowledgedEarly,
+    AcknowledgedEarly = "acknowledged-early",
     /// A result is forgotten once it was sent.
-    ResultForgotten,
+    ResultForgotten = "result-forgotten",
     /// A start does not wait for the fencing before it.
-    FencingNotAwaited,
+    FencingNotAwaited = "fencing-not-awaited",
     /// A stop that failed counts as one that worked.
-    FailedStopReleases,
+    FailedStopReleases = "failed-stop-releases",
     /// A start that failed leaves nothing behind.
-    FailedStartReleases,
+    FailedStartReleases = "failed-start-releases",
     /// A restarted daemon forgets what an earlier session of it monitored.
-    MonitorsForgotten,
+    MonitorsForgotten = "monitors-forgotten",
     /// Recurring monitors report what they find first, and nothing after that.
-    MonitorSilent,
+    MonitorSilent = "monitor-silent",
     /// What a node without quorum stops is stopped in no order.
-    LocalStopUnordered,
+    LocalStopUnordered = "local-stop-unordered",
     /// The number of a daemon's start is not written down.
-    StartNumberReused,
+    StartNumberReused = "start-number-reused",
     /// A rebooted node is believed to run what it ran before.
-    RebootKeepsHistory,
+    RebootKeepsHistory = "reboot-keeps-history",
     /// The first of two outlets is not read again when the second one is off, too.
-    OutletsNotReread,
+    OutletsNotReread = "outlets-not-reread",
     /// Who was lost to an earlier leader is fenced by the next one, although it answers.
-    AnsweringFenced,
+    AnsweringFenced = "answering-fenced",
     /// What a leader had fenced and did not live to power on again is left off by the next one.
-    LeftOff,
+    LeftOff = "left-off",
     /// What a node had begun to switch off when it died it does not power on again.
-    BegunForgotten,
+    BegunForgotten = "begun-forgotten",
     /// What a device may have switched off that never answered stays off.
-    UnansweredLeftOff,
+    UnansweredLeftOff = "unanswered-left-off",
     /// Of a pair: a slow device ends the next boot, and whoever had asked for it does not know that one (too rare in the simulator: a test has it).
     NextBootLeftOff,
     /// Of a pair, also who cannot write has the other one powered off.
-    DiskNotAwaited,
+    DiskNotAwaited = "disk-not-awaited",
     /// Of two that both lead alone each has the other one powered off.
-    RivalFenced,
+    RivalFenced = "rival-fenced",
     /// Who is shut down keeps its vote, whether or not the others have a majority without it.
-    VotesKept,
+    VotesKept = "votes-kept",
     /// Who has lost its leader stops what it runs at once, and does not wait for the next one.
-    ElectionNotAwaited,
+    ElectionNotAwaited = "election-not-awaited",
     /// A write that does not end is waited for without end.
-    HungDiskAwaited,
+    HungDiskAwaited = "hung-disk-awaited",
     /// Each start of a daemon waits anew for a lease before it stops what its node runs.
-    WaitsAnew,
+    WaitsAnew = "waits-anew",
     /// Without fencing, what a lost node does not stop is started elsewhere when its time has run out.
-    StayingReleased,
+    StayingReleased = "staying-released",
     /// Who has had a machine fenced, and does not lead any more, tells nobody.
-    FencingUntold,
+    FencingUntold = "fencing-untold",
     /// Who has switched off a leader at its own wish tells nobody.
-    OwnFencingUntold,
+    OwnFencingUntold = "own-fencing-untold",
     /// A live migration's target that has stopped the resource by itself is believed, though that may have arrived since.
-    ArrivalForgotten,
+    ArrivalForgotten = "arrival-forgotten",
     /// A live migration's target is looked at while its source, which was lost for a moment, is still sending.
-    SenderNotAwaited,
+    SenderNotAwaited = "sender-not-awaited",
     /// What arrives by a live migration is taken to have the parameters that are configured then.
-    BroughtForgotten,
+    BroughtForgotten = "brought-forgotten",
     /// A plan that replaces a running transition promotes although operations of that clone are still running.
-    PromotesWhileBusy,
+    PromotesWhileBusy = "promotes-while-busy",
     /// A void transition leaves its notifications to the next one, where what is ordered after the clone does not wait for them.
-    OwedNotAwaited,
+    OwedNotAwaited = "owed-not-awaited",
     /// After a reboot, the survivor of `quorate recover` assumes that the machines it gave up are still off.
-    FormerMemberTrusted,
+    FormerMemberTrusted = "former-member-trusted",
     /// A node that is cut off leaves running what its latest settings allow, although it has promised to stop that.
-    PromiseBroken,
+    PromiseBroken = "promise-broken",
     /// A departure stays in the history of a node on which a look has found nothing since (too rare in the simulator: a test has it).
     DepartureKept,
     /// An answer counts from its arrival, however old it is (the engine's tests have it: in the simulator another rule covers it).
     LateAnswerCounts,
 }
 
-/// What the simulator must find, with its name.
-pub const ALL: [(&str, Bug); 55] = [
-    ("R1-sends-before-durable", Bug::SendsBeforeDurable),
-    ("R2-always-eligible", Bug::AlwaysEligible),
-    ("R3-fences-too-early", Bug::FencesTooEarly),
-    ("R4-no-read-back", Bug::NoReadBack),
-    ("R4-ended-once-is-gone", Bug::EndedOnceIsGone),
-    ("R5-same-term", Bug::SameTermAfterSeizure),
-    ("R6-off-for-good", Bug::OffForGood),
-    ("R7-starts-alone", Bug::StartsAlone),
-    ("R8-lost-is-gone", Bug::LostIsGone),
-    ("older-term-obeyed", Bug::OlderTermObeyed),
-    ("other-boot-obeyed", Bug::OtherBootObeyed),
-    ("runs-twice", Bug::RunsTwice),
-    ("lease-ignored", Bug::LeaseIgnored),
-    ("start-before-stop", Bug::StartBeforeStop),
-    ("no-sync", Bug::NoSync),
-    ("votes-twice", Bug::VotesTwice),
-    ("failed-fencing-counts", Bug::FailedFencingCounts),
-    ("next-boot-fenced", Bug::NextBootFenced),
-    ("local-stop-forgets", Bug::LocalStopForgets),
-    ("inventory-forgotten", Bug::InventoryForgotten),
-    ("unrecorded-forgotten", Bug::UnrecordedForgotten),
-    ("watchdog-always-fed", Bug::WatchdogAlwaysFed),
-    ("watchdog-not-awaited", Bug::WatchdogNotAwaited),
-    ("adopted-not-awaited", Bug::AdoptedNotAwaited),
-    ("acknowledged-early", Bug::AcknowledgedEarly),
-    ("result-forgotten", Bug::ResultForgotten),
-    ("fencing-not-awaited", Bug::FencingNotAwaited),
-    ("failed-stop-releases", Bug::FailedStopReleases),
-    ("failed-start-releases", Bug::FailedStartReleases),
-    ("monitors-forgotten", Bug::MonitorsForgotten),
-    ("monitor-silent", Bug::MonitorSilent),
-    ("local-stop-unordered", Bug::LocalStopUnordered),
-    ("start-number-reused", Bug::StartNumberReused),
-    ("reboot-keeps-history", Bug::RebootKeepsHistory),
-    ("outlets-not-reread", Bug::OutletsNotReread),
-    ("answering-fenced", Bug::AnsweringFenced),
-    ("left-off", Bug::LeftOff),
-    ("begun-forgotten", Bug::BegunForgotten),
-    ("unanswered-left-off", Bug::UnansweredLeftOff),
-    ("disk-not-awaited", Bug::DiskNotAwaited),
-    ("rival-fenced", Bug::RivalFenced),
-    ("votes-kept", Bug::VotesKept),
-    ("election-not-awaited", Bug::ElectionNotAwaited),
-    ("hung-disk-awaited", Bug::HungDiskAwaited),
-    ("waits-anew", Bug::WaitsAnew),
-    ("staying-released", Bug::StayingReleased),
-    ("fencing-untold", Bug::FencingUntold),
-    ("own-fencing-untold", Bug::OwnFencingUntold),
-    ("arrival-forgotten", Bug::ArrivalForgotten),
-    ("sender-not-awaited", Bug::SenderNotAwaited),
-    ("brought-forgotten", Bug::BroughtForgotten),
-    ("promotes-while-busy", Bug::PromotesWhileBusy),
-    ("owed-not-awaited", Bug::OwedNotAwaited),
-    ("former-member-trusted", Bug::FormerMemberTrusted),
-    ("promise-broken", Bug::PromiseBroken),
-];
-
 #[cfg(any(test, feature = "seeded-bugs"))]
 thread_local! {
-    static CHOSEN: std::cell::Cell<u8> = const { std::cell::Cell::new(0) };
+    static CHOSEN: std::cell::Cell<Option<Bug>> = const { std::cell::Cell::new(None) };
     static ASKED: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
 }
 
 /// Chooses the bug of this thread, `None`: none, and forgets what was asked.
 #[cfg(any(test, feature = "seeded-bugs"))]
 pub fn choose(bug: Option<Bug>) {
-    CHOSEN.set(bug.map_or(0, |bug| bug as u8));
+    CHOSEN.set(bug);
     ASKED.set(0);
 }
 
@@ -228,7 +180,7 @@ pub fn was_asked(bug: Bug) -> bool {
 #[must_use]
 pub fn has(bug: Bug) -> bool {
     ASKED.set(ASKED.get() | 1 << bug as u8);
-    CHOSEN.get() == bug as u8
+    CHOSEN.get() == Some(bug)
 }
 
 /// Whether this rule is to be dropped: never in a program without the feature.

@@ -7,6 +7,7 @@ use super::{Engine, EngineOutput, SnapshotInWork, backlog};
 use crate::api::event::{Effect, Link, LogLevel};
 use crate::api::reason::{Halt, Refusal};
 use crate::base::bounds::MANY_MEMBERS;
+use crate::base::cbor;
 use crate::base::ids::{LogIndex, NodeName, Tag, Term};
 use crate::engine::consensus::Out;
 use crate::engine::consensus::saved::{SnapshotContent, SnapshotRecord};
@@ -334,13 +335,11 @@ impl Engine {
             term: work.term,
             voters: work.voters,
             learners: work.learners,
-            content: minicbor::to_vec(&content).expect("encoding into memory cannot fail"),
+            content: cbor::encode(&content),
         };
         // An older version may have to read what is left.
         let keep_after = self.dispensable(work.index).max(lowered_at);
-        let mut out = std::mem::take(&mut self.out);
-        self.consensus.compact(record, keep_after, &mut out);
-        self.out = out;
+        self.consensus.compact(record, keep_after, &mut self.out);
     }
 
     /// Up to which entry the log may go once there is a snapshot of `index`. Followers that lag a little need the last ones before it. Who is

@@ -9,6 +9,8 @@ use crate::api::start::Founder;
 use crate::base::ids::{LogIndex, Millis, NodeName};
 use crate::base::lease::{ExecutorLease, Succession};
 use crate::base::rng::Rng;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::engine::consensus::saved::{self, SnapshotContent};
 use crate::engine::consensus::{Consensus, Out};
 use crate::engine::contact::{Contacts, Life};
@@ -130,13 +132,12 @@ impl Engine {
             }
         }
         engine.ask_after_a_boot();
-        let is_reused = crate::base::seeded::has(crate::base::seeded::Bug::StartNumberReused);
+        let is_reused = seeded::has(Bug::StartNumberReused);
         let written = life.start - u64::from(is_reused);
-        let mut out = std::mem::take(&mut engine.out);
+
         let batch = engine
             .consensus
-            .persist(vec![saved::put_starts(written)], &mut out);
-        engine.out = out;
+            .persist(vec![saved::put_starts(written)], &mut engine.out);
         engine.start_batch = Some(batch);
         engine.announce_peers();
         engine.go_on();

@@ -7,9 +7,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use crate::api::event::{Link, Peer};
+use crate::base::bounds::push_bounded;
 use crate::base::ids::{Incarnation, Millis, NodeName};
 use crate::base::level::Level;
 use crate::base::rng::Rng;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::base::timing::Timing;
 use crate::engine::{ContactState, EngineOutput};
 
@@ -48,7 +51,7 @@ pub struct Contacts {
     oldest_answer: Option<Millis>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct PeerContact {
     links: Vec<LinkContact>,
     life: Option<Life>,
@@ -124,14 +127,8 @@ impl Contacts {
                 .peers
                 .entry(peer.name.clone())
                 .or_insert_with(|| PeerContact {
-                    links: Vec::new(),
-                    life: None,
-                    is_lost: false,
-                    is_remote: false,
                     last_answer: now,
-                    turn: 0,
-                    applied: 0,
-                    support: None,
+                    ..PeerContact::default()
                 });
             contact.links.resize_with(count, LinkContact::default);
             contact.is_remote = is_remote(&peer.name);
@@ -181,10 +178,7 @@ impl Contacts {
                 let link = &mut contact.links[number];
                 let nonce = rng.draw();
                 link.owes = true;
-                link.outstanding.push_back((nonce, now));
-                if link.outstanding.len() > OUTSTANDING_MAX {
-                    link.outstanding.pop_front();
-                }
+                push_bounded(&mut link.outstanding, OUTSTANDING_MAX, (nonce, now));
                 due.push(Due {
                     peer: name.clone(),
                     link: Link(u8::try_from(number).unwrap_or(0)),
@@ -236,7 +230,7 @@ impl Contacts {
                 link.owes = false;
                 link.outstanding.remove(at).map(|(_, sent)| (number, sent))
             })?;
-        if crate::base::seeded::has(crate::base::seeded::Bug::LateAnswerCounts) {
+        if seeded::has(Bug::LateAnswerCounts) {
             return Some((number, now));
         }
         (now.since(sent) < detection_ms).then_some((number, sent))

@@ -8,6 +8,7 @@ use super::Engine;
 use crate::api::event::LogLevel;
 use crate::api::reason::Halt;
 use crate::base::ids::{Millis, NodeName};
+use crate::base::seeded;
 use crate::base::seeded::Bug;
 
 /// Detection times that a leader waits for one write. To lead anew costs the others less than a wait does.
@@ -79,7 +80,7 @@ impl Engine {
         }
         self.writing.since.get_or_insert(self.now);
         let took_ms = self.writing_ms();
-        if took_ms < self.patience_ms() || crate::base::seeded::has(Bug::HungDiskAwaited) {
+        if took_ms < self.patience_ms() || seeded::has(Bug::HungDiskAwaited) {
             return;
         }
         if !std::mem::replace(&mut self.writing.is_told, true) {

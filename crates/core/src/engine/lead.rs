@@ -6,6 +6,8 @@ use super::{Blocked, Concerned, Engine, PairFencing, Proposed};
 use crate::api::event::LogLevel;
 use crate::base::ids::{Lineage, Millis, NodeName, PairRequest};
 use crate::base::lease::lease_ms;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::engine::consensus::saved::{self, DiskRecord};
 use crate::engine::pair::{Confirmed, View};
 use crate::engine::roster::{Record as MemberRecord, Role};
@@ -136,14 +138,12 @@ impl Engine {
             return;
         };
         let is_known = self.roster.pair.as_ref() == Some(&expected)
-            || self.proposed.pair.as_ref() == Some(&expected) && self.roster.pair.is_some();
+            || self.proposed.pair.as_ref() == Some(&expected);
         if is_known || !self.roster.departing.is_empty() || self.consensus.has_configuration_above()
         {
             return;
         }
-        if self.proposed.pair.as_ref() == Some(&expected) {
-            return;
-        }
+
         if self
             .consensus
             .propose(Record::Pair(expected.clone()).encode())
@@ -195,13 +195,9 @@ impl Engine {
                 continue;
             }
             due = Some(Change {
-                kind,
-                raft_id: id,
-                name: record.name.clone(),
                 addresses: record.addresses.clone(),
                 promote: kind == ChangeKind::AddLearner,
-                certificate: None,
-                origin: Origin::default(),
+                ..Change::new(kind, id, &record.name)
             });
             break;
         }
@@ -263,8 +259,7 @@ impl Engine {
             .is_some_and(|peer| self.contacts.is_lost(peer));
         let is_unmet = peer.is_some_and(|peer| self.contacts.life(&peer).is_none());
         let is_dropped = is_lost
-            && (crate::base::seeded::has(crate::base::seeded::Bug::AlwaysEligible)
-                || is_unmet && crate::base::seeded::has(crate::base::seeded::Bug::StartsAlone));
+            && (seeded::has(Bug::AlwaysEligible) || is_unmet && seeded::has(Bug::StartsAlone));
         (!is_dropped).then_some(reason)
     }
 
@@ -323,8 +318,7 @@ impl Engine {
 
     fn is_peer_lost(&self, peer: &NodeName) -> bool {
         self.contacts.is_lost(peer)
-            || self.contacts.is_late(peer, self.now, 300)
-                && crate::base::seeded::has(crate::base::seeded::Bug::FencesTooEarly)
+            || self.contacts.is_late(peer, self.now, 300) && seeded::has(Bug::FencesTooEarly)
     }
 
     fn view<'a>(&'a self, peer: &'a NodeName) -> View<'a> {
@@ -426,9 +420,8 @@ impl Engine {
                 episode: proof.episode,
             },
         );
-        let mut out = std::mem::take(&mut self.out);
-        self.consensus.seize(vec![change], Vec::new(), &mut out);
-        self.out = out;
+        self.consensus
+            .seize(vec![change], Vec::new(), &mut self.out);
     }
 
     /// R7: an administrator's word. Everybody else leaves; a new lineage begins.
@@ -460,13 +453,9 @@ impl Engine {
         }
         if let Some(own) = self.roster.members.get(&self.id) {
             changes.extend(kinds.into_iter().map(|kind| Change {
-                kind,
-                raft_id: self.id,
-                name: own.name.clone(),
                 addresses: own.addresses.clone(),
-                promote: false,
                 certificate: Some(proof.clone()),
-                origin: Origin::default(),
+                ..Change::new(kind, self.id, &own.name)
             }));
         }
         // Whom the last entries let in is a member by then.
@@ -487,10 +476,8 @@ impl Engine {
             lineage,
             removed: false,
         };
-        let mut out = std::mem::take(&mut self.out);
         self.consensus
-            .seize(changes, vec![saved::put_disk(&disk)], &mut out);
-        self.out = out;
+            .seize(changes, vec![saved::put_disk(&disk)], &mut self.out);
     }
 
     /// Why an administrator's word is not enough: somebody else may be alive.
@@ -550,12 +537,7 @@ impl Engine {
 
 fn removal(id: u64, name: &NodeName, certificate: Certificate) -> Change {
     Change {
-        kind: ChangeKind::Remove,
-        raft_id: id,
-        name: name.clone(),
-        addresses: Vec::new(),
-        promote: false,
         certificate: Some(certificate),
-        origin: Origin::default(),
+        ..Change::new(ChangeKind::Remove, id, name)
     }
 }

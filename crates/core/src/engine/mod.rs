@@ -229,9 +229,7 @@ impl Engine {
             EngineInput::Tick => {}
             EngineInput::Frame { from, link, bytes } => self.receive(&from, link, &bytes),
             EngineInput::Durable(batch) => {
-                let mut out = std::mem::take(&mut self.out);
-                self.consensus.durable(batch, &mut out);
-                self.out = out;
+                self.consensus.durable(batch, &mut self.out);
                 self.writing.ended();
             }
             EngineInput::Propose {
@@ -267,10 +265,8 @@ impl Engine {
             }
             EngineInput::Note { number, key, value } => {
                 let key = key.to_owned();
-                let mut out = std::mem::take(&mut self.out);
                 let operations = vec![StoreOp::Put { key, value }];
-                let batch = self.consensus.persist(operations, &mut out);
-                self.out = out;
+                let batch = self.consensus.persist(operations, &mut self.out);
                 self.notes.insert(batch, number);
             }
             EngineInput::KeepApplied(index) => self.consensus.keep(index.0, &mut self.out),
@@ -573,10 +569,9 @@ impl Engine {
         self.consensus.hold_back(self.must_not_lead_alone());
         self.tick();
         self.probe();
-        let mut outputs = std::mem::take(&mut self.outputs);
+        let detection_ms = self.settings.detection_ms;
         self.contacts
-            .check(self.now, self.settings.detection_ms, &mut outputs);
-        self.outputs = outputs;
+            .check(self.now, detection_ms, &mut self.outputs);
         self.settle();
         self.observe_lead();
         self.lead();
@@ -604,9 +599,7 @@ impl Engine {
             }
         }
         self.next_tick = self.next_tick.plus(tick_ms).max(self.now.plus(1));
-        if self.now.since(self.next_tick) > tick_ms {
-            self.next_tick = self.now.plus(tick_ms);
-        }
+
         self.nudge_transfers();
         self.expire_proposals();
     }

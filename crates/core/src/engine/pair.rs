@@ -5,6 +5,8 @@
 
 use crate::base::ids::{Boot, Millis, NodeName, PairRequest};
 use crate::base::retries::Retries;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::engine::{Blocked, EngineOutput, PairFencing, Settings};
 
 /// What is known of the pair in this step.
@@ -265,7 +267,7 @@ impl Pair {
 
 /// A power-off ends one boot, not the next; only a seeded bug believes more.
 fn is_gone_for_ever() -> bool {
-    crate::base::seeded::has(crate::base::seeded::Bug::EndedOnceIsGone)
+    seeded::has(Bug::EndedOnceIsGone)
 }
 
 /// How long a node that could not write for a while lets its peer act first, whose disk may be well. Where both could not, one of them

@@ -20,20 +20,10 @@ const PATIENCE: u64 = 10;
 
 /// What became of a change at the head of the queue.
 enum Turn {
-    /// It is in the log, or answered.
+    /// It is in the log.
     Taken,
     /// Something else must happen first.
     Later,
-}
-
-/// Whether a majority of the voters that a change leaves is there.
-enum Others {
-    /// It has answered the last probes.
-    Answer,
-    /// It may have died a moment ago.
-    AreLate,
-    /// It is lost.
-    AreLost,
 }
 
 impl Engine {
@@ -135,20 +125,22 @@ impl Engine {
             let Some((tag, change)) = self.changes.pop_front() else {
                 return;
             };
-            if matches!(self.take_turn(tag, &change), Turn::Later) {
-                self.changes.push_front((tag, change));
-                return;
+            match self.take_turn(tag, &change) {
+                Ok(Turn::Taken) => {
+                    self.proposals.insert(tag, self.now);
+                }
+                Ok(Turn::Later) => return self.changes.push_front((tag, change)),
+                Err(reason) => self.drop_proposal(tag, reason, false),
             }
         }
     }
 
-    fn take_turn(&mut self, tag: Tag, change: &MemberChange) -> Turn {
+    fn take_turn(&mut self, tag: Tag, change: &MemberChange) -> Result<Turn, Refusal> {
         if !self.has_lease() {
-            self.drop_proposal(tag, Refusal::QuorumSilent, false);
-            return Turn::Taken;
+            return Err(Refusal::QuorumSilent);
         }
         if !self.hears_quorum() {
-            return Turn::Later;
+            return Ok(Turn::Later);
         }
         match change {
             MemberChange::AddLearner {
@@ -167,67 +159,61 @@ impl Engine {
         }
     }
 
-    fn add(&mut self, tag: Tag, name: &NodeName, addresses: &[String], promote: bool) -> Turn {
+    fn add(
+        &mut self,
+        tag: Tag,
+        name: &NodeName,
+        addresses: &[String],
+        promote: bool,
+    ) -> Result<Turn, Refusal> {
         if *name == self.name {
-            self.drop_proposal(tag, Refusal::NameOfLeader { node: name.clone() }, false);
-            return Turn::Taken;
+            return Err(Refusal::NameOfLeader { node: name.clone() });
         }
         if let Some((id, record)) = self.roster.by_name(name) {
             if record.role == Role::Returning {
                 self.forget(id, Origin::default());
             } else if record.incarnation.is_none() && record.addresses == addresses {
                 // Asked for twice, since the first answer was late: one of them is being given its number just now.
-                self.drop_proposal(tag, Refusal::JustAdmitted { node: name.clone() }, false);
-                return Turn::Taken;
+                return Err(Refusal::JustAdmitted { node: name.clone() });
             } else if !self.propose_removal(id, name, None, Origin::default()) {
-                self.drop_proposal(tag, Refusal::CannotReplace { node: name.clone() }, false);
-                return Turn::Taken;
+                return Err(Refusal::CannotReplace { node: name.clone() });
             }
-            return Turn::Later;
+            return Ok(Turn::Later);
         }
-        let change = Change {
-            kind: ChangeKind::AddLearner,
-            raft_id: self.roster.next_raft_id.max(1),
-            name: name.clone(),
-            addresses: addresses.to_vec(),
-            promote,
-            certificate: None,
-            origin: self.origin(tag),
-        };
-        self.change(tag, &change)
+        let mut change = Change::new(
+            ChangeKind::AddLearner,
+            self.roster.next_raft_id.max(1),
+            name,
+        );
+        (change.addresses, change.promote) = (addresses.to_vec(), promote);
+        Ok(self.change(tag, change))
     }
 
-    fn promote(&mut self, tag: Tag, name: &NodeName) -> Turn {
+    fn promote(&mut self, tag: Tag, name: &NodeName) -> Result<Turn, Refusal> {
         match self.roster.by_name(name) {
             Some((id, record)) if record.role == Role::Learner => {
-                let change = Change {
-                    kind: ChangeKind::AddVoter,
-                    raft_id: id,
-                    name: name.clone(),
-                    addresses: record.addresses.clone(),
-                    promote: false,
-                    certificate: None,
-                    origin: self.origin(tag),
-                };
-                self.change(tag, &change)
+                let mut change = Change::new(ChangeKind::AddVoter, id, name);
+                change.addresses.clone_from(&record.addresses);
+                Ok(self.change(tag, change))
             }
-            _ => {
-                self.drop_proposal(tag, Refusal::NotLearner { node: name.clone() }, false);
-                Turn::Taken
-            }
+            _ => Err(Refusal::NotLearner { node: name.clone() }),
         }
     }
 
     /// An ordinary change: a majority commits it, of two both, and it is in force when it is applied (R6).
-    fn demote(&mut self, tag: Tag, name: &NodeName, boot: Boot, session: Option<Session>) -> Turn {
+    fn demote(
+        &mut self,
+        tag: Tag,
+        name: &NodeName,
+        boot: Boot,
+        session: Option<Session>,
+    ) -> Result<Turn, Refusal> {
         let voter = self
             .roster
             .by_name(name)
             .filter(|(id, record)| *id != self.id && record.role == Role::Voter);
         let Some((id, record)) = voter else {
-            let reason = Refusal::NotVoter { node: name.clone() };
-            self.drop_proposal(tag, reason, false);
-            return Turn::Taken;
+            return Err(Refusal::NotVoter { node: name.clone() });
         };
         let has_ended = |life: Incarnation| {
             life.boot == boot && session.is_none_or(|session| life.session == session)
@@ -237,41 +223,23 @@ impl Engine {
         if !record.incarnation.is_some_and(has_ended)
             || self.contacts.life(name).is_some_and(is_back)
         {
-            let reason = Refusal::VoterRestarted { node: name.clone() };
-            self.drop_proposal(tag, reason, false);
-            return Turn::Taken;
+            return Err(Refusal::VoterRestarted { node: name.clone() });
         }
-        match self.others(id) {
-            Others::Answer => {}
-            Others::AreLate => return Turn::Later,
-            Others::AreLost => {
-                let reason = Refusal::VoteNeeded { node: name.clone() };
-                self.drop_proposal(tag, reason, false);
-                return Turn::Taken;
-            }
+        if !self.others_answer(id, name)? {
+            return Ok(Turn::Later);
         }
-        let change = Change {
-            kind: ChangeKind::AddLearner,
-            raft_id: id,
-            name: name.clone(),
-            addresses: record.addresses.clone(),
-            promote: true,
-            certificate: None,
-            origin: self.origin(tag),
-        };
-        self.change(tag, &change)
+        let mut change = Change::new(ChangeKind::AddLearner, id, name);
+        (change.addresses, change.promote) = (record.addresses.clone(), true);
+        Ok(self.change(tag, change))
     }
 
-    fn remove(&mut self, tag: Tag, name: &NodeName, is_off: bool) -> Turn {
+    fn remove(&mut self, tag: Tag, name: &NodeName, is_off: bool) -> Result<Turn, Refusal> {
         let Some((id, record)) = self.roster.by_name(name) else {
-            self.drop_proposal(tag, Refusal::NotMember { node: name.clone() }, false);
-            return Turn::Taken;
+            return Err(Refusal::NotMember { node: name.clone() });
         };
         if record.role == Role::Returning {
-            self.proposals.insert(tag, self.now);
-            let origin = self.origin(tag);
-            self.forget(id, origin);
-            return Turn::Taken;
+            self.forget(id, self.origin(tag));
+            return Ok(Turn::Taken);
         }
         if id == self.id {
             let next = self.voters.iter().copied().find(|voter| {
@@ -280,49 +248,31 @@ impl Engine {
                         .name_of(*voter)
                         .is_some_and(|n| self.contacts.is_met(&n))
             });
-            match next {
-                Some(voter) => {
-                    self.consensus.transfer(voter);
-                    self.drop_proposal(tag, Refusal::HandedOver, false);
-                }
-                None => self.drop_proposal(tag, Refusal::NoSuccessor { node: name.clone() }, false),
-            }
-            return Turn::Taken;
+            self.consensus
+                .transfer(next.ok_or(Refusal::NoSuccessor { node: name.clone() })?);
+            return Err(Refusal::HandedOver);
         }
-        if record.role == Role::Voter {
-            match self.others(id) {
-                Others::Answer => {}
-                Others::AreLate => return Turn::Later,
-                Others::AreLost => {
-                    let reason = Refusal::VoteNeeded { node: name.clone() };
-                    self.drop_proposal(tag, reason, false);
-                    return Turn::Taken;
-                }
-            }
+        if record.role == Role::Voter && !self.others_answer(id, name)? {
+            return Ok(Turn::Later);
         }
         let origin = self.origin(tag);
         let is_off = is_off && !self.contacts.is_met(name);
         let proof = is_off.then(Certificate::vouched);
-        if self.propose_removal(id, name, proof, origin) {
-            self.proposals.insert(tag, self.now);
-        } else {
-            self.drop_proposal(tag, Refusal::LastVoter { node: name.clone() }, false);
+        match self.propose_removal(id, name, proof, origin) {
+            true => Ok(Turn::Taken),
+            false => Err(Refusal::LastVoter { node: name.clone() }),
         }
-        Turn::Taken
     }
 
-    /// What the quorum would be made of without this one. The change before this one may have changed what was true when it was asked for.
-    fn others(&self, gone: u64) -> Others {
+    /// Whether a majority of the other voters has answered the last probes; an error if it is lost. The change before this one may have changed what was true when it was asked for.
+    fn others_answer(&self, gone: u64, node: &NodeName) -> Result<bool, Refusal> {
         let mut left = self.roster.voters();
         left.retain(|voter| *voter != gone);
         // Who died a moment ago is not lost yet, and nobody could take the change back.
-        if self.most(&left, |name| self.has_just_answered(name)) {
-            Others::Answer
-        } else if self.most(&left, |name| self.contacts.is_met(name)) {
-            Others::AreLate
-        } else {
-            Others::AreLost
+        if !self.most(&left, |name| self.contacts.is_met(name)) {
+            return Err(Refusal::VoteNeeded { node: node.clone() });
         }
+        Ok(self.most(&left, |name| self.has_just_answered(name)))
     }
 
     pub(super) fn has_lease(&self) -> bool {
@@ -357,13 +307,9 @@ impl Engine {
         origin: Origin,
     ) -> bool {
         self.consensus.propose_change(&Change {
-            kind: ChangeKind::Remove,
-            raft_id: id,
-            name: name.clone(),
-            addresses: Vec::new(),
-            promote: false,
             certificate: proof,
             origin,
+            ..Change::new(ChangeKind::Remove, id, name)
         })
     }
 
@@ -381,7 +327,7 @@ impl Engine {
     }
 
     /// An operator holds the cluster's level, or lets it go.
-    fn hold_level(&mut self, tag: Tag, hold: Option<Level>) -> Turn {
+    fn hold_level(&mut self, tag: Tag, hold: Option<Level>) -> Result<Turn, Refusal> {
         let away = self
             .roster
             .members
@@ -391,31 +337,26 @@ impl Engine {
         if hold.is_some_and(|level| level < self.roster.level)
             && let Some(away) = away
         {
-            let reason = Refusal::DowngradeOffline {
+            return Err(Refusal::DowngradeOffline {
                 node: away.name.clone(),
-            };
-            self.drop_proposal(tag, reason, false);
-            return Turn::Taken;
+            });
         }
         let record = Record::Level(LevelChange {
             level: hold.unwrap_or(self.roster.level),
             is_held: hold.is_some(),
             origin: self.origin(tag),
         });
-        if self.consensus.propose(record.encode()) {
-            self.proposals.insert(tag, self.now);
-        } else {
-            self.drop_proposal(tag, Refusal::LogUnavailable, false);
-        }
-        Turn::Taken
+        let is_proposed = self.consensus.propose(record.encode());
+        is_proposed
+            .then_some(Turn::Taken)
+            .ok_or(Refusal::LogUnavailable)
     }
 
-    fn change(&mut self, tag: Tag, change: &Change) -> Turn {
-        if self.consensus.propose_change(change) {
-            self.proposals.insert(tag, self.now);
-            Turn::Taken
-        } else {
-            Turn::Later
+    fn change(&mut self, tag: Tag, mut change: Change) -> Turn {
+        change.origin = self.origin(tag);
+        match self.consensus.propose_change(&change) {
+            true => Turn::Taken,
+            false => Turn::Later,
         }
     }
 }

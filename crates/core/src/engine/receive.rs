@@ -4,6 +4,7 @@ use super::{Concerned, Engine, EngineInput, EngineOutput};
 use crate::api::event::{Link, LogLevel};
 use crate::api::reason::{self, Halt};
 use crate::api::start::Founder;
+use crate::base::bounds::push_bounded;
 use crate::base::ids::{Boot, Millis, NodeName, RaftId};
 use crate::base::lease::lease_ms;
 use crate::engine::consensus::guard::Unfit;
@@ -208,9 +209,8 @@ impl Engine {
             return;
         }
         let until = self.now.plus(self.settings.detection_ms);
-        let mut outputs = std::mem::take(&mut self.outputs);
-        self.pair.heard(boot, until, &mut outputs);
-        self.outputs = outputs;
+
+        self.pair.heard(boot, until, &mut self.outputs);
     }
 
     fn answer_probe(&mut self, from: &NodeName, link: Link, id: u64, boot: Boot, probe: &Probe) {
@@ -290,16 +290,16 @@ impl Engine {
 
     fn take_answer(&mut self, from: &NodeName, id: u64, life: Life, answer: &Answer) {
         let detection_ms = self.settings.detection_ms;
-        let mut outputs = std::mem::take(&mut self.outputs);
+
         let sent = self.contacts.answered(
             self.now,
             detection_ms,
             from,
             answer.nonce,
             life,
-            &mut outputs,
+            &mut self.outputs,
         );
-        self.outputs = outputs;
+
         let Some(sent) = sent else { return };
         self.may_be_undead(from, life.incarnation.boot, sent);
         if self.pair_peer_name().as_ref() == Some(from) {
@@ -474,10 +474,7 @@ impl Engine {
             self.send(from, None, Body::ForwardRefused(forward.tag));
             return;
         }
-        if self.forwarded.len() >= FORWARDED_MAX {
-            self.forwarded.pop_front();
-        }
-        self.forwarded.push_back(name);
+        push_bounded(&mut self.forwarded, FORWARDED_MAX, name);
     }
 
     /// `is_own_life`: it was said of this very life, and not of an earlier one.

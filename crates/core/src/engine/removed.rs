@@ -33,11 +33,9 @@ impl Engine {
             lineage: self.lineage,
             removed: true,
         };
-        let mut out = std::mem::take(&mut self.out);
         let batch = self
             .consensus
-            .persist(vec![saved::put_disk(&record)], &mut out);
-        self.out = out;
+            .persist(vec![saved::put_disk(&record)], &mut self.out);
         self.removal_batch = Some(batch);
     }
 

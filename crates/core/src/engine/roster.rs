@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 
 use crate::api::event::{Part, Peer};
-use crate::api::members::{Member, MemberRole};
+use crate::api::members::Member;
+pub use crate::api::members::MemberRole as Role;
 use crate::api::reason::Refusal;
 use crate::api::start::Founder;
 use crate::base::ids::{Boot, Incarnation, NodeName, RaftId};
@@ -106,21 +107,6 @@ impl Record {
     pub fn wants_vote(&self) -> bool {
         self.promote && self.left_start.is_none_or(|left| self.start > left)
     }
-}
-
-/// Whether a member votes (as encoded).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-#[cbor(index_only)]
-pub enum Role {
-    /// It votes.
-    #[n(0)]
-    Voter,
-    /// It does not.
-    #[n(1)]
-    Learner,
-    /// It was removed under a certificate and comes back when it is met.
-    #[n(2)]
-    Returning,
 }
 
 impl Roster {
@@ -328,11 +314,7 @@ impl Roster {
             .map(|(&id, record)| Member {
                 name: record.name.clone(),
                 raft_id: RaftId(id),
-                role: match record.role {
-                    Role::Voter => MemberRole::Voter,
-                    Role::Learner => MemberRole::Learner,
-                    Role::Returning => MemberRole::Returning,
-                },
+                role: record.role,
                 addresses: record.addresses.clone(),
                 incarnation: record.incarnation,
                 speaks: record.speaks,

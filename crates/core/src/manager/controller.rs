@@ -33,6 +33,7 @@ use crate::api::plan::{PlanId, Scheduler, Use};
 use crate::api::reason::{FenceCause, LogLine, NodeEvent, Trigger, Wait};
 use crate::base::ids::{Incarnation, LogIndex, Millis, NodeName, Session, Term};
 use crate::base::invariants::{Checked, require};
+use crate::manager::orders;
 use crate::manager::outbox::{Outbox, Purpose, To};
 use crate::manager::planner::Planner;
 use crate::manager::runner::Runner;
@@ -68,6 +69,7 @@ const ENDED_MAX: usize = 1_024;
 const LEDGER_ACTIONS_MAX: usize = 100;
 
 /// The controller of a leader; a follower has none.
+#[derive(Default)]
 pub struct Controller {
     term: Term,
     plans: Planner,
@@ -162,40 +164,9 @@ impl Controller {
             plans: Planner::new(Use::Transition, term, scheduler),
             fence_plans: Planner::new(Use::Fencing, term, scheduler),
             began: now,
-            may_dispatch: false,
-            numbered: 0,
-            runner: None,
-            histories: Histories::default(),
-            question: None,
             dirty: Some(Trigger::Elected.stored()),
-            not_before: Millis(0),
-            takeover_failed: None,
-            streak: 0,
-            failures: BTreeMap::new(),
-            joined: BTreeMap::new(),
-            cores: BTreeMap::new(),
-            corrections: corrections::Corrections::default(),
-            asked: BTreeMap::new(),
-            proposed: BTreeMap::new(),
-            foreign: BTreeMap::new(),
-            ended: BTreeSet::new(),
-            taken: BTreeMap::new(),
-            anonymous: BTreeSet::new(),
-            fencing: BTreeSet::new(),
-            fence_after: BTreeMap::new(),
-            unfence_after: BTreeMap::new(),
-            lost_at: BTreeMap::new(),
-            doubted: power::Doubted::default(),
-            recheck_wall_s: None,
             look_again: Millis(u64::MAX),
-            blocked: Vec::new(),
-            warnings: Vec::new(),
-            open_incidents: BTreeMap::new(),
-            waits: None,
-            told: BTreeSet::new(),
-            told_death: None,
-            kept: None,
-            took_vote: None,
+            ..Self::default()
         }
     }
 
@@ -418,8 +389,7 @@ impl Controller {
         let related = Related::new(world.state);
         let taken = old.map_or(Some(Vec::new()), |old| {
             let plan_for = |state: &ClusterState| {
-                let histories = &mut Histories::default();
-                let cib = facts::cib_for_plan(state, &under_way, world.now.wall_ms, histories);
+                let cib = question::fresh(state, &under_way, world.now.wall_ms);
                 let plan = self.plans.plan(&cib, &options, world.plans_are_long, out);
                 plan.map(instances::without_numbers)
             };
@@ -563,10 +533,7 @@ impl Controller {
                 ActionKind::Unfence => &self.unfence_after,
                 _ => continue,
             };
-            let target = action
-                .node
-                .as_deref()
-                .and_then(|n| facts::member_named(world.state, n));
+            let target = orders::node_of(world.state, action);
             if let Some(until) = target.and_then(|target| held.get(target)) {
                 runner.hold(id, *until);
             }
@@ -581,14 +548,11 @@ impl Controller {
         let open: Vec<NodeName> = self
             .open_incidents
             .iter()
-            .filter(|(node, _)| {
-                let presence = world.state.node(node).map(|status| status.presence);
-                presence != Some(Presence::Lost)
-            })
+            .filter(|(node, _)| world.state.presence(node) != Some(Presence::Lost))
             .map(|(node, _)| node.clone())
             .collect();
         for node in open {
-            self.milestone(&node, "started", world, out);
+            self.milestone(&node, "started", world.now.mono, out);
             self.open_incidents.remove(&node);
         }
         let is_leaving = |status: &NodeStatus| {
@@ -630,9 +594,7 @@ impl Controller {
             runner.held_until(now).into_iter().for_each(&mut at);
         }
         if self.dirty.is_some() {
-            at(now
-                .plus(RETRY_MS)
-                .max(self.not_before.min(now.plus(RETRY_MS))));
+            at(now.plus(RETRY_MS));
         }
         let is_absent = |name: &NodeName| {
             let answers = world.answers(name);
@@ -670,10 +632,7 @@ impl Controller {
 /// looked at: a stop or start beside it would ignore what depends on it.
 fn look_first(mut plan: Plan, state: &ClusterState) -> Plan {
     let is_blind = plan.actions.iter().any(|action| {
-        let node = action
-            .node
-            .as_deref()
-            .and_then(|n| facts::member_named(state, n));
+        let node = orders::node_of(state, action);
         let (Some(node), Some(resource)) = (node, &action.resource) else {
             return false;
         };

@@ -19,8 +19,12 @@ use crate::api::event::{AgentCall, AgentResult, Effect, LogLevel, NOT_RUNNING, O
 use crate::api::message::{Message, NodeInventory, Order, OrderKind};
 use crate::api::report::Report;
 use crate::api::start::Inventory;
+use crate::base::bounds::push_bounded;
+use crate::base::cbor;
 use crate::base::ids::{Incarnation, Millis, NodeName, Now, RunId, Term};
 use crate::base::invariants::{Checked, require};
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::manager::outbox::{Outbox, To};
 
 /// Results that are sent again until the log has them: every so often.
@@ -35,11 +39,12 @@ const LEASE_WAIT_MS: u64 = 250;
 const QUEUE_MAX: usize = 64;
 
 /// Whether this node may begin something.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Lease {
     /// It may.
     Valid,
     /// It may not.
+    #[default]
     Expired,
 }
 
@@ -127,7 +132,7 @@ pub struct DeviceResult {
 }
 
 /// The executor.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Executor {
     incarnation: Incarnation,
     watchdog_ms: Option<u64>,
@@ -194,35 +199,9 @@ impl Executor {
         let mut executor = Self {
             incarnation,
             watchdog_ms,
-            detection_ms: 0,
-            has_told: false,
-            term: Term(0),
             next_run: 1,
             next_report: 1,
-            runs: BTreeMap::new(),
-            busy: BTreeMap::new(),
-            queues: BTreeMap::new(),
-            recurring: BTreeMap::new(),
-            pending: VecDeque::new(),
-            sent_upto: 0,
-            kept: BTreeMap::new(),
-            kept_order: VecDeque::new(),
-            resend_at: Millis(0),
-            is_draining: false,
-            lease: Lease::Expired,
-            without_lease: Vec::new(),
-            changed: BTreeMap::new(),
-            looked: BTreeMap::new(),
-            looked_before: (Term(0), 0),
-            alone: alone::Alone::default(),
-            left_orders: BTreeMap::new(),
-            order_keys: BTreeMap::new(),
-            registered: BTreeSet::new(),
-            running: running::Running::default(),
-            slots: slots::Slots::default(),
-            devices_done: VecDeque::new(),
-            device_results: Vec::new(),
-            may_leave: false,
+            ..Self::default()
         };
         executor.adopt(inventory, now);
         executor
@@ -323,10 +302,9 @@ impl Executor {
 
     /// An order of the leader.
     pub fn order(&mut self, order: Order, lease: Lease, now: Now, out: &mut Outbox) {
-        let is_older = order.term < self.term
-            && !crate::base::seeded::has(crate::base::seeded::Bug::OlderTermObeyed);
-        let is_for_another = order.boot != self.incarnation.boot
-            && !crate::base::seeded::has(crate::base::seeded::Bug::OtherBootObeyed);
+        let is_older = order.term < self.term && !seeded::has(Bug::OlderTermObeyed);
+        let is_for_another =
+            order.boot != self.incarnation.boot && !seeded::has(Bug::OtherBootObeyed);
         if is_older || is_for_another {
             out.log(
                 LogLevel::Debug,
@@ -342,9 +320,7 @@ impl Executor {
             self.running.expects(&order.call);
             return self.running.save(out);
         }
-        if self.is_known(&order.name)
-            && !crate::base::seeded::has(crate::base::seeded::Bug::RunsTwice)
-        {
+        if self.is_known(&order.name) && !seeded::has(Bug::RunsTwice) {
             self.report_queued(&order.name, now, out);
             self.answer_again(&order.name, now, out);
             return;
@@ -380,10 +356,7 @@ impl Executor {
     /// leader asks again.
     fn waits_for_lease(&mut self, order: &Order, now: Now) -> bool {
         let needs_lease = matches!(order.kind, OrderKind::Begin | OrderKind::Recurring);
-        if !needs_lease
-            || self.lease == Lease::Valid
-            || crate::base::seeded::has(crate::base::seeded::Bug::LeaseIgnored)
-        {
+        if !needs_lease || self.lease == Lease::Valid || seeded::has(Bug::LeaseIgnored) {
             return false;
         }
         let until = now.mono.plus(LEASE_WAIT_MS);
@@ -488,8 +461,7 @@ impl Executor {
         self.running.save(out);
         if let Some(rc) = self.registration(&order, out) {
             self.end_monitors_for(&order, out);
-            self.report(&order, exited(rc), now);
-            self.send_pending(now, out);
+            self.report_now(&order, exited(rc), now, out);
             self.next_of(resource, now, out);
             return;
         }
@@ -499,13 +471,10 @@ impl Executor {
         // What this run will be called is remembered before it begins.
         let key = format!("order/{}/{}", order.name, self.next_run);
         let before = self.order_keys.insert(order.name.clone(), key.clone());
-        out.effect(Effect::Remember {
-            key,
-            value: Some(encode(&order)),
-        });
+        out.remember(key, cbor::encode(&order));
         if let Some(key) = before {
             // It runs a second time.
-            out.effect(Effect::Remember { key, value: None });
+            out.forget(key);
         }
         // No sooner: until a next session would know of the order it may never begin, and the log counts on them.
         self.end_monitors_for(&order, out);
@@ -521,10 +490,7 @@ impl Executor {
         match order.call.action.as_str() {
             "stop" => {
                 self.registered.remove(&order.call.resource);
-                out.effect(Effect::Remember {
-                    key: format!("device/{}", order.call.resource),
-                    value: None,
-                });
+                out.forget(format!("device/{}", order.call.resource));
                 Some(0)
             }
             "monitor" if self.registered.contains(&order.call.resource) => Some(0),
@@ -569,27 +535,30 @@ impl Executor {
     /// Whether a run of a device that this node has asked for, by its id and term, goes on or has worked.
     pub fn may_have_switched(&self, (id, term): (u64, Term), by: &NodeName) -> bool {
         let by = Coordinator::Node(by.clone());
-        self.runs_device(id, term, &by)
-            || self.devices_done.iter().any(|(whom, of, known, result)| {
-                (whom, *of, *known) == (&by, term, id) && result.outcome == Outcome::Exited(0)
-            })
+        let result = self.device_result(id, term, &by);
+        self.runs_device(id, term, &by) || result.is_some_and(|it| it.outcome == Outcome::Exited(0))
     }
 
     /// What such a run has said, where it has failed.
     #[must_use]
     pub fn failure_of(&self, (id, term): (u64, Term), by: &NodeName) -> Option<&str> {
-        let by = Coordinator::Node(by.clone());
-        let mut done = self.devices_done.iter();
-        let (.., result) =
-            done.find(|(whom, of, known, _)| (whom, *of, *known) == (&by, term, id))?;
+        let result = self.device_result(id, term, &Coordinator::Node(by.clone()))?;
         (result.outcome != Outcome::Exited(0)).then_some(&result.exit_reason)
     }
 
+    /// The kept result of a device's run.
+    fn device_result(&self, id: u64, term: Term, by: &Coordinator) -> Option<&AgentResult> {
+        let mut done = self.devices_done.iter();
+        let found = done.find(|(whom, of, known, _)| (whom, *of, *known) == (by, term, id));
+        found.map(|(.., result)| result)
+    }
+
     fn has_done(&mut self, by: Coordinator, term: Term, id: u64, result: AgentResult) {
-        if self.devices_done.len() >= DEVICES_DONE_MAX {
-            self.devices_done.pop_front();
-        }
-        self.devices_done.push_back((by, term, id, result));
+        push_bounded(
+            &mut self.devices_done,
+            DEVICES_DONE_MAX,
+            (by, term, id, result),
+        );
     }
 
     /// A run that has not begun here never will, whatever of its coordinator's words is on its way still: that is its result. Returns false
@@ -602,9 +571,8 @@ impl Executor {
         call: &AgentCall,
         why: &str,
     ) -> bool {
-        let mut done = self.devices_done.iter();
-        let has_begun = self.runs_device(id, term, by)
-            || done.any(|(whom, of, known, _)| whom == by && *of == term && *known == id);
+        let has_begun =
+            self.runs_device(id, term, by) || self.device_result(id, term, by).is_some();
         if has_begun || self.is_left_running(&call.resource) {
             return false;
         }
@@ -628,17 +596,9 @@ impl Executor {
         if self.runs_device(id, term, &by) {
             return;
         }
-        let done = self
-            .devices_done
-            .iter()
-            .find(|(whom, of, known, _)| *whom == by && *of == term && *known == id);
-        if let Some((Coordinator::Node(node), _, _, result)) = done {
-            let result = result.clone();
-            out.send(
-                To::Node(node.clone()),
-                Message::DeviceDone { id, term, result },
-            );
-            return;
+        if let (Coordinator::Node(node), Some(result)) = (&by, self.device_result(id, term, &by)) {
+            let (to, result) = (To::Node(node.clone()), result.clone());
+            return out.send(to, Message::DeviceDone { id, term, result });
         }
         // What an earlier session of this daemon left running ends first: who asks will ask again.
         if by != Coordinator::Own && self.is_left_running(&call.resource) {
@@ -702,21 +662,16 @@ impl Executor {
                     && result.outcome == Outcome::Exited(0)
                 {
                     self.registered.insert(order.call.resource.clone());
-                    out.effect(Effect::Remember {
-                        key: format!("device/{}", order.call.resource),
-                        value: Some(Vec::new()),
-                    });
+                    out.remember(format!("device/{}", order.call.resource), Vec::new());
                 }
                 told(&order, &result, out);
-                self.report(&order, result, now);
-                self.send_pending(now, out);
+                self.report_now(&order, result, now, out);
             }
             Purpose::Verify(mut order) => {
                 let result = self.running.looked_again(&mut order, result);
                 let verdict = adopt::verdict(&order, result);
                 told(&order, &verdict, out);
-                self.report(&order, verdict, now);
-                self.send_pending(now, out);
+                self.report_now(&order, verdict, now, out);
             }
             Purpose::Recurring(id) => self.monitored(&id, result, now, out),
             Purpose::Device { id, term, by } => match by {
@@ -775,10 +730,6 @@ fn told(order: &Order, result: &AgentResult, out: &mut Outbox) {
     if let Some((level, text)) = crate::manager::told::call(order, result) {
         out.log(level, text);
     }
-}
-
-fn encode(order: &Order) -> Vec<u8> {
-    minicbor::to_vec(order).expect("encoding into memory cannot fail")
 }
 
 pub(crate) fn exited(rc: i32) -> AgentResult {

@@ -22,13 +22,16 @@ use crate::api::message::Message;
 use crate::api::reason::{DeviceRefusal, FenceCause};
 use crate::base::ids::{Boot, Millis, NodeName, Now, PairRequest, Term};
 use crate::base::invariants::{Checked, require};
+use crate::base::rng::Rng;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::manager::executor::{Coordinator, Executor};
 use crate::manager::outbox::{Outbox, To};
 use crate::state::devices::{self, Device};
 use crate::state::{ClusterState, FenceRecord};
 use begun::Notes;
 use outlets::Outlets;
-use record::{doing, failed_outcome, finish, note_error};
+use record::{doing, fail, finish, note_error};
 
 /// Between two readings of the power state.
 const POLL_MS: u64 = 300;
@@ -84,7 +87,7 @@ pub struct FenceRequest {
     pub yields_ms: u64,
 }
 
-/// What the coordinator may look at.
+/// What the coordinator may look at, and what it acts through.
 pub struct Context<'a> {
     /// The replicated state as known here.
     pub state: &'a ClusterState,
@@ -100,6 +103,17 @@ pub struct Context<'a> {
     pub term: Term,
     /// Now.
     pub now: Now,
+    /// Runs devices on this node.
+    pub executor: &'a mut Executor,
+    /// Takes messages and log lines.
+    pub out: &'a mut Outbox,
+}
+
+impl Context<'_> {
+    /// Whether a node is this one, or answers it.
+    fn is_there(&self, node: &NodeName) -> bool {
+        node == self.own || (self.is_reachable)(node)
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -170,6 +184,57 @@ struct Job {
     was_silent: bool,
 }
 
+impl Job {
+    /// The device whose turn it is.
+    fn device(&self) -> &Device {
+        &self.levels[self.level][self.device]
+    }
+
+    /// Its device has not been called yet.
+    fn is_waiting(&self) -> bool {
+        matches!(self.phase, Phase::Delay { .. } | Phase::Noting { .. })
+    }
+
+    /// No operator waits for it, and no pair's quorum.
+    fn is_only_planned(&self) -> bool {
+        self.waiters
+            .iter()
+            .all(|it| matches!(it, Waiter::Action(_)))
+    }
+
+    /// The engine of a pair waits for it.
+    fn is_for_quorum(&self) -> bool {
+        self.waiters.iter().any(|it| matches!(it, Waiter::Pair(_)))
+    }
+
+    /// An operator waits for it.
+    fn is_ordered(&self) -> bool {
+        self.waiters
+            .iter()
+            .any(|it| matches!(it, Waiter::Request(_)))
+    }
+
+    /// Whether the target is to be treated so although it answers somebody.
+    fn is_sure(&self) -> bool {
+        self.is_sure || !self.was_silent || self.request.action == FenceAction::On
+    }
+
+    /// Asks the job's runner for a call of its device, or only for word of that.
+    fn ask(&self, term: Term, call: AgentCall, is_word: bool, context: &mut Context<'_>) {
+        let is_reboot = self.request.action == FenceAction::Reboot && self.phase == Phase::Acting;
+        let message = Message::RunDevice {
+            id: self.run,
+            term,
+            call,
+            is_sure: self.is_sure(),
+            reboots: is_reboot.then_some(self.request.boot),
+            is_word,
+            said_in: Some(context.term),
+        };
+        context.out.send(To::Node(self.runner.clone()), message);
+    }
+}
+
 /// A device's run that another node was asked for.
 #[derive(Debug, Clone)]
 struct Asked {
@@ -191,7 +256,7 @@ pub struct FencingCoordinator {
     overtaken: BTreeMap<NodeName, (u32, Millis)>,
     notes: Notes,
     next_run: u64,
-    seed: u64,
+    random: Rng,
     /// Numbers of runs count within this: it is drawn for each life of the daemon.
     term: Term,
 }
@@ -207,7 +272,7 @@ impl FencingCoordinator {
             overtaken: BTreeMap::new(),
             notes: Notes::read(records, now),
             next_run: 1,
-            seed,
+            random: Rng::new(seed),
             term: Term(seed),
         }
     }
@@ -242,15 +307,27 @@ impl FencingCoordinator {
         self.jobs.contains_key(target)
     }
 
+    /// Takes a step of the job against this target. A job that has finished is dropped.
+    fn with_job(
+        &mut self,
+        target: &NodeName,
+        step: impl FnOnce(&mut Self, &mut Job) -> Option<Finished>,
+    ) -> Option<Finished> {
+        let mut job = self.jobs.remove(target)?;
+        let finished = step(self, &mut job);
+        if finished.is_none() {
+            self.jobs.insert(target.clone(), job);
+        }
+        finished
+    }
+
     /// Begins a fencing, or joins the one under way against the same boot.
     pub fn request(
         &mut self,
         request: FenceRequest,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
-        let request = self.join(request, context, out)?;
+        let request = self.join(request, context)?;
         let target = request.target.clone();
         let is_unfencing = join::is_unfencing(&request);
         let what = doing(request.action, is_unfencing);
@@ -258,7 +335,7 @@ impl FencingCoordinator {
             FenceAction::On => LogLevel::Info,
             FenceAction::Off | FenceAction::Reboot => LogLevel::Warn,
         };
-        out.log(
+        context.out.log(
             level,
             format!("{what} {target}: {}.", FenceCause::read(&request.reason)),
         );
@@ -273,7 +350,7 @@ impl FencingCoordinator {
         let failures = reading::failures(context.state, &request);
         let ordered = join::is_ordered(&request).then_some(request.action);
         let waiters = vec![request.waiter.clone()];
-        let job = Job {
+        let mut job = Job {
             request,
             waiters,
             levels,
@@ -309,39 +386,32 @@ impl FencingCoordinator {
         };
         if job.levels.is_empty() {
             let text = format!("{what} {target} failed: {}.", job.last_error);
-            out.log(LogLevel::Error, text);
+            context.out.log(LogLevel::Error, text);
             // What is under way against it goes on.
-            return Some(finish(&job, failed_outcome(&job), context));
+            return Some(fail(&job, context));
         }
         // A newer boot replaces the job against an older one: what waits for that one fails.
-        let replaced = self.jobs.insert(target.clone(), job);
-        let ended = replaced.map(|mut old| {
+        let ended = self.with_job(&target, |this, old| {
             if is_unfencing && old.request.action == FenceAction::On && !old.is_unfencing {
                 // Only who answers is let in: it is on.
-                return finish(&old, FenceOutcome::Confirmed(Evidence::Device), context);
+                return Some(finish(
+                    old,
+                    FenceOutcome::Confirmed(Evidence::Device),
+                    context,
+                ));
             }
             // Its device may be at it still, and ends that boot then.
-            self.switch_back(&old, context, executor, out);
-            "superseded by another fencing request".clone_into(&mut old.last_error);
-            finish(&old, failed_outcome(&old), context)
+            this.leave_off(old, "superseded by another fencing request", context)
         });
-        self.begin_device(&target, context, executor, out);
+        self.begin_device(&mut job, context);
+        self.jobs.insert(target, job);
         ended
     }
 
     /// Waits for the configured delay, then acts.
-    fn begin_device(
-        &mut self,
-        target: &NodeName,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) {
-        let random = self.random();
-        let Some(job) = self.jobs.get_mut(target) else {
-            return;
-        };
-        let (base, spread) = current(job).delay(target);
+    fn begin_device(&mut self, job: &mut Job, context: &mut Context<'_>) {
+        let (target, random) = (&job.request.target, self.random.draw());
+        let (base, spread) = job.device().delay(target);
         let is_first = job.tries == 0 && job.level == 0;
         let times = overtaken(&self.overtaken, target, context.now.mono);
         let base = base.max(time_to_start_ms(job, times));
@@ -362,32 +432,13 @@ impl FencingCoordinator {
             };
             return;
         }
-        self.act(target, context, executor, out);
-    }
-
-    fn random(&mut self) -> u64 {
-        self.seed = self.seed.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.seed;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
+        self.act(job, context);
     }
 
     /// Runs an action of the current device on a node that may.
-    fn run(
-        &mut self,
-        target: &NodeName,
-        action: &str,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) {
-        let id = self.next_run;
-        let term = self.term;
-        let Some(job) = self.jobs.get_mut(target) else {
-            return;
-        };
-        let device = current(job).clone();
+    fn run(&mut self, job: &mut Job, action: &str, context: &mut Context<'_>) {
+        let (id, term, target) = (self.next_run, self.term, &job.request.target.clone());
+        let device = job.device().clone();
         if action != "power-status" && devices::is_out_of_service(context.state, &device.id) {
             // What it has switched off already it reads, and switches on again.
             job.last_error = format!(
@@ -409,10 +460,9 @@ impl FencingCoordinator {
                 context.is_reachable,
             ),
         };
-        let is_there = target == context.own || (context.is_reachable)(target);
         if job.is_unfencing {
             runners.retain(|_| !device.registers_its_runner());
-            runners.splice(..0, is_there.then(|| target.clone()));
+            runners.splice(..0, context.is_there(target).then(|| target.clone()));
         }
         if runners.is_empty() {
             job.last_error = format!("no online node is allowed to run {}", device.id);
@@ -441,7 +491,9 @@ impl FencingCoordinator {
         job.runner.clone_from(&runner);
         if runner == *context.own {
             job.asked = None;
-            executor.run_device(id, term, Coordinator::Own, call, out);
+            context
+                .executor
+                .run_device(id, term, Coordinator::Own, call, context.out);
         } else {
             job.asked = Some(Asked {
                 call: call.clone(),
@@ -449,19 +501,7 @@ impl FencingCoordinator {
                 again: context.now.mono.plus(ASK_MS),
                 is_away: false,
             });
-            let (is_sure, reboots) = (is_sure(job), reboots(job));
-            out.send(
-                To::Node(runner),
-                Message::RunDevice {
-                    id,
-                    term,
-                    call,
-                    is_sure,
-                    reboots,
-                    is_word: false,
-                    said_in: Some(context.term),
-                },
-            );
+            job.ask(term, call, false, context);
         }
     }
 
@@ -471,96 +511,94 @@ impl FencingCoordinator {
         id: u64,
         term: Term,
         result: &AgentResult,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
         if term != self.term {
             return None;
         }
         self.switching_on.ends(id, result.outcome, context.now.mono);
         if self.outlets.call_ended(id, result, context) {
-            self.reconcile_power(context, executor, out);
+            self.reconcile_power(context);
             return None;
         }
-        let target = self
-            .jobs
-            .iter()
-            .find(|(_, job)| job.run == id)
-            .map(|(target, _)| target.clone())?;
-        let job = self.jobs.get_mut(&target)?;
+        let target = self.jobs.iter().find(|(_, job)| job.run == id)?.0.clone();
+        self.with_job(&target, |this, job| this.take_result(job, result, context))
+    }
+
+    fn take_result(
+        &mut self,
+        job: &mut Job,
+        result: &AgentResult,
+        context: &mut Context<'_>,
+    ) -> Option<Finished> {
         job.overdue = Millis(u64::MAX);
         job.asked = None;
         let is_success = result.outcome == Outcome::Exited(0);
         let refusal = DeviceRefusal::read(&result.exit_reason);
         let has_not_begun = refusal == DeviceRefusal::NotStarted;
-        if has_not_begun || (refusal == DeviceRefusal::TargetResponds && !is_sure(job)) {
+        if has_not_begun || (refusal == DeviceRefusal::TargetResponds && !job.is_sure()) {
             job.is_sure |= !has_not_begun;
             if job.phase == Phase::Acting && job.request.action != FenceAction::On {
                 // Its daemon may have been started anew since it had the device act. One that did nothing is switched on without harm.
-                let device = current(job).clone();
+                let device = job.device().clone();
                 if !job.switched_off.contains(&device) {
                     job.switched_off.push(device);
                 }
                 job.run = 0;
             }
-            if let Some(over) = self.spare(&target, context, executor, out) {
+            if let Some(over) = self.spare(job, context) {
                 return Some(over);
             }
             // Only who is to be switched off for a silence is spared.
-            match self.jobs.get(&target)?.phase {
+            match job.phase {
                 Phase::Reading { .. } => {
-                    self.run(&target, "power-status", context, executor, out);
+                    self.run(job, "power-status", context);
                 }
-                _ => self.act(&target, context, executor, out),
+                _ => self.act(job, context),
             }
             return None;
         }
         if switch_on::is_it(job) {
-            return self.was_switched_on(&target, result, context, executor, out);
+            return self.was_switched_on(job, result, context);
         }
         match job.phase {
             // Neither has a power state to read back.
-            Phase::Acting if job.is_unfencing || current(job).is_precondition() => {
+            Phase::Acting if job.is_unfencing || job.device().is_precondition() => {
                 if is_success {
-                    return self.next_in_level(&target, context, executor, out);
+                    return self.next_in_level(job, context);
                 }
                 note_error(job, result);
-                self.try_again(&target, context, executor, out)
+                self.try_again(job, context)
             }
             Phase::Acting => {
                 job.said_off = is_success;
                 if !is_success {
                     note_error(job, result);
                 }
-                if is_success && crate::base::seeded::has(crate::base::seeded::Bug::NoReadBack) {
-                    return self.next_in_level(&target, context, executor, out);
+                if is_success && seeded::has(Bug::NoReadBack) {
+                    return self.next_in_level(job, context);
                 }
                 // Whatever it said, the power state decides.
                 job.phase = Phase::Reading {
                     since: context.now.mono,
                 };
-                self.run(&target, "power-status", context, executor, out);
+                self.run(job, "power-status", context);
                 None
             }
-            Phase::Reading { since } => {
-                self.was_read(&target, since, result, context, executor, out)
-            }
+            Phase::Reading { since } => self.was_read(job, since, result, context),
             Phase::Delay { .. } | Phase::Noting { .. } | Phase::Pause { .. } => None,
         }
     }
 
     /// Asks again for a run of which nothing was heard; where its target answers meanwhile, only for word of it. Where the runner was away, too,
     /// this node may have been cut off itself: whoever else comes back has a moment to answer first.
-    fn ask_again(&mut self, context: &Context<'_>, out: &mut Outbox) {
-        let term = self.term;
+    fn ask_again(&mut self, context: &mut Context<'_>) {
         for (target, job) in &mut self.jobs {
             let is_back = job.was_silent && (context.is_reachable)(target);
             // Whoever was asked in vain before would begin only now.
             let is_void = is_back
                 || begun::may_be_outdated(job, context)
                 || levels::is_from_before_a_maintenance(job, context.state);
-            let id = job.run;
             let Some(asked) = job.asked.as_mut() else {
                 continue;
             };
@@ -579,113 +617,87 @@ impl FencingCoordinator {
                 continue;
             }
             let call = asked.call.clone();
-            let runner = To::Node(job.runner.clone());
-            out.send(
-                runner,
-                Message::RunDevice {
-                    id,
-                    term,
-                    call,
-                    is_sure: is_sure(job),
-                    reboots: reboots(job),
-                    is_word,
-                    said_in: Some(context.term),
-                },
-            );
+            job.ask(self.term, call, is_word, context);
         }
     }
 
     /// Time passed.
-    pub fn tick(
-        &mut self,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) -> Vec<Finished> {
-        let mut finished = Vec::new();
-        self.settle_begun(context, |target| executor.is_ending(target));
-        self.reconcile_power(context, executor, out);
+    pub fn tick(&mut self, context: &mut Context<'_>) -> Vec<Finished> {
+        self.settle_begun(context);
+        self.reconcile_power(context);
         self.overtaken
             .retain(|node, _| context.state.nodes.contains_key(node));
-        self.ask_again(context, out);
+        self.ask_again(context);
         let targets: Vec<NodeName> = self.jobs.keys().cloned().collect();
-        for target in targets {
-            let Some(job) = self.jobs.get_mut(&target) else {
-                continue;
-            };
-            let now = context.now.mono;
-            let is_there = target == *context.own || (context.is_reachable)(&target);
-            if job.is_unfencing && !is_there {
-                finished.extend(self.not_let_in(&target, context, executor, out));
-                continue;
-            }
-            // It was silent once more at the delay's end, and was fenced for the silence before.
-            if matches!(job.phase, Phase::Delay { .. } | Phase::Noting { .. })
-                && !crate::base::seeded::has(crate::base::seeded::Bug::NextBootFenced)
-                && let Some(over) = self.spare(&target, context, executor, out)
-            {
-                finished.push(over);
-                continue;
-            }
-            let Some(job) = self.jobs.get_mut(&target) else {
-                continue;
-            };
-            match job.phase {
-                // This daemon stood still meanwhile: what it knows of its target is as old, and who answers has a moment to do so.
-                // Once: who stalls again and again would never fence anybody.
-                Phase::Delay { until }
-                | Phase::Noting {
-                    patience: until,
-                    is_needed: false,
-                    ..
-                } if until.plus(LATE_MS) <= now && !job.looks_again => {
-                    job.looks_again = true;
-                    job.phase = Phase::Delay {
-                        until: now.plus(LOOK_MS),
-                    };
-                }
-                // It was a leader's, which this node is no more: the next one may have seen to it already.
-                Phase::Delay { .. } if job.waiters.is_empty() => {
-                    let why = "this node is no longer the leader";
-                    finished.extend(self.leave_off(&target, why, context, executor, out));
-                }
-                Phase::Delay { until } if until <= now => {
-                    finished.extend(self.act_or_spare(&target, context, executor, out));
-                }
-                Phase::Noting {
-                    patience,
-                    is_needed: false,
-                    ..
-                } if patience <= now => {
-                    job.is_noted = true;
-                    finished.extend(self.act_or_spare(&target, context, executor, out));
-                }
-                Phase::Pause { since, until } if until <= now => {
-                    job.phase = Phase::Reading { since };
-                    self.run(&target, "power-status", context, executor, out);
-                }
-                Phase::Acting | Phase::Reading { .. }
-                    if job.overdue <= now || reading::has_lost_its_runner(job, context.state) =>
-                {
-                    job.overdue = Millis(u64::MAX);
-                    let is_open = job.phase == Phase::Acting && job.run != 0;
-                    if is_open
-                        && !crate::base::seeded::has(crate::base::seeded::Bug::UnansweredLeftOff)
-                    {
-                        // It may have acted, and whoever ran it died before it could tell.
-                        job.switched_off.push(current(job).clone());
-                    }
-                    job.run = 0;
-                    job.asked = None;
-                    if job.last_error.is_empty() {
-                        job.last_error = format!("no response from {}", job.runner);
-                    }
-                    finished.extend(self.try_again(&target, context, executor, out));
-                }
-                _ => {}
-            }
+        let tick = |target| self.with_job(target, |this, job| this.tick_job(job, context));
+        targets.iter().filter_map(tick).collect()
+    }
+
+    fn tick_job(&mut self, job: &mut Job, context: &mut Context<'_>) -> Option<Finished> {
+        let now = context.now.mono;
+        if job.is_unfencing && !context.is_there(&job.request.target) {
+            return self.not_let_in(job, context);
         }
-        finished
+        // It was silent once more at the delay's end, and was fenced for the silence before.
+        if job.is_waiting()
+            && !seeded::has(Bug::NextBootFenced)
+            && let Some(over) = self.spare(job, context)
+        {
+            return Some(over);
+        }
+        match job.phase {
+            // This daemon stood still meanwhile: what it knows of its target is as old, and who answers has a moment to do so.
+            // Once: who stalls again and again would never fence anybody.
+            Phase::Delay { until }
+            | Phase::Noting {
+                patience: until,
+                is_needed: false,
+                ..
+            } if until.plus(LATE_MS) <= now && !job.looks_again => {
+                job.looks_again = true;
+                job.phase = Phase::Delay {
+                    until: now.plus(LOOK_MS),
+                };
+            }
+            // It was a leader's, which this node is no more: the next one may have seen to it already.
+            Phase::Delay { .. } if job.waiters.is_empty() => {
+                let why = "this node is no longer the leader";
+                return self.leave_off(job, why, context);
+            }
+            Phase::Delay { until } if until <= now => {
+                return self.act_or_spare(job, context);
+            }
+            Phase::Noting {
+                patience,
+                is_needed: false,
+                ..
+            } if patience <= now => {
+                job.is_noted = true;
+                return self.act_or_spare(job, context);
+            }
+            Phase::Pause { since, until } if until <= now => {
+                job.phase = Phase::Reading { since };
+                self.run(job, "power-status", context);
+            }
+            Phase::Acting | Phase::Reading { .. }
+                if job.overdue <= now || reading::has_lost_its_runner(job, context.state) =>
+            {
+                job.overdue = Millis(u64::MAX);
+                let is_open = job.phase == Phase::Acting && job.run != 0;
+                if is_open && !seeded::has(Bug::UnansweredLeftOff) {
+                    // It may have acted, and whoever ran it died before it could tell.
+                    job.switched_off.push(job.device().clone());
+                }
+                job.run = 0;
+                job.asked = None;
+                if job.last_error.is_empty() {
+                    job.last_error = format!("no response from {}", job.runner);
+                }
+                return self.try_again(job, context);
+            }
+            _ => {}
+        }
+        None
     }
 
     /// When it needs the next tick.
@@ -713,15 +725,13 @@ impl FencingCoordinator {
         &mut self,
         target: &NodeName,
         boot: Boot,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
         self.outlets.has_answered(target);
         let job = self.jobs.get(target)?;
         if job.request.action == FenceAction::On
             || job.request.boot == boot
-            || crate::base::seeded::has(crate::base::seeded::Bug::NextBootFenced)
+            || seeded::has(Bug::NextBootFenced)
         {
             return None;
         }
@@ -730,37 +740,24 @@ impl FencingCoordinator {
             let times = overtaken(&self.overtaken, target, now) + 1;
             self.overtaken.insert(target.clone(), (times, now));
         }
-        self.leave_off(
-            target,
-            "the target has rebooted and is responding",
-            context,
-            executor,
-            out,
-        )
+        let why = "the target has rebooted and is responding";
+        self.with_job(target, |this, job| this.leave_off(job, why, context))
     }
 
     /// An operator has made sure that this boot is off: no device tries any more, lest it end the next one. Unless somebody
     /// asked for just that, or a pair's quorum rests on what a device says.
-    pub fn vouched(
-        &mut self,
-        target: &NodeName,
-        boot: Boot,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) {
+    pub fn vouched(&mut self, target: &NodeName, boot: Boot, context: &mut Context<'_>) {
         let is_over = |job: &Job| {
-            let is_for_a_plan = |waiter: &Waiter| matches!(waiter, Waiter::Action(_));
             job.request.boot == boot
                 && job.request.action != FenceAction::On
-                && job.waiters.iter().all(is_for_a_plan)
+                && job.is_only_planned()
         };
         if self.jobs.get(target).is_some_and(|job| !is_over(job)) {
             return;
         }
-        executor.spare(target, out);
+        context.executor.spare(target, context.out);
         if let Some(job) = self.jobs.remove(target) {
-            self.switch_back(&job, context, executor, out);
+            self.switch_back(&job, context);
         }
     }
 
@@ -768,22 +765,12 @@ impl FencingCoordinator {
     pub fn cancelled(
         &mut self,
         request: PairRequest,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
-        let is_it = |job: &Job| {
-            job.waiters == [Waiter::Pair(request)]
-                && matches!(job.phase, Phase::Delay { .. } | Phase::Noting { .. })
-        };
+        let is_it = |job: &Job| job.waiters == [Waiter::Pair(request)] && job.is_waiting();
         let target = self.jobs.iter().find(|(_, job)| is_it(job))?.0.clone();
-        self.leave_off(
-            &target,
-            "fencing would no longer restore quorum",
-            context,
-            executor,
-            out,
-        )
+        let why = "fencing would no longer restore quorum";
+        self.with_job(&target, |this, job| this.leave_off(job, why, context))
     }
 
     /// The lead is lost: no action waits any longer. What a device has begun goes on.
@@ -811,19 +798,4 @@ fn overtaken(all: &BTreeMap<NodeName, (u32, Millis)>, target: &NodeName, now: Mi
     let last = all.get(target);
     last.filter(|(_, at)| now.since(*at) < OVERTAKEN_FOR_MS)
         .map_or(0, |(times, _)| *times)
-}
-
-/// Whether the target is to be treated so although it answers somebody.
-fn is_sure(job: &Job) -> bool {
-    job.is_sure || !job.was_silent || job.request.action == FenceAction::On
-}
-
-/// The boot that is to end now, where another one is to follow.
-fn reboots(job: &Job) -> Option<Boot> {
-    let is_reboot = job.request.action == FenceAction::Reboot && job.phase == Phase::Acting;
-    is_reboot.then_some(job.request.boot)
-}
-
-fn current(job: &Job) -> &Device {
-    &job.levels[job.level][job.device]
 }

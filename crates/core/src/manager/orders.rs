@@ -38,10 +38,9 @@ fn call(action: &Action, task: String) -> AgentCall {
         action: task,
         parameters: action.parameters.clone(),
         meta: action.meta.clone(),
-        target: None,
         timeout_ms: timeout_ms(action),
         interval_ms: action.interval_ms,
-        name: String::new(),
+        ..AgentCall::default()
     }
 }
 
@@ -89,7 +88,7 @@ pub fn order(
     name: String,
     transition: (Term, u64, u32),
 ) -> Option<(NodeName, Order)> {
-    let node = facts::member_named(state, runs_on(action)?)?.clone();
+    let node = executor_of(state, action)?.clone();
     let kind = order_kind(action.kind)?;
     let (term, number, id) = transition;
     let uuid = uuid(state.lineage, term);
@@ -219,7 +218,7 @@ pub fn intent(
 ) -> Option<Intent> {
     let resource = action.resource.as_ref().filter(|r| r.class != "stonith")?;
     let named = |name: &str| facts::member_named(state, name).cloned();
-    let own = named(runs_on(action)?)?;
+    let own = executor_of(state, action)?.clone();
     let (node, source) = match action.kind {
         ActionKind::Start | ActionKind::Promote => (own, None),
         // Once a migration has begun, its target may be running the resource, too.
@@ -273,6 +272,16 @@ pub fn for_target(
         ..order.clone()
     };
     Some((target.clone(), notice))
+}
+
+/// The member that an action is about: where its resource is, or whom it fences.
+pub(crate) fn node_of<'s>(state: &'s ClusterState, action: &Action) -> Option<&'s NodeName> {
+    facts::member_named(state, action.node.as_deref()?)
+}
+
+/// The member that executes an action.
+pub(crate) fn executor_of<'s>(state: &'s ClusterState, action: &Action) -> Option<&'s NodeName> {
+    facts::member_named(state, runs_on(action)?)
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! What the parts of the manager want done; the node carries it to the shell, the engine and itself.
 
+use crate::api::admin::Response;
 use crate::api::event::{Effect, LogLevel};
 use crate::api::members::MemberChange;
 use crate::api::message::Message;
@@ -49,7 +50,7 @@ pub struct Outbox {
     /// For the engine: a change of the members; answered to the request, if any.
     pub members: Vec<(Option<u64>, MemberChange)>,
     /// Answers to local or forwarded requests.
-    pub answers: Vec<(u64, crate::api::admin::Response)>,
+    pub answers: Vec<(u64, Response)>,
     /// Verdicts on the engine's own fencing requests.
     pub verdicts: Vec<(crate::base::ids::PairRequest, bool)>,
     /// Hand the lead over.
@@ -70,6 +71,23 @@ impl Outbox {
             level,
             text: text.into(),
         });
+    }
+
+    /// Keeps a record for this boot (`Effect::Remember`).
+    pub fn remember(&mut self, key: impl Into<String>, value: Vec<u8>) {
+        let (key, value) = (key.into(), Some(value));
+        self.effect(Effect::Remember { key, value });
+    }
+
+    /// Drops such a record.
+    pub fn forget(&mut self, key: impl Into<String>) {
+        let (key, value) = (key.into(), None);
+        self.effect(Effect::Remember { key, value });
+    }
+
+    /// The answer to a request.
+    pub fn answer(&mut self, request: u64, response: impl Into<Response>) {
+        self.answers.push((request, response.into()));
     }
 
     /// A message.

@@ -36,6 +36,12 @@ pub struct Planner {
     wasted: u32,
 }
 
+impl Default for Planner {
+    fn default() -> Self {
+        Self::new(Use::Transition, Term(0), Memory::schedule)
+    }
+}
+
 impl Planner {
     /// For a leader that begins.
     #[must_use]

@@ -27,6 +27,7 @@ use crate::api::admin::{Access, FenceAction, Lifetime, OnErrors, Request, Respon
 use crate::api::members::MemberChange;
 use crate::api::reason::{ChangeEvent, Refusal};
 use crate::base::bounds::TEXT_BYTES_MAX;
+use crate::base::bounds::push_bounded;
 use crate::base::ids::{ClientId, LogIndex, Millis, NodeName, Session};
 use crate::manager::outbox::{Outbox, Purpose};
 use crate::manager::world::World;
@@ -109,10 +110,7 @@ impl Requests {
         {
             return false;
         }
-        if self.taken.len() >= WAITING_MAX {
-            self.taken.pop_front();
-        }
-        self.taken.push_back((from.clone(), id));
+        push_bounded(&mut self.taken, WAITING_MAX, (from.clone(), id));
         true
     }
 
@@ -184,7 +182,7 @@ impl Requests {
             return Wanted::Nothing;
         };
         if is_passed_on && !forwarded::may_answer(world) {
-            out.answers.push((id, Refusal::NoLeader.into()));
+            out.answer(id, Refusal::NoLeader);
             return Wanted::Nothing;
         }
         if let Request::Shutdown = request {
@@ -202,13 +200,12 @@ impl Requests {
         } = &request
         {
             let value = attribute(world, node, name, *lifetime);
-            out.answers.push((id, Response::Value(value)));
+            out.answer(id, Response::Value(value));
             return Wanted::Nothing;
         }
         if let Request::Recover { lost, who } = request {
             if has_leader {
-                let answer = Refusal::HasQuorum.into();
-                out.answers.push((id, answer));
+                out.answer(id, Refusal::HasQuorum);
                 return Wanted::Nothing;
             }
             return Wanted::Force(id, lost, who);
@@ -221,12 +218,10 @@ impl Requests {
                     return Wanted::PairFence(id, node, action, who);
                 }
                 // That would be a recovery by force, without what `recover` looks at, says and asks.
-                Request::ConfirmFenced { node, .. } => {
-                    Refusal::ConfirmWithoutQuorum { node }.into()
-                }
-                _ => Refusal::NoLeader.into(),
+                Request::ConfirmFenced { node, .. } => Refusal::ConfirmWithoutQuorum { node },
+                _ => Refusal::NoLeader,
             };
-            out.answers.push((id, answer));
+            out.answer(id, answer);
             return Wanted::Nothing;
         }
         if let Request::Remove { node, .. } = &request
@@ -454,10 +449,10 @@ impl Requests {
             Request::Transfer { node } => {
                 let node = member(world, &node)?;
                 out.transfer = Some(node.clone());
-                out.answers.push((
+                out.answer(
                     id,
                     done(&format!("requested a leadership transfer to {node}")),
-                ));
+                );
                 return Ok(None);
             }
             Request::Fence {

@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_scheduler::plan::{Action, ActionId, ActionKind, Plan};
 
-use crate::base::ids::{Millis, NodeName, Term};
+use crate::api::reason::Trigger;
+use crate::base::ids::{Millis, Term};
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::manager::orders::{is_post_notification, is_promotable, primitive_of};
 use crate::manager::window::Window;
 
@@ -32,7 +35,7 @@ pub enum Step {
 }
 
 /// A transition. In a large cluster it has tens of thousands of actions, and as many steps: none of them looks at all.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Runner {
     /// Its number.
     pub number: u64,
@@ -67,6 +70,8 @@ pub struct Runner {
     is_closing: bool,
     /// Running actions whose end the plan left something waiting for.
     replan_after: Vec<ActionId>,
+    /// Nothing was ready when it was last asked, and no action has changed since.
+    is_stuck: bool,
     /// Some action had an effect.
     pub has_acted: bool,
     /// Some of the plan was left to the next one.
@@ -99,21 +104,11 @@ impl Runner {
             steps: vec![Step::Waiting; count],
             followers: vec![Vec::new(); count],
             missing: vec![0; count],
-            open: BTreeSet::new(),
-            running: BTreeSet::new(),
-            ended: 0,
+
             prefix: format!("{term}.{number}."),
             plan,
             trigger,
-            taken: BTreeMap::new(),
-            taken_names: BTreeMap::new(),
-            holds: BTreeMap::new(),
-            aborted: None,
-            is_closing: false,
-            replan_after: Vec::new(),
-            has_acted: false,
-            is_partial: false,
-            window: None,
+            ..Self::default()
         };
         for id in runner.ids() {
             for input in &runner.plan.actions[id.0 as usize].inputs {
@@ -168,6 +163,7 @@ impl Runner {
     pub fn set(&mut self, id: ActionId, step: Step) {
         let place = id.0 as usize;
         let let_pass = self.lets_pass(id);
+        self.is_stuck = false;
         self.ended -= usize::from(has_ended(self.steps[place]));
         self.ended += usize::from(has_ended(step));
         self.steps[place] = step;
@@ -186,6 +182,30 @@ impl Runner {
             };
             self.sort_in(follower);
         }
+    }
+
+    /// An action was sent, and its answer is awaited until `overdue`.
+    pub fn sent(&mut self, id: ActionId, sent: Millis, overdue: Millis) {
+        self.set(id, Step::Dispatched { sent, overdue });
+    }
+
+    /// An action has ended, as expected or not.
+    pub fn end(&mut self, id: ActionId, is_done: bool) {
+        self.set(id, if is_done { Step::Done } else { Step::Failed });
+    }
+
+    /// An action has failed, and nothing more begins.
+    pub fn fail(&mut self, id: ActionId, why: &Trigger) {
+        self.set(id, Step::Failed);
+        self.abort(&why.stored());
+    }
+
+    /// Ends the running actions that are meant. Returns whether there were any.
+    pub fn end_running(&mut self, end: Step, is_meant: impl Fn(&Action, Step) -> bool) -> bool {
+        let mut meant = Vec::from_iter(self.running());
+        meant.retain(|id| is_meant(self.action(*id), self.step(*id)));
+        meant.iter().for_each(|id| self.set(*id, end));
+        !meant.is_empty()
     }
 
     /// Puts an action where it belongs, by its step and its inputs.
@@ -229,7 +249,7 @@ impl Runner {
     pub fn close(&mut self, why: &str) {
         if self.aborted.is_none() {
             self.aborted = Some(why.to_owned());
-            self.is_closing = !crate::base::seeded::has(crate::base::seeded::Bug::OwedNotAwaited);
+            self.is_closing = !seeded::has(Bug::OwedNotAwaited);
         }
     }
 
@@ -331,14 +351,25 @@ impl Runner {
         ready
     }
 
+    /// The same for a caller that asks at every step: the waiting actions are gone through only if something has changed.
+    pub fn next_ready(&mut self, now: Millis) -> Vec<ActionId> {
+        if self.is_stuck {
+            debug_assert_eq!(self.ready(now), [], "only a change makes an action ready");
+            return Vec::new();
+        }
+        let ready = self.ready(now);
+        self.is_stuck = ready.is_empty() && self.held_until(now).is_none();
+        ready
+    }
+
     fn lets_pass(&self, input: ActionId) -> bool {
         match self.step(input) {
             Step::Done => true,
             Step::Dispatched { .. } if self.action(input).kind == ActionKind::Stop => {
-                crate::base::seeded::has(crate::base::seeded::Bug::StartBeforeStop)
+                seeded::has(Bug::StartBeforeStop)
             }
             Step::Dispatched { .. } if self.action(input).kind == ActionKind::Fence => {
-                crate::base::seeded::has(crate::base::seeded::Bug::FencingNotAwaited)
+                seeded::has(Bug::FencingNotAwaited)
             }
             Step::Failed => self.action(input).failure_is_harmless,
             _ => false,
@@ -353,15 +384,6 @@ impl Runner {
     /// The actions that were dispatched and have no result.
     pub fn running(&self) -> impl Iterator<Item = ActionId> + '_ {
         self.running.iter().copied()
-    }
-
-    /// Running actions on a node (a fencing runs elsewhere and does not count).
-    pub fn running_on<'a>(&'a self, node: &'a NodeName) -> impl Iterator<Item = ActionId> + 'a {
-        self.running().filter(move |id| {
-            let action = self.action(*id);
-            let is_fencing = matches!(action.kind, ActionKind::Fence | ActionKind::Unfence);
-            !is_fencing && runs_on(action) == Some(node.0.as_str())
-        })
     }
 
     /// Nothing that must be awaited runs, and nothing more can begin.

@@ -6,7 +6,7 @@ use crate::api::reason::{LossDetail, NodeEvent};
 use crate::base::ids::{Incarnation, LogIndex, Millis, NodeName, Now, Term};
 use crate::base::lease::PATIENCE;
 use crate::engine::Blocked;
-use crate::state::{ClusterState, MemberRole, Presence};
+use crate::state::ClusterState;
 
 /// A daemon that died has so many detection times to come back, as long as its host lives.
 const RETURN: u64 = 3;
@@ -119,16 +119,7 @@ impl World<'_> {
     /// first hears from some, then from others: the silence of those was its own.
     #[must_use]
     pub fn may_judge(&self) -> bool {
-        let is_voter = |name: &NodeName| {
-            let member = self.state.members.get(name);
-            member.is_some_and(|member| member.role == MemberRole::Voter)
-        };
-        let voters = self
-            .state
-            .members
-            .keys()
-            .filter(|name| is_voter(name))
-            .count();
+        let voters = self.state.voters().count();
         // Of two voters each has the other fenced by the rules of the pair, and is alone then: one that leads before that
         // has the other's vote, and is about to hear from it.
         if voters < 2 {
@@ -137,7 +128,7 @@ impl World<'_> {
         let mut since: Vec<Millis> = self
             .contacts
             .iter()
-            .filter(|(name, contact)| contact.is_up && is_voter(name))
+            .filter(|(name, contact)| contact.is_up && self.state.is_voter(name))
             .map(|(_, contact)| contact.up_since)
             .collect();
         since.sort_unstable();
@@ -152,10 +143,9 @@ impl World<'_> {
         let silent = self.now.mono.since(self.heard);
         let was_there = |name: &&NodeName| {
             let contact = self.contacts.get(*name);
-            let status = self.state.node(name);
             *name != self.name
                 && contact.is_some_and(|contact| contact.incarnation.is_some())
-                && status.is_some_and(|status| status.presence == Presence::Online)
+                && self.state.is_online(name)
         };
         // Who is there answers twice in that time.
         silent >= self.detection_ms / 2
@@ -166,8 +156,7 @@ impl World<'_> {
     /// Voters that do not answer and would keep the others from a majority if this one were gone, too.
     #[must_use]
     pub fn missed_without(&self, gone: &NodeName) -> Vec<&NodeName> {
-        let members = self.state.members.iter();
-        let voters = members.filter(|(_, member)| member.role == MemberRole::Voter);
+        let voters = self.state.voters();
         let left: Vec<&NodeName> = voters
             .map(|(name, _)| name)
             .filter(|name| *name != gone)

@@ -5,9 +5,9 @@ use crate::api::reason::{ChangeEvent, Halt};
 use crate::base::ids::{Millis, NodeName, base};
 use crate::manager::controller::votes;
 use crate::manager::outbox::{Outbox, Purpose};
+use crate::state::Presence;
 use crate::state::entry::{AttributeChange, Entry};
 use crate::state::facts;
-use crate::state::{MemberRole, Presence};
 
 use super::Node;
 
@@ -177,13 +177,8 @@ impl Node {
 
     /// Who leads next: a voter that answers, a server rather than a witness, and who stays rather than one that leaves, too.
     fn successor(&self) -> Option<NodeName> {
-        let members = self.state.members.iter();
-        let voters = members.filter(|(name, member)| {
-            let contact = self.contacts.get(*name);
-            **name != self.name
-                && member.role == MemberRole::Voter
-                && contact.is_some_and(|contact| contact.is_up)
-        });
+        let is_other = |name: &NodeName| *name != self.name && self.is_up(name);
+        let voters = self.state.voters().filter(|(name, _)| is_other(name));
         let leaves = |name: &NodeName| {
             self.state.node(name).is_some_and(|node| {
                 node.presence == Presence::Left || node.transient.contains_key("shutdown")

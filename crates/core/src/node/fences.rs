@@ -6,7 +6,9 @@ use crate::api::event::AgentCall;
 use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::api::reason::{DeviceRefusal, FenceCause, Refusal};
 use crate::base::ids::{Boot, LogIndex, NodeName, Term};
-use crate::manager::executor::{Coordinator, Executor};
+use crate::base::seeded;
+use crate::base::seeded::Bug;
+use crate::manager::executor::Coordinator;
 use crate::manager::fencing::{Context, FencingCoordinator, Finished, Waiter};
 use crate::manager::outbox::{Outbox, Purpose};
 use crate::state::FenceRecord;
@@ -34,8 +36,7 @@ impl Node {
             said_in,
         } = asked;
         let target = call.target.as_deref().map(NodeName::from);
-        let contact = target.and_then(|target| self.contacts.get(&target));
-        let is_up = contact.is_some_and(|contact| contact.is_up);
+        let is_up = target.is_some_and(|target| self.is_up(&target));
         let by = Coordinator::Node(from.clone());
         // What it was meant for may have been fenced and powered on since.
         let is_outdated = said_in.is_some_and(|said_in| said_in < self.executor.term())
@@ -50,7 +51,9 @@ impl Node {
                 .refuse_device(id, term, &by, &call, &why.stored())
         });
         if let Some(boot) = reboots.filter(|_| !is_refused && !is_word) {
-            self.with_fencing(|fencing, context, _| fencing.runs_for(&call, boot, context));
+            self.with_fencing(out, |fencing, context| {
+                fencing.runs_for(&call, boot, context)
+            });
         }
         if !is_refused && call.action == "off" && call.target.as_ref() == Some(&from.0) {
             self.seconds(from, (id, term), &call, reboots.is_some());
@@ -90,13 +93,14 @@ impl Node {
     /// Lets the fencing coordinator work with what this node sees.
     pub(super) fn with_fencing<R>(
         &mut self,
-        work: impl FnOnce(&mut FencingCoordinator, &Context<'_>, &mut Executor) -> R,
+        out: &mut Outbox,
+        work: impl FnOnce(&mut FencingCoordinator, &mut Context<'_>) -> R,
     ) -> R {
         let has_lease = self.world().may_dispatch();
         let contacts = &self.contacts;
         let is_reachable =
             |node: &NodeName| contacts.get(node).is_some_and(|contact| contact.is_up);
-        let context = Context {
+        let mut context = Context {
             state: &self.state,
             own: &self.name,
             is_reachable: &is_reachable,
@@ -104,8 +108,21 @@ impl Node {
             has_lease,
             term: self.term,
             now: self.now,
+            executor: &mut self.executor,
+            out,
         };
-        work(&mut self.fencing, &context, &mut self.executor)
+        work(&mut self.fencing, &mut context)
+    }
+
+    /// The same for a step in which fencings may end.
+    pub(super) fn step_fencing<R: IntoIterator<Item = Finished>>(
+        &mut self,
+        out: &mut Outbox,
+        work: impl FnOnce(&mut FencingCoordinator, &mut Context<'_>) -> R,
+    ) {
+        for finished in self.with_fencing(out, work) {
+            self.fenced(finished, out);
+        }
     }
 
     pub(super) fn device_done(
@@ -118,24 +135,13 @@ impl Node {
         if self.check_done(id, term, result, out) {
             return;
         }
-        let finished = self.with_fencing(|fencing, context, executor| {
-            fencing.device_done(id, term, result, context, executor, out)
+        self.step_fencing(out, |fencing, context| {
+            fencing.device_done(id, term, result, context)
         });
-        if let Some(finished) = finished {
-            self.fenced(finished, out);
-        }
-    }
-
-    pub(super) fn fencing_tick(&mut self, out: &mut Outbox) {
-        let finished =
-            self.with_fencing(|fencing, context, executor| fencing.tick(context, executor, out));
-        for finished in finished {
-            self.fenced(finished, out);
-        }
     }
 
     /// A fencing ended: tells all who waited, and the log.
-    pub(super) fn fenced(&mut self, mut finished: Finished, out: &mut Outbox) {
+    fn fenced(&mut self, mut finished: Finished, out: &mut Outbox) {
         let outcome = &mut finished.record.outcome;
         let is_off = *outcome == FenceOutcome::Confirmed(Evidence::PowerOff);
         let is_for_a_pair = |waiter: &Waiter| matches!(waiter, Waiter::Pair(_));
@@ -158,7 +164,7 @@ impl Node {
         Unlogged::remember(&finished.record, out);
         if self.controller.is_some() {
             self.with_controller(|controller, world| controller.fenced(&finished, world, out));
-        } else if !crate::base::seeded::has(crate::base::seeded::Bug::FencingUntold) {
+        } else if !seeded::has(Bug::FencingUntold) {
             self.unlogged.keep(finished.record);
             self.log_fencings(out);
         }

@@ -7,14 +7,12 @@
 use std::collections::BTreeMap;
 
 use crate::api::admin::FenceAction;
-use crate::api::event::Effect;
-use crate::api::evidence::FenceOutcome;
 use crate::api::reason::FenceCause;
 use crate::base::ids::{Boot, Millis, NodeName};
 use crate::base::seeded::{self, Bug};
 use crate::manager::fencing::{FenceRequest, Waiter};
 use crate::manager::outbox::Outbox;
-use crate::state::{FenceRecord, MemberRole, devices, facts};
+use crate::state::{FenceRecord, devices, facts};
 
 use super::Node;
 
@@ -52,17 +50,13 @@ impl FormerMembers {
     /// Records whether this boot is done with them.
     pub(super) fn set_checked(&mut self, is_checked: bool, out: &mut Outbox) {
         self.is_checked = Some(is_checked);
-        out.effect(Effect::Remember {
-            key: KEY.to_owned(),
-            value: Some(vec![u8::from(is_checked)]),
-        });
+        out.remember(KEY, vec![u8::from(is_checked)]);
     }
 
     /// A fencing was committed. It counts only if this boot was already waiting for it.
     pub(super) fn fenced(&mut self, record: &FenceRecord) {
         if let Some(attempts) = self.attempts.get_mut(&record.target) {
-            attempts.is_confirmed |=
-                matches!(record.outcome, FenceOutcome::Confirmed(_)) && !record.is_on();
+            attempts.is_confirmed |= record.outcome.is_confirmed() && !record.is_on();
         }
     }
 }
@@ -74,12 +68,7 @@ impl Node {
             let is_given_up = |engine: &super::Engine| engine.given_up().contains(&name);
             if !self.engine.as_ref().is_some_and(is_given_up) {
                 // It has joined again, so it was wiped.
-                let finished = self.with_fencing(|fencing, context, executor| {
-                    fencing.joined_again(&name, context, executor, out)
-                });
-                if let Some(finished) = finished {
-                    self.fenced(finished, out);
-                }
+                self.step_fencing(out, |fencing, context| fencing.joined_again(&name, context));
             }
         }
         if self.former_members.is_checked == Some(true) || self.leader.is_none() {
@@ -96,9 +85,9 @@ impl Node {
             return self.check_former_members(out);
         }
         // With a second voter, the cluster has run on during the reboot, and it is too late.
-        let mut members = self.state.members.iter();
+
         let is_alone = self.controller.is_some()
-            && members.all(|(name, it)| *name == self.name || it.role != MemberRole::Voter)
+            && self.state.voters().all(|(name, _)| *name == self.name)
             && facts::is_fencing_enabled(&self.state);
         let attempts = &self.former_members.attempts;
         names.retain(|name| {

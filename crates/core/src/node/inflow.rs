@@ -101,21 +101,11 @@ impl Node {
                 ..
             } => self.fence_for_quorum(request, &target, boot, out),
             EngineOutput::PairFenceCancelled { request } => {
-                let finished = self.with_fencing(|fencing, context, executor| {
-                    fencing.cancelled(request, context, executor, out)
-                });
-                if let Some(finished) = finished {
-                    self.fenced(finished, out);
-                }
+                self.step_fencing(out, |fencing, context| fencing.cancelled(request, context));
             }
             EngineOutput::FencingDisproved { target, boot } => self.disproved(&target, boot, out),
             EngineOutput::Noted(number) => {
-                let finished = self.with_fencing(|fencing, context, executor| {
-                    fencing.noted(number, context, executor, out)
-                });
-                for finished in finished {
-                    self.fenced(finished, out);
-                }
+                self.step_fencing(out, |fencing, context| fencing.noted(number, context));
             }
             EngineOutput::Removed => out.answers.extend(self.requests.removed()),
             EngineOutput::Blocked(blocked) => {
@@ -261,7 +251,7 @@ impl Node {
         });
         if let Some(why) = void {
             let response = self.requests.void(request, why, &self.world());
-            out.answers.push((request, response));
+            out.answer(request, response);
             return;
         }
         match Entry::decode(self.state.level.read(payload)) {
@@ -269,7 +259,7 @@ impl Node {
             Ok(Entry::Retire { node }) => {
                 // A fencing may have begun since it was asked for; `keep_members` takes the entry back.
                 if let Some(refusal) = self.why_it_must_stay(&node) {
-                    return out.answers.push((request, refusal));
+                    return out.answer(request, refusal);
                 }
                 let member = self.state.members.get(&node);
                 if member.is_some_and(|member| member.raft_id.0 == 0) {
@@ -320,8 +310,8 @@ impl Node {
                     && record.outcome == FenceOutcome::Confirmed(Evidence::Operator)
                 {
                     let (target, boot) = (record.target.clone(), record.boot);
-                    self.with_fencing(|fencing, context, executor| {
-                        fencing.vouched(&target, boot, context, executor, out);
+                    self.with_fencing(out, |fencing, context| {
+                        fencing.vouched(&target, boot, context)
                     });
                 }
                 self.tell_engine_of(node);
@@ -376,14 +366,11 @@ impl Node {
         let is_fresh = self.state.fencing.back().is_some_and(|record| {
             record.target == *node
                 && record.action != "on"
-                && matches!(record.outcome, FenceOutcome::Confirmed(_))
+                && record.outcome.is_confirmed()
                 && record.wall_ms >= self.began_wall_ms
                 && self.now.wall_ms.abs_diff(record.wall_ms) < FRESH_FENCING_MS
         });
-        let is_gone = self
-            .state
-            .node(node)
-            .is_some_and(|status| status.presence == Presence::Fenced);
+        let is_gone = self.state.presence(node) == Some(Presence::Fenced);
         if is_fresh && is_gone && *node != self.name {
             let member = self.state.members.get(node);
             out.effect(Effect::NodeDead {
@@ -478,12 +465,9 @@ impl Node {
                 {
                     self.log_fencings(out);
                 }
-                let finished = self.with_fencing(|fencing, context, executor| {
-                    fencing.met(peer, incarnation.boot, context, executor, out)
+                self.step_fencing(out, |fencing, context| {
+                    fencing.met(peer, incarnation.boot, context)
                 });
-                if let Some(finished) = finished {
-                    self.fenced(finished, out);
-                }
             }
             ContactState::Lost { since } => {
                 contact.is_up = false;
@@ -581,6 +565,6 @@ impl Node {
             }
         };
         let Some(request) = request else { return };
-        out.answers.push((request, reason.into()));
+        out.answer(request, reason);
     }
 }

@@ -6,7 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_scheduler::plan::ActionKind;
 
 use crate::api::event::{AgentCall, Effect, LogLevel};
+use crate::base::cbor;
 use crate::base::ids::Millis;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::engine::Blocked;
 use crate::manager::executor::Lease;
 use crate::manager::orders::{self};
@@ -16,7 +19,7 @@ use crate::state::apply::{is_failure, rc_and_status, record_history};
 use crate::state::cut_off;
 use crate::state::facts::{self, Quorum};
 use crate::state::marks::{is_local, local_name};
-use crate::state::{ClusterState, MemberRole, NodeStatus, OpRecord};
+use crate::state::{ClusterState, NodeStatus, OpRecord};
 
 use super::Node;
 
@@ -68,7 +71,7 @@ impl LocalStop {
         if std::mem::replace(&mut self.remembered, wait) == wait {
             return;
         }
-        let encode = |wait| minicbor::to_vec(wait).expect("encoding into memory cannot fail");
+        let encode = |wait| cbor::encode(wait);
         out.effect(Effect::Remember {
             key: WAIT.to_owned(),
             value: wait.map(encode),
@@ -169,7 +172,7 @@ impl Node {
             Some(until) if self.leader.is_none() => until.clamp(earliest, now),
             _ => now,
         };
-        let is_forgotten = |_: &Wait| crate::base::seeded::has(crate::base::seeded::Bug::WaitsAnew);
+        let is_forgotten = |_: &Wait| seeded::has(Bug::WaitsAnew);
         let earlier = || self.local.remembered.filter(|wait| !is_forgotten(wait));
         let known = self.local.wait.or_else(earlier);
         let has_leader = self.leader.is_some();
@@ -234,10 +237,7 @@ impl Node {
         let may_be_behind = own.is_some_and(|own| own.incarnation != self.incarnation)
             && self.is_counted_on(&self.state)
             && !self.is_one_of_two();
-        let is_held = |id: &str| {
-            let nodes = self.state.holders.get(id);
-            nodes.is_some_and(|nodes| nodes.contains_key(&self.name))
-        };
+        let is_held = |id: &str| self.state.holder(&self.name, id).is_some();
         let forgotten = self
             .executor
             .runs_with()
@@ -249,9 +249,7 @@ impl Node {
     /// standby must not stop the service. The policy applies once the fencing has failed.
     fn must_hold(&self, since: Millis) -> bool {
         let now = self.now.mono;
-        if now.since(since) < self.patience_ms()
-            && !crate::base::seeded::has(crate::base::seeded::Bug::ElectionNotAwaited)
-        {
+        if now.since(since) < self.patience_ms() && !seeded::has(Bug::ElectionNotAwaited) {
             return true;
         }
         let is_open = self
@@ -285,8 +283,7 @@ impl Node {
 
     /// This node is one of exactly two voters.
     pub(super) fn is_one_of_two(&self) -> bool {
-        let own = self.state.members.get(&self.name);
-        self.is_pair && own.is_some_and(|own| own.role == MemberRole::Voter)
+        self.is_pair && self.state.is_voter(&self.name)
     }
 
     fn plan_locally(&mut self) {
@@ -305,14 +302,14 @@ impl Node {
                 self.promise.obeyed().stops || facts::is_left_alone(&self.state, &self.name, id);
             is_due && !planned.contains(id.as_str())
         };
-        self.local.is_forced = self.promised_to_end().iter().any(is_owed)
-            && !crate::base::seeded::has(crate::base::seeded::Bug::PromiseBroken);
+        self.local.is_forced =
+            self.promised_to_end().iter().any(is_owed) && !seeded::has(Bug::PromiseBroken);
         if self.local.is_forced {
             facts::set_option(&mut cib.configuration, "stop-all-resources", "true");
             plan = cut_off::plan(&alone, &cib, wall_ms, true, self.scheduler);
         }
         if plan.actions.iter().any(|action| !action.inputs.is_empty())
-            && crate::base::seeded::has(crate::base::seeded::Bug::LocalStopUnordered)
+            && seeded::has(Bug::LocalStopUnordered)
         {
             plan.actions
                 .iter_mut()
@@ -332,14 +329,7 @@ impl Node {
                 .executor
                 .kept_result(&local_name(&runner.name(id), self.incarnation.session))
             {
-                runner.set(
-                    id,
-                    if is_expected {
-                        Step::Done
-                    } else {
-                        Step::Failed
-                    },
-                );
+                runner.end(id, is_expected);
             }
         }
         let held = self.held_here();
@@ -386,14 +376,7 @@ impl Node {
                     continue;
                 };
                 order.term = self.executor.term();
-                let sent = self.now.mono;
-                runner.set(
-                    id,
-                    Step::Dispatched {
-                        sent,
-                        overdue: Millis(u64::MAX),
-                    },
-                );
+                runner.sent(id, self.now.mono, Millis(u64::MAX));
                 self.executor.order(order, Lease::Expired, self.now, out);
             }
         }
@@ -413,9 +396,7 @@ impl Node {
         let Some(node) = alone.nodes.get_mut(&self.name) else {
             return alone;
         };
-        if crate::base::seeded::has(crate::base::seeded::Bug::LocalStopForgets)
-            || crate::base::seeded::has(crate::base::seeded::Bug::UnrecordedForgotten)
-        {
+        if seeded::has(Bug::LocalStopForgets) || seeded::has(Bug::UnrecordedForgotten) {
             return alone;
         }
         for resource in self.executor.monitored_resources() {

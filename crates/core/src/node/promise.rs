@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::api::event::Effect;
 use crate::api::message::Message;
 use crate::api::promise::{Promise, Promised};
+use crate::base::cbor;
 use crate::base::ids::{Millis, NodeName};
 use crate::engine::EngineInput;
 use crate::manager::outbox::{Outbox, Purpose, To};
@@ -96,7 +97,7 @@ impl OwnPromise {
     }
 
     fn remember(&self, out: &mut Outbox) {
-        let encode = || minicbor::to_vec(&self.obeyed).expect("encoding into memory cannot fail");
+        let encode = || cbor::encode(&self.obeyed);
         out.effect(Effect::Remember {
             key: KEY.to_owned(),
             value: self.obeyed().is_binding().then(encode),

@@ -54,9 +54,7 @@ impl Node {
         let levels = devices::levels(&self.state, &target);
         if levels.is_empty() {
             let why = devices::why_none(&self.state, &target);
-            let answer = Refusal::NotFenceable { node: target, why }.into();
-            out.answers.push((request, answer));
-            return;
+            return out.answer(request, Refusal::NotFenceable { node: target, why });
         }
         let mut check = Check {
             request,
@@ -107,9 +105,7 @@ impl Node {
         let Some(leader) = &self.leader else {
             return vec![self.name.clone()];
         };
-        let is_there = |node: &NodeName| {
-            *node == self.name || self.contacts.get(node).is_some_and(|contact| contact.is_up)
-        };
+        let is_there = |node: &NodeName| *node == self.name || self.is_up(node);
         devices::runners(&self.state, device, target, leader, &is_there)
     }
 
@@ -154,7 +150,7 @@ impl Node {
             && let Some(check) = self.checks.remove(&request)
         {
             let answer = Response::Power(check.said, check.readers);
-            out.answers.push((check.request, answer));
+            out.answer(check.request, answer);
         }
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::api::admin::{LocalView, PeerView, Request, Response};
 use crate::api::event::Effect;
 use crate::api::evidence::FenceOutcome;
-use crate::api::reason::{FenceCause, NodeEvent, Refusal, Wait};
+use crate::api::reason::{NodeEvent, Refusal, Wait};
 use crate::api::start::{Founder, Identity};
 use crate::base::ids::{ClientId, Lineage, LogIndex, NodeName};
 #[cfg(not(test))]
@@ -14,6 +14,7 @@ use crate::engine::{Blocked, EngineInput};
 use crate::manager::executor::Lease;
 use crate::manager::outbox::Outbox;
 use crate::manager::requests::{Origin, Wanted};
+use crate::state::FenceRecord;
 use crate::state::apply::rc_and_status;
 use crate::state::entry::Entry;
 use crate::state::failures::is_found_running;
@@ -47,7 +48,7 @@ impl Node {
             Wanted::FenceCheck(id, node) => self.check_power(id, &node, out),
             Wanted::PairFence(id, node, action, who) => {
                 if let Err(refusal) = self.order_pair_fencing(id, &node, action, who) {
-                    out.answers.push((id, *refusal));
+                    out.answer(id, *refusal);
                 }
             }
             Wanted::Force(id, lost, who) => match self.force(&lost, &who) {
@@ -156,11 +157,7 @@ impl Node {
     /// Whether this node knows by itself if a member answers: remote members and the leader probe each other, and
     /// nobody else does.
     fn watches(&self, name: &NodeName, member: &crate::state::Member) -> bool {
-        let is_remote = |name| {
-            let own = self.state.members.get(name);
-            own.is_some_and(|own| own.is_remote)
-        };
-        if is_remote(&self.name) {
+        if self.state.is_remote(&self.name) {
             return self.leader.as_ref() == Some(name);
         }
         !member.is_remote || self.controller.is_some()
@@ -204,7 +201,7 @@ impl Node {
             return;
         }
         self.show_at = None;
-        self.shown = self.state.applied;
+
         let watchers: Vec<ClientId> = self.requests.watchers.iter().copied().collect();
         let response = self.shown_state();
         for client in watchers {
@@ -233,18 +230,9 @@ impl Node {
             return Err(Refusal::RecoverFailed.into());
         }
         for node in &lost {
-            self.unlogged.keep(crate::state::FenceRecord {
-                boot: self.state.boot(node),
-                target: node.clone(),
-                action: "off".to_owned(),
-                devices: vec![format!("confirmation by {who}")],
-                by: self.name.clone(),
-                reason: FenceCause::Confirmed.stored(),
-                outcome: FenceOutcome::Confirmed(crate::api::evidence::Evidence::Operator),
-                wall_ms: self.now.wall_ms,
-                took_ms: 0,
-                is_ordered: true,
-            });
+            let (boot, wall_ms) = (self.state.boot(node), self.now.wall_ms);
+            let record = FenceRecord::vouched(node, boot, who, &self.name, wall_ms);
+            self.unlogged.keep(record);
         }
         let names: Vec<&str> = lost.iter().map(|name| name.0.as_str()).collect();
         let (names, verb) = match names.as_slice() {
@@ -258,22 +246,17 @@ impl Node {
 
     /// Whether nobody else can be alive if these are off.
     fn may_force(&self, lost: &BTreeSet<NodeName>) -> Result<(), Box<Response>> {
-        let own = self.state.members.get(&self.name);
-        if own.is_some_and(|own| own.is_remote) {
+        if self.state.is_remote(&self.name) {
             return Err(Refusal::RecoverOnRemote.into());
         }
-        if own.is_some_and(|own| own.is_witness) {
+        if self.state.is_witness(&self.name) {
             return Err(Refusal::RecoverOnWitness.into());
         }
         let mut contacts = self.contacts.iter();
         if let Some((name, _)) = contacts.find(|(name, it)| it.is_foreign && lost.contains(*name)) {
             return Err(Refusal::RecoverRival { node: name.clone() }.into());
         }
-        let answering = self
-            .state
-            .members
-            .keys()
-            .find(|name| self.contacts.get(*name).is_some_and(|c| c.is_up));
+        let answering = self.state.members.keys().find(|name| self.is_up(*name));
         if let Some(name) = answering {
             let node = name.clone();
             return Err(match lost.contains(name) {
@@ -313,7 +296,7 @@ impl Node {
                 index,
             },
         };
-        out.answers.push((request, response));
+        out.answer(request, response);
     }
 
     fn identity_of(&self, name: &NodeName) -> Identity {

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use quorate_model::cib::Configuration;
 
-use crate::api::event::Effect;
+use crate::base::cbor;
 use crate::manager::outbox::Outbox;
 use crate::state::document;
 use crate::state::{ClusterState, NodeStatus, Presence, TicketRecord};
@@ -65,8 +65,7 @@ impl Node {
         if state.has_promises() {
             // The others may still rely on what was frozen before the level rose.
             if !self.is_given_up(own) && self.frozen.take().is_some() {
-                let key = KEY.to_owned();
-                out.effect(Effect::Remember { key, value: None });
+                out.forget(KEY);
             }
             return;
         }
@@ -85,10 +84,7 @@ impl Node {
             attributes: own.permanent.clone(),
             configuration: OnceCell::new(),
         };
-        out.effect(Effect::Remember {
-            key: KEY.to_owned(),
-            value: Some(minicbor::to_vec(&frozen).expect("encoding into memory cannot fail")),
-        });
+        out.remember(KEY, cbor::encode(&frozen));
         self.frozen = Some(frozen);
     }
 

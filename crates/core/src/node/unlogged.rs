@@ -3,9 +3,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::api::event::Effect;
 use crate::api::evidence::FenceOutcome;
+use crate::base::cbor;
 use crate::base::ids::{Boot, NodeName, Tag, Term};
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::manager::executor::Executor;
 use crate::manager::outbox::Outbox;
 use crate::state::{ClusterState, FenceRecord};
@@ -58,10 +60,7 @@ impl Unlogged {
     pub fn remember(record: &FenceRecord, out: &mut Outbox) {
         if matches!(record.outcome, FenceOutcome::Confirmed(evidence) if evidence.is_off() && !record.is_on())
         {
-            out.effect(Effect::Remember {
-                key: key(record),
-                value: Some(minicbor::to_vec(record).expect("encoding into memory cannot fail")),
-            });
+            out.remember(key(record), cbor::encode(record));
         }
     }
 
@@ -100,7 +99,7 @@ impl Unlogged {
             return false;
         }
         let is_news = !state.fencing.iter().any(|known| tells_of(known, &record))
-            && !crate::base::seeded::has(crate::base::seeded::Bug::OwnFencingUntold);
+            && !seeded::has(Bug::OwnFencingUntold);
         if is_news {
             self.keep(record);
         }
@@ -116,8 +115,8 @@ impl Unlogged {
     pub fn is_to_stay_off(&self, target: &NodeName, boot: Boot) -> bool {
         let mut records = self.waiting.iter().chain(self.underway.values());
         records.any(|record| {
-            let is_it = record.target == *target && record.boot == boot;
-            is_it && record.action == "off" && matches!(record.outcome, FenceOutcome::Confirmed(_))
+            let is_it = record.is_of(target, boot);
+            is_it && record.action == "off" && record.outcome.is_confirmed()
         })
     }
 
@@ -129,10 +128,7 @@ impl Unlogged {
     /// The log has it.
     pub fn logged(&mut self, tag: Tag, out: &mut Outbox) {
         if let Some(record) = self.underway.remove(&tag) {
-            out.effect(Effect::Remember {
-                key: key(&record),
-                value: None,
-            });
+            out.forget(key(&record));
         }
     }
 
@@ -148,9 +144,9 @@ impl Unlogged {
 /// two.
 fn tells_of(known: &FenceRecord, record: &FenceRecord) -> bool {
     let is_same_end = known.target == record.target && known.boot == record.boot && !known.is_on();
-    let has_failed = matches!(record.outcome, FenceOutcome::Failed(_));
+    let has_failed = record.outcome.is_failed();
     let is_same_failure = has_failed && known.wall_ms >= record.wall_ms;
-    is_same_end && (is_same_failure || matches!(known.outcome, FenceOutcome::Confirmed(_)))
+    is_same_end && (is_same_failure || known.outcome.is_confirmed())
 }
 
 /// Who was only kept from its storage, and answers in that very boot, has been taken back in since: it would have to be cut off anew.

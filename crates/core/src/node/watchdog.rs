@@ -8,6 +8,8 @@
 use crate::api::event::{Effect, LogLevel};
 use crate::base::ids::Millis;
 use crate::base::lease::WATCHDOG_WAITS;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::manager::outbox::Outbox;
 use crate::state::NodeStatus;
 use crate::state::devices;
@@ -47,12 +49,11 @@ impl Node {
             now.plus(FREE_MS)
         };
         let is_hungry = until.plus(FREE_MS / 2) < now.plus(FREE_MS);
-        let until =
-            if is_hungry && crate::base::seeded::has(crate::base::seeded::Bug::WatchdogAlwaysFed) {
-                now.plus(FREE_MS)
-            } else {
-                until
-            };
+        let until = if is_hungry && seeded::has(Bug::WatchdogAlwaysFed) {
+            now.plus(FREE_MS)
+        } else {
+            until
+        };
         // Feeding a little further is worth no effect; feeding less is.
         let is_news = self
             .watchdog_until
@@ -92,10 +93,7 @@ impl Node {
             return;
         }
         self.has_boot_promised = true;
-        out.effect(Effect::Remember {
-            key: PROMISED.to_owned(),
-            value: Some(Vec::new()),
-        });
+        out.remember(PROMISED, Vec::new());
     }
 
     fn too_short(&self) -> String {

@@ -23,8 +23,10 @@ use std::collections::BTreeSet;
 
 use crate::api::reason::{ChangeEvent, Refusal};
 use crate::api::start::Genesis;
+use crate::base::bounds::push_bounded;
 use crate::base::ids::{Incarnation, Lineage, LogIndex, NodeName, Term, base};
-use crate::base::level::Level;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::state::entry::{AttributeChange, Entry, Intent};
 use crate::state::running::ask_for_restart;
 use crate::state::{
@@ -172,7 +174,7 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
                 promises::loosen(state, |node| resting.contains(node));
             }
             unheard::note_undeviced(state, index, &guarded.unwrap_or_default());
-            note(state, index, who, what, wall_ms);
+            note(state, who, what, wall_ms);
             vec![if matters {
                 Change::Status
             } else {
@@ -197,7 +199,7 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
                         before.map_or(id, |record| cleared(record).stored())
                     }
                 };
-                note(state, index, who.clone(), what, wall_ms);
+                note(state, who.clone(), what, wall_ms);
             }
             vec![Change::Configuration]
         }
@@ -217,7 +219,7 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
                 true => ChangeEvent::TicketGranted { ticket },
                 false => ChangeEvent::TicketRevoked { ticket },
             };
-            note(state, index, who, event.stored(), wall_ms);
+            note(state, who, event.stored(), wall_ms);
             vec![Change::Status]
         }
         Entry::Token {
@@ -258,7 +260,7 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
                 state.revoked.remove(&operator);
                 ChangeEvent::Restored { operator }
             };
-            note(state, index, who, event.stored(), wall_ms);
+            note(state, who, event.stored(), wall_ms);
             vec![Change::Record]
         }
         Entry::Promise { node, offer } => {
@@ -269,14 +271,11 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
         Entry::Incident(incident) => note_incident(state, incident),
         Entry::Restart { what, who, wall_ms } => {
             ask_for_restart(state, &what, &who);
+            let places = places(&what);
             note(
                 state,
-                index,
                 who,
-                ChangeEvent::Restart {
-                    places: places(&what),
-                }
-                .stored(),
+                ChangeEvent::Restart { places }.stored(),
                 wall_ms,
             );
             vec![Change::Status]
@@ -326,41 +325,26 @@ pub fn genesis(cluster: &str, lineage: Lineage, genesis: &Genesis) -> ClusterSta
     state.configuration = crate::state::document::derive(&state.document.text);
     state.next_transition = 1;
     for founder in &genesis.founders {
-        state.members.insert(
-            founder.name.clone(),
-            Member {
-                raft_id: founder.raft_id,
-                role: if founder.is_remote {
-                    MemberRole::Learner
-                } else {
-                    MemberRole::Voter
-                },
-                addresses: founder.addresses.clone(),
-                fingerprint: founder.fingerprint.clone(),
-                is_witness: founder.is_witness,
-                is_remote: founder.is_remote,
-                joined_wall_ms: 0,
-                speaks: Level::FIRST,
-            },
-        );
+        let mut member = Member::new(founder);
+        if !founder.is_remote {
+            member.role = MemberRole::Voter;
+        }
+        state.members.insert(founder.name.clone(), member);
         state.nodes.entry(founder.name.clone()).or_default();
     }
     state
 }
 
-fn note(state: &mut ClusterState, index: LogIndex, who: String, what: String, wall_ms: i64) {
-    if what.is_empty() {
-        return;
+fn note(state: &mut ClusterState, who: String, what: String, wall_ms: i64) {
+    if !what.is_empty() {
+        let record = ChangeRecord {
+            who,
+            what,
+            wall_ms,
+            index: state.applied,
+        };
+        push_bounded(&mut state.changes, CHANGES_MAX, record);
     }
-    if state.changes.len() >= CHANGES_MAX {
-        state.changes.pop_front();
-    }
-    state.changes.push_back(ChangeRecord {
-        who,
-        what,
-        wall_ms,
-        index,
-    });
 }
 
 fn configure(
@@ -403,7 +387,7 @@ fn configure(
         revision: state.document.revision,
     }
     .stored();
-    note(state, index, who, what, wall_ms);
+    note(state, who, what, wall_ms);
     let mut changes = vec![Change::Configuration];
     changes.extend(devices_changed(state, failing));
     changes
@@ -429,9 +413,9 @@ fn intents_stand(
             && state
                 .holders_of(&intent.resource)
                 .any(|(node, _)| *node != intent.node && Some(node) != intent.source.as_ref())
-            && !crate::base::seeded::has(crate::base::seeded::Bug::StartBeforeStop)
-            && !crate::base::seeded::has(crate::base::seeded::Bug::FencingNotAwaited)
-            && !crate::base::seeded::has(crate::base::seeded::Bug::LostIsGone);
+            && !seeded::has(Bug::StartBeforeStop)
+            && !seeded::has(Bug::FencingNotAwaited)
+            && !seeded::has(Bug::LostIsGone);
         if of != term || !is_online || is_held || migrations::may_have_arrived(state, &intent) {
             void.push(intent.action);
             continue;
@@ -547,14 +531,11 @@ fn forget(
         })
         .collect();
     if !who.is_empty() {
+        let places = names.join(", ");
         note(
             state,
-            index,
             who,
-            ChangeEvent::Cleanup {
-                places: names.join(", "),
-            }
-            .stored(),
+            ChangeEvent::Cleanup { places }.stored(),
             wall_ms,
         );
     }
@@ -612,10 +593,7 @@ fn transition(state: &mut ClusterState, record: TransitionRecord) -> Vec<Change>
         known.end_wall_ms = record.end_wall_ms;
         return vec![Change::Record];
     }
-    if state.ledger.len() >= LEDGER_MAX {
-        state.ledger.pop_front();
-    }
-    state.ledger.push_back(record);
+    push_bounded(&mut state.ledger, LEDGER_MAX, record);
     vec![Change::Record]
 }
 
@@ -627,9 +605,6 @@ fn note_incident(state: &mut ClusterState, incident: Incident) -> Vec<Change> {
         known.milestones.extend(incident.milestones);
         return vec![Change::Record];
     }
-    if state.incidents.len() >= INCIDENTS_MAX {
-        state.incidents.pop_front();
-    }
-    state.incidents.push_back(incident);
+    push_bounded(&mut state.incidents, INCIDENTS_MAX, incident);
     vec![Change::Record]
 }

@@ -9,6 +9,8 @@ use quorate_scheduler::{Memory, Options};
 use crate::api::plan::Scheduler;
 use crate::base::ids::{NodeName, base};
 use crate::base::lease::{PATIENCE, on_any_clock};
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::state::facts::{self, Quorum};
 use crate::state::{ClusterState, Presence, ResourceRecord};
 use crate::state::{instances, probes};
@@ -29,7 +31,7 @@ pub fn state_of(state: &ClusterState, own: &NodeName) -> ClusterState {
         }
         // The log may say already that it was lost: of such a node nothing would be stopped.
         node.presence = Presence::Online;
-        if !crate::base::seeded::has(crate::base::seeded::Bug::LocalStopForgets) {
+        if !seeded::has(Bug::LocalStopForgets) {
             state.held_by(own).for_each(|id| node.has_begun(id));
         }
     }
@@ -104,7 +106,7 @@ pub fn operations<'s>(state: &'s ClusterState, node: &NodeName) -> Vec<(&'s str,
             operations.push((resource, "migrate_to"));
         }
         // After a cleanup the node looks at it before it stops it.
-        let record = state.node(node).and_then(|it| it.resources.get(resource));
+        let record = state.record(node, resource);
         if record.is_none_or(|record| record.operations.is_empty()) {
             operations.push((resource, "monitor"));
         }

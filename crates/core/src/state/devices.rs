@@ -7,9 +7,7 @@ mod topology;
 pub use coverage::{Gap, gap, gaps};
 pub use topology::attribute_of;
 
-use quorate_model::cib::{
-    AttributeSet, CloneChild, Configuration, Constraint, Primitive, Resource, SetKind,
-};
+use quorate_model::cib::{AttributeSet, Configuration, Constraint, Primitive, Resource, SetKind};
 use quorate_model::fence_agents::{
     Role, SBD_AGENT, SBD_PLUGIN, TARGETS, Targets, Traits, is_off_action, pairs, unfit,
 };
@@ -21,6 +19,7 @@ use crate::base::retries::Retries;
 use crate::state::document;
 use crate::state::facts;
 use crate::state::running::{is_stopped, role_in};
+use crate::state::view;
 use crate::state::{ClusterState, Presence};
 use reported::Reports;
 
@@ -148,15 +147,12 @@ impl Device {
             resource: self.id.clone(),
             instance: self.id.clone(),
             class: "stonith".to_owned(),
-            provider: None,
             agent: self.agent.clone(),
             action: own_action,
             parameters,
-            meta: Vec::new(),
             target: Some(target.0.clone()),
             timeout_ms,
-            interval_ms: 0,
-            name: String::new(),
+            ..AgentCall::default()
         }
     }
 
@@ -255,15 +251,10 @@ pub(crate) fn for_log(state: &ClusterState) -> Vec<Device> {
 fn read(configuration: &Configuration, reports: Option<&Reports<'_>>) -> Vec<Device> {
     let mut devices = Vec::new();
     for resource in &configuration.resources {
-        let wholes: Vec<&[AttributeSet]> = match resource {
-            Resource::Primitive(_) => Vec::new(),
-            Resource::Group(group) => vec![&group.sets],
-            Resource::Clone(clone) => match &clone.child {
-                CloneChild::Primitive(_) => vec![&clone.sets],
-                CloneChild::Group(group) => vec![&group.sets, &clone.sets],
-            },
-            Resource::Template(_) | Resource::Bundle(_) => continue,
-        };
+        if matches!(resource, Resource::Bundle(_)) {
+            continue;
+        }
+        let wholes = Vec::from_iter(resource.containers().rev().map(|(_, sets)| sets));
         let members = resource.primitives().iter();
         devices
             .extend(members.filter_map(|member| device(configuration, member, &wholes, reports)));
@@ -277,15 +268,7 @@ fn device(
     wholes: &[&[AttributeSet]],
     reports: Option<&Reports<'_>>,
 ) -> Option<Device> {
-    let template = primitive.template.as_deref().and_then(|id| {
-        configuration
-            .resources
-            .iter()
-            .find_map(|resource| match resource {
-                Resource::Template(template) if template.id == id => Some(template),
-                _ => None,
-            })
-    });
+    let template = view::template(configuration, primitive.template.as_deref());
     let class = primitive
         .class
         .as_deref()
@@ -510,10 +493,7 @@ pub fn runners(
                 (false, false) => 3,
             };
             // A witness may have no agents.
-            let is_witness = state
-                .members
-                .get(name)
-                .is_some_and(|member| member.is_witness);
+            let is_witness = state.is_witness(name);
             (rank + if is_witness { 4 } else { 0 }, name.clone())
         })
         .collect();

@@ -8,6 +8,7 @@ use minicbor::{Decode, Encode};
 use crate::api::promise::Promised;
 use crate::api::report::Report;
 use crate::api::start::Founder;
+use crate::base::cbor;
 use crate::base::ids::{Boot, Incarnation, LogIndex, NodeName, Term};
 use crate::state::{FenceRecord, Incident, MoveRecord, OwedNotice, TransitionRecord};
 
@@ -351,7 +352,7 @@ impl Entry {
     /// Encodes it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        minicbor::to_vec(self).expect("encoding into memory cannot fail")
+        cbor::encode(self)
     }
 
     /// Decodes one.

@@ -20,6 +20,8 @@ use quorate_model::status::{
 use quorate_model::text::{Interner, Text};
 
 use crate::base::ids::{NodeName, base};
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::base::shared::Shared;
 use crate::state::{ClusterState, NodeStatus, OpRecord, Presence, ResourceRecord};
 use crate::state::{document, probes};
@@ -453,9 +455,7 @@ fn node_state(
     let (in_cluster, crmd, join, expected) = match node.presence {
         Presence::Unseen => return None,
         Presence::Online => ("true", "online", "member", "member"),
-        Presence::Lost if crate::base::seeded::has(crate::base::seeded::Bug::LostIsGone) => {
-            ("false", "offline", "down", "down")
-        }
+        Presence::Lost if seeded::has(Bug::LostIsGone) => ("false", "offline", "down", "down"),
         Presence::Lost => ("false", "offline", "down", "member"),
         Presence::Fenced | Presence::Left | Presence::Expired => {
             ("false", "offline", "down", "down")

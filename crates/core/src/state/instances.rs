@@ -11,33 +11,13 @@ use crate::state::{document, view};
 /// Resources of which several nodes may run an instance under the same name. The only instance of a clone is none of them.
 #[must_use]
 pub fn anonymous(configuration: &Configuration) -> BTreeSet<String> {
-    let mut names = BTreeSet::new();
-    for resource in &configuration.resources {
-        match resource {
-            Resource::Clone(clone)
-                if !is_unique(configuration, clone) && !is_single(configuration, clone) =>
-            {
-                match &clone.child {
-                    CloneChild::Primitive(primitive) => {
-                        names.insert(primitive.id.clone());
-                    }
-                    CloneChild::Group(group) => {
-                        names.extend(group.members.iter().map(|member| member.id.clone()));
-                    }
-                }
-            }
-            Resource::Bundle(bundle) => {
-                names.extend(
-                    bundle
-                        .primitive
-                        .iter()
-                        .map(|primitive| primitive.id.clone()),
-                );
-            }
-            _ => {}
-        }
-    }
-    names
+    let is_anonymous = |resource: &&Resource| match resource {
+        Resource::Clone(it) => !is_unique(configuration, it) && !is_single(configuration, it),
+        other => matches!(other, Resource::Bundle(_)),
+    };
+    let resources = configuration.resources.iter().filter(is_anonymous);
+    let primitives = resources.flat_map(Resource::primitives);
+    primitives.map(|it| it.id.clone()).collect()
 }
 
 /// Lowers the `clone-max` of anonymous clones for a plan with a single node, where all instances but one stay stopped anyway. It is
@@ -150,4 +130,24 @@ pub(crate) fn forget_number(action: &mut Action) {
         action.key = format!("{}{rest}", resource.instance);
     }
     resource.id.clone_from(&resource.instance);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_anonymous_clones_are_limited_and_they_stay_anonymous() {
+        let clones = |[large, single, unique]: [u32; 3]| {
+            document::derive(&format!(
+                "primitive a ocf:t:a\nclone large a meta clone-max={large}\n\
+             primitive b ocf:t:b\nclone single b meta clone-max={single}\n\
+             primitive c ocf:t:c\nclone unique c meta clone-max={unique} globally-unique=true\n"
+            ))
+        };
+        let mut configuration = clones([500, 1, 500]);
+        limit_anonymous(&mut configuration);
+        assert_eq!(configuration, clones([2, 1, 500]));
+        assert_eq!(anonymous(&configuration), ["a".to_owned()].into());
+    }
 }

@@ -8,7 +8,7 @@ use crate::state::{ClusterState, FenceRecord};
 #[must_use]
 pub fn stays_off(state: &ClusterState, target: &NodeName, boot: Boot, since_wall_ms: i64) -> bool {
     let is_off = |record: &&FenceRecord| {
-        let is_it = record.target == *target && record.boot == boot;
+        let is_it = record.is_of(target, boot);
         // An operator who says that it is off gives no order.
         let is_nothing = matches!(
             record.outcome,
@@ -17,9 +17,7 @@ pub fn stays_off(state: &ClusterState, target: &NodeName, boot: Boot, since_wall
         is_it && record.action == "off" && !is_nothing
     };
     let last = state.fencing.iter().rev().find(is_off);
-    last.is_some_and(|off| {
-        matches!(off.outcome, FenceOutcome::Confirmed(_)) && off.wall_ms >= since_wall_ms
-    })
+    last.is_some_and(|off| off.outcome.is_confirmed() && off.wall_ms >= since_wall_ms)
 }
 
 /// The last word on the machine's present boot was that it be off: somebody may be at work on it.
@@ -28,8 +26,8 @@ pub fn was_to_stay_off(state: &ClusterState, target: &NodeName) -> bool {
     let boot = state.boot(target);
     // What an operator has had rebooted since is not to stay off any more.
     let is_to_run = |record: &&FenceRecord| {
-        let is_done = matches!(record.outcome, FenceOutcome::Confirmed(_));
-        let is_it = record.target == *target && record.boot == boot;
+        let is_done = record.outcome.is_confirmed();
+        let is_it = record.is_of(target, boot);
         is_it && is_done && (record.is_on() || record.is_ordered && record.action == "reboot")
     };
     let last = state.fencing.iter().rev().find(is_to_run);
@@ -47,7 +45,7 @@ pub fn was_to_stay_off(state: &ClusterState, target: &NodeName) -> bool {
 pub fn was_ordered_off(state: &ClusterState, target: &NodeName) -> bool {
     let is_done = |record: &&FenceRecord| {
         let is_it = record.target == *target && record.boot == state.boot(target);
-        is_it && matches!(record.outcome, FenceOutcome::Confirmed(_))
+        is_it && record.outcome.is_confirmed()
     };
     let last = state.fencing.iter().rev().find(is_done);
     // Who says that it is off gives no order.

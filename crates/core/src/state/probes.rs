@@ -54,7 +54,7 @@ fn unknown(state: &ClusterState) -> Vec<(&NodeName, &str, Unknown)> {
     let mut found = Vec::new();
     for (id, holders) in &state.holders {
         for node in holders.keys() {
-            let record = state.node(node).and_then(|it| it.resources.get(id));
+            let record = state.record(node, id);
             if record.is_none_or(|it| it.operations.is_empty())
                 || without_result.contains(&(node, id.as_str()))
             {
@@ -68,17 +68,12 @@ fn unknown(state: &ClusterState) -> Vec<(&NodeName, &str, Unknown)> {
             if record.is_outdated {
                 found.push((node, id, Unknown::Outdated));
             }
-            if takes_requests && record.operations.is_empty() && !is_held(state, node, id) {
+            if takes_requests && record.operations.is_empty() && state.holder(node, id).is_none() {
                 found.push((node, id, Unknown::Requested));
             }
         }
     }
     found
-}
-
-fn is_held(state: &ClusterState, node: &NodeName, id: &str) -> bool {
-    let holders = state.holders.get(id);
-    holders.is_some_and(|holders| holders.contains_key(node))
 }
 
 /// The probes that a plan must contain, whatever the configuration says. The results of the actions `under_way` are still expected.
@@ -92,7 +87,7 @@ pub fn to_probe(state: &ClusterState, under_way: &[(NodeName, String)]) -> Vec<T
     let probe = |(node, id, why): (&NodeName, &str, Unknown)| ToProbe {
         node: node.0.clone(),
         resource: id.to_owned(),
-        may_run: is_held(state, node, id),
+        may_run: state.holder(node, id).is_some(),
         is_outdated: why == Unknown::Outdated,
     };
     unknown.into_iter().map(probe).collect()

@@ -7,7 +7,7 @@ use crate::base::bounds::detection_ms;
 use crate::base::ids::NodeName;
 use crate::base::level::Level;
 use crate::state::devices::{self, Device};
-use crate::state::{ClusterState, MemberRole, NodeStatus, Presence};
+use crate::state::{ClusterState, NodeStatus, Presence};
 use crate::state::{document, facts};
 
 impl ClusterState {
@@ -37,21 +37,20 @@ pub(crate) struct Settings<'a> {
 
 impl<'a> Settings<'a> {
     pub(crate) fn of(state: &'a ClusterState) -> Self {
-        let members = state.members.values();
         Self {
             state,
             devices: devices::of(state),
             unmanaged: facts::left_alone(&state.configuration),
-            is_pair: members.filter(|it| it.role == MemberRole::Voter).count() == 2,
+            is_pair: state.voters().count() == 2,
         }
     }
 
     /// The strictest promise that they allow.
     pub(crate) fn promise(&self, name: &NodeName, status: &NodeStatus) -> Promise {
         let state = self.state;
-        let member = state.members.get(name);
+
         // Neither voter of a pair continues without the other, so each follows `no-quorum-policy`.
-        let is_of_pair = self.is_pair && member.is_some_and(|it| it.role == MemberRole::Voter);
+        let is_of_pair = self.is_pair && state.is_voter(name);
         let has_device = || !devices::levels_among(&self.devices, state, name).is_empty();
         let configured = state.option("detection-time");
         let configured_ms = configured.and_then(document::milliseconds);

@@ -1,7 +1,7 @@
 //! Stopping, starting and restarting a resource by hand: what that changes. Pure, so that a client can say beforehand
 //! what would happen.
 
-use quorate_model::cib::{AttributeSet, CloneChild, Configuration, Primitive, Resource, SetKind};
+use quorate_model::cib::{AttributeSet, Configuration, Primitive, SetKind};
 use quorate_model::crm::{self, Document, OnExisting};
 use quorate_model::{diag, xml};
 
@@ -115,34 +115,13 @@ pub(crate) fn is_stopped(role: Option<&str>) -> bool {
 fn parts(configuration: &Configuration) -> Vec<Part<'_>> {
     let mut parts = Vec::new();
     for resource in &configuration.resources {
-        match resource {
-            Resource::Primitive(primitive) => parts.push(Part::primitive(primitive, &[])),
-            Resource::Group(group) => {
-                parts.push(Part::whole(&group.id, &group.sets, &[]));
-                let members = group.members.iter();
-                parts.extend(members.map(|member| Part::primitive(member, &[&group.id])));
-            }
-            Resource::Clone(clone) => {
-                parts.push(Part::whole(&clone.id, &clone.sets, &[]));
-                match &clone.child {
-                    CloneChild::Primitive(child) => {
-                        parts.push(Part::primitive(child, &[&clone.id]));
-                    }
-                    CloneChild::Group(group) => {
-                        parts.push(Part::whole(&group.id, &group.sets, &[&clone.id]));
-                        let wholes = [group.id.as_str(), clone.id.as_str()];
-                        let members = group.members.iter();
-                        parts.extend(members.map(|member| Part::primitive(member, &wholes)));
-                    }
-                }
-            }
-            Resource::Bundle(bundle) => {
-                parts.push(Part::whole(&bundle.id, &bundle.sets, &[]));
-                let child = bundle.primitive.iter();
-                parts.extend(child.map(|child| Part::primitive(child, &[&bundle.id])));
-            }
-            Resource::Template(_) => {}
+        let mut wholes = Vec::new();
+        for (id, sets) in resource.containers() {
+            parts.push(Part::whole(id, sets, &wholes));
+            wholes.insert(0, id);
         }
+        let members = resource.primitives().iter();
+        parts.extend(members.map(|member| Part::primitive(member, &wholes)));
     }
     parts
 }
@@ -320,8 +299,7 @@ pub fn to_restart(
 
 fn runs(state: &ClusterState, node: &NodeName, id: &str, record: &ResourceRecord) -> bool {
     if record.class != "stonith" {
-        let holders = state.holders.get(id);
-        return holders.is_some_and(|nodes| nodes.contains_key(node));
+        return state.holder(node, id).is_some();
     }
     // Nobody holds a fence device.
     let last = record.operations.get(&format!("{id}_last_0"));

@@ -3,56 +3,21 @@
 use std::collections::BTreeMap;
 
 use quorate_model::cib::{
-    AttributeSet, CloneChild, CloneResource, Configuration, Primitive, Resource, SetKind,
+    AttributeSet, CloneResource, Configuration, Primitive, Resource, SetKind,
 };
 
 /// Ids of all resources: primitives, groups, clones, bundles.
 #[must_use]
 pub fn resource_ids(configuration: &Configuration) -> Vec<String> {
-    let mut ids = Vec::new();
-    for resource in &configuration.resources {
-        match resource {
-            Resource::Primitive(primitive) => ids.push(primitive.id.clone()),
-            Resource::Group(group) => {
-                ids.push(group.id.clone());
-                ids.extend(group.members.iter().map(|member| member.id.clone()));
-            }
-            Resource::Clone(clone) => {
-                ids.push(clone.id.clone());
-                match &clone.child {
-                    CloneChild::Primitive(primitive) => ids.push(primitive.id.clone()),
-                    CloneChild::Group(group) => {
-                        ids.push(group.id.clone());
-                        ids.extend(group.members.iter().map(|member| member.id.clone()));
-                    }
-                }
-            }
-            Resource::Bundle(bundle) => {
-                ids.push(bundle.id.clone());
-                ids.extend(
-                    bundle
-                        .primitive
-                        .iter()
-                        .map(|primitive| primitive.id.clone()),
-                );
-            }
-            Resource::Template(_) => {}
-        }
-    }
-    ids
+    let ids = configuration.resources.iter().flat_map(Resource::ids);
+    ids.map(str::to_owned).collect()
 }
 
 /// The clone that multiplies this primitive or group.
 #[must_use]
 pub fn clone_of<'c>(configuration: &'c Configuration, id: &str) -> Option<&'c CloneResource> {
-    let has_it = |clone: &CloneResource| match &clone.child {
-        CloneChild::Primitive(primitive) => primitive.id == id,
-        CloneChild::Group(group) => {
-            group.id == id || group.members.iter().any(|member| member.id == id)
-        }
-    };
     configuration.resources.iter().find_map(|it| match it {
-        Resource::Clone(clone) if has_it(clone) => Some(clone),
+        Resource::Clone(clone) if it.ids().skip(1).any(|own| own == id) => Some(clone),
         _ => None,
     })
 }
@@ -72,43 +37,11 @@ pub fn go_together(configuration: &Configuration, one: &str, other: &str) -> boo
 #[must_use]
 pub fn leaves(configuration: &Configuration, id: &str) -> Vec<String> {
     for resource in &configuration.resources {
-        let (own, members): (Vec<&str>, Vec<String>) = match resource {
-            Resource::Primitive(primitive) => (vec![&primitive.id], vec![primitive.id.clone()]),
-            Resource::Group(group) => (
-                vec![&group.id],
-                group
-                    .members
-                    .iter()
-                    .map(|member| member.id.clone())
-                    .collect(),
-            ),
-            Resource::Clone(clone) => match &clone.child {
-                CloneChild::Primitive(primitive) => {
-                    (vec![&clone.id, &primitive.id], vec![primitive.id.clone()])
-                }
-                CloneChild::Group(group) => (
-                    vec![&clone.id, &group.id],
-                    group
-                        .members
-                        .iter()
-                        .map(|member| member.id.clone())
-                        .collect(),
-                ),
-            },
-            Resource::Bundle(bundle) => (
-                vec![&bundle.id],
-                bundle
-                    .primitive
-                    .iter()
-                    .map(|primitive| primitive.id.clone())
-                    .collect(),
-            ),
-            Resource::Template(_) => continue,
-        };
-        if own.contains(&id) {
-            return members;
+        let members = resource.primitives().iter().map(|member| &member.id);
+        if resource.containers().any(|(own, _)| own == id) {
+            return members.cloned().collect();
         }
-        if members.iter().any(|member| member == id) {
+        if resource.ids().any(|own| own == id) {
             return vec![id.to_owned()];
         }
     }
@@ -166,7 +99,8 @@ pub(crate) fn template<'c>(
     configuration: &'c Configuration,
     id: Option<&str>,
 ) -> Option<&'c Primitive> {
-    templates(configuration).get(id?).copied()
+    let id = id?;
+    templates(configuration).get(id).copied()
 }
 
 fn templates(configuration: &Configuration) -> BTreeMap<&str, &Primitive> {
@@ -212,16 +146,8 @@ fn any_sets_of<'a>(
     let template = member.template.as_deref().and_then(|id| templates.get(id));
     let of_template = template.into_iter().flat_map(|template| &template.sets);
     let mut sets = meta_in_order(configuration, of_template.chain(&member.sets));
-    match resource {
-        Resource::Group(group) => sets.extend(meta_in_order(configuration, &group.sets)),
-        Resource::Clone(clone) => {
-            if let CloneChild::Group(group) = &clone.child {
-                sets.extend(meta_in_order(configuration, &group.sets));
-            }
-            sets.extend(meta_in_order(configuration, &clone.sets));
-        }
-        Resource::Bundle(bundle) => sets.extend(meta_in_order(configuration, &bundle.sets)),
-        Resource::Primitive(_) | Resource::Template(_) => {}
+    for (_, outer) in resource.containers().rev() {
+        sets.extend(meta_in_order(configuration, outer));
     }
     sets
 }

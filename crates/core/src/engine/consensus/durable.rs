@@ -7,6 +7,8 @@ use super::saved::{self, SnapshotRecord};
 use super::{Consensus, Out, changed, library, limit_inflight};
 use crate::api::batch::{Batch, StoreOp};
 use crate::base::ids::BatchId;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::engine::wire::entry::{Content, LogEntry};
 
 /// What is done once a batch is durable.
@@ -233,8 +235,7 @@ impl Consensus {
         node.advance_append_async(ready);
 
         let (early, held): (Vec<_>, Vec<_>) = messages.into_iter().partition(|message| {
-            may_overtake(message, self.durable_term)
-                || crate::base::seeded::has(crate::base::seeded::Bug::SendsBeforeDurable)
+            may_overtake(message, self.durable_term) || seeded::has(Bug::SendsBeforeDurable)
         });
         out.extend(early.into_iter().map(Out::Send));
         if operations.is_empty() && self.batches.is_empty() {

@@ -26,6 +26,8 @@ use raft::{Config, ProgressState, RawNode, StateRole};
 use crate::api::batch::{Batch, StoreOp};
 use crate::base::ids::BatchId;
 use crate::base::rng::Rng;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::engine::wire::entry::{Change, ChangeKind, Content, LogEntry};
 use durable::{After, Pending};
 use guard::Unfit;
@@ -383,7 +385,7 @@ impl Consensus {
         let is_rival = message.get_msg_type() == MessageType::MsgRequestVote
             && message.term == node.raft.term
             && ![0, message.from].contains(&node.raft.vote);
-        if is_rival && crate::base::seeded::has(crate::base::seeded::Bug::VotesTwice) {
+        if is_rival && seeded::has(Bug::VotesTwice) {
             node.raft.vote = 0;
         }
         // Messages of removed peers and late answers are no errors worth a word.
@@ -493,7 +495,7 @@ impl Consensus {
         out: &mut Vec<Out>,
     ) {
         let Some(node) = self.node.take() else { return };
-        let same = crate::base::seeded::has(crate::base::seeded::Bug::SameTermAfterSeizure);
+        let same = seeded::has(Bug::SameTermAfterSeizure);
         let term = node.raft.term + u64::from(!same);
         let mut log = node.raft.r.raft_log.store;
         let first = log.last() + 1;

@@ -5,6 +5,7 @@ use raft::eraftpb::{ConfState, HardState};
 use super::memory_log::MemoryLog;
 use crate::api::batch::{Batch, Saved, StoreOp};
 use crate::api::start::{Genesis, Identity};
+use crate::base::cbor;
 use crate::base::ids::{BatchId, Lineage, NodeName};
 use crate::engine::roster::Roster;
 use crate::engine::store::StoreError;
@@ -114,14 +115,10 @@ pub struct Disk {
     pub applied: u64,
 }
 
-fn encode<T: minicbor::Encode<()>>(value: &T) -> Vec<u8> {
-    minicbor::to_vec(value).expect("encoding into memory cannot fail")
-}
-
 fn put<T: minicbor::Encode<()>>(key: &str, value: &T) -> StoreOp {
     StoreOp::Put {
         key: key.to_owned(),
-        value: encode(value),
+        value: cbor::encode(value),
     }
 }
 
@@ -192,7 +189,7 @@ pub fn founding_batch(name: &NodeName, identity: &Identity) -> Batch {
             term: 1,
             voters: roster.voters(),
             learners: roster.learners(),
-            content: encode(&SnapshotContent {
+            content: cbor::encode(&SnapshotContent {
                 roster,
                 manager: None,
                 genesis: Some(genesis.clone()),

@@ -120,15 +120,7 @@ fn append(term: u64, index: u64, log_term: u64, terms: &[u64], commit: u64) -> R
 fn only_the_same_entry_is_known_to_be_committed() {
     let (mut consensus, mut saved) = member();
     let last = consensus.log().last();
-    let change = Change {
-        kind: ChangeKind::Remove,
-        raft_id: 2,
-        name: "n2".into(),
-        addresses: vec![],
-        promote: false,
-        certificate: None,
-        origin: crate::engine::wire::entry::Origin::default(),
-    };
+    let change = Change::new(ChangeKind::Remove, 2, &"n2".into());
     let mut removal = append(3, last, consensus.log().last_term(), &[3], 0);
     removal.entries[0].content = Content::Change(change);
     consensus.step(removal.to_library(3)).unwrap();
@@ -175,15 +167,7 @@ fn a_leader_that_has_committed_its_own_removal_leads_no_more() {
 }
 
 fn own_removal() -> Change {
-    Change {
-        kind: ChangeKind::Remove,
-        raft_id: 1,
-        name: "n1".into(),
-        addresses: vec![],
-        promote: false,
-        certificate: None,
-        origin: crate::engine::wire::entry::Origin::default(),
-    }
+    Change::new(ChangeKind::Remove, 1, &"n1".into())
 }
 
 /// To count other votes than the rest does would give two leaders: it ends here, in a shipped program, too.

@@ -8,6 +8,8 @@ use crate::api::batch::{Batch, Saved, StoreOp};
 use crate::api::start::Identity;
 use crate::base::ids::NodeName;
 use crate::base::level::Level;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 
 /// The log: index to encoded entry.
 const LOG: TableDefinition<u64, &[u8]> = TableDefinition::new("log");
@@ -73,7 +75,7 @@ pub fn open(backend: impl StorageBackend) -> Result<(Store, Saved), StoreError> 
 /// As for [`open`], or a greater level wrote it.
 pub fn open_at(speaks: Level, backend: impl StorageBackend) -> Result<(Store, Saved), StoreError> {
     const DOING: &str = "opening the Raft log file";
-    let length = backend.len().map_err(|error| failed(DOING)(&error))?;
+    let length = backend.len().map_err(failed(DOING))?;
     if length == 0 {
         // The database would make a new one of it.
         return Err(StoreError::Damaged {
@@ -108,7 +110,7 @@ pub fn open_at(speaks: Level, backend: impl StorageBackend) -> Result<(Store, Sa
     }
     let mut saved = store.read()?;
     saved.records.remove(FORMAT_KEY);
-    disk.release().map_err(|error| failed(DOING)(&error))?;
+    disk.release().map_err(failed(DOING))?;
     Ok((store, saved))
 }
 
@@ -147,11 +149,11 @@ fn database(backend: impl StorageBackend) -> Result<Database, StoreError> {
                 }
             }
             redb::DatabaseError::DatabaseAlreadyOpen => StoreError::InUse,
-            other => failed("opening the Raft log file")(&other),
+            other => failed("opening the Raft log file")(other),
         })
 }
 
-fn failed<E: std::fmt::Display>(doing: &'static str) -> impl Fn(&E) -> StoreError {
+fn failed<E: std::fmt::Display>(doing: &'static str) -> impl Fn(E) -> StoreError {
     move |error| StoreError::Failed {
         doing,
         reason: error.to_string(),
@@ -173,43 +175,41 @@ impl Store {
     /// The disk failed: the daemon must stop, for it cannot know what is durable.
     pub fn commit_all(&mut self, batches: &[Batch]) -> Result<(), StoreError> {
         const DOING: &str = "writing the Raft log";
-        let mut transaction = self.database.begin_write().map_err(|e| failed(DOING)(&e))?;
+        let mut transaction = self.database.begin_write().map_err(failed(DOING))?;
         // One phase would take a damaged newest page for a commit that a crash interrupted, and silently go
         // back to the one before: an acknowledged entry or a vote would be forgotten.
         transaction.set_two_phase_commit(true);
-        if crate::base::seeded::has(crate::base::seeded::Bug::NoSync) {
+        if seeded::has(Bug::NoSync) {
             // Without durability a two-phase commit is refused.
             transaction.set_two_phase_commit(false);
             transaction
                 .set_durability(redb::Durability::None)
-                .map_err(|e| failed(DOING)(&e))?;
+                .map_err(failed(DOING))?;
         }
         let mut form = self.form;
         {
-            let mut log = transaction.open_table(LOG).map_err(|e| failed(DOING)(&e))?;
-            let mut records = transaction
-                .open_table(RECORDS)
-                .map_err(|e| failed(DOING)(&e))?;
+            let mut log = transaction.open_table(LOG).map_err(failed(DOING))?;
+            let mut records = transaction.open_table(RECORDS).map_err(failed(DOING))?;
             for operation in batches.iter().flat_map(|batch| &batch.operations) {
                 match operation {
                     StoreOp::Append { first, entries } => {
                         log.retain_in::<u64, _>(first.., |_, _| false)
-                            .map_err(|e| failed(DOING)(&e))?;
+                            .map_err(failed(DOING))?;
                         for (index, entry) in (*first..).zip(entries) {
                             let sealed = seal(form, &index.to_le_bytes(), entry);
                             log.insert(index, sealed.as_slice())
-                                .map_err(|e| failed(DOING)(&e))?;
+                                .map_err(failed(DOING))?;
                         }
                     }
                     StoreOp::Compact { upto } => log
                         .retain_in::<u64, _>(..=*upto, |_, _| false)
-                        .map_err(|e| failed(DOING)(&e))?,
-                    StoreOp::ClearLog => log.retain(|_, _| false).map_err(|e| failed(DOING)(&e))?,
+                        .map_err(failed(DOING))?,
+                    StoreOp::ClearLog => log.retain(|_, _| false).map_err(failed(DOING))?,
                     StoreOp::Put { key, value } => {
                         let sealed = seal(form_of(key, form), key.as_bytes(), value);
                         records
                             .insert(key.as_str(), sealed.as_slice())
-                            .map_err(|e| failed(DOING)(&e))?;
+                            .map_err(failed(DOING))?;
                     }
                     StoreOp::Form(level) if *level != form => {
                         convert(&mut log, &mut records, form, *level)?;
@@ -219,7 +219,7 @@ impl Store {
                 }
             }
         }
-        transaction.commit().map_err(|e| failed(DOING)(&e))?;
+        transaction.commit().map_err(failed(DOING))?;
         self.form = form;
         Ok(())
     }
@@ -227,13 +227,13 @@ impl Store {
     /// Its format; `None`: it was never initialised.
     fn format(&self) -> Result<Option<Vec<u8>>, StoreError> {
         const DOING: &str = "reading the Raft log";
-        let transaction = self.database.begin_read().map_err(|e| failed(DOING)(&e))?;
+        let transaction = self.database.begin_read().map_err(failed(DOING))?;
         let records = match transaction.open_table(RECORDS) {
             Ok(records) => records,
             Err(redb::TableError::TableDoesNotExist(_)) => return Ok(None),
-            Err(error) => return Err(failed(DOING)(&error)),
+            Err(error) => return Err(failed(DOING)(error)),
         };
-        let sealed = records.get(FORMAT_KEY).map_err(|e| failed(DOING)(&e))?;
+        let sealed = records.get(FORMAT_KEY).map_err(failed(DOING))?;
         let what = || format!("record {FORMAT_KEY}");
         sealed
             .map(|sealed| unseal(Level::FIRST, FORMAT_KEY.as_bytes(), sealed.value(), what))
@@ -242,13 +242,11 @@ impl Store {
 
     fn read(&self) -> Result<Saved, StoreError> {
         const DOING: &str = "reading the Raft log";
-        let transaction = self.database.begin_read().map_err(|e| failed(DOING)(&e))?;
+        let transaction = self.database.begin_read().map_err(failed(DOING))?;
         let mut saved = Saved::default();
-        let records = transaction
-            .open_table(RECORDS)
-            .map_err(|e| failed(DOING)(&e))?;
-        for item in records.iter().map_err(|e| failed(DOING)(&e))? {
-            let (key, value) = item.map_err(|e| failed(DOING)(&e))?;
+        let records = transaction.open_table(RECORDS).map_err(failed(DOING))?;
+        for item in records.iter().map_err(failed(DOING))? {
+            let (key, value) = item.map_err(failed(DOING))?;
             let key = key.value().to_owned();
             let form = form_of(&key, self.form);
             let content = unseal(form, key.as_bytes(), value.value(), || {
@@ -256,9 +254,9 @@ impl Store {
             })?;
             saved.records.insert(key, content);
         }
-        let log = transaction.open_table(LOG).map_err(|e| failed(DOING)(&e))?;
-        for item in log.iter().map_err(|e| failed(DOING)(&e))? {
-            let (index, value) = item.map_err(|e| failed(DOING)(&e))?;
+        let log = transaction.open_table(LOG).map_err(failed(DOING))?;
+        for item in log.iter().map_err(failed(DOING))? {
+            let (index, value) = item.map_err(failed(DOING))?;
             let index = index.value();
             if saved.entries.is_empty() {
                 saved.first = index;
@@ -291,18 +289,18 @@ fn convert(
         unseal(from, key, sealed, what).map(|content| seal(to, key, &content))
     };
     let mut entries = Vec::new();
-    for item in log.iter().map_err(|e| failed(DOING)(&e))? {
-        let (index, value) = item.map_err(|e| failed(DOING)(&e))?;
+    for item in log.iter().map_err(failed(DOING))? {
+        let (index, value) = item.map_err(failed(DOING))?;
         let index = index.value();
         entries.push((index, again(&index.to_le_bytes(), value.value())?));
     }
     for (index, sealed) in entries {
         log.insert(index, sealed.as_slice())
-            .map_err(|e| failed(DOING)(&e))?;
+            .map_err(failed(DOING))?;
     }
     let mut others = Vec::new();
-    for item in records.iter().map_err(|e| failed(DOING)(&e))? {
-        let (key, value) = item.map_err(|e| failed(DOING)(&e))?;
+    for item in records.iter().map_err(failed(DOING))? {
+        let (key, value) = item.map_err(failed(DOING))?;
         let key = key.value().to_owned();
         if key != FORMAT_KEY {
             let sealed = again(key.as_bytes(), value.value())?;
@@ -314,7 +312,7 @@ fn convert(
     for (key, sealed) in others {
         records
             .insert(key.as_str(), sealed.as_slice())
-            .map_err(|e| failed(DOING)(&e))?;
+            .map_err(failed(DOING))?;
     }
     Ok(())
 }

@@ -86,16 +86,6 @@ impl FaultyDisk {
         Self::with_image(image)
     }
 
-    /// The process dies but the machine goes on: nothing is lost, this handle answers nothing more.
-    #[must_use]
-    pub fn process_death(&self) -> Self {
-        let image = self.with(|inner| {
-            inner.is_off = true;
-            inner.current.clone()
-        });
-        Self::with_image(image)
-    }
-
     /// Another disk with what reads of this one see; this one goes on.
     #[must_use]
     pub fn copy(&self) -> Self {

@@ -3,6 +3,7 @@
 use raft::eraftpb::{ConfChange, ConfChangeType, Entry, EntryType};
 
 use super::WireError;
+use crate::base::cbor;
 use crate::base::ids::{Boot, Incarnation, NodeName, Session, Tag};
 use crate::base::level::Level;
 
@@ -244,7 +245,7 @@ impl Record {
     /// Encodes it as an entry's data.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        minicbor::to_vec(self).expect("encoding into memory cannot fail")
+        cbor::encode(self)
     }
 
     /// Decodes an entry's data.
@@ -257,6 +258,20 @@ impl Record {
 }
 
 impl Change {
+    /// One that nobody waits for, without addresses or a certificate.
+    #[must_use]
+    pub fn new(kind: ChangeKind, raft_id: u64, name: &NodeName) -> Self {
+        Self {
+            kind,
+            raft_id,
+            name: name.clone(),
+            addresses: Vec::new(),
+            promote: false,
+            certificate: None,
+            origin: Origin::default(),
+        }
+    }
+
     /// In the library's form.
     #[must_use]
     pub fn to_library(&self) -> ConfChange {
@@ -273,7 +288,7 @@ impl Change {
     /// Our form, to go into an entry's context.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        minicbor::to_vec(self).expect("encoding into memory cannot fail")
+        cbor::encode(self)
     }
 }
 
@@ -281,7 +296,7 @@ impl LogEntry {
     /// For the disk.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        minicbor::to_vec(self).expect("encoding into memory cannot fail")
+        cbor::encode(self)
     }
 
     /// From the disk.

@@ -6,6 +6,7 @@ use minicbor::data::Type;
 use minicbor::{Decoder, Encoder};
 
 use super::Frame;
+use crate::base::cbor;
 
 /// The number of what is added: greater than any that has a meaning.
 const NUMBER: u8 = 200;
@@ -65,5 +66,5 @@ pub fn of_a_new_kind(frame: &Frame) -> Vec<u8> {
         start: frame.start,
         body: (NUMBER, (CONTENT,)),
     };
-    minicbor::to_vec(&next).expect("encoding into memory cannot fail")
+    cbor::encode(&next)
 }

@@ -1,12 +1,13 @@
 //! Fencing as the controller asks for it: inside a transition, and ahead of one.
 
-use quorate_scheduler::plan::{ActionId, ActionKind};
+use quorate_scheduler::plan::ActionKind;
 
 use crate::api::admin::FenceAction;
 use crate::api::event::LogLevel;
-use crate::api::evidence::FenceOutcome;
 use crate::api::reason::{FenceCause, NodeEvent, Trigger};
 use crate::base::ids::NodeName;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::manager::fencing::{FenceRequest, Finished, Waiter};
 use crate::manager::orders;
 use crate::manager::outbox::{Outbox, Purpose};
@@ -17,6 +18,7 @@ use crate::state::entry::Entry;
 use crate::state::facts::{self, Quorum};
 use crate::state::power::{was_ordered_off, was_to_stay_off};
 use crate::state::{FenceRecord, Presence};
+use quorate_scheduler::plan::Action;
 
 use super::Controller;
 use super::nodes::is_rival;
@@ -27,7 +29,7 @@ impl Controller {
         let record = &finished.record;
         let target = &record.target;
         self.fencing.remove(target);
-        let is_confirmed = matches!(record.outcome, FenceOutcome::Confirmed(_));
+        let is_confirmed = record.outcome.is_confirmed();
         let mut is_awaited = false;
         if let Some(runner) = &mut self.runner {
             for waiter in &finished.waiters {
@@ -38,27 +40,19 @@ impl Controller {
                     continue;
                 };
                 is_awaited = true;
-                runner.set(
-                    id,
-                    if is_confirmed {
-                        Step::Done
-                    } else {
-                        Step::Failed
-                    },
-                );
+                runner.end(id, is_confirmed);
             }
         }
-        let purpose = if is_awaited && is_confirmed {
-            Purpose::Own
-        } else {
-            Purpose::Record
+        let purpose = match is_awaited && is_confirmed {
+            true => Purpose::Own,
+            false => Purpose::Record,
         };
         out.propose(purpose, Entry::Fencing(record.clone()));
         if is_confirmed && record.is_on() {
             self.unfence_after.remove(target);
         } else if is_confirmed {
             self.fence_after.remove(target);
-            self.milestone(target, "fenced", world, out);
+            self.milestone(target, "fenced", world.now.mono, out);
         } else if world
             .answers(target)
             .is_some_and(|life| life.boot != record.boot)
@@ -119,8 +113,7 @@ impl Controller {
 
     /// An operator vouched that it is off while a device was still trying: nothing waits for the device any more.
     pub(super) fn needs_no_device(&mut self, node: &NodeName, world: &World<'_>) {
-        let status = world.state.node(node);
-        if status.is_none_or(|status| status.presence != Presence::Fenced) {
+        if world.state.presence(node) != Some(Presence::Fenced) {
             return;
         }
         // It may have been begun ahead of any transition.
@@ -128,16 +121,10 @@ impl Controller {
         let Some(runner) = &mut self.runner else {
             return;
         };
-        let is_its_fencing = |id: &ActionId| {
-            let action = runner.action(*id);
-            let target = action.node.as_deref();
-            action.kind == ActionKind::Fence
-                && target.and_then(|name| facts::member_named(world.state, name)) == Some(node)
+        let is_its_fencing = |action: &Action, _| {
+            action.kind == ActionKind::Fence && orders::node_of(world.state, action) == Some(node)
         };
-        let waiting: Vec<ActionId> = runner.running().filter(is_its_fencing).collect();
-        for id in waiting {
-            runner.set(id, Step::Done);
-        }
+        runner.end_running(Step::Done, is_its_fencing);
     }
 
     /// No pause after a failure holds it up, and this leader knows more of the loss than the log says: one that leads as
@@ -159,7 +146,7 @@ impl Controller {
                 node.presence == Presence::Lost
                     && (world.answers(name).is_none()
                         || !node.distrusted.is_empty()
-                        || crate::base::seeded::has(crate::base::seeded::Bug::AnsweringFenced))
+                        || seeded::has(Bug::AnsweringFenced))
             }) && !controller.fencing.contains(name)
                 && controller.may_fence(name, world)
         };
@@ -175,11 +162,7 @@ impl Controller {
             return;
         };
         for action in plan.actions.iter().filter(|a| a.kind == ActionKind::Fence) {
-            let Some(target) = action
-                .node
-                .as_deref()
-                .and_then(|n| facts::member_named(world.state, n))
-            else {
+            let Some(target) = orders::node_of(world.state, action) else {
                 continue;
             };
             if is_due(self, target) && self.fencing.insert(target.clone()) {

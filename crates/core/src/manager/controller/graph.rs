@@ -4,18 +4,9 @@ use quorate_scheduler::plan::{Action, ActionId, Plan};
 
 /// All that `from` waits for, not looking beyond `barrier`.
 pub(super) fn ancestors(plan: &Plan, from: &[bool], barrier: &[bool]) -> Vec<bool> {
-    let mut found = from.to_vec();
-    let mut work: Vec<usize> = (0..found.len()).filter(|n| found[*n]).collect();
-    while let Some(n) = work.pop() {
-        for input in &plan.actions[n].inputs {
-            let input = input.0 as usize;
-            if !found[input] && !barrier[input] {
-                found[input] = true;
-                work.push(input);
-            }
-        }
-    }
-    found
+    let inputs = |action: &Action| action.inputs.iter().map(|id| id.0 as usize).collect();
+    let earlier: Vec<Vec<usize>> = plan.actions.iter().map(inputs).collect();
+    descendants(&earlier, from, barrier)
 }
 
 /// Of each action, those that wait for it.

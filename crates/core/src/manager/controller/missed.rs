@@ -9,6 +9,7 @@ use quorate_scheduler::plan::{Action, ActionKind};
 
 use crate::api::event::NOT_RUNNING;
 use crate::base::ids::Millis;
+use crate::manager::orders;
 use crate::manager::orders::meta_of;
 use crate::manager::world::World;
 use crate::state::facts;
@@ -33,9 +34,9 @@ pub(super) fn hold(action: &Action, world: &World<'_>) -> Option<Hold> {
     if action.kind != ActionKind::Start || !has_serving_equal(action) {
         return None;
     }
-    let node = facts::member_named(world.state, action.node.as_deref()?)?;
+    let node = orders::node_of(world.state, action)?;
     let id = &action.resource.as_ref()?.id;
-    let record = world.state.node(node)?.resources.get(id)?;
+    let record = world.state.record(node, id)?;
     let death = record.operations.get(&format!("{id}_last_failure_0"))?;
     if death.interval_ms == 0 || death.rc != NOT_RUNNING {
         return None;

@@ -7,11 +7,13 @@ use crate::api::message::{Message, NodeInventory};
 use crate::api::reason::{IncidentEvent, LogLine, NodeEvent, Trigger, Wait};
 use crate::base::ids::{Incarnation, Millis, NodeName};
 use crate::base::lease::on_any_clock;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::manager::outbox::{Outbox, Purpose, To};
 use crate::manager::world::World;
 use crate::state::entry::Entry;
 use crate::state::facts;
-use crate::state::{ClusterState, Incident, MemberRole, Presence};
+use crate::state::{ClusterState, Incident, Presence};
 use crate::state::{cut_off, document};
 
 use super::{Controller, Loss, OpenIncident, RETRY_MS, STARTUP_MS};
@@ -190,12 +192,11 @@ impl Controller {
                     .and_then(document::milliseconds)
                     .unwrap_or(STARTUP_MS);
                 let is_late = now.since(self.began) >= grace;
-                let starts_unfenced = presence == Presence::Unseen
-                    && world
-                        .state
-                        .option("startup-fencing")
-                        .is_some_and(|text| !document::is_true(text));
-                if (was_met || is_late) && !starts_unfenced && self.may_propose(name, world) {
+
+                if (was_met || is_late)
+                    && !is_excused(world, presence)
+                    && self.may_propose(name, world)
+                {
                     self.lost(name, incarnation, was_met, world, out);
                 }
             }
@@ -225,8 +226,7 @@ impl Controller {
     /// Whether this node has heard of it, and knows since then whether it is there. Remote members are asked by the leader alone: what a
     /// new one remembers of their silence may be from the last time that it led.
     pub(super) fn was_met(&self, name: &NodeName, world: &World<'_>) -> bool {
-        let member = world.state.members.get(name);
-        let is_remote = member.is_some_and(|member| member.is_remote);
+        let is_remote = world.state.is_remote(name);
         let has_listened = world.now.mono.since(self.began) >= world.detection_ms;
         let contact = world.contacts.get(name);
         contact.is_some_and(|contact| {
@@ -271,20 +271,10 @@ impl Controller {
         self.open_incidents.insert(name.clone(), open);
         // A leader that was elected because of this loss had noticed it before.
         let noticed = contact.map_or(world.now.mono, |contact| contact.noticed.max(since));
-        self.milestone_at(name, "detected", noticed, out);
+        self.milestone(name, "detected", noticed, out);
     }
 
-    pub(super) fn milestone(
-        &self,
-        node: &NodeName,
-        name: &str,
-        world: &World<'_>,
-        out: &mut Outbox,
-    ) {
-        self.milestone_at(node, name, world.now.mono, out);
-    }
-
-    fn milestone_at(&self, node: &NodeName, name: &str, at: Millis, out: &mut Outbox) {
+    pub(super) fn milestone(&self, node: &NodeName, name: &str, at: Millis, out: &mut Outbox) {
         let Some(open) = self.open_incidents.get(node) else {
             return;
         };
@@ -338,16 +328,10 @@ impl Controller {
                     return Some(Wait::UnseenSinceStart { node: name.clone() });
                 }
                 (None, Presence::Online | Presence::Unseen)
-                    if facts::takes_part(world.state, name) =>
+                    if facts::takes_part(world.state, name)
+                        && !is_excused(world, node.presence) =>
                 {
-                    let is_excused = node.presence == Presence::Unseen
-                        && world
-                            .state
-                            .option("startup-fencing")
-                            .is_some_and(|text| !document::is_true(text));
-                    if !is_excused {
-                        return Some(Wait::Unseen { node: name.clone() });
-                    }
+                    return Some(Wait::Unseen { node: name.clone() });
                 }
                 (None, Presence::Lost)
                     if !facts::is_fencing_enabled(world.state)
@@ -393,7 +377,7 @@ fn gone_after(world: &World<'_>, name: &NodeName, loss: &mut Loss) -> Option<u64
     if status.had_device || !crate::state::devices::levels(world.state, name).is_empty() {
         return None;
     }
-    if crate::base::seeded::has(crate::base::seeded::Bug::WatchdogNotAwaited) {
+    if seeded::has(Bug::WatchdogNotAwaited) {
         return Some(0);
     }
     // Its lease may have been extended up to the moment of the loss.
@@ -423,24 +407,17 @@ fn staying(world: &World<'_>, name: &NodeName) -> Vec<String> {
     }
     let staying = cut_off::staying(world.state, name, world.detection_ms, world.now.wall_ms);
     let staying = Vec::from_iter(staying.resources);
-    if !staying.is_empty() && crate::base::seeded::has(crate::base::seeded::Bug::StayingReleased) {
+    if !staying.is_empty() && seeded::has(Bug::StayingReleased) {
         return Vec::new();
     }
     staying
-}
-
-/// Nobody else votes.
-fn leads_alone(world: &World<'_>) -> bool {
-    let mut members = world.state.members.iter();
-    members.all(|(name, record)| name == world.name || record.role != MemberRole::Voter)
 }
 
 /// Of two lineages neither has more right than the other, whatever majority it has. An operator had one of them go on: to power that off would
 /// end the service that he started there, and to start anything beside it would destroy it. He decides between them.
 pub(super) fn is_rival(world: &World<'_>, name: &NodeName) -> bool {
     let contact = world.contacts.get(name);
-    contact.is_some_and(|contact| contact.is_foreign)
-        && !crate::base::seeded::has(crate::base::seeded::Bug::RivalFenced)
+    contact.is_some_and(|contact| contact.is_foreign) && !seeded::has(Bug::RivalFenced)
 }
 
 /// Design rule R6: a certificate proves that one boot is dead, not that the machine is off now. A lone voter
@@ -453,9 +430,9 @@ pub(super) fn doubts(world: &World<'_>, name: &NodeName) -> bool {
         .get(name)
         .is_some_and(|contact| contact.incarnation.is_some());
     !was_met
-        && leads_alone(world)
+        && world.state.voters().all(|(name, _)| name == world.name)
         && name != world.name
-        && !crate::base::seeded::has(crate::base::seeded::Bug::OffForGood)
+        && !seeded::has(Bug::OffForGood)
         && world.state.node(name).is_some_and(|node| {
             let was_there = node.incarnation != Incarnation::default();
             let is_news = own.is_some_and(|own| node.ended_at > own.booted_at);
@@ -477,4 +454,10 @@ pub(super) fn is_undead(state: &ClusterState, name: &NodeName, incarnation: Inca
             .is_some_and(|certificate| certificate.boot == incarnation.boot);
         is_certified || (node.incarnation.boot == incarnation.boot && !node.distrusted.is_empty())
     })
+}
+
+/// A node that was never seen is neither awaited nor fenced (`startup-fencing=false`).
+fn is_excused(world: &World<'_>, presence: Presence) -> bool {
+    let is_off = |text| !document::is_true(text);
+    presence == Presence::Unseen && world.state.option("startup-fencing").is_some_and(is_off)
 }

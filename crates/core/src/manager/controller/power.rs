@@ -13,7 +13,7 @@ use crate::base::seeded::{self, Bug};
 use crate::manager::world::World;
 use crate::state::devices::{self, Device};
 use crate::state::power::stays_off;
-use crate::state::{FenceRecord, Member, MemberRole, Presence, facts};
+use crate::state::{FenceRecord, Presence, facts};
 
 /// A machine that was fenced longer ago than this stays off, because a technician may be working on it.
 const LEFT_OFF_MS: u64 = 300_000;
@@ -48,11 +48,9 @@ impl Controller {
             return Vec::new();
         }
         // An earlier leader that lost these nodes may have died after it switched off one of their outlets. No record shows that.
-        let is_dead = |(name, member): (&NodeName, &Member)| {
-            member.role == MemberRole::Voter && world.answers(name).is_none()
-        };
+        let is_dead = |(name, _)| world.answers(name).is_none();
         let is_enabled = facts::is_fencing_enabled(state);
-        interrupted.retain(|_| is_enabled && state.members.iter().any(is_dead));
+        interrupted.retain(|_| is_enabled && state.voters().any(is_dead));
         if self.may_dispatch && is_enabled && std::mem::take(is_recovered) {
             interrupted.insert(world.name.clone());
         }
@@ -89,9 +87,7 @@ fn by_history(world: &World<'_>) -> Vec<(Boot, Doubt)> {
         last.into_values().filter(is_recent)
     };
     // A failure has changed nothing, unless an operator wanted the machine off.
-    let done = last_of(|it| {
-        it.is_ordered && it.action == "off" || !matches!(it.outcome, FenceOutcome::Failed(_))
-    });
+    let done = last_of(|it| it.is_ordered && it.action == "off" || !it.outcome.is_failed());
     let rebooted = done.filter_map(|record| Some((record.boot, rebooted(world, record)?)));
     // A machine that is back may have an outlet off without a record, if a leader crashed or a device acted after reporting a failure.
     let returned = last_of(|it| !it.is_on()).filter(|record| {
@@ -117,7 +113,7 @@ fn rebooted(world: &World<'_>, record: &FenceRecord) -> Option<Doubt> {
     let answers = world.answers(target);
     let is_back = answers.is_some_and(|life| life.boot != record.boot);
     let is_to_be_on = record.action == "reboot"
-        && matches!(record.outcome, FenceOutcome::Confirmed(_))
+        && record.outcome.is_confirmed()
         && !stays_off(state, target, record.boot, record.began_wall_ms())
         // A late record does not apply to a later boot, which an operator may have ended to work on the machine.
         && (is_back || state.boot(target) == record.boot);

@@ -16,8 +16,8 @@ use crate::manager::runner::{Runner, Step, is_free};
 use crate::manager::world::World;
 use crate::state::apply::{failures_of, is_failure, rc_and_status};
 use crate::state::entry::{AttributeChange, Entry};
-use crate::state::facts;
 use crate::state::{ClusterState, Presence, TransitionRecord};
+use quorate_scheduler::plan::Action;
 
 use super::fences::fence_request;
 use super::nodes::is_rival;
@@ -82,20 +82,16 @@ impl Controller {
                     .holders_of(resource)
                     .map(|(node, _)| node.to_string())
                     .collect();
+                let why = match holders.is_empty() {
+                    true => "its node no longer accepts actions".to_owned(),
+                    false => format!("it may still be running on {}", holders.join(", ")),
+                };
                 if !holders.is_empty() && !resource.is_empty() {
                     // Shown by the status until the next plan; that one comes within a second.
-                    self.blocked.push((
-                        resource.to_owned(),
-                        format!("it may still be running on {}", holders.join(", ")),
-                        "run `quorate reprobe` to check; if that node is unreachable, run `quorate fence NODE`"
-                            .to_owned(),
-                    ));
+                    let help = "run `quorate reprobe` to check; if that node is unreachable, run `quorate fence NODE`";
+                    self.blocked
+                        .push((resource.to_owned(), why.clone(), help.to_owned()));
                 }
-                let why = if holders.is_empty() {
-                    "its node no longer accepts actions".to_owned()
-                } else {
-                    format!("it may still be running on {}", holders.join(", "))
-                };
                 out.log(
                     LogLevel::Warn,
                     format!("Did not start {}: {why}.", action.key),
@@ -111,15 +107,8 @@ impl Controller {
     /// Intents were not accepted: what waited for them is not begun.
     pub fn intents_dropped(&mut self, now: Millis) {
         self.not_accepted(now);
-        let Some(runner) = &mut self.runner else {
-            return;
-        };
-        let intended: Vec<ActionId> = runner
-            .running()
-            .filter(|id| runner.step(*id) == Step::Intended)
-            .collect();
-        for id in intended {
-            runner.set(id, Step::Failed);
+        if let Some(runner) = &mut self.runner {
+            runner.end_running(Step::Failed, |_, step| step == Step::Intended);
         }
     }
 
@@ -195,6 +184,11 @@ impl Controller {
 
     pub(super) fn result(&mut self, node: &NodeName, report: &Report, is_taken: bool, now: Millis) {
         let is_expected = !is_failure(report.result.outcome, report.expected_rc);
+        let failed = || Trigger::Failed {
+            key: report.key.clone(),
+            node: node.clone(),
+            result: describe(report),
+        };
         if let Some(runner) = &mut self.runner
             && let Some(id) = runner.find(&report.action)
         {
@@ -216,16 +210,11 @@ impl Controller {
             if is_harmless {
                 runner.set(id, Step::Failed);
             } else {
-                let why = Trigger::Failed {
-                    key: report.key.clone(),
-                    node: node.clone(),
-                    result: describe(report),
-                };
+                let why = failed();
                 if is_announced {
                     runner.close_after_failure(id, &why.stored());
                 } else {
-                    runner.set(id, Step::Failed);
-                    runner.abort(&why.stored());
+                    runner.fail(id, &why);
                 }
                 self.streak = 0;
                 self.replan_after_notifications(&why);
@@ -243,19 +232,11 @@ impl Controller {
         if is_taken || is_quiet || (report.operation == "cancel" && is_expected) {
             return;
         }
-        let why = if is_expected {
-            Trigger::Recovered {
-                key: report.key.clone(),
-                node: node.clone(),
-            }
-        } else {
-            Trigger::Failed {
-                key: report.key.clone(),
-                node: node.clone(),
-                result: describe(report),
-            }
-        };
-        self.disturb(&why);
+        if !is_expected {
+            return self.disturb(&failed());
+        }
+        let (key, node) = (report.key.clone(), node.clone());
+        self.disturb(&Trigger::Recovered { key, node });
     }
 
     /// A recurring monitor failed: a timeline begins.
@@ -282,7 +263,7 @@ impl Controller {
             began_wall_ms: world.now.wall_ms - i64::try_from(took).unwrap_or(0),
         };
         self.open_incidents.insert(node.clone(), open);
-        self.milestone(node, "detected", world, out);
+        self.milestone(node, "detected", world.now.mono, out);
     }
 
     /// The running transition goes on.
@@ -298,7 +279,7 @@ impl Controller {
             let Some(runner) = &mut self.runner else {
                 return;
             };
-            let ready = runner.ready(world.now.mono);
+            let ready = runner.next_ready(world.now.mono);
             if ready.is_empty() {
                 break;
             }
@@ -336,31 +317,19 @@ impl Controller {
             }
             runner.has_acted = true;
             if matches!(action.kind, ActionKind::Fence | ActionKind::Unfence) {
-                let target = action
-                    .node
-                    .as_deref()
-                    .and_then(|n| facts::member_named(world.state, n));
-                let Some(target) = target else {
-                    runner.set(id, Step::Failed);
-                    runner.abort(&Trigger::FenceTargetUnknown.stored());
+                let Some(target) = orders::node_of(world.state, &action) else {
+                    runner.fail(id, &Trigger::FenceTargetUnknown);
                     continue;
                 };
                 if is_rival(world, target) {
-                    runner.set(id, Step::Failed);
-                    runner.abort(&Trigger::OtherLineage.stored());
+                    runner.fail(id, &Trigger::OtherLineage);
                     continue;
                 }
                 self.fencing.insert(target.clone());
                 let waiter = Waiter::Action(runner.name(id));
                 out.fences
                     .push(fence_request(&action, target, waiter, world));
-                runner.set(
-                    id,
-                    Step::Dispatched {
-                        sent: world.now.mono,
-                        overdue: Millis(u64::MAX),
-                    },
-                );
+                runner.sent(id, world.now.mono, Millis(u64::MAX));
                 continue;
             }
             let name = runner.name(id);
@@ -385,19 +354,13 @@ impl Controller {
         let Some(runner) = self.runner.as_mut().filter(|_| has_booted) else {
             return;
         };
-        let is_there = |id: &ActionId| {
-            let action = runner.action(*id);
-            let name = crate::manager::runner::runs_on(action);
+        let is_there = |action: &Action, _| {
             !matches!(
                 action.kind,
                 ActionKind::Fence | ActionKind::Unfence | ActionKind::Notify
-            ) && name.and_then(|name| facts::member_named(world.state, name)) == Some(node)
+            ) && orders::executor_of(world.state, action) == Some(node)
         };
-        let ended: Vec<ActionId> = runner.running().filter(is_there).collect();
-        for id in &ended {
-            runner.set(*id, Step::Failed);
-        }
-        if !ended.is_empty() {
+        if runner.end_running(Step::Failed, is_there) {
             self.replan(&Trigger::Restarted { node: node.clone() });
         }
     }
@@ -416,8 +379,7 @@ impl Controller {
             if matches!(action.kind, ActionKind::Fence | ActionKind::Unfence) {
                 continue;
             }
-            let node = crate::manager::runner::runs_on(action)
-                .and_then(|name| facts::member_named(world.state, name));
+            let node = orders::executor_of(world.state, action);
             let is_there = node.is_some_and(|node| {
                 world.state.node(node).is_some_and(|status| {
                     status.presence == Presence::Online
@@ -507,7 +469,7 @@ pub(super) fn describe(report: &Report) -> String {
 }
 
 /// How long the result of an action is awaited once it runs.
-pub(super) fn answer_within_ms(action: &quorate_scheduler::plan::Action) -> u64 {
+pub(super) fn answer_within_ms(action: &Action) -> u64 {
     orders::timeout_ms(action) + ANSWER_GRACE_MS
 }
 
@@ -537,8 +499,7 @@ pub(super) fn dispatch(
             runner.set(id, step);
         }
         None => {
-            runner.set(id, Step::Failed);
-            runner.abort(&Trigger::ActionNodeUnknown.stored());
+            runner.fail(id, &Trigger::ActionNodeUnknown);
         }
     }
 }
@@ -563,15 +524,8 @@ pub(super) fn send(batches: BTreeMap<NodeName, Vec<Order>>, out: &mut Outbox) {
 }
 
 /// Actions without an executor: the log is their effect.
-pub(super) fn bookkeeping(
-    action: &quorate_scheduler::plan::Action,
-    world: &World<'_>,
-    out: &mut Outbox,
-) {
-    let node = action
-        .node
-        .as_deref()
-        .and_then(|n| facts::member_named(world.state, n));
+pub(super) fn bookkeeping(action: &Action, world: &World<'_>, out: &mut Outbox) {
+    let node = orders::node_of(world.state, action);
     let (Some(node), Some(resource)) = (node, &action.resource) else {
         return;
     };

@@ -11,7 +11,6 @@ use quorate_scheduler::plan::{Action, ActionKind, Plan};
 use super::graph::{ancestors, descendants, followers, order, without};
 use super::related::{Related, Top};
 use crate::api::event::NOT_RUNNING;
-use crate::api::evidence::FenceOutcome;
 use crate::base::ids::base;
 use crate::manager::orders::{is_promotable, meta_of, primitive_of};
 use crate::state::ClusterState;
@@ -138,7 +137,7 @@ fn returns_from_fencing(start: &Action, candidates: &[&str], state: &ClusterStat
     let fenced = fencings.find(|record| {
         Some(&record.target) == member_named(state, node)
             && record.action != "on"
-            && matches!(record.outcome, FenceOutcome::Confirmed(_))
+            && record.outcome.is_confirmed()
     });
     fenced.is_some_and(|fenced| {
         let ran_before = |node: &&str| last_change(node).is_some_and(|at| at < fenced.wall_ms);

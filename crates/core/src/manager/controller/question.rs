@@ -10,6 +10,7 @@ use crate::base::bounds::MANY_MEMBERS;
 use crate::base::ids::{LogIndex, NodeName};
 use crate::manager::outbox::Outbox;
 use crate::manager::world::World;
+use crate::state::ClusterState;
 use crate::state::facts::{self, Histories};
 use crate::state::probes;
 
@@ -52,7 +53,10 @@ impl Controller {
         let asked = self.question.take().filter(|it| it.0 == basis);
         if let Some((question, plan)) = asked.and_then(|it| self.plans.answer_to(it.1)) {
             debug_assert!(
-                question.is(&fresh(world, under_way), &options(to_probe())),
+                question.is(
+                    &fresh(world.state, under_way, world.now.wall_ms),
+                    &options(to_probe())
+                ),
                 "the same basis gives the same question"
             );
             return Some((plan.clone(), options(question.options.to_probe.clone())));
@@ -77,7 +81,7 @@ impl Controller {
         let cib = facts::cib_for_plan(state, under_way, wall_ms, &mut self.histories);
         // The comparison costs more than a plan in a large cluster, so only the simulator and the tests make it there.
         if cfg!(debug_assertions) || state.members.len() < MANY_MEMBERS {
-            let rebuilt = fresh(world, under_way);
+            let rebuilt = fresh(state, under_way, wall_ms);
             if cib != rebuilt {
                 debug_assert!(false, "the cached histories equal rebuilt ones");
                 // The rebuilt CIB is correct, so the daemon can continue.
@@ -92,7 +96,7 @@ impl Controller {
     }
 }
 
-fn fresh(world: &World<'_>, under_way: &[(NodeName, String)]) -> Cib {
-    let histories = &mut Histories::default();
-    facts::cib_for_plan(world.state, under_way, world.now.wall_ms, histories)
+/// The CIB without any cached history.
+pub(super) fn fresh(state: &ClusterState, under_way: &[(NodeName, String)], wall_ms: i64) -> Cib {
+    facts::cib_for_plan(state, under_way, wall_ms, &mut Histories::default())
 }

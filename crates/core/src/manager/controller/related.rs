@@ -2,9 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_model::cib::{
-    AttributeSet, CloneChild, Configuration, Constraint, Resource, ResourceSet, SetKind,
-};
+use quorate_model::cib::{AttributeSet, Configuration, Constraint, Resource, ResourceSet, SetKind};
 
 use crate::manager::runner::Components;
 use crate::state::ClusterState;
@@ -120,18 +118,9 @@ fn sets(constraint: &Constraint) -> &[ResourceSet] {
 fn tops(configuration: &Configuration) -> BTreeMap<&str, Vec<Top>> {
     let mut tops: BTreeMap<&str, Vec<Top>> = BTreeMap::new();
     for (top, resource) in configuration.resources.iter().enumerate() {
-        let containers = match resource {
-            Resource::Group(group) => vec![&group.id],
-            Resource::Clone(clone) => match &clone.child {
-                CloneChild::Group(group) => vec![&clone.id, &group.id],
-                CloneChild::Primitive(_) => vec![&clone.id],
-            },
-            Resource::Bundle(bundle) => vec![&bundle.id],
-            Resource::Primitive(_) | Resource::Template(_) => Vec::new(),
-        };
         let members = resource.primitives().iter();
-        let members = members.flat_map(|member| [&member.id].into_iter().chain(&member.template));
-        for id in containers.into_iter().chain(members) {
+        let templates = members.filter_map(|member| member.template.as_deref());
+        for id in resource.ids().chain(templates) {
             tops.entry(id).or_default().push(top);
         }
     }

@@ -12,11 +12,11 @@ use std::borrow::Cow;
 
 use quorate_scheduler::plan::{Action, ActionId, ActionKind, Plan};
 
-use crate::api::event::{AgentResult, Outcome};
 use crate::api::report::{FailureWeight, Report};
 use crate::base::ids::{NodeName, Session, Term};
+use crate::manager::orders;
 use crate::manager::orders::{meta_of, primitive_of};
-use crate::manager::runner::{Runner, Step, runs_on};
+use crate::manager::runner::{Runner, Step};
 use crate::manager::world::World;
 use crate::state::ClusterState;
 use crate::state::apply::record_history;
@@ -89,7 +89,7 @@ pub(super) fn under_way(
 }
 
 fn place<'a>(action: &'a Action, state: &'a ClusterState) -> Option<(&'a NodeName, &'a str)> {
-    let node = facts::member_named(state, runs_on(action)?)?;
+    let node = orders::executor_of(state, action)?;
     Some((node, &action.resource.as_ref()?.id))
 }
 
@@ -245,13 +245,7 @@ fn succeeded(state: &mut Cow<'_, ClusterState>, action: &Action, node: &NodeName
         // Done as was expected; without that it would count as failed.
         transition_key: "0:0:0:taken".to_owned(),
         expected_rc: 0,
-        result: AgentResult {
-            outcome: Outcome::Exited(0),
-            exit_reason: String::new(),
-            output: String::new(),
-            took_ms: 0,
-            digests: None,
-        },
+        result: crate::manager::executor::exited(0),
         wall_ms: 0,
         failure: FailureWeight::None,
         migration: Vec::new(),

@@ -6,21 +6,21 @@
 
 use crate::api::members::MemberChange;
 use crate::base::ids::NodeName;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::manager::outbox::Outbox;
 use crate::manager::world::World;
-use crate::state::{MemberRole, Presence};
+use crate::state::Presence;
 
 use super::{Controller, RETRY_MS};
 
 /// Whose vote has to go next, so that those that stay have a majority without it.
 #[must_use]
 pub fn next_to_give_up<'w>(world: &World<'w>) -> Option<&'w NodeName> {
-    let members = world.state.members.iter();
-    let voters = members.filter(|(_, member)| member.role == MemberRole::Voter);
     let (mut staying, mut serving, mut leaving, mut ended, mut lost) =
         (0, 0, Vec::new(), Vec::new(), 0);
-    for (name, member) in voters {
-        let presence = world.state.node(name).map(|node| node.presence);
+    for (name, member) in world.state.voters() {
+        let presence = world.state.presence(name);
         match (world.answers(name), presence) {
             (Some(_), _) if has_left(world, name) => leaving.push(name),
             (Some(_), _) => {
@@ -41,7 +41,7 @@ pub fn next_to_give_up<'w>(world: &World<'w>) -> Option<&'w NodeName> {
     let is_worth_it = staying > 0 && (all == 2 || serving > 0);
     let next = ended.first().or(leaving.first()).copied();
     next.filter(|_| is_missed && helps && is_worth_it)
-        .filter(|_| !crate::base::seeded::has(crate::base::seeded::Bug::VotesKept))
+        .filter(|_| !seeded::has(Bug::VotesKept))
 }
 
 /// It was asked to leave, too, and has nothing left to stop: for that it would need a quorum.
@@ -91,6 +91,7 @@ mod tests {
     use super::*;
     use crate::base::ids::{Boot, Incarnation, LogIndex, Millis, Now, Session};
     use crate::manager::world::Contact;
+    use crate::state::MemberRole;
     use crate::state::{ClusterState, Member, NodeStatus};
 
     const LIFE: Incarnation = Incarnation {

@@ -8,12 +8,14 @@ use crate::api::message::{Order, OrderKind};
 use crate::api::report::FailureWeight;
 use crate::api::start::Inventory;
 use crate::base::ids::{Now, RunId, Term};
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::manager::outbox::Outbox;
 use crate::state::apply::undegraded;
 
 impl Executor {
     pub(super) fn adopt(&mut self, inventory: &Inventory, now: Now) {
-        if crate::base::seeded::has(crate::base::seeded::Bug::InventoryForgotten) {
+        if seeded::has(Bug::InventoryForgotten) {
             return;
         }
         for (key, value) in &inventory.remembered {
@@ -30,9 +32,7 @@ impl Executor {
                 let run = RunId(run.parse().unwrap_or(0));
                 self.next_run = self.next_run.max(run.0 + 1);
                 self.order_keys.insert(order.name.clone(), key.clone());
-                if inventory.running.contains(&run)
-                    && !crate::base::seeded::has(crate::base::seeded::Bug::AdoptedNotAwaited)
-                {
+                if inventory.running.contains(&run) && !seeded::has(Bug::AdoptedNotAwaited) {
                     self.term = self.term.max(order.term);
                     self.await_run(run, order);
                 } else {
@@ -43,7 +43,7 @@ impl Executor {
             let Some(id) = key.strip_prefix("monitor/") else {
                 continue;
             };
-            if crate::base::seeded::has(crate::base::seeded::Bug::MonitorsForgotten) {
+            if seeded::has(Bug::MonitorsForgotten) {
                 continue;
             }
             let failed = monitors::failed_before(id, &inventory.remembered);
@@ -66,7 +66,7 @@ impl Executor {
 
     /// A run of an earlier session: its result is reported, or its end awaited.
     pub(super) fn adopt_run(&mut self, found: &FoundRun, now: Now) {
-        if crate::base::seeded::has(crate::base::seeded::Bug::InventoryForgotten) {
+        if seeded::has(Bug::InventoryForgotten) {
             return;
         }
         let remembered = self.left_orders.remove(&found.call.name);
@@ -94,7 +94,7 @@ impl Executor {
                 };
                 self.runs.insert(found.run, run);
             }
-            None if crate::base::seeded::has(crate::base::seeded::Bug::AdoptedNotAwaited) => {
+            None if seeded::has(Bug::AdoptedNotAwaited) => {
                 self.left_orders.insert(order.name.clone(), order);
             }
             None => self.await_run(found.run, order),

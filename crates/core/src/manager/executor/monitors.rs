@@ -3,11 +3,14 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use super::slots::Urgency;
-use super::{Executor, Purpose, Recurring, encode, exited};
+use super::{Executor, Purpose, Recurring, exited};
 use crate::api::event::{AgentResult, Effect, Outcome, PROMOTED};
 use crate::api::message::{Order, OrderKind};
 use crate::api::report::{FailureWeight, Report};
+use crate::base::cbor;
 use crate::base::ids::{Now, RunId};
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::manager::outbox::Outbox;
 use crate::state::apply::{is_failure, rc_and_status};
 use crate::state::marks::is_local;
@@ -95,10 +98,7 @@ impl Executor {
             && known.last.is_none()
             && is_same(&known.order, &order)
         {
-            out.effect(Effect::Remember {
-                key: format!("monitor/{id}"),
-                value: Some(encode(&order)),
-            });
+            out.remember(format!("monitor/{id}"), cbor::encode(&order));
             known.order = order;
             return;
         }
@@ -108,10 +108,7 @@ impl Executor {
         let is_doubted = earlier.is_some_and(|known| known.last.is_some());
         let planned = earlier.map(|known| known.next);
         self.cancel(&id, out);
-        out.effect(Effect::Remember {
-            key: format!("monitor/{id}"),
-            value: Some(encode(&order)),
-        });
+        out.remember(format!("monitor/{id}"), cbor::encode(&order));
         let delay_ms = match is_doubted {
             true => 0,
             false => start_delay_ms(&order),
@@ -128,8 +125,7 @@ impl Executor {
         if delay_ms > 0 {
             // Nobody waits for a look that is due in an hour: until then the start's success counts.
             let well = exited(monitor.order.expected_rc);
-            self.report(&monitor.order, well, now);
-            self.send_pending(now, out);
+            self.report_now(&monitor.order, well, now, out);
             // A name of its own: that all is well at the first look is no news either.
             monitor.order.name.push_str(".look");
         }
@@ -144,29 +140,19 @@ impl Executor {
             // No run has that number.
             let key = format!("order/{}/0", order.name);
             self.order_keys.insert(order.name.clone(), key.clone());
-            out.effect(Effect::Remember {
-                key,
-                value: Some(encode(order)),
-            });
+            out.remember(key, cbor::encode(order));
         }
         self.cancel(&monitor_id(&order.call.resource, &order.key), out);
-        self.report(order, exited(0), now);
-        self.send_pending(now, out);
+        self.report_now(order, exited(0), now, out);
     }
 
     pub(super) fn cancel(&mut self, id: &str, out: &mut Outbox) {
         let Some(monitor) = self.recurring.remove(id) else {
             return;
         };
-        out.effect(Effect::Remember {
-            key: format!("monitor/{id}"),
-            value: None,
-        });
+        out.forget(format!("monitor/{id}"));
         if monitor.failed.is_some() {
-            out.effect(Effect::Remember {
-                key: failed_key(id),
-                value: None,
-            });
+            out.forget(failed_key(id));
         }
         if let Some(run) = monitor.run {
             self.discard(run, out);
@@ -215,29 +201,30 @@ impl Executor {
         }
     }
 
-    /// The monitors that could begin when they are due: their resource is not busy, and no order waits for it.
-    pub(super) fn idle_monitors(&self) -> impl Iterator<Item = (&String, &Recurring)> {
-        self.recurring.iter().filter(|(_, monitor)| {
-            let resource = &monitor.order.call.resource;
-            monitor.run.is_none()
-                && !self.busy.contains_key(resource)
-                && self.queues.get(resource).is_none_or(VecDeque::is_empty)
-        })
+    /// Whether a monitor could begin when it is due: its resource is not busy, and no order waits for it. This takes two lookups, so
+    /// loops over all monitors ask it last.
+    pub(super) fn is_ready(&self, monitor: &Recurring) -> bool {
+        let resource = &monitor.order.call.resource;
+        monitor.run.is_none()
+            && !self.busy.contains_key(resource)
+            && self.queues.get(resource).is_none_or(VecDeque::is_empty)
     }
 
-    /// Those of them that are due and have a slot. First come the ones whose process has exited, then the first runs, which the leader
+    /// The monitors that are due and ready, and have a slot. First come the ones whose process has exited, then the first runs, which the leader
     /// waits for, then the latest.
     pub(super) fn due_monitors(&self, now: Now) -> Vec<String> {
         let [has_urgent_slot, has_slot] = [Urgency::Recovery, Urgency::Monitor]
             .map(|urgency| self.slots.free_at(urgency) <= now.mono);
         let mut due: Vec<(&String, &Recurring)> = self
-            .idle_monitors()
+            .recurring
+            .iter()
             .filter(|(_, monitor)| monitor.next <= now.mono)
             .filter(|(_, monitor)| match Urgency::of_monitor(monitor) {
                 None => true,
                 Some(Urgency::Monitor) => has_slot,
                 Some(_) => has_urgent_slot,
             })
+            .filter(|(_, monitor)| self.is_ready(monitor))
             .collect();
         due.sort_by_key(|(_, monitor)| (!monitor.again, monitor.last.is_some(), monitor.next));
         due.into_iter().map(|(id, _)| id.clone()).collect()
@@ -317,8 +304,7 @@ impl Executor {
             return;
         }
         let said = rc_and_status(result.outcome);
-        let is_kept_back = monitor.last.is_some()
-            && crate::base::seeded::has(crate::base::seeded::Bug::MonitorSilent);
+        let is_kept_back = monitor.last.is_some() && seeded::has(Bug::MonitorSilent);
         if monitor.last == Some(said) || is_kept_back {
             return;
         }
@@ -338,17 +324,13 @@ impl Executor {
             // A daemon that is restarted from now on need not wait once more.
             let mut looked_at = order.clone();
             looked_at.call.meta.retain(|(name, _)| name != START_DELAY);
-            out.effect(Effect::Remember {
-                key: format!("monitor/{id}"),
-                value: Some(encode(&looked_at)),
-            });
+            out.remember(format!("monitor/{id}"), cbor::encode(&looked_at));
         }
         if !is_first {
             order.name = String::new();
         }
         super::told(&order, &result, out);
-        self.report(&order, result, now);
-        self.send_pending(now, out);
+        self.report_now(&order, result, now, out);
     }
 
     /// The log has counted what a monitor found: a daemon that is restarted from now on does not count it once more.
@@ -385,11 +367,7 @@ fn failed_key(id: &str) -> String {
 }
 
 fn remember_failure(id: &str, (rc, status): (i32, i32), is_counted: bool, out: &mut Outbox) {
-    let value = minicbor::to_vec((rc, status, is_counted));
-    out.effect(Effect::Remember {
-        key: failed_key(id),
-        value: Some(value.expect("encoding into memory cannot fail")),
-    });
+    out.remember(failed_key(id), cbor::encode((rc, status, is_counted)));
 }
 
 /// How a monitor had failed in an earlier session; one of `UNTOLD` has not been counted by the log, as far as this node knows.

@@ -1,10 +1,12 @@
 //! Results: kept for repeated orders, sent until the log has them.
 
 use super::{Executor, KEPT_MAX, RESEND_MS};
-use crate::api::event::{AgentResult, Digests, Effect};
+use crate::api::event::{AgentResult, Digests};
 use crate::api::message::{Message, Order};
 use crate::api::report::{FailureWeight, Report};
 use crate::base::ids::{Millis, Now, Session};
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::manager::outbox::{Outbox, To};
 use crate::state::apply::is_failure;
 use crate::state::marks::is_local;
@@ -87,6 +89,18 @@ impl Executor {
         if self.pending.len() > PENDING_MAX {
             self.forget_repeated();
         }
+    }
+
+    /// The same, sent at once.
+    pub(super) fn report_now(
+        &mut self,
+        order: &Order,
+        result: AgentResult,
+        now: Now,
+        out: &mut Outbox,
+    ) {
+        self.report(order, result, now);
+        self.send_pending(now, out);
     }
 
     /// A monitor that goes to and fro for days while there is no quorum: what it said first, and said again, is history
@@ -214,7 +228,7 @@ impl Executor {
             }
         };
         out.send(To::Leader, message);
-        if crate::base::seeded::has(crate::base::seeded::Bug::ResultForgotten) {
+        if seeded::has(Bug::ResultForgotten) {
             self.pending.clear();
         }
     }
@@ -231,7 +245,7 @@ impl Executor {
                 break;
             }
             if let Some(key) = self.order_keys.remove(&report.action) {
-                out.effect(Effect::Remember { key, value: None });
+                out.forget(key);
             }
             self.is_counted(report, out);
             self.pending.pop_front();

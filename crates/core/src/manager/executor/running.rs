@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use crate::api::event::{AgentCall, AgentResult, Effect, NOT_RUNNING, Outcome};
 use crate::api::message::{Order, OrderKind};
+use crate::base::cbor;
 use crate::manager::outbox::Outbox;
 use crate::state::failures::is_refusal;
 use crate::state::marks::OF_NOBODY;
@@ -193,7 +194,7 @@ impl Running {
         if self.calls.get(resource) == Some(&known) {
             return;
         }
-        let value = minicbor::to_vec(&known).expect("encoding into memory cannot fail");
+        let value = cbor::encode(&known);
         self.changes.push(Effect::Remember {
             key: format!("{PREFIX}{resource}"),
             value: Some(value),

@@ -190,14 +190,18 @@ impl Executor {
         let orders = orders.map(|urgency| self.slots.free_at(urgency));
         let [urgent, usual] =
             [Urgency::Recovery, Urgency::Monitor].map(|urgency| self.slots.free_at(urgency));
-        let monitors = self.idle_monitors().map(|(_, monitor)| {
-            monitor.next.max(match Urgency::of_monitor(monitor) {
+        let mut next = orders.min().unwrap_or(NEVER);
+        for monitor in self.recurring.values() {
+            let due = monitor.next.max(match Urgency::of_monitor(monitor) {
                 None => Millis(0),
                 Some(Urgency::Monitor) => usual,
                 Some(_) => urgent,
-            })
-        });
-        orders.chain(monitors).min().unwrap_or(NEVER)
+            });
+            if due < next && self.is_ready(monitor) {
+                next = due;
+            }
+        }
+        next
     }
 
     /// The leader repeats an order that is still queued. An inventory that lists it restarts the leader's wait for its result.

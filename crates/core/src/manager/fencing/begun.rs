@@ -8,15 +8,14 @@ use std::collections::BTreeMap;
 use super::{Context, FencingCoordinator, Finished, Job, LATE_MS, LOOK_MS, Phase, Waiter};
 use crate::api::admin::FenceAction;
 use crate::api::event::AgentCall;
-use crate::api::evidence::FenceOutcome;
+use crate::base::cbor;
 use crate::base::ids::{Boot, LogIndex, Millis, NodeName};
+use crate::base::seeded;
 use crate::base::seeded::Bug;
-use crate::manager::executor::Executor;
-use crate::manager::outbox::Outbox;
 use crate::state::devices;
 use crate::state::facts;
 use crate::state::power::stays_off;
-use crate::state::{ClusterState, Member, MemberRole, Presence};
+use crate::state::{ClusterState, Presence};
 
 /// The name of the record on disk.
 pub const KEY: &str = "begun";
@@ -143,16 +142,13 @@ impl Notes {
 
 /// One of two votes, or the only one: whoever is left has no leader that would look after it.
 fn is_of_pair(state: &ClusterState, node: &NodeName) -> bool {
-    let votes = |member: &&Member| member.role == MemberRole::Voter;
-    let is_voter = state.members.get(node).as_ref().is_some_and(votes);
-    is_voter && state.members.values().filter(votes).count() <= 2
+    state.is_voter(node) && state.voters().count() <= 2
 }
 
 /// Only a leader's plans want it, and this node leads no more, or may have stood still and have a successor. That one has seen to it, and the
 /// machine may be well again.
 pub(super) fn may_be_outdated(job: &Job, context: &Context<'_>) -> bool {
-    let is_planned = |waiter: &Waiter| matches!(waiter, Waiter::Action(_));
-    job.waiters.iter().all(is_planned) && (job.waiters.is_empty() || !context.has_lease)
+    job.is_only_planned() && (job.waiters.is_empty() || !context.has_lease)
 }
 
 /// That this boot has ended is in the log, and with it who is to power the machine on.
@@ -161,22 +157,14 @@ fn is_logged(begun: &Begun, state: &ClusterState) -> bool {
         record.target == begun.target
             && record.boot == begun.boot
             && !record.is_on()
-            && matches!(record.outcome, FenceOutcome::Confirmed(_))
+            && record.outcome.is_confirmed()
     })
 }
 
 impl FencingCoordinator {
     /// Has the device act, as soon as the disk knows of it.
-    pub(super) fn act(
-        &mut self,
-        target: &NodeName,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) {
-        let Some(job) = self.jobs.get_mut(target) else {
-            return;
-        };
+    pub(super) fn act(&mut self, job: &mut Job, context: &mut Context<'_>) {
+        let target = &job.request.target;
         if may_be_outdated(job, context) {
             // Whoever answers meanwhile is spared, and what nobody waits for any more is left off.
             let until = context.now.mono.plus(LOOK_MS);
@@ -210,7 +198,7 @@ impl FencingCoordinator {
                 job.phase = Phase::Noting {
                     note,
                     patience: context.now.mono.plus(NOTE_MS),
-                    is_needed: is_for_quorum && !crate::base::seeded::has(Bug::DiskNotAwaited),
+                    is_needed: is_for_quorum && !seeded::has(Bug::DiskNotAwaited),
                 };
                 return;
             }
@@ -220,7 +208,7 @@ impl FencingCoordinator {
             FenceAction::Off | FenceAction::Reboot => "off",
         };
         job.phase = Phase::Acting;
-        self.run(target, action, context, executor, out);
+        self.run(job, action, context);
     }
 
     /// Another node has this one switch a machine off; of a pair that may be its own, and then nobody else is left. Nor does anybody else
@@ -266,7 +254,7 @@ impl FencingCoordinator {
             let is_there = (context.is_reachable)(&begun.target);
             let is_recent = context.now.wall_ms.abs_diff(begun.wall_ms) < ACTS_WITHIN_MS;
             let may_go_on = (is_to_be_on || is_there) && !begun.stays_off;
-            if may_go_on && !crate::base::seeded::has(Bug::NextBootLeftOff) {
+            if may_go_on && !seeded::has(Bug::NextBootLeftOff) {
                 begun.goes_on_as(state);
             }
             let job = jobs.get(&begun.target);
@@ -302,71 +290,57 @@ impl FencingCoordinator {
         }
         notes.written = notes.own.iter().chain(left).cloned().collect();
         notes.number += 1;
-        let value = minicbor::to_vec(&notes.written).expect("encoding into memory cannot fail");
+        let value = cbor::encode(&notes.written);
         Some((notes.number, value))
     }
 
     /// The disk has what `note` gave.
-    pub fn noted(
-        &mut self,
-        number: u64,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) -> Vec<Finished> {
+    pub fn noted(&mut self, number: u64, context: &mut Context<'_>) -> Vec<Finished> {
         self.notes.durable = number;
         let is_due = |job: &Job| matches!(job.phase, Phase::Noting { note, .. } if note <= number);
         let due = self.jobs.iter().filter(|(_, job)| is_due(job));
         let due: Vec<NodeName> = due.map(|(target, _)| target.clone()).collect();
-        let mut finished = Vec::new();
-        for target in due {
-            let Some(job) = self.jobs.get_mut(&target) else {
-                continue;
-            };
-            job.is_noted = true;
-            let now = context.now.mono;
-            let wait_ms = match job.phase {
-                Phase::Noting {
-                    patience,
-                    is_needed: true,
-                    ..
-                } if patience <= now => Some(job.request.yields_ms),
-                // It would not have been waited for: this daemon stood still.
-                Phase::Noting { patience, .. } if patience.plus(LATE_MS) <= now => Some(LOOK_MS),
-                _ => None,
-            };
-            if let Some(wait_ms) = wait_ms {
-                let until = now.plus(wait_ms);
-                job.phase = Phase::Delay { until };
-            } else {
-                finished.extend(self.act_or_spare(&target, context, executor, out));
-            }
-        }
-        finished
+        let resume = |target| self.with_job(target, |this, job| this.after_note(job, context));
+        due.iter().filter_map(resume).collect()
+    }
+
+    fn after_note(&mut self, job: &mut Job, context: &mut Context<'_>) -> Option<Finished> {
+        job.is_noted = true;
+        let now = context.now.mono;
+        let wait_ms = match job.phase {
+            Phase::Noting {
+                patience,
+                is_needed: true,
+                ..
+            } if patience <= now => Some(job.request.yields_ms),
+            // It would not have been waited for: this daemon stood still.
+            Phase::Noting { patience, .. } if patience.plus(LATE_MS) <= now => Some(LOOK_MS),
+            _ => None,
+        };
+        let Some(wait_ms) = wait_ms else {
+            return self.act_or_spare(job, context);
+        };
+        let until = now.plus(wait_ms);
+        job.phase = Phase::Delay { until };
+        None
     }
 
     /// After a wait: whoever is back meanwhile is spared.
     pub(super) fn act_or_spare(
         &mut self,
-        target: &NodeName,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        job: &mut Job,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
-        let over = self.spare(target, context, executor, out);
+        let over = self.spare(job, context);
         if over.is_none() {
-            self.act(target, context, executor, out);
+            self.act(job, context);
         }
         over
     }
 
     /// Sees to what an earlier life of this daemon has begun. Who leads knows by the log whom to fence and to power on: only where
-    /// nobody does is a silent machine powered on from here. `is_ending` tells whether a device is switching a machine off on this node.
-    pub(super) fn settle_begun(
-        &mut self,
-        context: &Context<'_>,
-        is_ending: impl Fn(&NodeName) -> bool,
-    ) {
+    /// nobody does is a silent machine powered on from here.
+    pub(super) fn settle_begun(&mut self, context: &Context<'_>) {
         let (state, now) = (context.state, context.now);
         if self.notes.left.is_empty() {
             return;
@@ -380,7 +354,7 @@ impl FencingCoordinator {
                 continue;
             }
             if left.is_overtaken || is_logged(begun, state) {
-                if is_ending(target) || left.is_overtaken && is_held {
+                if context.executor.is_ending(target) || left.is_overtaken && is_held {
                     (left.is_overtaken, left.next) = (true, now.mono.plus(LISTEN_MS));
                     self.notes.left.push(left);
                 } else if left.is_overtaken {
@@ -395,16 +369,14 @@ impl FencingCoordinator {
             }
             left.next = now.mono.plus(AGAIN_MS);
             let devices = devices::rebooting(state, &begun.devices);
-            let is_there = target == context.own || (context.is_reachable)(target);
+            let is_there = context.is_there(target);
             let is_wanted = match is_there {
                 true => devices.len() > 1,
                 // What went on since a later boot nobody here knows.
                 false => {
                     let known = state.boot(target);
                     // The boot that was to end had not joined yet: the log's last word is that the one before was fenced.
-                    let is_fenced = state
-                        .node(target)
-                        .is_some_and(|node| node.presence == Presence::Fenced);
+                    let is_fenced = state.presence(target) == Some(Presence::Fenced);
                     let is_before = is_fenced && !stays_off(state, target, known, i64::MIN);
                     let is_last =
                         known == begun.boot || state.applied <= begun.applied || is_before;
@@ -415,7 +387,7 @@ impl FencingCoordinator {
                 self.notes.left.push(left);
                 continue;
             }
-            if is_wanted && !crate::base::seeded::has(Bug::BegunForgotten) {
+            if is_wanted && !seeded::has(Bug::BegunForgotten) {
                 self.doubt_power(target, &devices, 0, now.mono);
             }
             let is_recent = now.wall_ms.abs_diff(left.begun.wall_ms) < ACTS_WITHIN_MS;
@@ -445,8 +417,12 @@ fn begun(job: &Job, context: &Context<'_>) -> Begun {
 mod tests {
     use super::*;
     use crate::api::evidence::Evidence;
+    use crate::api::evidence::FenceOutcome;
     use crate::base::ids::{Incarnation, Now};
+    use crate::manager::executor::Executor;
+    use crate::manager::outbox::Outbox;
     use crate::state::{FenceRecord, NodeStatus};
+    use crate::state::{Member, MemberRole};
 
     /// n1 has begun to switch boot 2 of n2 off, and is started anew. Its log has gone on since and knows of boot 1 only: whether n2 is
     /// powered on, by where it stands there and what was done last to end that boot; `back`: it answers so many milliseconds after that start.
@@ -498,7 +474,10 @@ mod tests {
         let mut fencing = FencingCoordinator::new(1, &records, Millis(0));
         let looks = [(back.unwrap_or(0), true), (LISTEN_MS + AGAIN_MS, false)];
         for (mono, is_there) in looks.into_iter().skip(usize::from(back.is_none())) {
+            let mut executor = Executor::default();
             let context = Context {
+                executor: &mut executor,
+                out: &mut Outbox::default(),
                 term: crate::base::ids::Term(1),
                 state: &state,
                 own: &own,
@@ -510,7 +489,7 @@ mod tests {
                     wall_ms: 10_000,
                 },
             };
-            fencing.settle_begun(&context, |_| false);
+            fencing.settle_begun(&context);
             fencing.note(&context);
         }
         fencing.outlets.has_doubts_about(&"n2".into())

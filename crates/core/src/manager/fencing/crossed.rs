@@ -1,6 +1,7 @@
 //! A board carries out commands in any order: an "on" that was sent before an operator's "off" may act after it. He is told that the machine is
 //! off, and may open it; so that is said only after a round that no "on" of this node can have crossed.
 
+use super::Job;
 use super::levels::has_its_like_in;
 use super::{Context, FencingCoordinator, Phase};
 use crate::api::admin::FenceAction;
@@ -49,10 +50,8 @@ impl SwitchingOn {
 
 impl FencingCoordinator {
     /// All devices have read the target as off. Returns whether they have to do it once more.
-    pub(super) fn repeats_if_crossed(&mut self, target: &NodeName, context: &Context<'_>) -> bool {
-        let Some(job) = self.jobs.get_mut(target) else {
-            return false;
-        };
+    pub(super) fn repeats_if_crossed(&mut self, job: &mut Job, context: &Context<'_>) -> bool {
+        let target = &job.request.target;
         let crosses = |run: &Run| run.target == *target && run.end > job.began;
         if job.ordered != Some(FenceAction::Off) || !self.switching_on.0.iter().any(crosses) {
             return false;

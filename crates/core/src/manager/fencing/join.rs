@@ -1,9 +1,8 @@
 //! A request against a machine that something is done to already.
 
-use super::{Context, FenceRequest, FencingCoordinator, Finished, Job, Phase, Waiter};
+use super::{Context, FenceRequest, FencingCoordinator, Finished, Job, Waiter};
 use crate::api::admin::{FenceAction, Response};
 use crate::base::ids::{Boot, LogIndex, NodeName};
-use crate::manager::executor::Executor;
 use crate::manager::outbox::Outbox;
 
 /// The node is to be let in by its devices; an operator who wants a machine on asks for its power only.
@@ -21,8 +20,7 @@ impl FencingCoordinator {
     pub(super) fn join(
         &mut self,
         request: FenceRequest,
-        context: &Context<'_>,
-        out: &mut Outbox,
+        context: &mut Context<'_>,
     ) -> Option<FenceRequest> {
         let is_same = |job: &&mut Job| job.request.boot == request.boot;
         let job = self.jobs.get_mut(&request.target).filter(is_same);
@@ -37,7 +35,7 @@ impl FencingCoordinator {
             (FenceAction::On, FenceAction::On) if job.is_unfencing => {
                 // Only who answers is let in.
                 let text = format!("{} is powered on and is being unfenced", request.target);
-                answer(&request.waiter, text, out);
+                answer(&request.waiter, text, context.out);
                 return None;
             }
             // One that is being powered on, or let in, is not off when that is done: whoever wants that has it done anew. Nor is
@@ -70,7 +68,7 @@ impl FencingCoordinator {
         if request.action == FenceAction::On {
             let target = &request.target;
             let text = format!("{target} is being powered off, and will be powered on afterwards");
-            answer(&request.waiter, text, out);
+            answer(&request.waiter, text, context.out);
         } else {
             job.waiters.push(request.waiter);
         }
@@ -81,24 +79,17 @@ impl FencingCoordinator {
     pub fn joined_again(
         &mut self,
         target: &NodeName,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
         let is_it =
             |job: &&mut Job| job.request.action == FenceAction::Off && job.ordered.is_none();
         let job = self.jobs.get_mut(target).filter(is_it)?;
         job.request.action = FenceAction::Reboot;
-        if !matches!(job.phase, Phase::Delay { .. } | Phase::Noting { .. }) {
+        if !job.is_waiting() {
             return None;
         }
-        self.leave_off(
-            target,
-            "the target has joined again",
-            context,
-            executor,
-            out,
-        )
+        let why = "the target has joined again";
+        self.with_job(target, |this, job| this.leave_off(job, why, context))
     }
 
     /// A machine other than this one that a device may be switching off right now.

@@ -1,18 +1,18 @@
 //! The levels of a topology: the devices of one must all have done their part, and then the next level is not needed.
 
 use super::reading::has_no_power_state;
-use super::record::{doing, failed_outcome, finish, note_error};
-use super::{Context, FencingCoordinator, Finished, Job, Phase, Waiter, current, switch_on};
+use super::record::{doing, fail, finish, note_error};
+use super::{Context, FencingCoordinator, Finished, Job, Phase, switch_on};
 use crate::api::admin::FenceAction;
 use crate::api::event::{AgentResult, LogLevel, Outcome};
 use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::api::reason::ExitReason;
 use crate::base::ids::NodeName;
-use crate::manager::executor::Executor;
-use crate::manager::outbox::Outbox;
+use crate::base::seeded;
+use crate::base::seeded::Bug;
+use crate::state::ClusterState;
 use crate::state::devices::{self, Device};
 use crate::state::facts;
-use crate::state::{ClusterState, Member, MemberRole};
 
 /// The devices to be asked, in levels, or why there are none.
 pub(super) fn wanted(
@@ -49,9 +49,7 @@ pub(super) fn wanted(
 /// serves where both still vote.
 fn ending(state: &ClusterState, target: &NodeName) -> Vec<Vec<Device>> {
     let mut levels = devices::levels(state, target);
-    let is_voter = |member: &Member| member.role == MemberRole::Voter;
-    let voters = state.members.values().filter(|member| is_voter(member));
-    if voters.count() == 2 && state.members.get(target).is_some_and(is_voter) {
+    if state.voters().count() == 2 && state.is_voter(target) {
         for level in &mut levels {
             level.sort_by_key(|device| device.unfences);
         }
@@ -63,9 +61,8 @@ fn ending(state: &ClusterState, target: &NodeName) -> Vec<Vec<Device>> {
 /// The engine of a pair waits for it, and the next level switches no power off: the other one would lose its storage for nothing, and may be
 /// the healthy one.
 fn would_only_cut_off(job: &Job) -> bool {
-    let is_for_quorum = job.waiters.iter().any(|w| matches!(w, Waiter::Pair(_)));
     let next = job.levels.get(job.level + 1);
-    is_for_quorum && next.is_some_and(|level| !level.iter().any(Device::switches_power))
+    job.is_for_quorum() && next.is_some_and(|level| !level.iter().any(Device::switches_power))
 }
 
 /// A machine with two power supplies is off when both are off at the same time. The second one may take half a minute, and
@@ -82,12 +79,12 @@ fn next_to_reread(job: &Job) -> Option<usize> {
     let (_, earlier) = switches.split_last()?;
     let from = job.reread.map_or(0, |place| place + 1);
     let next = earlier.iter().copied().find(|place| *place >= from);
-    next.filter(|_| !crate::base::seeded::has(crate::base::seeded::Bug::OutletsNotReread))
+    next.filter(|_| !seeded::has(Bug::OutletsNotReread))
 }
 
 /// The level has another device of the same kind: two outlets that feed one machine, of which neither depends on the other.
 fn has_its_like(job: &Job) -> bool {
-    has_its_like_in(&job.levels[job.level], current(job))
+    has_its_like_in(&job.levels[job.level], job.device())
 }
 
 /// The same for any device of a level.
@@ -98,14 +95,12 @@ pub(super) fn has_its_like_in(level: &[Device], device: &Device) -> bool {
 
 /// An operator wants it, whoever answers. What he wants of a pair without a quorum is to go on alone, and that is over then.
 fn is_wanted(job: &Job) -> bool {
-    let has = |is_it: fn(&Waiter) -> bool| job.waiters.iter().any(is_it);
-    has(|w| matches!(w, Waiter::Request(_))) && !has(|w| matches!(w, Waiter::Pair(_)))
+    job.is_ordered() && !job.is_for_quorum()
 }
 
 /// Only a plan waits for it, and no plan is carried out in a maintenance.
 pub(super) fn is_from_before_a_maintenance(job: &Job, state: &ClusterState) -> bool {
-    let is_for_a_plan = |waiter: &Waiter| matches!(waiter, Waiter::Action(_));
-    facts::is_in_maintenance(state) && job.waiters.iter().all(is_for_a_plan)
+    facts::is_in_maintenance(state) && job.is_only_planned()
 }
 
 /// What is said of a fencing that began under another configuration.
@@ -129,13 +124,10 @@ impl FencingCoordinator {
     /// The device has done its part: the next one of the level, or the end.
     pub(super) fn next_in_level(
         &mut self,
-        target: &NodeName,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        job: &mut Job,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
-        let job = self.jobs.get_mut(target)?;
-        let device = current(job).clone();
+        let device = job.device().clone();
         if !job.used.contains(&device) {
             job.used.push(device);
         }
@@ -143,19 +135,18 @@ impl FencingCoordinator {
             // It runs on the other outlet; or nobody wants the rest any more.
             let is_unwanted =
                 !job.waiters.is_empty() && is_from_before_a_maintenance(job, context.state);
-            let has_done_nothing = current(job).is_precondition();
+            let has_done_nothing = job.device().is_precondition();
             if (has_done_nothing
                 || has_its_like(job)
                 || is_unwanted
                 || is_corrected(job, context.state))
-                && let Some(over) = self.spare(target, context, executor, out)
+                && let Some(over) = self.spare(job, context)
             {
                 return Some(over);
             }
-            let job = self.jobs.get_mut(target)?;
             job.device += 1;
             job.tries = 0;
-            self.begin_device(target, context, executor, out);
+            self.begin_device(job, context);
             return None;
         }
         if let Some(next) = next_to_reread(job) {
@@ -164,27 +155,25 @@ impl FencingCoordinator {
             job.phase = Phase::Reading {
                 since: context.now.mono,
             };
-            self.run(target, "power-status", context, executor, out);
+            self.run(job, "power-status", context);
             return None;
         }
-        if self.repeats_if_crossed(target, context) {
+        if self.repeats_if_crossed(job, context) {
             return None;
         }
-        self.succeeded(target, context, executor, out)
+        self.succeeded(job, context)
     }
 
     /// All that was asked for is done.
     pub(super) fn succeeded(
         &mut self,
-        target: &NodeName,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        job: &mut Job,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
-        if is_corrected(self.jobs.get(target)?, context.state) {
-            return self.leave_off(target, CORRECTED, context, executor, out);
+        if is_corrected(job, context.state) {
+            return self.leave_off(job, CORRECTED, context);
         }
-        let job = self.jobs.remove(target)?;
+        let target = &job.request.target;
         // Who was only cut off from its storage runs all the same.
         let has_switched_power = job.levels[job.level].iter().any(Device::switches_power);
         let evidence = if has_switched_power {
@@ -194,7 +183,7 @@ impl FencingCoordinator {
         };
         self.overtaken.remove(target);
         if job.request.action == FenceAction::Reboot {
-            self.power_on(&job, context, executor, out);
+            self.power_on(job, context);
         }
         let took_ms = context.now.mono.since(job.began);
         if job.request.action == FenceAction::On {
@@ -203,7 +192,7 @@ impl FencingCoordinator {
             } else {
                 "powered on"
             };
-            out.log(
+            context.out.log(
                 LogLevel::Info,
                 format!("{target} was {done} after {took_ms} ms."),
             );
@@ -220,63 +209,57 @@ impl FencingCoordinator {
                 evidence: evidence.to_owned(),
                 took_ms,
             };
-            out.log(LogLevel::Warn, line.to_string());
+            context.out.log(LogLevel::Warn, line.to_string());
         }
-        Some(finish(&job, FenceOutcome::Confirmed(evidence), context))
+        Some(finish(job, FenceOutcome::Confirmed(evidence), context))
     }
 
     /// The power state of a device that had switched off before the last one did was read once more.
     pub(super) fn was_reread(
         &mut self,
-        target: &NodeName,
+        job: &mut Job,
         result: &AgentResult,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
-        let job = self.jobs.get_mut(target)?;
         match result.outcome {
             // Who cannot read it said so the first time, too, and that was noted then.
-            Outcome::Exited(2) => return self.next_in_level(target, context, executor, out),
+            Outcome::Exited(2) => return self.next_in_level(job, context),
             Outcome::NotRun
                 if job.evidence != Evidence::PowerOff && has_no_power_state(job, result) =>
             {
-                return self.next_in_level(target, context, executor, out);
+                return self.next_in_level(job, context);
             }
             Outcome::Exited(0) => {
-                let device = &current(job).id;
+                let device = &job.device().id;
                 job.last_error =
                     format!("{device} was powered on again before the other devices were off");
             }
             // A management board has lost its own power when the outlet behind it was switched off.
             _ if !has_its_like(job) => {
-                return self.next_in_level(target, context, executor, out);
+                return self.next_in_level(job, context);
             }
             _ => note_error(job, result),
         }
-        self.try_again(target, context, executor, out)
+        self.try_again(job, context)
     }
 
     /// The device failed: once more, then the next level, then the end.
     pub(super) fn try_again(
         &mut self,
-        target: &NodeName,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        job: &mut Job,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
-        if let Some(finished) = self.spare(target, context, executor, out) {
+        if let Some(finished) = self.spare(job, context) {
             return Some(finished);
         }
         // It was a leader's, which this node is no more: the next one may have seen to it, and the machine may be in another boot.
-        if self.jobs.get(target)?.waiters.is_empty() {
+        if job.waiters.is_empty() {
             let why = "this node is no longer the leader";
-            return self.leave_off(target, why, context, executor, out);
+            return self.leave_off(job, why, context);
         }
-        let job = self.jobs.get_mut(target)?;
         if job.said_off {
             // It said that it did so, and nobody could read it back.
-            job.switched_off.push(current(job).clone());
+            job.switched_off.push(job.device().clone());
         }
         if job.reread.take().is_some() {
             // From the first one on.
@@ -284,16 +267,19 @@ impl FencingCoordinator {
             job.device = 0;
             job.tries = job.rounds;
         }
-        let device = current(job);
+        let device = job.device();
         if job.tries >= device.tries("off") {
-            let what = doing(job.request.action, job.is_unfencing);
+            let (what, target) = (
+                doing(job.request.action, job.is_unfencing),
+                &job.request.target,
+            );
             let text = format!(
                 "{what} {target} with {} failed: {}.",
                 device.id, job.last_error
             );
-            out.log(LogLevel::Warn, text);
+            context.out.log(LogLevel::Warn, text);
             if switch_on::is_it(job) {
-                return self.next_to_switch_on(target, context, executor, out);
+                return self.next_to_switch_on(job, context);
             }
             if job.level + 1 < job.levels.len() && !would_only_cut_off(job) {
                 job.level += 1;
@@ -302,30 +288,22 @@ impl FencingCoordinator {
                 job.rounds = 0;
                 job.switched_off.append(&mut job.used);
                 job.evidence = Evidence::PowerOff;
-                self.begin_device(target, context, executor, out);
+                self.begin_device(job, context);
                 return None;
             }
-            return self.failed(target, context, executor, out);
+            return self.failed(job, context);
         }
-        self.begin_device(target, context, executor, out);
+        self.begin_device(job, context);
         None
     }
 
     /// No device is left to try.
-    pub(super) fn failed(
-        &mut self,
-        target: &NodeName,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) -> Option<Finished> {
-        let job = self.jobs.remove(target)?;
-        self.switch_back(&job, context, executor, out);
-        let is_for_quorum = job.waiters.iter().any(|w| matches!(w, Waiter::Pair(_)));
-        let way_out = if is_for_quorum {
-            "recover --lost"
-        } else {
-            "fence confirm"
+    pub(super) fn failed(&mut self, job: &mut Job, context: &mut Context<'_>) -> Option<Finished> {
+        let target = &job.request.target;
+        self.switch_back(job, context);
+        let way_out = match job.is_for_quorum() {
+            true => "recover --lost",
+            false => "fence confirm",
         };
         let what = doing(job.request.action, job.is_unfencing);
         let mut text = format!("{what} {target} failed: {}.", job.last_error);
@@ -334,61 +312,45 @@ impl FencingCoordinator {
                 " Its resources stay blocked. If you have verified that it is powered off, run `quorate {way_out} {target}`."
             );
         }
-        out.log(LogLevel::Error, text);
-        Some(finish(&job, failed_outcome(&job), context))
+        context.out.log(LogLevel::Error, text);
+        Some(fail(job, context))
     }
 
     /// Who is to be let in and does not answer any more has to be fenced now, and that waits for this: the run that it was asked
     /// for itself would be waited for until its time is over.
     pub(super) fn not_let_in(
         &mut self,
-        target: &NodeName,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        job: &mut Job,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
+        let target = &job.request.target;
         let text = format!("Cancelled unfencing of {target}: it stopped responding.");
-        out.log(LogLevel::Warn, text);
-        self.leave_off(
-            target,
-            "the target stopped responding",
-            context,
-            executor,
-            out,
-        )
+        context.out.log(LogLevel::Warn, text);
+        self.leave_off(job, "the target stopped responding", context)
     }
 
     /// Ends what was under way against a target, without having done it.
     pub(super) fn leave_off(
         &mut self,
-        target: &NodeName,
+        job: &mut Job,
         why: &str,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
-        let mut job = self.jobs.remove(target)?;
-        self.switch_back(&job, context, executor, out);
+        self.switch_back(job, context);
         why.clone_into(&mut job.last_error);
-        Some(finish(&job, failed_outcome(&job), context))
+        Some(fail(job, context))
     }
 
     /// A reboot that ends half-way, or a power-off of who answers again: of two outlets one may be off, and the machine would run on the
     /// other one alone from now on.
-    pub(super) fn switch_back(
-        &mut self,
-        job: &Job,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) {
+    pub(super) fn switch_back(&mut self, job: &Job, context: &mut Context<'_>) {
         // Whom an operator wants off may be on its way there.
         let is_ordered = is_wanted(job);
         let is_there = || (context.is_reachable)(&job.request.target);
         if job.request.action == FenceAction::Reboot
             || job.request.action == FenceAction::Off && !is_ordered && is_there()
         {
-            self.power_on(job, context, executor, out);
+            self.power_on(job, context);
         }
     }
 
@@ -397,14 +359,8 @@ impl FencingCoordinator {
     /// against it (a failed stop) makes the next plan ask again.
     ///
     /// Nor is anybody for a plan that was made before a maintenance. Of a pair the engine sees to that (R2).
-    pub(super) fn spare(
-        &mut self,
-        target: &NodeName,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) -> Option<Finished> {
-        let job = self.jobs.get(target)?;
+    pub(super) fn spare(&mut self, job: &mut Job, context: &mut Context<'_>) -> Option<Finished> {
+        let target = &job.request.target;
         let why = if is_corrected(job, context.state) {
             CORRECTED
         } else if job.request.action == FenceAction::On || is_wanted(job) {
@@ -416,10 +372,10 @@ impl FencingCoordinator {
         } else {
             return None;
         };
-        out.log(
+        context.out.log(
             LogLevel::Warn,
             format!("Cancelled fencing of {target}: {why}."),
         );
-        self.leave_off(target, why, context, executor, out)
+        self.leave_off(job, why, context)
     }
 }

@@ -6,13 +6,13 @@
 use std::collections::BTreeMap;
 
 use super::crossed::AFTER_FAILURE_MS;
-use super::{Context, FencingCoordinator, GRACE_MS, Job, Phase, current};
+use super::{Context, FencingCoordinator, GRACE_MS, Job, Phase};
 use crate::api::admin::FenceAction;
 use crate::api::event::{AgentResult, LogLevel, Outcome};
 use crate::api::message::Message;
 use crate::base::ids::{Millis, NodeName};
-use crate::manager::executor::{Coordinator, Executor};
-use crate::manager::outbox::{Outbox, To};
+use crate::manager::executor::Coordinator;
+use crate::manager::outbox::To;
 use crate::state::devices::{self, Device};
 use crate::state::power::{stays_off, was_to_stay_off};
 
@@ -168,13 +168,7 @@ impl FencingCoordinator {
     }
 
     /// A fencing ends, and what it has switched off should be on again.
-    pub(super) fn power_on(
-        &mut self,
-        job: &Job,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) {
+    pub(super) fn power_on(&mut self, job: &Job, context: &mut Context<'_>) {
         let (target, now) = (&job.request.target, context.now.mono);
         let took_ms = i64::try_from(now.since(job.wanted)).unwrap_or(i64::MAX);
         let wanted = context.now.wall_ms.saturating_sub(took_ms);
@@ -182,7 +176,7 @@ impl FencingCoordinator {
             return;
         }
         let is_acting = job.phase == Phase::Acting && job.run != 0;
-        let own = Some(current(job)).filter(|_| is_acting || job.said_off);
+        let own = Some(job.device()).filter(|_| is_acting || job.said_off);
         // What keeps a node from its storage lets it in on that node alone, when it is back: run by a peer, `fence_scsi` would
         // take that peer's own registration. What a device leaves off after reboots (`pcmk_reboot_action=off`), an operator may want on.
         let is_wanted_on = job.ordered == Some(FenceAction::On);
@@ -195,7 +189,7 @@ impl FencingCoordinator {
         for device in used.filter(is_switched_back) {
             let outlet = self.outlets.doubt(target, device, now, settles);
             (outlet.tries, outlet.has_answered) = (0, false);
-            if is_acting && device == current(job) {
+            if is_acting && device == job.device() {
                 (outlet.call, outlet.off_call) = (None, Some(job.run));
                 (outlet.next, outlet.due, outlet.settles) = (Next::Read, job.overdue, job.overdue);
             } else if !first.contains(&&device.id) {
@@ -205,17 +199,12 @@ impl FencingCoordinator {
         }
         // The log may not have this fencing yet, so it cannot overrule the first attempt.
         for id in first {
-            self.call_outlet(&(target.clone(), id.clone()), context, executor, out);
+            self.call_outlet(&(target.clone(), id.clone()), context);
         }
     }
 
     /// Takes the next step for each outlet that is due and should still be on.
-    pub(super) fn reconcile_power(
-        &mut self,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) {
+    pub(super) fn reconcile_power(&mut self, context: &mut Context<'_>) {
         let (state, now, jobs) = (context.state, context.now.mono, &self.jobs);
         let mut due = Vec::new();
         self.outlets.0.retain(|key, outlet| {
@@ -236,33 +225,27 @@ impl FencingCoordinator {
             // A device that an operator has stopped since ends what it has begun, but need not for a machine that has come back.
             if outlet.has_answered && devices::is_out_of_service(state, id) {
                 let text = format!("{id} was stopped before it powered on {target}. {target} has returned; check that all of its power feeds are on.");
-                out.log(LogLevel::Warn, text);
+                context.out.log(LogLevel::Warn, text);
                 return false;
             }
             if outlet.next == Next::SwitchOn && outlet.tries >= TRIES_MAX {
                 let text = format!("Could not power on {target} with {id}. Power it on manually.");
-                out.log(LogLevel::Error, text);
+                context.out.log(LogLevel::Error, text);
                 return false;
             }
             if outlet.next == Next::SwitchOn && outlet.tries == 0 {
                 let text = format!("Powering on {target} with {id}: it does not read as on after a fencing.");
-                out.log(LogLevel::Warn, text);
+                context.out.log(LogLevel::Warn, text);
             }
             due.push(key.clone());
             true
         });
         for key in due {
-            self.call_outlet(&key, context, executor, out);
+            self.call_outlet(&key, context);
         }
     }
 
-    fn call_outlet(
-        &mut self,
-        key: &(NodeName, String),
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
-    ) {
+    fn call_outlet(&mut self, key: &(NodeName, String), context: &mut Context<'_>) {
         let Some(outlet) = self.outlets.0.get_mut(key) else {
             return;
         };
@@ -289,7 +272,9 @@ impl FencingCoordinator {
             runner: runner.clone(),
         });
         let Some(runner) = runner else {
-            return executor.run_device(id, term, Coordinator::Own, call, out);
+            return context
+                .executor
+                .run_device(id, term, Coordinator::Own, call, context.out);
         };
         let message = Message::RunDevice {
             id,
@@ -300,6 +285,6 @@ impl FencingCoordinator {
             is_word: false,
             said_in: Some(context.term),
         };
-        out.send(To::Node(runner), message);
+        context.out.send(To::Node(runner), message);
     }
 }

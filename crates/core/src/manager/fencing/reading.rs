@@ -2,14 +2,12 @@
 
 use super::record::note_error;
 use super::{
-    Context, FenceRequest, FencingCoordinator, Finished, Job, POLL_MAX_MS, POLL_MS, Phase, current,
+    Context, FenceRequest, FencingCoordinator, Finished, Job, POLL_MAX_MS, POLL_MS, Phase,
 };
 use crate::api::admin::FenceAction;
 use crate::api::event::{AgentResult, Outcome};
-use crate::api::evidence::{Evidence, FenceOutcome};
+use crate::api::evidence::Evidence;
 use crate::base::ids::{Millis, NodeName};
-use crate::manager::executor::Executor;
-use crate::manager::outbox::Outbox;
 use crate::state::{ClusterState, FenceRecord, Presence};
 
 /// So many attempts have failed before this one. An operator's order counts as a first one, but goes on behind all others: whoever has
@@ -26,7 +24,7 @@ pub(super) fn failures(state: &ClusterState, request: &FenceRequest) -> u32 {
     let is_of_it = |record: &&FenceRecord| {
         record.target == request.target && record.boot == request.boot && record.is_on() == is_on
     };
-    let has_failed = |record: &&FenceRecord| matches!(record.outcome, FenceOutcome::Failed(_));
+    let has_failed = |record: &&FenceRecord| record.outcome.is_failed();
     let records = state.fencing.iter().rev().filter(is_of_it);
     let in_a_row = records.take_while(has_failed).count();
     known.max(u32::try_from(in_a_row).unwrap_or(u32::MAX))
@@ -40,7 +38,7 @@ pub(super) fn runner(
     mut runners: Vec<NodeName>,
     before: u64,
 ) -> NodeName {
-    let id = current(job).id.clone();
+    let id = job.device().id.clone();
     let is_reading = action == "power-status";
     if is_reading
         && let Some(runner) = job.ran.get(&id)
@@ -69,7 +67,7 @@ pub(super) fn has_lost_its_runner(job: &Job, state: &ClusterState) -> bool {
 /// "Not run" means that the device has no power state to read. One that has told it has one, and could not be asked: a node of an older
 /// version may say that of any failure. What only cuts a node off from its storage reads on, too, as long as it has not done so.
 pub(super) fn has_no_power_state(job: &Job, result: &AgentResult) -> bool {
-    let device = current(job);
+    let device = job.device();
     let has_told = !device.unfences && job.told.contains(&device.id);
     result.outcome == Outcome::NotRun && !has_told
 }
@@ -78,30 +76,27 @@ impl FencingCoordinator {
     /// A device was asked whether its target is off.
     pub(super) fn was_read(
         &mut self,
-        target: &NodeName,
+        job: &mut Job,
         since: Millis,
         result: &AgentResult,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
-        let job = self.jobs.get_mut(target)?;
         if matches!(result.outcome, Outcome::Exited(0 | 2)) {
-            job.told.insert(current(job).id.clone());
+            job.told.insert(job.device().id.clone());
         }
         if job.reread.is_some() {
-            return self.was_reread(target, result, context, executor, out);
+            return self.was_reread(job, result, context);
         }
         let waited = context.now.mono.since(since);
         match result.outcome {
-            Outcome::Exited(2) => self.next_in_level(target, context, executor, out),
+            Outcome::Exited(2) => self.next_in_level(job, context),
             Outcome::NotRun if job.said_off && has_no_power_state(job, result) => {
                 // The device cannot read the power state: good enough for recovery, not for quorum. What only cuts a node off
                 // from its storage has none to read, and takes nothing from what the level's others have read.
-                if !current(job).unfences {
+                if !job.device().unfences {
                     job.evidence = Evidence::Device;
                 }
-                self.next_in_level(target, context, executor, out)
+                self.next_in_level(job, context)
             }
             _ if job.said_off && waited < POLL_MAX_MS => {
                 job.phase = Phase::Pause {
@@ -112,17 +107,17 @@ impl FencingCoordinator {
             }
             Outcome::Exited(0) => {
                 if job.said_off {
-                    let device = &current(job).id;
+                    let device = &job.device().id;
                     job.last_error =
                         format!("{device} reported success, but the power state is still on");
                 }
-                self.try_again(target, context, executor, out)
+                self.try_again(job, context)
             }
             _ => {
                 if job.said_off {
                     note_error(job, result);
                 }
-                self.try_again(target, context, executor, out)
+                self.try_again(job, context)
             }
         }
     }

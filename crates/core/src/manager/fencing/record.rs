@@ -1,6 +1,6 @@
 //! What is said of a fencing when it is over.
 
-use super::{Context, Finished, Job, Phase, Waiter, current};
+use super::{Context, Finished, Job};
 use crate::api::admin::FenceAction;
 use crate::api::event::{AgentResult, Outcome};
 use crate::api::evidence::FenceOutcome;
@@ -33,17 +33,17 @@ pub(super) fn note_error(job: &mut Job, result: &AgentResult) {
     };
 }
 
-pub(super) fn failed_outcome(job: &Job) -> FenceOutcome {
-    FenceOutcome::Failed(job.last_error.clone())
+/// Ends a job with its last error.
+pub(super) fn fail(job: &Job, context: &Context<'_>) -> Finished {
+    finish(job, FenceOutcome::Failed(job.last_error.clone()), context)
 }
 
 /// With which devices it was done, or tried; those that were to do it, where it ended before any had begun.
 fn used<'j>(job: &'j Job, outcome: &FenceOutcome) -> Vec<&'j Device> {
     let mut used: Vec<&Device> = job.used.iter().collect();
     if matches!(outcome, FenceOutcome::Failed(_)) && !job.levels.is_empty() {
-        let waits = matches!(job.phase, Phase::Delay { .. } | Phase::Noting { .. });
         used = job.switched_off.iter().chain(used).collect();
-        used.extend((!waits).then(|| current(job)));
+        used.extend((!job.is_waiting()).then(|| job.device()));
     }
     if used.is_empty() {
         // What keeps a node from its storage did not do so: it would have to be let in again.
@@ -76,10 +76,7 @@ pub(super) fn finish(job: &Job, outcome: FenceOutcome, context: &Context<'_>) ->
             outcome,
             wall_ms: context.now.wall_ms,
             took_ms: context.now.mono.since(job.began),
-            is_ordered: job
-                .waiters
-                .iter()
-                .any(|waiter| matches!(waiter, Waiter::Request(_))),
+            is_ordered: job.is_ordered(),
         },
         waiters: job.waiters.clone(),
     }

@@ -2,12 +2,9 @@
 //! perhaps a word to its board.
 
 use super::record::note_error;
-use super::{Context, FencingCoordinator, Finished, Job, POLL_MAX_MS, POLL_MS, Phase, current};
+use super::{Context, FencingCoordinator, Finished, Job, POLL_MAX_MS, POLL_MS, Phase};
 use crate::api::admin::FenceAction;
 use crate::api::event::{AgentResult, Outcome};
-use crate::base::ids::NodeName;
-use crate::manager::executor::Executor;
-use crate::manager::outbox::Outbox;
 use crate::state::devices::Device;
 
 /// Each device by itself, once.
@@ -31,26 +28,23 @@ impl FencingCoordinator {
     /// A device was told to power its target on, or asked whether that is on.
     pub(super) fn was_switched_on(
         &mut self,
-        target: &NodeName,
+        job: &mut Job,
         result: &AgentResult,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
         let now = context.now.mono;
-        let job = self.jobs.get_mut(target)?;
-        let device = current(job).clone();
+        let device = job.device().clone();
         match (job.phase, result.outcome) {
             (Phase::Acting, Outcome::Exited(0)) => {
                 job.phase = Phase::Reading { since: now };
-                self.run(target, "power-status", context, executor, out);
+                self.run(job, "power-status", context);
                 return None;
             }
             // "Not run": it has no power state to read.
             (Phase::Reading { .. }, Outcome::Exited(0) | Outcome::NotRun) => {
                 job.says_off.remove(&device.id);
                 job.used.push(device);
-                return self.next_to_switch_on(target, context, executor, out);
+                return self.next_to_switch_on(job, context);
             }
             (Phase::Reading { since }, _) if now.since(since) < POLL_MAX_MS => {
                 let until = now.plus(POLL_MS);
@@ -64,30 +58,27 @@ impl FencingCoordinator {
             (Phase::Acting | Phase::Reading { .. }, _) => note_error(job, result),
             (Phase::Delay { .. } | Phase::Noting { .. } | Phase::Pause { .. }, _) => return None,
         }
-        self.try_again(target, context, executor, out)
+        self.try_again(job, context)
     }
 
     /// The device has done its part, or cannot: one that is dead keeps nobody off.
     pub(super) fn next_to_switch_on(
         &mut self,
-        target: &NodeName,
-        context: &Context<'_>,
-        executor: &mut Executor,
-        out: &mut Outbox,
+        job: &mut Job,
+        context: &mut Context<'_>,
     ) -> Option<Finished> {
-        let job = self.jobs.get_mut(target)?;
         if job.level + 1 < job.levels.len() {
             job.level += 1;
             job.tries = 0;
-            self.begin_device(target, context, executor, out);
+            self.begin_device(job, context);
             return None;
         }
         if let Some(device) = job.says_off.first() {
             job.last_error = still_off(device);
         } else if !job.used.is_empty() {
-            return self.succeeded(target, context, executor, out);
+            return self.succeeded(job, context);
         }
-        self.failed(target, context, executor, out)
+        self.failed(job, context)
     }
 }
 

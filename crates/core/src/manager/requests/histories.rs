@@ -8,7 +8,7 @@ use crate::api::admin::Response;
 use crate::base::ids::{NodeName, base};
 use crate::manager::world::World;
 use crate::state::entry::Entry;
-use crate::state::{ClusterState, NodeStatus, Presence};
+use crate::state::{ClusterState, NodeStatus};
 
 fn nodes_meant(world: &World<'_>, node: Option<NodeName>) -> Result<Vec<NodeName>, Box<Response>> {
     match node {
@@ -93,11 +93,7 @@ pub(super) fn cleanup(
 fn probed<'n>(state: &ClusterState, nodes: impl Iterator<Item = &'n NodeName>) -> String {
     let (online, offline): (Vec<&NodeName>, Vec<&NodeName>) = nodes
         .filter(|node| crate::state::facts::takes_part(state, node))
-        .partition(|node| {
-            state
-                .node(node)
-                .is_some_and(|it| it.presence == Presence::Online)
-        });
+        .partition(|node| state.is_online(node));
     match (online.is_empty(), offline.is_empty()) {
         (true, true) => "there is nothing to probe on a witness".to_owned(),
         (false, true) => format!("probing again on {}", listed(online)),

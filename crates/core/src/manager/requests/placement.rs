@@ -11,9 +11,9 @@ use crate::api::admin::Response;
 use crate::api::reason::Refusal;
 use crate::base::ids::{NodeName, base};
 use crate::manager::world::World;
+use crate::state::MoveRecord;
 use crate::state::facts::{self, Quorum};
 use crate::state::view;
-use crate::state::{MoveRecord, Presence};
 
 /// With more primitives an explanation would keep the daemon from its peers for too long.
 const EXPLAINED_MAX: usize = 2_000;
@@ -36,7 +36,7 @@ pub(super) fn check_move(
             advice: advice.to_owned(),
         })
     };
-    let is_witness = state.members.get(node).is_some_and(|it| it.is_witness);
+    let is_witness = state.is_witness(node);
     let on_witness = || {
         Box::from(Refusal::MoveToWitness {
             resource: resource.to_owned(),
@@ -46,7 +46,7 @@ pub(super) fn check_move(
     if !facts::takes_part(state, node) {
         return Err(on_witness());
     }
-    if state.node(node).map(|it| it.presence) != Some(Presence::Online) {
+    if !state.is_online(node) {
         return Err(Refusal::MoveToOffline {
             resource: resource.to_owned(),
             node: node.clone(),

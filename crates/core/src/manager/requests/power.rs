@@ -2,7 +2,6 @@
 
 use super::member;
 use crate::api::admin::{FenceAction, Response};
-use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::api::reason::{FenceCause, Refusal};
 use crate::base::ids::NodeName;
 use crate::manager::fencing::{FenceRequest, Waiter};
@@ -10,7 +9,7 @@ use crate::manager::outbox::Outbox;
 use crate::manager::world::World;
 use crate::state::entry::Entry;
 use crate::state::facts;
-use crate::state::{ClusterState, FenceRecord, Member, MemberRole, Presence};
+use crate::state::{ClusterState, FenceRecord, Presence};
 
 pub(super) fn confirm(
     world: &World<'_>,
@@ -25,7 +24,7 @@ pub(super) fn confirm(
         return Ok((told, vouched(world, removed, who)));
     }
     let node = member(world, node)?;
-    let presence = world.state.node(&node).map(|status| status.presence);
+    let presence = world.state.presence(&node);
     if world.answers(&node).is_some() {
         return Err(Refusal::NodeResponds { node }.into());
     }
@@ -40,32 +39,16 @@ pub(super) fn confirm(
 }
 
 fn vouched(world: &World<'_>, node: &NodeName, who: &str) -> Entry {
-    Entry::Fencing(FenceRecord {
-        target: node.clone(),
-        boot: world.state.boot(node),
-        action: "off".to_owned(),
-        devices: vec![format!("confirmation by {who}")],
-        by: world.name.clone(),
-        reason: FenceCause::Confirmed.stored(),
-        outcome: FenceOutcome::Confirmed(Evidence::Operator),
-        wall_ms: world.now.wall_ms,
-        took_ms: 0,
-        is_ordered: true,
-    })
+    let (boot, wall_ms) = (world.state.boot(node), world.now.wall_ms);
+    Entry::Fencing(FenceRecord::vouched(node, boot, who, world.name, wall_ms))
 }
 
 pub(super) fn removable(world: &World<'_>, node: &NodeName) -> Result<(), Box<Response>> {
-    let members = &world.state.members;
-    let votes =
-        |(name, member): (&NodeName, &Member)| name != node && member.role == MemberRole::Voter;
-    if !members.iter().any(votes) {
+    if world.state.voters().all(|(name, _)| name == node) {
         return Err(Refusal::LastVoter { node: node.clone() }.into());
     }
     let held: Vec<&str> = world.state.held_by(node).collect();
-    let is_online = world
-        .state
-        .node(node)
-        .is_some_and(|status| status.presence == Presence::Online);
+    let is_online = world.state.is_online(node);
     if !held.is_empty() {
         let (node, resources) = (node.clone(), held.join(", "));
         return Err(match is_online {

@@ -6,9 +6,9 @@ use crate::api::admin::{Lifetime, Response, Switch};
 use crate::api::reason::ChangeEvent;
 use crate::base::ids::{NodeName, base};
 use crate::manager::world::World;
+use crate::state::ClusterState;
 use crate::state::entry::Entry;
 use crate::state::facts::{self, Rules};
-use crate::state::{ClusterState, Presence};
 use crate::state::{devices, document};
 
 pub(super) fn standby(
@@ -70,7 +70,7 @@ fn entered(state: &ClusterState, node: &NodeName) -> String {
 }
 
 fn left(state: &ClusterState, node: &NodeName) -> String {
-    let obstacle = if state.node(node).map(|it| it.presence) != Some(Presence::Online) {
+    let obstacle = if !state.is_online(node) {
         Some("it is offline")
     } else if !facts::takes_part(state, node) {
         Some("it is a witness and runs no resources")

@@ -113,7 +113,7 @@ pub(super) fn node_lost(
 /// Whether a live migration may bring it there when the node has stopped all that it knows of: that goes over another network. Not where the node
 /// had heard that the migration was over.
 fn arrives(state: &ClusterState, node: &NodeName, id: &str, heard: LogIndex) -> bool {
-    let holder = state.holders.get(id).and_then(|nodes| nodes.get(node));
+    let holder = state.holder(node, id);
     holder.is_some_and(|holder| holder.awaited_source(heard).is_some())
 }
 

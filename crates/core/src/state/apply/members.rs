@@ -9,7 +9,7 @@ use crate::api::reason::{NodeEvent, Refusal};
 use crate::api::start::Founder;
 use crate::base::ids::{LogIndex, NodeName, RaftId};
 use crate::base::level::Level;
-use crate::state::{ClusterState, Member, MemberRole, NodeStatus, Presence};
+use crate::state::{ClusterState, Member, NodeStatus, Presence};
 
 /// Admitted a moment ago, but the consensus had no quorum for it: asked for again, with the same certificate, it needs no
 /// second token.
@@ -54,19 +54,12 @@ pub(super) fn admit(
         });
     }
     state.tokens.remove(token_hash);
-    state.members.insert(
-        node.name.clone(),
-        Member {
-            raft_id: RaftId(0),
-            role: MemberRole::Learner,
-            addresses: node.addresses.clone(),
-            fingerprint: node.fingerprint.clone(),
-            is_witness: node.is_witness,
-            is_remote: node.is_remote,
-            joined_wall_ms: wall_ms,
-            speaks: Level::FIRST,
-        },
-    );
+    let member = Member {
+        raft_id: RaftId(0),
+        joined_wall_ms: wall_ms,
+        ..Member::new(node)
+    };
+    state.members.insert(node.name.clone(), member);
     state.nodes.insert(
         node.name.clone(),
         NodeStatus {
@@ -142,11 +135,7 @@ pub fn apply_members(
         member.raft_id = theirs.raft_id;
         member.speaks = theirs.speaks;
         member.addresses.clone_from(&theirs.addresses);
-        member.role = match theirs.role {
-            members::MemberRole::Voter => MemberRole::Voter,
-            members::MemberRole::Learner => MemberRole::Learner,
-            members::MemberRole::Returning => MemberRole::Returning,
-        };
+        member.role = theirs.role;
         state.nodes.entry(theirs.name.clone()).or_default();
     }
     vec![Change::Members]

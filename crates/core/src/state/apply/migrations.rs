@@ -41,8 +41,7 @@ fn ordered_in(action: &str) -> Option<(u64, u64)> {
 
 /// Whether the resource may have arrived since this result of a target: it is looked for once more then.
 pub(super) fn is_too_early(state: &ClusterState, node: &NodeName, report: &Report) -> bool {
-    let nodes = state.holders.get(&report.resource);
-    let holder = nodes.and_then(|nodes| nodes.get(node));
+    let holder = state.holder(node, &report.resource);
     if holder.is_none_or(|holder| holder.source.is_none()) {
         return false;
     }
@@ -105,8 +104,7 @@ fn is_well(report: &Report) -> bool {
 /// Whether it is to be started where a live migration may have brought it, and nobody has looked since. The start would find it running, and
 /// the history would have the start's parameters for those that it runs with.
 pub(super) fn may_have_arrived(state: &ClusterState, intent: &Intent) -> bool {
-    let nodes = state.holders.get(&intent.resource);
-    let holder = nodes.and_then(|nodes| nodes.get(&intent.node));
+    let holder = state.holder(&intent.node, &intent.resource);
     intent.source.is_none() && holder.is_some_and(|holder| holder.source.is_some())
 }
 
@@ -131,7 +129,7 @@ pub(super) fn brings(state: &ClusterState, intent: &Intent) -> Option<Box<Digest
 }
 
 fn started_with<'s>(state: &'s ClusterState, node: &NodeName, id: &str) -> Option<&'s Digests> {
-    let known = state.node(node)?.resources.get(id)?;
+    let known = state.record(node, id)?;
     // A probe that has found it stands for its start.
     let begun = known.operations.values().filter(|known| {
         let is_probe = known.operation == "monitor" && known.interval_ms == 0;
@@ -142,7 +140,7 @@ fn started_with<'s>(state: &'s ClusterState, node: &NodeName, id: &str) -> Optio
 }
 
 fn kept<'s>(state: &'s ClusterState, node: &NodeName, id: &str) -> Option<&'s Digests> {
-    state.holders.get(id)?.get(node)?.brought.as_deref()
+    state.holder(node, id)?.brought.as_deref()
 }
 
 /// A result that stands for its start says what it has brought, not what the agent was called with; until a reload has worked.

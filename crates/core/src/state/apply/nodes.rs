@@ -6,6 +6,8 @@ use super::{Change, owed, probes, unheard, void};
 use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::api::reason::{NodeEvent, Refusal};
 use crate::base::ids::{Boot, Incarnation, NodeName};
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::base::shared::Shared;
 use crate::state::devices::{self, Device};
 use crate::state::{
@@ -106,7 +108,7 @@ pub(super) fn node_up(state: &mut ClusterState, node: NodeName, joined: &Joined)
     status.left_alone.clear();
     let ran_on = std::mem::take(&mut status.runs_on);
     status.awaits_fencing = false;
-    if !is_same_boot && !crate::base::seeded::has(crate::base::seeded::Bug::RebootKeepsHistory) {
+    if !is_same_boot && !seeded::has(Bug::RebootKeepsHistory) {
         forget_life(state, &node);
         state.nodes.entry(node.clone()).or_default().resources = waiting;
     } else if is_same_boot && has_left {
@@ -234,7 +236,7 @@ pub(super) fn device_is_back(state: &mut ClusterState, id: &str) -> Vec<Change> 
 /// others, so that a night with a dead device leaves the history of everything else.
 pub(crate) fn make_room(history: &mut VecDeque<FenceRecord>, most: usize) {
     while history.len() >= most {
-        let failed = |record: &FenceRecord| matches!(record.outcome, FenceOutcome::Failed(_));
+        let failed = |record: &FenceRecord| record.outcome.is_failed();
         let is_repeated = |(place, record): (usize, &FenceRecord)| {
             let is_same = |later: &FenceRecord| {
                 later.target == record.target && later.boot == record.boot && failed(later)
@@ -250,9 +252,7 @@ pub(super) fn fencing(state: &mut ClusterState, mut record: FenceRecord) -> Vec<
     if state.fencing.contains(&record) {
         return void(Refusal::Stale);
     }
-    if matches!(record.outcome, FenceOutcome::Failed(_))
-        && crate::base::seeded::has(crate::base::seeded::Bug::FailedFencingCounts)
-    {
+    if record.outcome.is_failed() && seeded::has(Bug::FailedFencingCounts) {
         record.outcome = FenceOutcome::Confirmed(Evidence::PowerOff);
     }
     let target = record.target.clone();

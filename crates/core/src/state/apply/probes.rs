@@ -182,7 +182,7 @@ fn look_for(state: &mut ClusterState, node: &NodeName, is_meant: impl Fn(&str) -
 fn look_for_handiwork(state: &mut ClusterState, node: &NodeName, id: &str) {
     if probes_all(state)
         || !facts::left_alone(&state.configuration).contains(base(id))
-        || state.held_by(node).any(|held| held == id)
+        || state.holder(node, id).is_some()
     {
         return;
     }

@@ -7,7 +7,10 @@ use super::{Change, migrations, owed, void};
 use crate::api::event::{Outcome, PROMOTED};
 use crate::api::reason::Refusal;
 use crate::api::report::{FailureWeight, Report};
-use crate::base::ids::{Incarnation, NodeName, Term};
+use crate::base::bounds::push_bounded;
+use crate::base::ids::{Incarnation, NodeName};
+use crate::base::seeded;
+use crate::base::seeded::Bug;
 use crate::base::shared::Shared;
 use crate::state::facts;
 use crate::state::{
@@ -47,10 +50,7 @@ pub(crate) fn results(
             if status.recent.contains(&report.action) {
                 continue;
             }
-            if status.recent.len() >= RECENT_MAX {
-                status.recent.pop_front();
-            }
-            status.recent.push_back(report.action.clone());
+            push_bounded(&mut status.recent, RECENT_MAX, report.action.clone());
         }
         let mut report = believed(report);
         migrations::correct(state, &node, &mut report);
@@ -58,9 +58,7 @@ pub(crate) fn results(
             break;
         };
         record_history(status, &report);
-        if has_failed(&report, "start")
-            && crate::base::seeded::has(crate::base::seeded::Bug::FailedStartReleases)
-        {
+        if has_failed(&report, "start") && seeded::has(Bug::FailedStartReleases) {
             record_history(status, &nothing_left(&report));
         }
         migrations::are_earlier(state, &node, &report);
@@ -81,9 +79,7 @@ fn has_failed(report: &Report, operation: &str) -> bool {
 
 /// The report, but for a seeded bug that takes a failed stop for one that worked.
 fn believed(mut report: Report) -> Report {
-    if has_failed(&report, "stop")
-        && crate::base::seeded::has(crate::base::seeded::Bug::FailedStopReleases)
-    {
+    if has_failed(&report, "stop") && seeded::has(Bug::FailedStopReleases) {
         report.result.outcome = Outcome::Exited(0);
     }
     report
@@ -234,9 +230,7 @@ pub(crate) fn record_history(status: &mut NodeStatus, report: &Report) {
     if is_absent {
         // No stop will follow here, which would take it away: the migration would count as broken off wherever the resource runs.
         let departure = format!("{id}_migrate_to_0");
-        if resource.operations.contains_key(&departure)
-            && !crate::base::seeded::has(crate::base::seeded::Bug::DepartureKept)
-        {
+        if resource.operations.contains_key(&departure) && !seeded::has(Bug::DepartureKept) {
             resource.operations.remove(&departure);
         }
     }
@@ -357,8 +351,7 @@ fn record_holder(
     let is_probe = report.operation == "monitor" && report.interval_ms == 0;
     let is_stopped =
         op_status == 0 && ((report.operation == "stop" && rc == 0) || (is_probe && rc == 7));
-    let is_believed = has_failed(report, "start")
-        && crate::base::seeded::has(crate::base::seeded::Bug::FailedStartReleases);
+    let is_believed = has_failed(report, "start") && seeded::has(Bug::FailedStartReleases);
     let is_promoted =
         op_status == 0 && report.operation == "monitor" && matches!(rc, PROMOTED | 9 | 191);
     migrations::source_has_spoken(state, node, report);
@@ -383,13 +376,9 @@ fn record_holder(
         let holder = Holder {
             boot: incarnation.boot,
             action: "probe".to_owned(),
-            term: Term(0),
             index: state.applied,
-            is_open: false,
-            source: None,
-            brought: None,
-            is_source_done: false,
             may_be_promoted: is_promoted,
+            ..Holder::default()
         };
         nodes.insert(node.clone(), holder);
     }
@@ -649,7 +638,8 @@ mod tests {
             is_source_done: false,
             may_be_promoted: false,
         };
-        super::super::intents_stand(&mut state, LogIndex(1), Term(2), Term(2), vec![intent]);
+        let term = crate::base::ids::Term(2);
+        super::super::intents_stand(&mut state, LogIndex(1), term, term, vec![intent]);
         state.nodes.remove(&source);
         let steps = [
             (found, "old"),

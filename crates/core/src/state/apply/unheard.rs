@@ -131,7 +131,7 @@ pub(super) fn history_ends(state: &mut ClusterState, node: &NodeName) {
         return;
     }
     let has_failed = |id: &str| {
-        let record = state.node(node).and_then(|it| it.resources.get(id));
+        let record = state.record(node, id);
         record.is_some_and(|it| it.operations.contains_key(&format!("{id}_last_failure_0")))
     };
     let (may_be_blocked, applied) = (state.held_by(node).any(has_failed), state.applied);

@@ -3,8 +3,8 @@
 use super::{Device, of, topology};
 use crate::api::reason::Wait;
 use crate::base::ids::NodeName;
+use crate::state::ClusterState;
 use crate::state::facts;
-use crate::state::{ClusterState, Member, MemberRole};
 
 /// Why a server is not protected, and the fix.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,9 +50,9 @@ fn gap_among(devices: &[Device], state: &ClusterState, server: &NodeName) -> Opt
     if is_empty || state.members.len() < 2 || !facts::is_fencing_enabled(state) {
         return None;
     }
-    let is_voter = |member: &Member| member.role == MemberRole::Voter;
+
     let lasting = state.members.values().filter(|member| !member.is_remote);
-    let is_of_pair = lasting.count() == 2 && state.members.get(server).is_some_and(is_voter);
+    let is_of_pair = lasting.count() == 2 && state.is_voter(server);
     let status = state.node(server);
     let has_watchdog = status.is_some_and(|status| status.watchdog_ms.is_some());
     match topology::levels(devices, state, server) {

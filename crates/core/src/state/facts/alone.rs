@@ -147,7 +147,7 @@ fn out_of_sight(state: &ClusterState) -> impl Iterator<Item = (&NodeName, &str)>
     let mut found = Vec::new();
     for (node, status) in &state.nodes {
         for (id, _) in status.resources.iter().filter(|(_, it)| is_blind(it)) {
-            let holder = state.holders.get(id).and_then(|nodes| nodes.get(node));
+            let holder = state.holder(node, id);
             if status.presence == Presence::Online && holder.is_some_and(|it| !it.is_open) {
                 found.push((node, id.as_str()));
             }
@@ -183,7 +183,7 @@ pub fn left_running(state: &ClusterState) -> Vec<(&NodeName, &str)> {
 /// Whether the history says that an instance is promoted there: the last entry that tells its role counts.
 #[must_use]
 pub fn is_promoted(state: &ClusterState, node: &NodeName, id: &str) -> bool {
-    let record = state.node(node).and_then(|status| status.resources.get(id));
+    let record = state.record(node, id);
     let known = record
         .into_iter()
         .flat_map(|record| record.operations.values());

@@ -5,7 +5,7 @@ use quorate_model::cib::{Cib, SetKind};
 use super::{empty_set, pair_of, set_meta};
 use crate::base::ids::NodeName;
 use crate::state::devices::{self, Device};
-use crate::state::{ClusterState, FenceRecord, Presence};
+use crate::state::{ClusterState, FenceRecord};
 
 /// The node attribute that tells the scheduler that a node has been unfenced in this boot.
 const UNFENCED: &str = "#node-unfenced";
@@ -27,12 +27,12 @@ pub(super) fn add(cib: &mut Cib, state: &ClusterState) {
     );
     for node in &mut cib.status.nodes {
         let name = NodeName::from(node.uname.as_str());
-        if state.node(&name).map(|status| status.presence) != Some(Presence::Online) {
+        if !state.is_online(&name) {
             continue;
         }
         let gates = devices::unfencing_among(&all, &name);
         let is_unfenced = state.nodes[&name].transient.contains_key(UNFENCED);
-        let is_witness = state.members.get(&name).is_some_and(|it| it.is_witness);
+        let is_witness = state.is_witness(&name);
         let needs_nothing = match is_declared {
             // A witness has no access to the disks, and every device is probed there too.
             true => is_witness && gates.is_empty(),

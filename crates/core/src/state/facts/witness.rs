@@ -1,6 +1,6 @@
 //! Witnesses: voters that run nothing but what the operator ties to them.
 
-use quorate_model::cib::{CloneChild, Configuration, Constraint, Location, Resource, RulePart};
+use quorate_model::cib::{Configuration, Constraint, Location, Resource, RulePart};
 use quorate_model::pattern::Names;
 
 use crate::base::ids::NodeName;
@@ -9,10 +9,7 @@ use crate::state::ClusterState;
 /// A witness takes part in decisions only where a constraint names it, or where it may still be running what one named it for.
 #[must_use]
 pub fn takes_part(state: &ClusterState, name: &NodeName) -> bool {
-    let is_witness = state
-        .members
-        .get(name)
-        .is_some_and(|member| member.is_witness);
+    let is_witness = state.is_witness(name);
     !is_witness || is_named(state, name) || state.held_by(name).next().is_some()
 }
 
@@ -50,7 +47,7 @@ pub(super) fn bans(state: &ClusterState) -> Vec<Constraint> {
         .filter(|(name, member)| member.is_witness && takes_part(state, name));
     for (witness, _) in witnesses {
         for resource in &configuration.resources {
-            let names = names(resource);
+            let names = Vec::from_iter(resource.ids());
             let Some(id) = names.first() else { continue };
             let is_tied = configuration.constraints.iter().any(|constraint| {
                 matches!(constraint, Constraint::Location(location)
@@ -97,23 +94,6 @@ fn is_about(
         || pattern
             .and_then(Names::parse)
             .is_some_and(|chosen| chosen.find(names[0]).is_some())
-}
-
-/// The names of a resource and of what is in it, its own first; a template is none.
-fn names(resource: &Resource) -> Vec<&str> {
-    let mut names: Vec<&str> = match resource {
-        Resource::Primitive(_) => Vec::new(),
-        Resource::Template(_) => return Vec::new(),
-        Resource::Group(group) => vec![&group.id],
-        Resource::Clone(clone) => match &clone.child {
-            CloneChild::Primitive(_) => vec![&clone.id],
-            CloneChild::Group(group) => vec![&clone.id, &group.id],
-        },
-        Resource::Bundle(bundle) => vec![&bundle.id],
-    };
-    let inner = resource.primitives().iter();
-    names.extend(inner.map(|primitive| primitive.id.as_str()));
-    names
 }
 
 #[cfg(test)]

@@ -63,7 +63,7 @@ fn restarted(orders: &[Order]) -> Executor {
     let remembered = orders
         .iter()
         .zip(1..)
-        .map(|(order, run)| (format!("order/{}/{run}", order.name), encode(order)));
+        .map(|(order, run)| (format!("order/{}/{run}", order.name), cbor::encode(order)));
     restarted_with(remembered.collect())
 }
 
