@@ -19,6 +19,8 @@ pub(super) struct Daemons {
     /// The first is the founder.
     pub nodes: Vec<Node>,
     place: Place,
+    /// Holds their runtime directories.
+    _tmpfs: Place,
 }
 
 impl Daemons {
@@ -26,12 +28,15 @@ impl Daemons {
     pub fn start(program: &Path, count: u8, join_options: &[&str]) -> Result<Self, String> {
         // A socket's path has to be short.
         let name = format!("quorate-members-{}", std::process::id());
-        let place = Place(std::env::temp_dir().join(name));
+        let place = Place(std::env::temp_dir().join(&name));
+        // As `/run` is on a real host. On a disk, creating the many short-lived files there costs more the more of them there were.
+        let tmpfs = Place(Path::new("/dev/shm").join(name));
         let mut nodes: Vec<Node> = Vec::new();
         for number in 0..count {
             let mut node = Node {
                 program: program.to_owned(),
                 directory: place.0.join(format!("n{number}")),
+                runtime: tmpfs.0.join(format!("n{number}")),
                 number,
                 daemon: None,
             };
@@ -50,7 +55,11 @@ impl Daemons {
             let nodes = status["nodes"].as_array().map_or(&[][..], Vec::as_slice);
             nodes.iter().filter(|it| it["is_online"] == true).count() == usize::from(count)
         })?;
-        Ok(Self { nodes, place })
+        Ok(Self {
+            nodes,
+            place,
+            _tmpfs: tmpfs,
+        })
     }
 
     /// A directory for files that are needed as long as the cluster.
@@ -72,6 +81,7 @@ impl Drop for Place {
 pub(super) struct Node {
     program: PathBuf,
     directory: PathBuf,
+    runtime: PathBuf,
     number: u8,
     daemon: Option<Child>,
 }
@@ -81,13 +91,13 @@ impl Node {
         let mut command = Command::new(&self.program);
         command.args(words);
         let variables = [
-            ("CONFIG", "etc"),
-            ("STATE", "var"),
-            ("RUN", "run"),
-            ("SOCKET", "run/socket"),
+            ("CONFIG", self.directory.join("etc")),
+            ("STATE", self.directory.join("var")),
+            ("RUN", self.runtime.clone()),
+            ("SOCKET", self.runtime.join("socket")),
         ];
         for (name, path) in variables {
-            command.env(format!("QUORATE_{name}"), self.directory.join(path));
+            command.env(format!("QUORATE_{name}"), path);
         }
         command
     }
