@@ -34,8 +34,7 @@ use crate::api::start::{Start, Timing};
 use crate::base::bounds::detection_ms;
 use crate::base::ids::{Incarnation, Lineage, LogIndex, Millis, NodeName, Now, Tag, Term};
 use crate::base::level::Level;
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 #[cfg(not(test))]
 use crate::engine::Engine;
 use crate::engine::{EngineInput, EngineOutput, EngineStart, PairFencing, Settings};

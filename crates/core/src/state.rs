@@ -36,8 +36,7 @@ use crate::api::reason::Halt;
 use crate::api::start::Founder;
 use crate::base::ids::{Boot, Incarnation, Lineage, LogIndex, NodeName, RaftId, Session, Term};
 use crate::base::level::Level;
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::base::shared::Shared;
 
 /// Entries of the fencing history that are kept.

@@ -11,8 +11,7 @@ use crate::base::bounds::push_bounded;
 use crate::base::ids::{Incarnation, Millis, NodeName};
 use crate::base::level::Level;
 use crate::base::rng::Rng;
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::base::timing::Timing;
 use crate::engine::{ContactState, EngineOutput};
 

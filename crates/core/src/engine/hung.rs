@@ -8,8 +8,7 @@ use super::Engine;
 use crate::api::event::LogLevel;
 use crate::api::reason::Halt;
 use crate::base::ids::{Millis, NodeName};
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 
 /// Detection times that a leader waits for one write. To lead anew costs the others less than a wait does.
 const LEADS_FOR: u64 = 3;

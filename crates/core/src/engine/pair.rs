@@ -5,8 +5,7 @@
 
 use crate::base::ids::{Boot, Millis, NodeName, PairRequest};
 use crate::base::retries::Retries;
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::engine::{Blocked, EngineOutput, PairFencing, Settings};
 
 /// What is known of the pair in this step.

@@ -264,7 +264,8 @@ impl Engine {
         }
     }
 
-    /// Whether a majority of the other voters has answered the last probes; an error if it is lost. The change before this one may have changed what was true when it was asked for.
+    /// Whether a majority of the other voters has answered the last probes; an error if that majority is lost. An earlier change
+    /// may have altered this since the request was made.
     fn others_answer(&self, gone: u64, node: &NodeName) -> Result<bool, Refusal> {
         let mut left = self.roster.voters();
         left.retain(|voter| *voter != gone);

@@ -23,8 +23,7 @@ use crate::base::bounds::push_bounded;
 use crate::base::cbor;
 use crate::base::ids::{Incarnation, Millis, NodeName, Now, RunId, Term};
 use crate::base::invariants::{Checked, require};
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::manager::outbox::{Outbox, To};
 
 /// Results that are sent again until the log has them: every so often.

@@ -6,8 +6,7 @@ use quorate_scheduler::plan::{Action, ActionId, ActionKind, Plan};
 
 use crate::api::reason::Trigger;
 use crate::base::ids::{Millis, Term};
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::manager::orders::{is_post_notification, is_promotable, primitive_of};
 use crate::manager::window::Window;
 

@@ -6,8 +6,7 @@ use crate::api::event::AgentCall;
 use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::api::reason::{DeviceRefusal, FenceCause, Refusal};
 use crate::base::ids::{Boot, LogIndex, NodeName, Term};
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::manager::executor::Coordinator;
 use crate::manager::fencing::{Context, FencingCoordinator, Finished, Waiter};
 use crate::manager::outbox::{Outbox, Purpose};
@@ -52,7 +51,7 @@ impl Node {
         });
         if let Some(boot) = reboots.filter(|_| !is_refused && !is_word) {
             self.with_fencing(out, |fencing, context| {
-                fencing.runs_for(&call, boot, context)
+                fencing.runs_for(&call, boot, context);
             });
         }
         if !is_refused && call.action == "off" && call.target.as_ref() == Some(&from.0) {

@@ -256,7 +256,7 @@ impl Node {
         if let Some((name, _)) = contacts.find(|(name, it)| it.is_foreign && lost.contains(*name)) {
             return Err(Refusal::RecoverRival { node: name.clone() }.into());
         }
-        let answering = self.state.members.keys().find(|name| self.is_up(*name));
+        let answering = self.state.members.keys().find(|name| self.is_up(name));
         if let Some(name) = answering {
             let node = name.clone();
             return Err(match lost.contains(name) {

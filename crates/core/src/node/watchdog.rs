@@ -8,8 +8,7 @@
 use crate::api::event::{Effect, LogLevel};
 use crate::base::ids::Millis;
 use crate::base::lease::WATCHDOG_WAITS;
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::manager::outbox::Outbox;
 use crate::state::NodeStatus;
 use crate::state::devices;

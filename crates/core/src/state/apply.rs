@@ -25,8 +25,7 @@ use crate::api::reason::{ChangeEvent, Refusal};
 use crate::api::start::Genesis;
 use crate::base::bounds::push_bounded;
 use crate::base::ids::{Incarnation, Lineage, LogIndex, NodeName, Term, base};
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::state::entry::{AttributeChange, Entry, Intent};
 use crate::state::running::ask_for_restart;
 use crate::state::{

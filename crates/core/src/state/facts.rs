@@ -20,8 +20,7 @@ use quorate_model::status::{
 use quorate_model::text::{Interner, Text};
 
 use crate::base::ids::{NodeName, base};
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::base::shared::Shared;
 use crate::state::{ClusterState, NodeStatus, OpRecord, Presence, ResourceRecord};
 use crate::state::{document, probes};

@@ -7,8 +7,7 @@ use super::saved::{self, SnapshotRecord};
 use super::{Consensus, Out, changed, library, limit_inflight};
 use crate::api::batch::{Batch, StoreOp};
 use crate::base::ids::BatchId;
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::engine::wire::entry::{Content, LogEntry};
 
 /// What is done once a batch is durable.

@@ -8,8 +8,7 @@ use crate::api::batch::{Batch, Saved, StoreOp};
 use crate::api::start::Identity;
 use crate::base::ids::NodeName;
 use crate::base::level::Level;
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 
 /// The log: index to encoded entry.
 const LOG: TableDefinition<u64, &[u8]> = TableDefinition::new("log");

@@ -6,8 +6,7 @@
 
 use crate::api::members::MemberChange;
 use crate::base::ids::NodeName;
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::manager::outbox::Outbox;
 use crate::manager::world::World;
 use crate::state::Presence;

@@ -8,8 +8,7 @@ use crate::api::message::{Order, OrderKind};
 use crate::api::report::FailureWeight;
 use crate::api::start::Inventory;
 use crate::base::ids::{Now, RunId, Term};
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::manager::outbox::Outbox;
 use crate::state::apply::undegraded;
 

@@ -9,8 +9,7 @@ use crate::api::message::{Order, OrderKind};
 use crate::api::report::{FailureWeight, Report};
 use crate::base::cbor;
 use crate::base::ids::{Now, RunId};
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::manager::outbox::Outbox;
 use crate::state::apply::{is_failure, rc_and_status};
 use crate::state::marks::is_local;
@@ -210,8 +209,8 @@ impl Executor {
             && self.queues.get(resource).is_none_or(VecDeque::is_empty)
     }
 
-    /// The monitors that are due and ready, and have a slot. First come the ones whose process has exited, then the first runs, which the leader
-    /// waits for, then the latest.
+    /// The monitors that are due and ready, and have a slot. First come the ones whose process has exited, then the first runs, which
+    /// the leader waits for, then the latest.
     pub(super) fn due_monitors(&self, now: Now) -> Vec<String> {
         let [has_urgent_slot, has_slot] = [Urgency::Recovery, Urgency::Monitor]
             .map(|urgency| self.slots.free_at(urgency) <= now.mono);

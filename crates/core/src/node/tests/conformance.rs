@@ -340,11 +340,9 @@ impl<'a> Day<'a> {
             } if node.0 != "w" => {
                 self.logs(What::Joined(number_of(&node.0), small(incarnation.boot)));
             }
-            Entry::Fencing(record) if !record.is_on() => {
-                if record.outcome.is_confirmed() {
-                    let (target, boot) = (number_of(&record.target.0), small(record.boot));
-                    self.logs(What::Fenced(target, boot));
-                }
+            Entry::Fencing(record) if !record.is_on() && record.outcome.is_confirmed() => {
+                let (target, boot) = (number_of(&record.target.0), small(record.boot));
+                self.logs(What::Fenced(target, boot));
             }
             Entry::Results {
                 node,

@@ -6,8 +6,7 @@ use super::{Change, owed, probes, unheard, void};
 use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::api::reason::{NodeEvent, Refusal};
 use crate::base::ids::{Boot, Incarnation, NodeName};
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::base::shared::Shared;
 use crate::state::devices::{self, Device};
 use crate::state::{

@@ -9,8 +9,7 @@ use crate::api::reason::Refusal;
 use crate::api::report::{FailureWeight, Report};
 use crate::base::bounds::push_bounded;
 use crate::base::ids::{Incarnation, NodeName};
-use crate::base::seeded;
-use crate::base::seeded::Bug;
+use crate::base::seeded::{self, Bug};
 use crate::base::shared::Shared;
 use crate::state::facts;
 use crate::state::{
