@@ -357,6 +357,7 @@ fn resource_lines(
     standing: &Standing,
     lines: Vec<resources::Line>,
 ) -> Vec<ResourceLine> {
+    let left = quorate_core::state::facts::left_running(state);
     lines
         .into_iter()
         .map(|line| ResourceLine {
@@ -379,7 +380,7 @@ fn resource_lines(
             depth: line.depth,
             spec: line.spec,
         })
-        .map(|line| line.treated(standing))
+        .map(|line| line.treated(standing, &left))
         .collect()
 }
 

@@ -69,6 +69,8 @@ pub struct Restrictions {
     pub missing_tickets: BTreeSet<String>,
     /// Nodes that it may not run on because it reached its `migration-threshold` there.
     pub failed_out_of: BTreeSet<String>,
+    /// Nodes that may still be running it, although the cluster cannot check.
+    pub may_run_on: BTreeSet<String>,
 }
 
 impl Restrictions {
@@ -81,6 +83,7 @@ impl Restrictions {
             locked_to: instances.iter().find_map(|one| one.locked_to.clone()),
             missing_tickets: tickets.cloned().collect(),
             failed_out_of: at_threshold.map(|(node, _)| node.clone()).collect(),
+            may_run_on: BTreeSet::new(),
         }
     }
 
@@ -93,7 +96,9 @@ impl Restrictions {
         let tickets = tickets.map(|ticket| format!("ticket {ticket} is not granted"));
         let failed = self.failed_out_of.iter();
         let failed = failed.map(|node| format!("reached migration-threshold on {node}"));
-        locked.chain(tickets).chain(failed).collect()
+        let left = self.may_run_on.iter();
+        let left = left.map(|node| format!("may still be running on {node}"));
+        locked.chain(tickets).chain(failed).chain(left).collect()
     }
 }
 
@@ -286,12 +291,17 @@ impl NodeLine {
 }
 
 impl ResourceLine {
-    /// Takes over how the scheduler treats this resource and its active instances.
-    pub(super) fn treated(mut self, standing: &Standing) -> Self {
+    /// Takes over how the scheduler treats this resource and its active instances. `left` is what may be running unchecked.
+    pub(super) fn treated(mut self, standing: &Standing, left: &[(&NodeName, &str)]) -> Self {
         let instances = standing.resources.get(&self.id);
         let instances = instances.map_or(&[][..], Vec::as_slice);
         self.management = Management::of(instances);
         self.restrictions = Restrictions::of(instances);
+        for (node, id) in left {
+            if base(id) == self.id && !self.active.iter().any(|it| it.node == node.0) {
+                self.restrictions.may_run_on.insert(node.0.clone());
+            }
+        }
         self.is_disabled = self.restrictions.target_role == Some("Stopped");
         for active in &mut self.active {
             let own = instances.iter().find(|one| {

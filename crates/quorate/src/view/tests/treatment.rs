@@ -291,3 +291,17 @@ fn the_xml_equals_pacemakers() {
         );
     }
 }
+
+#[test]
+fn what_an_offline_node_may_have_left_running_is_not_just_called_stopped() {
+    let (mut state, local) = eventful("");
+    let holder = [("n2".into(), quorate_core::state::Holder::default())];
+    state.holders.insert("unmanaged".into(), holder.into());
+    state.nodes.get_mut("n2").unwrap().presence = Presence::Left;
+    let text = status(&(state, local));
+    let line = text.lines().find(|line| line.starts_with("  unmanaged "));
+    assert!(
+        line.is_some_and(|line| line.ends_with("(unmanaged, may still be running on n2)")),
+        "{text}"
+    );
+}
