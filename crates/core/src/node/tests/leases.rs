@@ -41,7 +41,7 @@ fn who_stood_still_while_it_wrote_looks_again_before_it_fences() {
         cluster.run(3_000);
         cluster.engine_of("n2").has_lease = true;
         cluster.run(5_000);
-        let _told = cluster.trace.join("\n");
+
         let case = format!("{has_lease} {is_written} {is_back}");
         assert_eq!(offs(&cluster, "left") == 0, is_back, "{case}");
     }

@@ -630,7 +630,7 @@ impl Cluster {
         self.trace
             .iter()
             .position(|line| line.ends_with(&format!(" {what}")))
-            .unwrap_or_else(|| panic!("no {what} in"))
+            .unwrap_or_else(|| panic!("the trace has no {what}"))
     }
 
     /// Equal index, equal state.
