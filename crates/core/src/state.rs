@@ -615,7 +615,7 @@ pub struct FenceRecord {
 
 impl FenceRecord {
     /// An operator, `who`, has confirmed to the node `by` that this boot is off.
-    pub(crate) fn vouched(
+    pub(crate) fn confirmed_by_operator(
         target: &NodeName,
         boot: Boot,
         who: &str,
@@ -844,7 +844,7 @@ impl ClusterState {
         (may_act && nodes.contains_key(source)).then_some(source)
     }
 
-    /// Where the log has the node, if it has it.
+    /// The node's presence, or `None` for an unknown node.
     pub(crate) fn presence(&self, node: &NodeName) -> Option<Presence> {
         self.node(node).map(|status| status.presence)
     }

@@ -218,7 +218,7 @@ impl Job {
         self.is_sure || !self.was_silent || self.request.action == FenceAction::On
     }
 
-    /// Asks the job's runner for a call of its device, or only for word of that.
+    /// Asks the runner to call the device or, with `is_word`, only for the result of an earlier request.
     fn ask(&self, term: Term, call: AgentCall, is_word: bool, context: &mut Context<'_>) {
         let is_reboot = self.request.action == FenceAction::Reboot && self.phase == Phase::Acting;
         let message = Message::RunDevice {
@@ -684,7 +684,7 @@ impl FencingCoordinator {
                 job.overdue = Millis(u64::MAX);
                 let is_open = job.phase == Phase::Acting && job.run != 0;
                 if is_open && !seeded::has(Bug::UnansweredLeftOff) {
-                    // It may have acted, and whoever ran it died before it could tell.
+                    // The device may have acted although its runner never reported a result.
                     job.switched_off.push(job.device().clone());
                 }
                 job.run = 0;
@@ -745,7 +745,7 @@ impl FencingCoordinator {
 
     /// An operator has made sure that this boot is off: no device tries any more, lest it end the next one. Unless somebody
     /// asked for just that, or a pair's quorum rests on what a device says.
-    pub fn vouched(&mut self, target: &NodeName, boot: Boot, context: &mut Context<'_>) {
+    pub fn operator_confirmed(&mut self, target: &NodeName, boot: Boot, context: &mut Context<'_>) {
         let is_over = |job: &Job| {
             job.request.boot == boot
                 && job.request.action != FenceAction::On

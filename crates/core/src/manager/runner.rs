@@ -199,12 +199,12 @@ impl Runner {
         self.abort(&why.stored());
     }
 
-    /// Ends the running actions that are meant. Returns whether there were any.
-    pub fn end_running(&mut self, end: Step, is_meant: impl Fn(&Action, Step) -> bool) -> bool {
-        let mut meant = Vec::from_iter(self.running());
-        meant.retain(|id| is_meant(self.action(*id), self.step(*id)));
-        meant.iter().for_each(|id| self.set(*id, end));
-        !meant.is_empty()
+    /// Ends the running actions that match. Returns whether there were any.
+    pub fn end_running(&mut self, end: Step, matches: impl Fn(&Action, Step) -> bool) -> bool {
+        let mut ended = Vec::from_iter(self.running());
+        ended.retain(|id| matches(self.action(*id), self.step(*id)));
+        ended.iter().for_each(|id| self.set(*id, end));
+        !ended.is_empty()
     }
 
     /// Puts an action where it belongs, by its step and its inputs.
@@ -350,7 +350,7 @@ impl Runner {
         ready
     }
 
-    /// The same for a caller that asks at every step: the waiting actions are gone through only if something has changed.
+    /// Like `ready`, but skips the search if the last one found nothing and no action has changed since.
     pub fn next_ready(&mut self, now: Millis) -> Vec<ActionId> {
         if self.is_stuck {
             debug_assert_eq!(self.ready(now), [], "only a change makes an action ready");

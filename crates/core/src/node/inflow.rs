@@ -311,7 +311,7 @@ impl Node {
                 {
                     let (target, boot) = (record.target.clone(), record.boot);
                     self.with_fencing(out, |fencing, context| {
-                        fencing.vouched(&target, boot, context);
+                        fencing.operator_confirmed(&target, boot, context);
                     });
                 }
                 self.tell_engine_of(node);

@@ -231,7 +231,7 @@ impl Node {
         }
         for node in &lost {
             let (boot, wall_ms) = (self.state.boot(node), self.now.wall_ms);
-            let record = FenceRecord::vouched(node, boot, who, &self.name, wall_ms);
+            let record = FenceRecord::confirmed_by_operator(node, boot, who, &self.name, wall_ms);
             self.unlogged.keep(record);
         }
         let names: Vec<&str> = lost.iter().map(|name| name.0.as_str()).collect();

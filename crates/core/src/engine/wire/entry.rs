@@ -258,7 +258,7 @@ impl Record {
 }
 
 impl Change {
-    /// One that nobody waits for, without addresses or a certificate.
+    /// A change with no origin, addresses or certificate.
     #[must_use]
     pub fn new(kind: ChangeKind, raft_id: u64, name: &NodeName) -> Self {
         Self {

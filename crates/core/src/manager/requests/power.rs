@@ -40,7 +40,9 @@ pub(super) fn confirm(
 
 fn vouched(world: &World<'_>, node: &NodeName, who: &str) -> Entry {
     let (boot, wall_ms) = (world.state.boot(node), world.now.wall_ms);
-    Entry::Fencing(FenceRecord::vouched(node, boot, who, world.name, wall_ms))
+    Entry::Fencing(FenceRecord::confirmed_by_operator(
+        node, boot, who, world.name, wall_ms,
+    ))
 }
 
 pub(super) fn removable(world: &World<'_>, node: &NodeName) -> Result<(), Box<Response>> {
