@@ -455,7 +455,7 @@ impl Cluster {
             .trace
             .iter()
             .find(|line| line.ends_with(&format!(" {what}")))
-            .unwrap_or_else(|| panic!("no {what} in"));
+            .unwrap_or_else(|| panic!("the trace has no {what}"));
         line.trim()
             .split(' ')
             .next()
