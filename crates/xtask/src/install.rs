@@ -112,7 +112,7 @@ const POLICY: &str = "#!/bin/sh\n# While a task of this project installs package
 
 /// Installs the packages that are named behind the policy. No daemon starts by it, nor at the next boot: nobody has asked for one. A shell
 /// sees to that, since it cleans up also when this task is interrupted. A policy that is there already is its owner's, unless an earlier run
-/// was killed over it. Where there was no systemd, nothing starts at boot.
+/// was killed over it. Where there was no systemd, nothing starts at boot. No package is removed to make room.
 const INSTALL: &str = r#"
 policy=/usr/sbin/policy-rc.d
 text=$1
@@ -135,7 +135,7 @@ end() {
 trap end EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM HUP
-apt-get update -q && apt-get install -q -y --no-install-recommends "$@"
+apt-get update -q && apt-get install -q -y --no-remove --no-install-recommends "$@"
 "#;
 
 /// Hosts on this machine can be made by root only; who is not is told at once what else is missing.
@@ -195,9 +195,38 @@ pub fn ensure(packages: &[&str]) -> Result<(), String> {
         .status();
     match status {
         Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(format!("`apt-get install {what}` failed: {status}")),
+        Ok(status) => Err(conflict(&what, &simulate_install(&missing))
+            .unwrap_or_else(|| format!("`apt-get install {what}` failed: {status}"))),
         Err(error) => Err(format!("a shell cannot be run: {error}")),
     }
+}
+
+/// What apt would do if it were allowed to remove packages.
+fn simulate_install(packages: &[&str]) -> String {
+    let output = Command::new("apt-get")
+        .args(["install", "--simulate", "--no-install-recommends"])
+        .args(packages)
+        .stdin(Stdio::null())
+        .output();
+    let stdout = output.map(|output| output.stdout).unwrap_or_default();
+    String::from_utf8_lossy(&stdout).into_owned()
+}
+
+/// The error for an installation that would remove packages, if apt's `simulation` of it shows that.
+fn conflict(wanted: &str, simulation: &str) -> Option<String> {
+    let removed: Vec<&str> = simulation
+        .lines()
+        .filter_map(|line| line.strip_prefix("Remv ").or(line.strip_prefix("Purg ")))
+        .filter_map(|rest| rest.split_whitespace().next())
+        .collect();
+    (!removed.is_empty()).then(|| {
+        format!(
+            "installing {wanted} would remove {}, so nothing was installed. Resolve the conflict with `apt-get install \
+             --no-install-recommends {wanted}`, then run this task again. If the installed package is a backport, add \
+             `PACKAGE/bookworm` to downgrade it instead",
+            removed.join(" ")
+        )
+    })
 }
 
 /// Makes sure that the token cache client of the tests lies in `token-client` of the target directory. It is of no use to who may make no
@@ -373,4 +402,19 @@ fn installed(package: &str) -> bool {
         .stderr(Stdio::null())
         .output();
     output.is_ok_and(|output| output.stdout == b"install ok installed")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_conflict_names_the_packages_that_apt_would_remove() {
+        let installs = "Inst seabios (1.16.2-1 Debian:12.15/oldstable [all])\n";
+        assert_eq!(conflict("qemu-system-x86", installs), None);
+        let removes = "Remv qemu-utils [1:10.0.2+ds-2+deb13u1~bpo12+1]\nPurg ovmf [2022.11-6]\n";
+        let error = conflict("qemu-system-x86", &format!("{removes}{installs}"));
+        let error = error.expect("a conflict");
+        assert!(error.contains("would remove qemu-utils ovmf,"), "{error}");
+    }
 }
