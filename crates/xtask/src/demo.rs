@@ -17,7 +17,7 @@ use crate::demo_galera::GaleraDemo;
 use crate::demo_openstack::{Extras, OpenStackDemo};
 use crate::demo_rabbitmq::RabbitmqDemo;
 use crate::demo_web::WebPage;
-use crate::install;
+use crate::{diagnosis, install};
 
 /// A database that survives its machine: ten faults, one after the other.
 #[derive(Debug, Args)]
@@ -427,7 +427,7 @@ impl Demo {
             false => named,
         };
         let run = |fault, progress: &mut dyn FnMut(&str)| scenario.run(fault, progress);
-        let mut played = play_all(&faults, Mishap::title, &|text| self.say(text), run);
+        let mut played = play_all(lab, &faults, Mishap::title, &|text| self.say(text), run);
         played.rows = scenario.acknowledged();
         Ok(played)
     }
@@ -443,8 +443,10 @@ pub struct Played {
     pub stuck: Option<LabError>,
 }
 
-/// Plays faults one after the other and tells of each; ends with the first that does not come to an end.
+/// Plays faults one after the other and tells of each; ends with the first that does not come to an end. A failed one is followed by the
+/// state of the hosts.
 pub fn play_all<K: Copy>(
+    lab: &Lab,
     faults: &[K],
     title: fn(K) -> &'static str,
     say: &dyn Fn(&str),
@@ -464,6 +466,7 @@ pub fn play_all<K: Copy>(
         let result = match run(*fault, &mut |text| say(&format!("    {text}"))) {
             Ok(result) => result,
             Err(error) => {
+                say(&format!("    FAILED: {error}{}", diagnosis::of(lab)));
                 played.stuck = Some(error);
                 break;
             }
@@ -471,6 +474,9 @@ pub fn play_all<K: Copy>(
         say(&format!("    {}", line(&result)));
         for problem in &result.problems {
             say(&format!("    PROBLEM: {problem}"));
+        }
+        if !result.problems.is_empty() {
+            say(&diagnosis::of(lab));
         }
         played.results.push(result);
     }

@@ -53,7 +53,7 @@ impl GaleraDemo<'_> {
         };
         let faults: Vec<GaleraFault> = GaleraFault::ALL.into_iter().filter(is_chosen).collect();
         let run = |fault, progress: &mut dyn FnMut(&str)| scenario.run(fault, progress);
-        let mut played = play_all(&faults, GaleraFault::title, self.say, run);
+        let mut played = play_all(lab, &faults, GaleraFault::title, self.say, run);
         played.rows = scenario.acknowledged();
         Ok(played)
     }

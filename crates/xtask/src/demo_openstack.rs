@@ -63,7 +63,8 @@ impl OpenStackDemo<'_> {
         let scenario = Scenario::start(lab, Load::start(lab, &workstation)?)?;
         say("clients issue tokens, create keypairs, call the conductor and publish messages");
         let extras = RefCell::new(Extras::default());
-        let mut played = play_all(&self.faults, Fault::title, say, |fault, progress| {
+        let faults = &self.faults;
+        let mut played = play_all(lab, faults, Fault::title, say, |fault, progress| {
             let (result, outages) = scenario.run(fault, progress)?;
             let parts = outages
                 .iter()

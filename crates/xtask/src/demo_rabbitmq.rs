@@ -7,6 +7,8 @@ use quorate_lab::demo::{BrokerFault, BrokerResult, BrokerScenario, Cluster, Peer
 use quorate_lab::rabbitmq::{self, Agent, CONTROLLERS, Setup};
 use quorate_lab::{Lab, LabError, LabOptions};
 
+use crate::diagnosis;
+
 /// What the demo was asked for.
 pub struct RabbitmqDemo<'a> {
     /// Only these faults; all when empty.
@@ -103,6 +105,7 @@ impl RabbitmqDemo<'_> {
             let result = match scenario.run(fault, &mut |text| (self.say)(&format!("    {text}"))) {
                 Ok(result) => result,
                 Err(error) => {
+                    (self.say)(&format!("    FAILED: {error}{}", diagnosis::of(lab)));
                     outcome.stuck = Some(error);
                     break;
                 }
@@ -110,6 +113,9 @@ impl RabbitmqDemo<'_> {
             (self.say)(&format!("    {}", line(&result)));
             for problem in &result.base.problems {
                 (self.say)(&format!("    PROBLEM: {problem}"));
+            }
+            if !result.base.problems.is_empty() {
+                (self.say)(&diagnosis::of(lab));
             }
             each(&result);
             outcome.results.push(result);

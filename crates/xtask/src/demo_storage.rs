@@ -26,7 +26,8 @@ pub fn on_lab(
         ..Extras::default()
     });
     say("the client writes four rows a second through the virtual address");
-    let mut played = play_all(faults, StorageFault::title, say, |fault, progress| {
+    let title = StorageFault::title;
+    let mut played = play_all(lab, faults, title, say, |fault, progress| {
         let (result, evidence) = scenario.borrow_mut().run(fault, progress)?;
         progress(&evidence);
         extras.borrow_mut().remarks.push(evidence);

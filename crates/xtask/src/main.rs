@@ -11,6 +11,7 @@ mod demo_openstack;
 mod demo_rabbitmq;
 mod demo_storage;
 mod demo_web;
+mod diagnosis;
 mod dice;
 mod fuzz;
 mod install;

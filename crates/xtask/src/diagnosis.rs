@@ -1,0 +1,54 @@
+//! What a demo prints after a failed drill, before the lab and its evidence are removed.
+
+use std::fmt::Write as _;
+use std::sync::mpsc::channel;
+use std::time::{Duration, SystemTime};
+
+use quorate_lab::{Host, Lab};
+
+/// How long a host may take to answer. After a failed drill it may be frozen, or its disk may hang.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+const POWER_EVENTS_MAX: usize = 6;
+
+/// Each host's latest power events, `status` and `history`. All hosts are asked, because their views may differ.
+pub fn of(lab: &Lab) -> String {
+    let mut text = String::new();
+    for host in lab.hosts() {
+        let sections = [
+            ("power", power_events(host)),
+            ("quorate status", ask(host, &["status"])),
+            ("quorate history", ask(host, &["history", "-n", "40"])),
+        ];
+        for (title, content) in sections {
+            let _ = write!(text, "\n    --- {}: {title}", host.name());
+            for line in content.lines() {
+                let _ = write!(text, "\n    {line}");
+            }
+        }
+    }
+    text
+}
+
+fn power_events(host: &Host) -> String {
+    let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+    let log = host.power_log();
+    let mut text = String::new();
+    for (at, event) in &log[log.len().saturating_sub(POWER_EVENTS_MAX)..] {
+        let _ = writeln!(text, "{:.0} s ago: {event}", now.as_secs_f64() - at);
+    }
+    text
+}
+
+/// What `quorate` prints on the host, whatever its exit code, or why it printed nothing.
+fn ask(host: &Host, arguments: &'static [&'static str]) -> String {
+    let (host, (sender, answer)) = (host.clone(), channel());
+    // A command that hangs ends with the lab.
+    std::thread::spawn(move || sender.send(host.output(["quorate"].iter().chain(arguments))));
+    match answer.recv_timeout(ANSWER_TIMEOUT) {
+        Ok(Ok(output)) => {
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+        }
+        Ok(Err(error)) => error.to_string(),
+        Err(_) => format!("no answer within {} s", ANSWER_TIMEOUT.as_secs()),
+    }
+}
