@@ -169,3 +169,48 @@ fn who_was_given_up_is_not_told_that_its_watchdog_is_too_short() {
     );
     assert!(!cluster.trace.join("\n").contains("`watchdog_s`"));
 }
+
+/// Two servers and a witness. n1 runs the database, and is reset by its watchdog just after the fence devices were removed.
+fn reset_after_the_devices_were_removed(leader: &str) -> Cluster {
+    let devices = "primitive st1 stonith:external/ipmi params hostname=n1\n\
+                   primitive st2 stonith:external/ipmi params hostname=n2\n";
+    let text = format!(
+        "{NO_DEVICES}\nprimitive db ocf:sim:Database op monitor interval=10s meta resource-stickiness=100\n"
+    );
+    let mut cluster = Cluster::new(&["n1", "n2", "w"], &text);
+    cluster.run(3_000);
+    cluster.elect_node(leader);
+    for text in [format!("{text}{devices}"), text] {
+        let done = cluster.ask(leader, applying(text, "ann"));
+        assert!(matches!(done, Some(Response::Done { .. })), "{done:?}");
+        cluster.run(1_000);
+    }
+    assert_eq!(cluster.active_on("n1"), ["db"]);
+    cluster.cut("n1");
+    cluster
+}
+
+#[test]
+fn after_the_devices_were_removed_the_other_server_waits_for_the_watchdog_and_takes_over() {
+    for leader in ["n1", "n2", "w"] {
+        let mut cluster = reset_after_the_devices_were_removed(leader);
+        cluster.run(12_000);
+        assert!(cluster.active_on("n2").is_empty(), "{leader}");
+        cluster.run(3_000);
+        assert_eq!(cluster.active_on("n2"), ["db"], "{leader}");
+    }
+}
+
+/// The new boot proves that the old one has ended. Nothing runs, so stickiness does not count, and the first server wins the tie.
+#[test]
+fn a_server_that_reboots_within_the_wait_for_its_watchdog_may_get_its_resources_back() {
+    for leader in ["n1", "n2", "w"] {
+        let mut cluster = reset_after_the_devices_were_removed(leader);
+        cluster.run(8_000);
+        cluster.power_on("n1");
+        cluster.run(3_000);
+        assert_eq!(cluster.active_on("n1"), ["db"], "{leader}");
+        cluster.run(400_000);
+        assert_eq!(cluster.count("db start n2"), 0, "{leader}");
+    }
+}

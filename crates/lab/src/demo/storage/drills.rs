@@ -124,9 +124,7 @@ impl<'a> Drill<'a> {
                 reset.extend(["power".to_owned(), "reset".to_owned()]);
                 passive.run(reset).map(drop)
             }
-            Event::HeartbeatsCut => active
-                .cut(Link::Link1)
-                .and_then(|()| active.cut(Link::Link2)),
+            Event::HeartbeatsCut => cut_heartbeats(active),
             Event::PathPulled => {
                 active.cut(Link::Path1)?;
                 wait_until("multipath has failed the path", 1000, || {
@@ -166,6 +164,11 @@ impl<'a> Drill<'a> {
             // In this order, so that a reset between the two looks does not count as an earlier one.
             if self.result.phases.fenced_s.is_none() && self.has_ended(self.active) {
                 self.result.phases.fenced_s = Some(self.seconds());
+                // A reboot can be faster than the cluster's wait for the watchdog. If the server rejoined, the wait would end untested,
+                // and the database could start on that server again.
+                if self.fault.event == Event::DaemonFrozen {
+                    cut_heartbeats(self.active)?;
+                }
             }
             Ok(match stage {
                 Stage::Drbd => drbd_role(successor).1,
@@ -281,6 +284,10 @@ impl<'a> Drill<'a> {
             self.result.fenced.push(active.name().to_owned());
         }
     }
+}
+
+fn cut_heartbeats(host: &Host) -> Result<(), LabError> {
+    host.cut(Link::Link1).and_then(|()| host.cut(Link::Link2))
 }
 
 fn usable_paths(host: &Host) -> Result<usize, LabError> {
