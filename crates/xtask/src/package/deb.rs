@@ -79,8 +79,9 @@ fn build(
     ) = (Path::new(STAGE).join(name), release);
     let documentation = root.join("usr/share/doc").join(name);
     let copyright = format!(
-        "Quorate is offered under the MIT licence, which follows, or under the Apache\nLicense 2.0, which is in {APACHE}.\n\n{}",
-        fs::read_to_string("LICENSE-MIT")?
+        "Quorate is offered under the MIT licence, which follows, or under the Apache\nLicense 2.0, which is in {APACHE}.\n\n{}\n{}",
+        fs::read_to_string("LICENSE-MIT")?,
+        fs::read_to_string("NOTICE")?
     );
     put(&documentation, "copyright", copyright.as_bytes(), 0o644)?;
     let date = output(Command::new("date").args(["-uR"]))?;

@@ -23,7 +23,7 @@ pub const OTHERS: Places = Places {
     zsh: "usr/share/zsh/site-functions",
 };
 
-const DOCUMENTATION: [&str; 7] = [
+const DOCUMENTATION: [&str; 8] = [
     "README.md",
     "CHANGELOG.md",
     "CONTRIBUTING.md",
@@ -31,6 +31,7 @@ const DOCUMENTATION: [&str; 7] = [
     "examples",
     "LICENSE-MIT",
     "LICENSE-APACHE",
+    "NOTICE",
 ];
 
 pub fn lay_out(root: &Path, program: &Path, places: &Places) -> io::Result<()> {
