@@ -33,6 +33,25 @@ tests:
             exp_annotations: {summary: "db waits for an operator (no-eligible-node). `quorate status` shows the fix."}
   - interval: 1m
     input_series:
+      - {series: 'quorate_galera_problem{resource="galera",node="n2",code="galera-flow-control",effect="writes",instance="n1"}', values: _ 1x40}
+      - {series: 'quorate_galera_problem{resource="galera",node="n3",code="galera-disk-low",effect="redundancy",instance="n1"}', values: _ 1x40}
+      - {series: 'quorate_blocked{what="galera",code="galera-disk-low",instance="n1"}', values: _ 1x40}
+    alert_rule_test:
+      - {alertname: QuorateGaleraWritesStopped, eval_time: 0m}
+      - alertname: QuorateGaleraWritesStopped
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {resource: "galera", node: "n2", code: "galera-flow-control", severity: "critical"}
+            exp_annotations: {summary: "Clients of galera cannot write (galera-flow-control). `quorate status` shows the cause and the fix."}
+      - {alertname: QuorateGaleraDegraded, eval_time: 0m}
+      - alertname: QuorateGaleraDegraded
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {resource: "galera", node: "n3", severity: "warning"}
+            exp_annotations: {summary: "The redundancy of galera is reduced or at risk. `quorate status` shows the cause and the fix."}
+      - {alertname: QuorateBlocked, eval_time: 20m}
+  - interval: 1m
+    input_series:
       - {series: 'ha_cluster_pacemaker_nodes{node="n2",status="online",type="member",instance="n1"}', values: 1 0x40}
     alert_rule_test:
       - {alertname: QuorateNodeOffline, eval_time: 0m}

@@ -15,11 +15,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no quorum. `quorate status` shows how to restore it."
       - alert: QuorateBlocked
-        expr: max without (instance) (quorate_blocked)
+        expr: max without (instance) (quorate_blocked unless on (instance, code) quorate_galera_problem)
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.what }} waits for an operator ({{ $labels.code }}). `quorate status` shows the fix."
+      - alert: QuorateGaleraWritesStopped
+        expr: max without (instance, effect) (quorate_galera_problem{effect="writes"})
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients of {{ $labels.resource }} cannot write ({{ $labels.code }}). `quorate status` shows the cause and the fix."
+      - alert: QuorateGaleraDegraded
+        expr: max without (instance, effect, code) (quorate_galera_problem{effect="redundancy"})
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The redundancy of {{ $labels.resource }} is reduced or at risk. `quorate status` shows the cause and the fix."
       - alert: QuorateNodeOffline
         expr: min without (instance, status, type) (ha_cluster_pacemaker_nodes{status="online"}) == 0
         for: 10m

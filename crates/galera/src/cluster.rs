@@ -1,5 +1,6 @@
 //! All members' records, with what Quorate knows about their hosts.
 
+use crate::health::Health;
 use crate::record::{Bound, History, Phase, Record};
 
 /// The state of a member's host.
@@ -28,6 +29,12 @@ pub struct Member {
     pub boot: u64,
     /// The epoch in which an operator has told it to bootstrap, whatever is lost.
     pub forced_in: Option<u64>,
+    /// What it reports about its server.
+    pub health: Health,
+    /// The cluster may act on it: neither the resource nor its node is in maintenance.
+    pub is_managed: bool,
+    /// Its node is in standby.
+    pub is_standby: bool,
 }
 
 impl Member {
@@ -41,6 +48,12 @@ impl Member {
         } else {
             self.record.phase
         }
+    }
+
+    /// It is an up-to-date server on a host that responds.
+    #[must_use]
+    pub fn is_serving(&self) -> bool {
+        self.host == Host::Online && self.phase().is_serving()
     }
 }
 
@@ -64,6 +77,18 @@ pub struct Cluster {
     pub last_writer: Option<LastWriter>,
     /// The node that reads the log has quorum.
     pub has_quorum: bool,
+    /// The resource is configured to be stopped.
+    pub is_disabled: bool,
+    /// The node on which the `galera-writer` resource has started.
+    pub writer: Option<String>,
+    /// That resource is configured to run.
+    pub needs_writer: bool,
+    /// The cluster may act on that resource.
+    pub is_writer_managed: bool,
+    /// The nodes whose HAProxy gives the writer no clients, each with the status that it reports.
+    pub closed_routes: Vec<(String, String)>,
+    /// The latest requests of switchovers for an inspection, each with the server that is to become the writer.
+    pub inspections: Vec<(String, String)>,
 }
 
 impl Cluster {

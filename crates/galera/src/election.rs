@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::cluster::{Cluster, Member};
+use crate::cluster::{Cluster, Host, Member};
+use crate::position::Position;
 use crate::record::{History, Phase};
 
 /// What a stopped server's files are worth.
@@ -28,6 +29,11 @@ pub enum Obstacle {
     NoData,
     /// The servers report different UUIDs, and the log does not say which one is the cluster's.
     SeveralHistories,
+    /// A server is in maintenance, so an operator may have started it by hand.
+    InMaintenance {
+        /// That server.
+        server: String,
+    },
     /// A server may hold transactions that the best waiting one lacks.
     MayBeAhead {
         /// That server.
@@ -84,6 +90,9 @@ impl Cluster {
         let best = candidates.rev().max_by_key(|(_, seqno)| *seqno);
         let is_forced =
             |it: &&Member| it.forced_in == Some(history.epoch) && it.phase() == Phase::Waiting;
+        let may_run_by_hand = |it: &&Member| {
+            !it.is_managed && it.host == Host::Online && it.phase() == Phase::Stopped
+        };
         let outcome = if self
             .servers
             .iter()
@@ -92,6 +101,9 @@ impl Cluster {
             Outcome::Running
         } else if let Some(forced) = self.servers.iter().find(is_forced) {
             Outcome::Winner(forced.name.clone())
+        } else if let Some(server) = self.servers.iter().find(may_run_by_hand) {
+            let server = server.name.clone();
+            Outcome::Blocked(vec![Obstacle::InMaintenance { server }])
         } else if history.uuid.is_empty() && self.reported_uuids().len() > 1 {
             Outcome::Blocked(vec![Obstacle::SeveralHistories])
         } else if let Some((winner, seqno)) = best {
@@ -112,6 +124,27 @@ impl Cluster {
             data,
             outcome,
         }
+    }
+
+    /// The waiting server that holds the most of the cluster's transactions, and the last of them. Files that Galera does not accept
+    /// count too, by what InnoDB has recovered.
+    pub(crate) fn most_complete(&self) -> Option<(&Member, i64)> {
+        let history = self.history();
+        let rank = |server: &Member| match data_of(server, &history) {
+            Data::At(seqno) => Some((seqno, true)),
+            Data::Zero => match data_at(server.health.recovered.as_ref()?, server, &history) {
+                Data::At(seqno) => Some((seqno, false)),
+                _ => None,
+            },
+            _ => None,
+        };
+        let waiting = self
+            .servers
+            .iter()
+            .filter(|it| it.phase() == Phase::Waiting);
+        let ranked = waiting.filter_map(|server| Some((server, rank(server)?)));
+        let best = ranked.rev().max_by_key(|(_, rank)| *rank);
+        best.map(|(server, (seqno, _))| (server, seqno))
     }
 
     fn reported_uuids(&self) -> BTreeSet<&str> {
@@ -156,9 +189,11 @@ impl Cluster {
 }
 
 pub(crate) fn data_of(server: &Member, history: &History) -> Data {
-    let Some(position) = &server.record.position else {
-        return Data::Unknown;
-    };
+    let position = server.record.position.as_ref();
+    position.map_or(Data::Unknown, |it| data_at(it, server, history))
+}
+
+fn data_at(position: &Position, server: &Member, history: &History) -> Data {
     let fork = history.bound_of(server).filter(|bound| bound.is_fork);
     if position.is_zero() {
         Data::Zero
@@ -178,6 +213,7 @@ impl Obstacle {
         match self {
             Self::NoData => "galera-no-data",
             Self::SeveralHistories => "galera-several-histories",
+            Self::InMaintenance { .. } => "galera-in-maintenance",
             Self::MayBeAhead { .. } => "galera-may-be-ahead",
         }
     }
@@ -188,6 +224,10 @@ impl fmt::Display for Obstacle {
         match self {
             Self::NoData => write!(out, "no waiting server has usable data"),
             Self::SeveralHistories => write!(out, "the servers report different state UUIDs"),
+            Self::InMaintenance { server } => write!(
+                out,
+                "{server} is in maintenance, and its server may have been started by hand"
+            ),
             Self::MayBeAhead {
                 server,
                 after,

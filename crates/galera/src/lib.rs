@@ -1,19 +1,31 @@
-//! The decisions of `ocf:quorate:galera`: which server bootstraps, which one joins, and which members are evicted.
+//! The decisions of `ocf:quorate:galera`: which server bootstraps, which one joins, which may be the writer, and which members are evicted.
 //!
 //! Each member keeps a [`Record`] in the cluster's log. Everything here is a function of those records and of what a member
 //! observes on its own host. There is no clock and no I/O.
 #![forbid(unsafe_code)]
 
 mod cluster;
+mod diagnosis;
 mod election;
+mod health;
 mod position;
+mod problems;
 mod record;
+mod retries;
+mod session;
 mod supervision;
 #[cfg(test)]
 mod tests;
+mod writer;
 
 pub use cluster::{Cluster, Host, LastWriter, Member};
+pub use diagnosis::{Diagnosis, Disk, Findings, Role, Sample, is_on};
 pub use election::{Data, Election, Obstacle, Outcome};
-pub use position::{Position, with_safe_to_bootstrap};
+pub use health::{Health, Inspection, Kind, Symptom};
+pub use position::{Grastate, Position, with_safe_to_bootstrap};
+pub use problems::Problem;
 pub use record::{Bound, History, Phase, Record};
-pub use supervision::{Launch, Observation, Step, Trouble};
+pub use retries::{Ending, Retries};
+pub use session::{SET_READ_ONLY, Session};
+pub use supervision::{Launch, Limits, Observation, Step, Trouble};
+pub use writer::{Candidacy, Offer};

@@ -31,22 +31,9 @@ impl Position {
         self.uuid == ZERO_UUID || self.seqno < 0
     }
 
-    /// Reads `grastate.dat`. `None` means that the server crashed, and only `--wsrep-recover` finds its position.
+    /// Reads the log of `--wsrep-recover`.
     #[must_use]
-    pub fn of_grastate(grastate: &str) -> Option<Self> {
-        let seqno = field(grastate, "seqno").and_then(|text| text.parse().ok());
-        match (field(grastate, "uuid"), seqno) {
-            (Some(ZERO_UUID) | None, _) | (_, None) => Some(Self::zero()),
-            (Some(uuid), Some(seqno)) => (seqno >= 0).then(|| Self {
-                uuid: uuid.to_owned(),
-                seqno,
-            }),
-        }
-    }
-
-    /// Reads the log of `--wsrep-recover`. A position in another history than that of `grastate.dat` is unusable.
-    #[must_use]
-    pub fn recovered(grastate: &str, log: &str) -> Option<Self> {
+    pub fn recovered(log: &str) -> Option<Self> {
         let (_, rest) = log.rsplit_once("Recovered position:")?;
         // MariaDB's own GTID may follow after a comma.
         let (uuid, seqno) = rest
@@ -55,15 +42,66 @@ impl Position {
             .split(',')
             .next()?
             .split_once(':')?;
-        let found = Self {
+        Some(Self {
             uuid: uuid.to_owned(),
             seqno: seqno.parse().ok()?,
-        };
-        Some(if field(grastate, "uuid") == Some(uuid) {
-            found
-        } else {
-            Self::zero()
         })
+    }
+
+    /// The text of `grastate.dat` after a crash in this history.
+    #[must_use]
+    pub fn grastate_after_crash(&self) -> String {
+        format!(
+            "# GALERA saved state\nversion: 2.1\nuuid:    {}\nseqno:   -1\nsafe_to_bootstrap: 0\n",
+            self.uuid
+        )
+    }
+}
+
+/// What `grastate.dat` says.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Grastate {
+    /// The server has shut down cleanly.
+    Saved(Position),
+    /// It has crashed in the history with this UUID. Only `--wsrep-recover` finds its position.
+    Crashed(String),
+    /// The file is empty or unreadable, which says nothing about the data. InnoDB has the position.
+    Damaged,
+    /// Galera has marked the files as inconsistent, or the file was removed to request a state transfer.
+    Unusable,
+}
+
+impl Grastate {
+    /// Reads the file's text, if there is a file.
+    #[must_use]
+    pub fn parse(text: Option<&str>) -> Self {
+        let Some(text) = text else {
+            return Self::Unusable;
+        };
+        let uuid = field(text, "uuid").filter(|it| it.len() == ZERO_UUID.len());
+        match (uuid, field(text, "seqno").and_then(|it| it.parse().ok())) {
+            (Some(ZERO_UUID), _) => Self::Unusable,
+            (Some(uuid), Some(seqno @ 0..)) if field(text, "safe_to_bootstrap").is_some() => {
+                Self::Saved(Position {
+                    uuid: uuid.to_owned(),
+                    seqno,
+                })
+            }
+            (Some(uuid), Some(..0)) => Self::Crashed(uuid.to_owned()),
+            // A file that ends early can end within the number.
+            _ => Self::Damaged,
+        }
+    }
+
+    /// The position of the files, given what InnoDB has recovered. A position in another history than the file's is unusable.
+    #[must_use]
+    pub fn position(&self, recovered: Position) -> Position {
+        match self {
+            Self::Saved(position) => position.clone(),
+            Self::Crashed(uuid) if *uuid == recovered.uuid => recovered,
+            Self::Damaged => recovered,
+            Self::Crashed(_) | Self::Unusable => Position::zero(),
+        }
     }
 }
 

@@ -3,7 +3,9 @@
 use std::fmt;
 
 use crate::cluster::{Cluster, Host, Member};
+use crate::diagnosis::Findings;
 use crate::election::{Data, Outcome, data_of};
+use crate::health::Kind;
 use crate::record::Phase;
 
 /// How long servers outside the primary component get to form it again, if none serves.
@@ -14,6 +16,29 @@ const REJOIN_MS: u64 = 60_000;
 const SILENT_MS: u64 = 60_000;
 /// The same, if the other servers have already dropped it.
 const SILENT_AND_DROPPED_MS: u64 = 2_000;
+/// How long a server gets to catch up after the sessions that held locks were closed.
+const CATCH_UP_MS: u64 = 5_000;
+
+/// The resource's timeouts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Limits {
+    /// How long a starting server may leave its files unchanged.
+    pub transfer_ms: u64,
+    /// How long a server may be unable to commit while another one can.
+    pub commit_ms: u64,
+    /// How long a server may hold the others in flow control without committing.
+    pub flow_control_ms: u64,
+}
+
+impl Limits {
+    /// A schema change commits nothing until its end, and can keep a disk very busy.
+    pub(crate) fn commit_ms_for(self, findings: &Findings) -> u64 {
+        match findings.lasted_ms(Kind::SchemaChange) {
+            Some(_) => self.commit_ms.max(SILENT_MS),
+            None => self.commit_ms,
+        }
+    }
+}
 
 /// How to start a server.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,6 +69,12 @@ pub struct Observation {
     pub view: Vec<(String, String)>,
     /// The UUIDs on its eviction list.
     pub evicted: Vec<String>,
+    /// The UUIDs in its view that no supervisor has started.
+    pub unsupervised: Vec<String>,
+    /// Its socket is closed or missing, as during a shutdown. That is no sign of a hang.
+    pub is_closed: bool,
+    /// Its symptoms.
+    pub findings: Findings,
 }
 
 /// What to do with a running server.
@@ -59,6 +90,12 @@ pub enum Step {
     BecomePrimary,
     /// Shut it down, so that it can take part in an election or join again.
     Restart,
+    /// Make it read-only, because it is not the writer.
+    MakeReadOnly,
+    /// Close these sessions, each given with its description. Their locks hold the cluster in flow control.
+    CloseSessions(Vec<(u64, String)>),
+    /// Shut it down, because it holds the cluster in flow control. It then joins again.
+    TakeOut,
     /// Kill it. The resource has failed.
     Fail(Trouble),
 }
@@ -68,6 +105,8 @@ pub enum Step {
 pub enum Trouble {
     /// It does not answer.
     Hung,
+    /// Its disk finishes no write.
+    DiskHung,
     /// Its start or state transfer makes no progress.
     TransferStalled,
     /// No server is left that could send it data.
@@ -78,6 +117,7 @@ impl fmt::Display for Trouble {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(match self {
             Self::Hung => "the server does not answer queries",
+            Self::DiskHung => "the data disk has finished no write within commit_timeout",
             Self::TransferStalled => {
                 "the starting server has not changed its files within transfer_timeout"
             }
@@ -105,13 +145,30 @@ impl Cluster {
             && serving.all(|server| !server.record.view.iter().any(|it| it == name))
     }
 
+    /// Whether the cluster may act on this member.
+    #[must_use]
+    pub fn is_managed(&self, name: &str) -> bool {
+        self.member(name).is_none_or(|member| member.is_managed)
+    }
+
+    /// The UUIDs in `view` that no supervisor has started: each has appeared while its member's record said that it does not run.
+    #[must_use]
+    pub fn unsupervised(&self, view: &[(String, String)], before: &Observation) -> Vec<String> {
+        let is_by_hand = |entry: &&(String, String)| {
+            (self.member(&entry.0)).is_some_and(|it| !it.phase().is_running())
+                && (before.unsupervised.contains(&entry.1) || !before.view.contains(entry))
+        };
+        let found = view.iter().filter(is_by_hand);
+        found.map(|(_, uuid)| uuid.clone()).collect()
+    }
+
     /// Whether a waiting server starts now. It must record its new phase, and get the same answer again, before it does: of two servers
     /// that decide at once, at least one then sees the other.
     #[must_use]
     pub fn launch(&self, name: &str) -> Option<Launch> {
         let is_starting =
             |server: &Member| matches!(server.phase(), Phase::Joining | Phase::Bootstrapping);
-        if !self.has_quorum || self.others(name).any(is_starting) {
+        if !self.has_quorum || !self.is_managed(name) || self.others(name).any(is_starting) {
             return None;
         }
         if self.election().outcome == Outcome::Winner(name.to_owned()) {
@@ -120,7 +177,7 @@ impl Cluster {
         let next = self
             .servers
             .iter()
-            .find(|server| server.phase() == Phase::Waiting)?;
+            .find(|server| server.phase() == Phase::Waiting && server.is_managed)?;
         let is_writer = |server: &Member| {
             self.last_writer
                 .as_ref()
@@ -140,14 +197,16 @@ impl Cluster {
     #[must_use]
     pub fn needs_arbitrator(&self, name: &str, started_in: Option<u64>) -> bool {
         match started_in {
+            _ if !self.is_managed(name) => started_in.is_some(),
             Some(epoch) => {
                 epoch == self.history().epoch
                     && self.servers.iter().any(|it| it.phase().is_running())
             }
             // Members that join at the same time can pause all writes for the suspect timeout.
             None => {
-                let is_joining =
-                    |it: &Member| matches!(it.phase(), Phase::Waiting | Phase::Joining);
+                let is_joining = |it: &Member| {
+                    it.phase() == Phase::Joining || it.phase() == Phase::Waiting && it.is_managed
+                };
                 self.has_quorum && self.admits(name) && !self.servers.iter().any(is_joining)
             }
         }
@@ -155,19 +214,20 @@ impl Cluster {
 
     /// What to do with the running server of `name`.
     #[must_use]
-    pub fn step(&self, name: &str, server: &Observation, transfer_timeout_ms: u64) -> Step {
-        let is_dropped = self.has_quorum && self.admits(name);
-        if server.silent_ms
-            >= if is_dropped {
-                SILENT_AND_DROPPED_MS
-            } else {
-                SILENT_MS
-            }
-        {
-            return Step::Fail(Trouble::Hung);
+    pub fn step(&self, name: &str, server: &Observation, limits: Limits) -> Step {
+        let is_serving = server.phase.is_serving();
+        if !self.is_managed(name) {
+            // An eviction from before the maintenance would otherwise obstruct the operator.
+            return match self.eviction(name, server) {
+                Some(step @ Step::ForgetEvictions) if is_serving => step,
+                _ => Step::Continue,
+            };
+        }
+        if let Some(step) = self.step_when_stuck(name, server, limits) {
+            return step;
         }
         match server.phase {
-            Phase::Joining | Phase::Bootstrapping if server.idle_ms >= transfer_timeout_ms => {
+            Phase::Joining | Phase::Bootstrapping if server.idle_ms >= limits.transfer_ms => {
                 Step::Fail(Trouble::TransferStalled)
             }
             // Without quorum the log may be out of date, and the other side of a partition may be acting on a newer one.
@@ -177,28 +237,68 @@ impl Cluster {
             }
             Phase::NonPrimary => self.step_outside(name, server),
             Phase::Synced | Phase::Donor => {
-                let is_dead = |it: &Member| !it.phase().is_running() || it.host == Host::Isolated;
-                let dead = server
-                    .view
-                    .iter()
-                    .filter(|(other, _)| other != name && self.member(other).is_some_and(is_dead));
-                let uuids = Vec::from_iter(
-                    dead.map(|(_, uuid)| uuid.clone())
-                        .filter(|uuid| !server.evicted.contains(uuid)),
-                );
-                let is_evicting = server
-                    .view
-                    .iter()
-                    .any(|(_, uuid)| server.evicted.contains(uuid));
-                if !uuids.is_empty() {
-                    Step::Evict(uuids)
-                } else if server.evicted.is_empty() || is_evicting {
-                    Step::Continue
-                } else {
-                    Step::ForgetEvictions
-                }
+                let is_writable = server.findings.lasted_ms(Kind::Writable).is_some();
+                let read_only =
+                    (is_writable && self.is_writer_managed).then_some(Step::MakeReadOnly);
+                self.eviction(name, server)
+                    .or_else(|| self.end_flow_control(name, server, limits))
+                    .or(read_only)
+                    .unwrap_or(Step::Continue)
             }
             _ => Step::Continue,
+        }
+    }
+
+    /// The step for a server that does not answer, or whose disk hangs.
+    fn step_when_stuck(&self, name: &str, server: &Observation, limits: Limits) -> Option<Step> {
+        let is_dropped = self.has_quorum && self.admits(name);
+        if is_dropped && server.silent_ms >= SILENT_AND_DROPPED_MS {
+            return Some(match server.is_closed {
+                true => Step::Restart,
+                false => Step::Fail(Trouble::Hung),
+            });
+        }
+        // A restart does not repair a disk. It helps only if the others can continue, for which they need a majority.
+        if let Some(lasted_ms) = server.findings.lasted_ms(Kind::DiskHung) {
+            let helps = self.has_quorum && self.has_replacement(name) && server.view.len() > 2;
+            let is_due = lasted_ms >= limits.commit_ms_for(&server.findings);
+            return (helps && is_due).then_some(Step::Fail(Trouble::DiskHung));
+        }
+        (server.silent_ms >= SILENT_MS && !server.is_closed).then_some(Step::Fail(Trouble::Hung))
+    }
+
+    fn eviction(&self, name: &str, server: &Observation) -> Option<Step> {
+        let is_dead =
+            |it: &Member| it.is_managed && (!it.phase().is_running() || it.host == Host::Isolated);
+        let is_new =
+            |uuid: &&String| !server.evicted.contains(uuid) && !server.unsupervised.contains(uuid);
+        let dead = (server.view.iter())
+            .filter(|(other, _)| other != name && self.member(other).is_some_and(is_dead));
+        let uuids = Vec::from_iter(dead.map(|(_, uuid)| uuid).filter(is_new).cloned());
+        let is_evicting = (server.view.iter()).any(|(_, uuid)| server.evicted.contains(uuid));
+        if uuids.is_empty() {
+            (!server.evicted.is_empty() && !is_evicting).then_some(Step::ForgetEvictions)
+        } else {
+            Some(Step::Evict(uuids))
+        }
+    }
+
+    /// Neither `wsrep_desync` nor a higher `gcs.fc_limit` ends flow control while the applier is blocked. Leaving the cluster does.
+    fn end_flow_control(&self, name: &str, server: &Observation, limits: Limits) -> Option<Step> {
+        let findings = &server.findings;
+        // A server that does not answer cannot report that it is the cause.
+        let is_felt = (self.others(name)).any(|it| it.health.find(Kind::Throttled).is_some());
+        let silent_ms = findings.lasted_ms(Kind::Silent).filter(|_| is_felt);
+        let held_ms = findings.lasted_ms(Kind::FlowControl).or(silent_ms)?;
+        let overdue_ms =
+            (held_ms.min(findings.no_commit_ms)).checked_sub(limits.flow_control_ms)?;
+        // The writer gives up its role first.
+        if self.writer.as_deref() == Some(name) || !self.has_replacement(name) {
+            None
+        } else if overdue_ms < CATCH_UP_MS {
+            Some(Step::CloseSessions(findings.lock_holders.clone()))
+        } else {
+            Some(Step::TakeOut)
         }
     }
 

@@ -210,3 +210,33 @@ fn only_a_server_that_is_gone_gets_a_bound() {
     assert_eq!(Vec::from_iter(history.behind.keys()), ["b"]);
     assert_eq!(history.behind["b"].seqno, 40);
 }
+
+#[test]
+fn no_server_bootstraps_beside_one_that_may_have_been_started_by_hand() {
+    let mut cluster = build(&[Is::Waiting(20), Is::Away(10)]);
+    cluster.servers[1].host = Host::Online;
+    assert_eq!(cluster.election().outcome, wins("a"));
+    cluster.servers[1].is_managed = false;
+    let server = "b".to_owned();
+    assert_eq!(
+        cluster.election().outcome,
+        Outcome::Blocked(vec![Obstacle::InMaintenance { server }])
+    );
+}
+
+#[test]
+fn the_command_that_is_offered_keeps_what_innodb_has_recovered() {
+    let offered = |recovered: Position| {
+        let mut cluster = build(&[Is::Waiting(10), Is::Zero]);
+        cluster.last_writer = Some(LastWriter {
+            name: "b".to_owned(),
+            stopped_at: None,
+        });
+        cluster.servers[1].health.recovered = Some(recovered);
+        let fix = cluster.problems("galera").remove(0).fix;
+        ["a", "b"].map(|name| fix.contains(&format!("bootstrap {name} ")))
+    };
+    assert_eq!(offered(at(UUID, 11)), [false, true]);
+    assert_eq!(offered(at(UUID, 10)), [true, false]);
+    assert_eq!(offered(at(OTHER_UUID, 11)), [true, false]);
+}

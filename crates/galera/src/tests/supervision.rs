@@ -1,8 +1,6 @@
 use super::*;
 use crate::{Observation, Step, Trouble};
 
-const TRANSFER_MS: u64 = 300_000;
-
 fn in_view(phase: Phase, names: &[&str]) -> Observation {
     let view = names
         .iter()
@@ -43,12 +41,12 @@ fn only_a_dead_or_fenced_member_is_evicted_and_only_with_quorum() {
             Step::Continue
         };
         assert_eq!(
-            cluster.step("a", &server, TRANSFER_MS),
+            cluster.step("a", &server, LIMITS),
             expected,
             "{phase:?} {host:?}"
         );
         cluster.has_quorum = false;
-        assert_eq!(cluster.step("a", &server, TRANSFER_MS), Step::Continue);
+        assert_eq!(cluster.step("a", &server, LIMITS), Step::Continue);
     }
 }
 
@@ -59,7 +57,7 @@ fn one_of_two_becomes_primary_only_after_the_other_is_powered_off() {
             phase_ms: 3_600_000,
             ..in_view(Phase::NonPrimary, view)
         };
-        with_b(phase, host).step("a", &server, TRANSFER_MS)
+        with_b(phase, host).step("a", &server, LIMITS)
     };
     assert_eq!(
         step(Phase::Synced, Host::Fenced, &["a", "b"]),
@@ -92,7 +90,7 @@ fn a_transfer_fails_only_when_it_stops_moving() {
             idle_ms,
             ..in_view(Phase::Joining, &[])
         };
-        with_b(donor, Host::Online).step("a", &server, TRANSFER_MS)
+        with_b(donor, Host::Online).step("a", &server, LIMITS)
     };
     assert_eq!(step(Phase::Donor, TRANSFER_MS - 1), Step::Continue);
     assert_eq!(
@@ -134,11 +132,11 @@ fn a_silent_server_is_killed_early_only_if_the_others_have_dropped_it() {
     };
     let mut cluster = with_b(Phase::Synced, Host::Online);
     assert_eq!(
-        cluster.step("a", &server, TRANSFER_MS),
+        cluster.step("a", &server, LIMITS),
         Step::Fail(Trouble::Hung)
     );
     cluster.servers[1].record.view.push("a".to_owned());
-    assert_eq!(cluster.step("a", &server, TRANSFER_MS), Step::Continue);
+    assert_eq!(cluster.step("a", &server, LIMITS), Step::Continue);
 }
 
 #[test]
@@ -157,8 +155,60 @@ fn an_eviction_is_forgotten_once_the_member_has_left_the_view() {
             evicted: vec!["uuid-b".to_owned()],
             ..in_view(Phase::Synced, view)
         };
-        with_b(Phase::Stopped, Host::Online).step("a", &server, TRANSFER_MS)
+        with_b(Phase::Stopped, Host::Online).step("a", &server, LIMITS)
     };
     assert_eq!(step(&["a", "b"]), Step::Continue);
     assert_eq!(step(&["a"]), Step::ForgetEvictions);
+}
+
+#[test]
+fn a_server_that_shuts_down_or_has_lost_its_socket_is_not_killed() {
+    let server = Observation {
+        silent_ms: 600_000,
+        is_closed: true,
+        ..in_view(Phase::Synced, &["a", "b"])
+    };
+    let mut cluster = with_b(Phase::Synced, Host::Online);
+    assert_eq!(cluster.step("a", &server, LIMITS), Step::Restart);
+    cluster.servers[1].record.view.push("a".to_owned());
+    assert_eq!(cluster.step("a", &server, LIMITS), Step::Continue);
+}
+
+#[test]
+fn a_server_that_was_started_by_hand_is_not_evicted() {
+    let cluster = with_b(Phase::Stopped, Host::Online);
+    let (alone, mut server) = (
+        in_view(Phase::Synced, &["a"]),
+        in_view(Phase::Synced, &["a", "b"]),
+    );
+    assert_eq!(cluster.unsupervised(&server.view, &server), [""; 0]);
+    server.unsupervised = cluster.unsupervised(&server.view, &alone);
+    assert_eq!(cluster.unsupervised(&server.view, &server), ["uuid-b"]);
+    assert_eq!(cluster.step("a", &server, LIMITS), Step::Continue);
+    let supervised = with_b(Phase::Joining, Host::Online);
+    assert_eq!(supervised.unsupervised(&server.view, &server), [""; 0]);
+}
+
+#[test]
+fn in_maintenance_nothing_is_evicted_killed_or_started() {
+    let server = in_view(Phase::Synced, &["a", "b"]);
+    for unmanaged in [0, 1] {
+        let mut cluster = with_b(Phase::Waiting, Host::Online);
+        cluster.servers[unmanaged].is_managed = false;
+        assert_eq!(cluster.step("a", &server, LIMITS), Step::Continue);
+        assert_eq!(cluster.launch("b").is_some(), unmanaged == 0);
+    }
+    let mut cluster = with_b(Phase::Synced, Host::Online);
+    cluster.servers[0].is_managed = false;
+    let silent = Observation {
+        silent_ms: 600_000,
+        ..server
+    };
+    assert_eq!(cluster.step("a", &silent, LIMITS), Step::Continue);
+    cluster.arbitrator = Some(Member {
+        is_managed: false,
+        ..member("t", Phase::Waiting)
+    });
+    assert!(!cluster.needs_arbitrator("t", None));
+    assert!(cluster.needs_arbitrator("t", Some(0)));
 }

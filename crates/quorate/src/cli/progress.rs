@@ -131,9 +131,9 @@ fn end(context: &Context, picture: &Picture, begun: Instant) -> Exit {
             b.what, b.why, b.way_out
         ));
     }
-    if picture.blocked.is_empty() {
-        Exit::Done
-    } else {
+    if picture.has_outage() {
         Exit::Attention
+    } else {
+        Exit::Done
     }
 }

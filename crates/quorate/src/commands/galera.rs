@@ -1,5 +1,7 @@
 //! `quorate galera report|switchover|bootstrap`.
 
+mod switchover;
+
 use std::time::Duration;
 
 use quorate_core::api::admin::{Access, Lifetime, LocalView, Request};
@@ -9,11 +11,8 @@ use quorate_galera::{Cluster, Member, Outcome, Phase};
 use crate::cli::context::Context;
 use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{Client, who};
-use crate::ocf::galera::log::Roster;
+use crate::ocf::galera::log::{Roster, standing};
 use crate::view::{self, galera::Galera};
-
-/// How long a switchover may take. Its preference for the new node ends by itself after this.
-const SWITCHOVER_LIMIT: Duration = Duration::from_secs(120);
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -33,6 +32,9 @@ enum Action {
     Switchover {
         /// The new writer. By default, the first other synced server.
         node: Option<String>,
+        /// How long to wait for a schema change, a lock or a long write that is in the way. With 0, refuse at once.
+        #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = parse_wait)]
+        wait: Duration,
     },
     /// Bootstrap from a server although another one may have newer data.
     Bootstrap {
@@ -44,12 +46,23 @@ enum Action {
     },
 }
 
+fn parse_wait(text: &str) -> std::result::Result<Duration, String> {
+    match text {
+        "0" | "0s" => Ok(Duration::ZERO),
+        text => super::duration::parse(text).map(Duration::from_millis),
+    }
+}
+
+fn cluster_of(roster: &Roster, state: &ClusterState, local: &LocalView) -> Cluster {
+    roster.cluster(state, &standing(state, local), local.has_quorum)
+}
+
 /// Runs it.
 pub fn run(args: Args, context: &Context) -> Result {
     let (state, local) = view::fetch(context)?;
     let roster = choose(&state, args.resource.as_deref())?;
-    let cluster = roster.cluster(&state, local.has_quorum);
-    let report = Galera::new(&roster, &state);
+    let cluster = cluster_of(&roster, &state, &local);
+    let report = Galera::new(&roster, &state, &cluster);
     match args.action {
         Action::Report => {
             if context.json {
@@ -63,8 +76,8 @@ pub fn run(args: Args, context: &Context) -> Result {
                 Exit::Attention
             })
         }
-        Action::Switchover { node } => {
-            switchover(context, &roster, &state, &cluster, node.as_deref())
+        Action::Switchover { node, wait } => {
+            switchover::run(context, &roster, node.as_deref(), wait)
         }
         Action::Bootstrap { node, accept_loss } => {
             bootstrap(context, &roster, &cluster, &report, (&node, accept_loss))
@@ -118,78 +131,6 @@ fn refused(reason: String) -> Error {
     )
 }
 
-fn switchover(
-    context: &Context,
-    roster: &Roster,
-    state: &ClusterState,
-    cluster: &Cluster,
-    node: Option<&str>,
-) -> Result {
-    let missing = || {
-        Error::new(
-            ErrorCode::UnknownResource,
-            format!("{} has no galera-writer resource", roster.id),
-            "see the Galera guide",
-        )
-    };
-    let resource = roster
-        .writer_resource(state)
-        .ok_or_else(missing)?
-        .to_owned();
-    let writer = roster.writer(state);
-    let is_other = |it: &&Member| it.phase() == Phase::Synced && Some(&it.name) != writer.as_ref();
-    let target = match node {
-        Some(node) => server(cluster, node)?,
-        None => cluster
-            .servers
-            .iter()
-            .find(is_other)
-            .ok_or_else(|| refused("no other server is synced".to_owned()))?,
-    };
-    let name = &target.name;
-    if Some(name) == writer.as_ref() {
-        context.say(&format!("{name} is already the writer."));
-        return Ok(Exit::Done);
-    }
-    if target.phase() != Phase::Synced {
-        return Err(refused(format!("{name} is not synced")));
-    }
-    let expires_ms = u64::try_from(SWITCHOVER_LIMIT.as_millis()).ok();
-    let node = Some(name.as_str().into());
-    Client::connect(context)?.ask(&Request::Move {
-        resource: resource.clone(),
-        node: node.clone(),
-        expires_ms,
-        who: who(),
-    })?;
-    let is_done = |state: &ClusterState, local: &LocalView| {
-        let is_busy = state
-            .holders
-            .values()
-            .flat_map(|it| it.values())
-            .any(|holder| holder.is_open);
-        roster.writer(state).as_ref() == Some(name) && !is_busy && local.transition.is_none()
-    };
-    let done = view::wait_for(context, SWITCHOVER_LIMIT, &is_done)?;
-    let cleared = Client::connect(context)?.ask(&Request::Clear {
-        resource: resource.clone(),
-        node,
-        who: who(),
-    });
-    if done.is_none() {
-        let help = format!("`quorate explain {resource}` shows the reason");
-        return Err(Error::new(
-            ErrorCode::NotSettled,
-            format!("{name} has not become the writer"),
-            help,
-        )
-        .exit(Exit::Attention));
-    }
-    cleared?;
-    context.say(&format!("{name} is the writer."));
-    Ok(Exit::Done)
-}
-
 fn bootstrap(
     context: &Context,
     roster: &Roster,
@@ -207,6 +148,12 @@ fn bootstrap(
         }
         Outcome::Winner(winner) => {
             return Err(refused(format!("{winner} is already bootstrapping")));
+        }
+        Outcome::Blocked(_) if !cluster.is_managed(node) => {
+            return Err(refused(format!(
+                "{} is in maintenance on {node}",
+                roster.id
+            )));
         }
         Outcome::Blocked(_) if phase != Phase::Waiting => {
             return Err(refused(format!("{} is not started on {node}", roster.id)));

@@ -47,10 +47,15 @@ pub fn state_when(is_awaited: impl Fn(&Snapshot) -> bool) -> Outcome<Snapshot> {
 
 /// Sets a node attribute, and returns its place in the log.
 pub fn set(node: &str, name: &str, value: &str, lifetime: Lifetime) -> Outcome<LogIndex> {
+    change(node, name, Access::Set(value.to_owned()), lifetime)
+}
+
+/// Sets or deletes a node attribute, and returns its place in the log.
+pub fn change(node: &str, name: &str, access: Access, lifetime: Lifetime) -> Outcome<LogIndex> {
     let request = Request::Attribute {
         node: node.into(),
         name: name.to_owned(),
-        access: Access::Set(value.to_owned()),
+        access,
         lifetime,
         who: format!("agent@{node}"),
     };

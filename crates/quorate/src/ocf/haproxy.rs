@@ -10,6 +10,7 @@ const LIMIT: Duration = Duration::from_secs(3);
 /// Columns of `show stat`.
 const SESSIONS: usize = 4;
 const STATUS: usize = 17;
+const CHECK_STATUS: usize = 36;
 
 /// One `listen` section of a running HAProxy.
 pub struct Section {
@@ -26,6 +27,8 @@ pub struct Server {
     pub is_closed: bool,
     /// It gets no new sessions.
     pub is_draining: bool,
+    /// The result of its last check, if HAProxy takes it for dead.
+    pub down: Option<String>,
 }
 
 impl Section {
@@ -57,6 +60,11 @@ impl Section {
                     sessions: columns[SESSIONS].parse().unwrap_or(0),
                     is_closed: status.starts_with("MAINT"),
                     is_draining: status.starts_with("DRAIN"),
+                    // A check that is under way is marked with `* `.
+                    down: status.starts_with("DOWN").then(|| {
+                        let check = columns.get(CHECK_STATUS).unwrap_or(status);
+                        check.trim_start_matches("* ").to_owned()
+                    }),
                 }
             })
         };

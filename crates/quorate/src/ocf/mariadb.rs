@@ -87,7 +87,7 @@ fn start(call: &Call) -> Outcome {
             }
             Err(_) if server::running(call).is_none() => {}
             Err(_) => match database(call)?.query("DO 1", TRY_EVERY) {
-                Err(SqlError::NoAnswer(_)) => {}
+                Err(SqlError::NoAnswer(_) | SqlError::Closed(_)) => {}
                 _ => return Ok(()),
             },
         }

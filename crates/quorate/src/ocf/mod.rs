@@ -7,6 +7,7 @@ mod haproxy;
 mod mariadb;
 mod route;
 mod server;
+mod sessions;
 mod sql;
 mod writer;
 

@@ -5,10 +5,12 @@
 use std::io;
 use std::time::{Duration, Instant};
 
+use quorate_core::api::admin::{Access, Lifetime};
+
 use super::call::{Agent, Call, Failure, Outcome, Parameter, remove_file, run_file, write_file};
 use super::daemon;
-use super::galera::log::Roster;
-use super::haproxy::Section;
+use super::galera::log::{Roster, is_managed_on, standing};
+use super::haproxy::{Section, Server};
 
 /// HAProxy does not report that a session has ended.
 const POLL_EVERY: Duration = Duration::from_millis(2);
@@ -81,10 +83,13 @@ fn save_state(call: &Call, section: &Section) -> Outcome {
     }
 }
 
-/// Changes whatever differs from the route to `writer`.
-fn apply(call: &Call, writer: &str) -> Outcome {
+fn servers(call: &Call) -> Outcome<Vec<Server>> {
+    section(call).servers().map_err(failure(call))
+}
+
+/// Changes whatever differs from the route to `writer`, if `may_change` permits it.
+fn apply(call: &Call, writer: &str, servers: &[Server], may_change: impl Fn() -> bool) -> Outcome {
     let section = section(call);
-    let servers = section.servers().map_err(failure(call))?;
     let Some(target) = servers.iter().find(|it| it.name == writer) else {
         return Err(Failure::error(format!(
             "HAProxy's section `{}` has no server named {writer}",
@@ -96,7 +101,7 @@ fn apply(call: &Call, writer: &str) -> Outcome {
             .iter()
             .filter(|it| it.name != writer && !it.is_closed),
     );
-    if others.is_empty() && !target.is_closed && !target.is_draining {
+    if others.is_empty() && !target.is_closed && !target.is_draining || !may_change() {
         return Ok(());
     }
     others
@@ -116,20 +121,29 @@ fn start(call: &Call) -> Outcome {
     };
     let writer = roster.writer(&state).ok_or_else(none)?;
     write_file(&run_file(&call.resource, "target"), &writer)?;
-    apply(call, &writer)
+    apply(call, &writer, &servers(call)?, || true)
 }
 
 /// Sessions can end by themselves only while their server works.
 fn is_serving(call: &Call, node: &str) -> bool {
-    daemon::state().is_ok_and(|(state, local)| {
-        let cluster = Roster::named(&state, &call.get("galera"))
-            .map(|it| it.cluster(&state, local.has_quorum));
-        cluster.is_ok_and(|cluster| {
-            cluster.member(node).is_some_and(|it| {
-                it.phase().is_serving() && it.host == quorate_galera::Host::Online
-            })
-        })
+    daemon::state().is_ok_and(|(state, _)| {
+        let roster = Roster::named(&state, &call.get("galera"));
+        roster.is_ok_and(|roster| roster.member(&state, node).is_serving())
     })
+}
+
+/// Keeps the cluster informed of whether HAProxy's own check has closed the writer. Only a change causes a request.
+fn report(call: &Call, down: Option<&str>) -> Outcome {
+    let reported = run_file(&call.resource, "reported");
+    let (state, local) = match (down, reported.exists()) {
+        (None, false) => return Ok(()),
+        _ => daemon::state()?,
+    };
+    let name = Roster::named(&state, &call.get("galera"))?.route_attribute();
+    let access = down.map_or(Access::Delete, |it| Access::Set(it.to_owned()));
+    write_file(&reported, "")?;
+    daemon::change(&local.name, &name, access, Lifetime::Private)?;
+    down.map_or_else(|| remove_file(&reported), |_| Ok(()))
 }
 
 fn close(call: &Call, writer: &str) -> Outcome {
@@ -156,10 +170,20 @@ fn stop(call: &Call) -> Outcome {
         eprintln!("{}", failure.reason);
         let _ = remove_file(&call.path("state_file"));
     }
+    let _ = report(call, None);
     remove_file(&run_file(&call.resource, "target"))
 }
 
-/// Also restores the route after HAProxy was restarted by hand.
+/// Also restores the route after HAProxy was restarted by hand, unless the resource is unmanaged.
 fn monitor(call: &Call) -> Outcome {
-    apply(call, &target(call).ok_or_else(Failure::not_running)?)
+    let writer = target(call).ok_or_else(Failure::not_running)?;
+    let is_managed = || match daemon::state() {
+        Ok((state, local)) => is_managed_on(&standing(&state, &local), &call.resource, &local.name),
+        Err(_) => true,
+    };
+    let servers = servers(call)?;
+    apply(call, &writer, &servers, is_managed)?;
+    let target = servers.iter().find(|it| it.name == writer);
+    let _ = report(call, target.and_then(|it| it.down.as_deref()));
+    Ok(())
 }

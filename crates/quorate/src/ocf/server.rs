@@ -228,19 +228,27 @@ pub fn terminate(process: ProcessId, patience: Duration) -> Outcome {
         let _ = kill_process(pid, Signal::CONT);
         let _ = process.exits_within(patience);
     }
-    // The number of a group is not reused while it has members.
-    if processes::stat(pid.as_raw_pid()).is_none_or(|now| now.id == process) {
-        let _ = kill_process_group(pid, Signal::KILL);
-    }
-    if process.is_alive() {
-        let _ = kill_process(pid, Signal::KILL);
-    }
+    kill(process);
     match process.exits_within(KILL_LIMIT) {
         true => Ok(()),
         false => Err(Failure::error(format!(
             "process {} cannot be killed",
             pid.as_raw_pid()
         ))),
+    }
+}
+
+/// Kills a process and its helpers, without waiting. It runs no further code, but exits only when its pending disk writes have ended.
+pub fn kill(process: ProcessId) {
+    let Some(pid) = process.number() else {
+        return;
+    };
+    // The number of a group is not reused while it has members.
+    if processes::stat(pid.as_raw_pid()).is_none_or(|now| now.id == process) {
+        let _ = kill_process_group(pid, Signal::KILL);
+    }
+    if process.is_alive() {
+        let _ = kill_process(pid, Signal::KILL);
     }
 }
 
@@ -256,16 +264,21 @@ pub fn log_length(log: &Path) -> u64 {
     log.metadata().map_or(0, |it| it.len())
 }
 
-/// Why a process has exited, with the first error near the end of what it has logged since `start`.
-pub fn exit_reason(status: ExitStatus, log: &Path, start: u64) -> String {
+/// What was logged since `start`, at most the last `bytes_max` of it.
+pub fn log_since(log: &Path, start: u64, bytes_max: u64) -> String {
     let mut bytes = Vec::new();
     let _ = std::fs::File::open(log).and_then(|mut file| {
         file.seek(SeekFrom::Start(
-            start.max(log_length(log).saturating_sub(LOG_TAIL_BYTES)),
+            start.max(log_length(log).saturating_sub(bytes_max)),
         ))?;
         file.read_to_end(&mut bytes)
     });
-    let text = String::from_utf8_lossy(&bytes);
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+/// Why a process has exited, with the first error near the end of what it has logged since `start`.
+pub fn exit_reason(status: ExitStatus, log: &Path, start: u64) -> String {
+    let text = log_since(log, start, LOG_TAIL_BYTES);
     let error = text.lines().find_map(|line| line.split_once("[ERROR]"));
     let detail = error
         .map(|(_, text)| format!(":{text}"))

@@ -18,6 +18,9 @@ pub enum SqlError {
     Refused(String),
     #[error("the database server does not answer: {0}")]
     NoAnswer(String),
+    /// Its socket is missing, or has no listener.
+    #[error("cannot connect to the database server: {0}")]
+    Closed(String),
 }
 
 impl From<SqlError> for Failure {
@@ -93,7 +96,10 @@ impl Database {
         };
         let (connection, rows) = answer
             .map_err(|_| SqlError::NoAnswer("timed out".to_owned()))?
-            .map_err(classify)?;
+            .map_err(|error| match classify(error) {
+                SqlError::NoAnswer(reason) => SqlError::Closed(reason),
+                refused => refused,
+            })?;
         let rows = rows.map_err(classify);
         if !matches!(rows, Err(SqlError::NoAnswer(_))) {
             self.connection = Some(connection);

@@ -3,16 +3,22 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use quorate_galera::{Role, SET_READ_ONLY, Session, is_on};
+
 use super::call::{Agent, Call, Failure, Outcome, Parameter, remove_file, run_file, write_file};
 use super::galera::log::{Roster, WriterMark};
 use super::galera::{RunFiles, recorded_process};
 use super::sql::{Access, Database, SqlError};
-use super::{daemon, server};
+use super::{daemon, sessions};
 
 /// How long running statements get to finish before their sessions are closed.
 const STATEMENT_LIMIT: Duration = Duration::from_secs(1);
-/// How long the server then gets to become read-only before it is killed. It exceeds Galera's default suspect timeout.
-const READ_ONLY_LIMIT: Duration = Duration::from_secs(8);
+/// How long the server then gets to become read-only. After that its supervisor waits for it, and the role moves meanwhile.
+const READ_ONLY_LIMIT: Duration = Duration::from_secs(2);
+/// How long a monitor waits for an answer.
+const MONITOR_LIMIT: Duration = Duration::from_secs(2);
+/// The content of the started file while `read_only` is being changed.
+const CHANGING: &str = "changing";
 
 pub const GALERA: Parameter = Parameter(
     "galera",
@@ -43,9 +49,37 @@ fn database(call: &Call) -> Option<Outcome<Database>> {
     Some(access.open())
 }
 
-/// Exists from just before the server becomes writable until it no longer is.
-fn started_file(call: &Call) -> PathBuf {
-    run_file(&call.resource, "started")
+/// Exists from just before the server becomes writable until its sessions are closed.
+fn started_file(resource: &str) -> PathBuf {
+    run_file(resource, "started")
+}
+
+/// Whether the `galera-writer` resource of this name runs on this host.
+pub fn role(resource: &str) -> Role {
+    match std::fs::read_to_string(started_file(resource)) {
+        Ok(text) if text != CHANGING => Role::Writer,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Role::Reader,
+        _ => Role::Undecided,
+    }
+}
+
+/// Returns when the server has applied all that the former writer has committed, which may include a long schema change.
+fn catch_up(call: &Call, database: &mut Database) -> Outcome {
+    database.query("SET wsrep_sync_wait = 1", call.remaining())?;
+    loop {
+        let limit = call.remaining().saturating_sub(STATEMENT_LIMIT);
+        match database.query("SELECT 1 FROM mysql.wsrep_cluster LIMIT 1", limit) {
+            Ok(_) => return Ok(()),
+            // Galera gives up after its `repl.causal_read_timeout`.
+            Err(SqlError::Refused(message)) if message.contains("timeout") => {}
+            Err(SqlError::NoAnswer(_)) if call.remaining() <= STATEMENT_LIMIT => {
+                return Err(Failure::error(
+                    "the server has not applied the former writer's transactions in time; see `quorate galera report`",
+                ));
+            }
+            Err(error) => return Err(error.into()),
+        }
+    }
 }
 
 fn start(call: &Call) -> Outcome {
@@ -61,71 +95,65 @@ fn start(call: &Call) -> Outcome {
             stopped_at: None,
         },
     )?;
-    // This returns when the server has applied all that the former writer has committed.
-    database.query("SET wsrep_sync_wait = 1", call.remaining())?;
-    database.query(
-        "SELECT 1 FROM mysql.wsrep_cluster LIMIT 1",
-        call.remaining(),
-    )?;
-    write_file(&started_file(call), "")?;
+    catch_up(call, &mut database)?;
+    write_file(&started_file(&call.resource), CHANGING)?;
     database.query("SET GLOBAL read_only = OFF", call.remaining())?;
-    Ok(())
+    write_file(&started_file(&call.resource), "")
 }
 
-/// Returns the last transaction.
-fn make_read_only(database: &mut Database) -> Result<Option<i64>, SqlError> {
-    const READ_ONLY: &str = "SET GLOBAL read_only = ON";
-    if database.query(READ_ONLY, STATEMENT_LIMIT).is_err() {
-        let sessions = "SELECT id FROM information_schema.processlist WHERE user <> 'system user' AND host LIKE '%:%'";
-        for id in database.query(sessions, READ_ONLY_LIMIT)?.concat() {
-            let _ = database.query(&format!("KILL {id}"), STATEMENT_LIMIT);
-        }
-        database.query(READ_ONLY, READ_ONLY_LIMIT)?;
+/// Closes the sessions that came through the network. HAProxy cannot do that: after a reload its former process keeps its sessions,
+/// and takes no commands.
+fn close_remote(database: &mut Database, is_meant: fn(&Session) -> bool) -> Result<(), SqlError> {
+    let all = sessions::list(database, STATEMENT_LIMIT)?;
+    let meant = all.iter().filter(|it| it.is_remote() && is_meant(it));
+    sessions::close(database, meant.map(|it| it.id), STATEMENT_LIMIT)
+}
+
+/// Makes the server read-only, and closes its clients' sessions. Returns the last transaction.
+fn demote(database: &mut Database) -> Result<Option<i64>, SqlError> {
+    // These first: a pool reconnects after a lost connection, but passes the error of a read-only server on.
+    close_remote(database, |it| it.statement.is_empty())?;
+    let is_read_only = database.query(SET_READ_ONLY, STATEMENT_LIMIT).is_ok();
+    // A schema change that is interrupted on one server only makes that server inconsistent.
+    close_remote(database, |it| !it.changes_schema())?;
+    if !is_read_only {
+        database.query(SET_READ_ONLY, READ_ONLY_LIMIT)?;
     }
-    let status = database
-        .pairs(
-            "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'",
-            STATEMENT_LIMIT,
-        )
-        .unwrap_or_default();
-    Ok(status
-        .values()
-        .next()
-        .and_then(|text| text.parse().ok())
-        .filter(|seqno| *seqno >= 0))
+    let last = "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'";
+    let status = database.pairs(last, STATEMENT_LIMIT)?;
+    let seqno = status.values().next().and_then(|text| text.parse().ok());
+    Ok(seqno.filter(|seqno| *seqno >= 0))
 }
 
+/// Never kills the server, and succeeds although a lock may keep it writable for a while. It has no clients left, and Galera
+/// certifies a late write like any other.
 fn stop(call: &Call) -> Outcome {
-    let started = started_file(call);
-    if let Some(database) = database(call).filter(|_| started.exists()) {
-        match database.and_then(|mut database| Ok(make_read_only(&mut database)?)) {
-            Ok(None) => {}
-            // It only spares an operator a decision after a later outage.
-            Ok(Some(seqno)) => drop(write_file(
-                &RunFiles::of(&call.get("galera")).last_write,
-                seqno.to_string(),
-            )),
-            Err(failure) => {
-                eprintln!(
-                    "Killing the server, because it cannot be made read-only: {}",
-                    failure.reason
-                );
-                if let Some(process) = recorded_process(&RunFiles::of(&call.get("galera")).server) {
-                    server::terminate(process, Duration::ZERO)?;
-                }
-            }
-        }
+    let (started, files) = (
+        started_file(&call.resource),
+        RunFiles::of(&call.get("galera")),
+    );
+    if !started.exists() {
+        return Ok(());
+    }
+    let _ = write_file(&started, CHANGING);
+    match database(call).map(|database| Ok::<_, Failure>(demote(&mut database?)?)) {
+        None | Some(Ok(None)) => {}
+        // It only spares an operator a decision after a later outage.
+        Some(Ok(Some(seqno))) => drop(write_file(&files.last_write, seqno.to_string())),
+        Some(Err(failure)) => eprintln!("The server is not read-only yet: {}", failure.reason),
+    }
+    if let Ok(filter) = std::fs::read_to_string(&files.socket_filter) {
+        sessions::reset_connections(&filter);
     }
     remove_file(&started)
 }
 
+/// A refused login or a late answer is no failure. The supervisor decides whether the server can commit.
 fn monitor(call: &Call) -> Outcome {
-    let server = database(call).filter(|_| started_file(call).exists());
-    let answer = server
-        .ok_or_else(Failure::not_running)??
-        .query("SELECT @@global.read_only = 0", call.remaining() / 2)?;
-    match answer.concat() == ["1"] {
-        true => Ok(()),
-        false => Err(Failure::not_running()),
+    let server = database(call).filter(|_| started_file(&call.resource).exists());
+    let mut database = server.ok_or_else(Failure::not_running)??;
+    match database.query("SELECT @@global.read_only", MONITOR_LIMIT) {
+        Ok(rows) if rows.concat().iter().any(|it| is_on(it)) => Err(Failure::not_running()),
+        _ => Ok(()),
     }
 }

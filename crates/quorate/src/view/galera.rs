@@ -3,11 +3,12 @@
 use std::fmt::Write as _;
 
 use quorate_core::state::ClusterState;
-use quorate_galera::{Data, Member, Obstacle, Outcome, Phase};
+use quorate_galera::{Cluster, Data, Member, Outcome, Phase, Problem};
+use quorate_scheduler::standing::Standing;
 use serde::Serialize;
 
 use super::picture::Blocked;
-use crate::ocf::galera::log::Roster;
+use crate::ocf::galera::log::{Roster, TIMEOUT_DEFAULT};
 
 /// One Galera cluster.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -21,6 +22,9 @@ pub struct Galera {
     pub bootstraps: Option<String>,
     /// What needs an operator.
     pub blocked: Vec<Blocked>,
+    /// The same, with the node and the effect of each.
+    #[serde(skip)]
+    pub problems: Vec<Problem>,
 }
 
 /// A server or the arbitrator.
@@ -53,34 +57,29 @@ fn data_name(data: Data) -> &'static str {
     }
 }
 
-fn next_step(obstacle: &Obstacle, best: Option<&str>) -> String {
-    let force = format!(
-        "`quorate galera bootstrap {} --accept-loss`",
-        best.unwrap_or("NODE")
-    );
-    match obstacle {
-        Obstacle::MayBeAhead { server, .. } => {
-            format!("bring {server} back with its data; to continue without it, run {force}")
-        }
-        Obstacle::NoData | Obstacle::SeveralHistories => {
-            format!("compare the servers with `quorate galera report`, then run {force}")
-        }
+fn invalid_timeout((name, value): (&str, &String)) -> Problem {
+    Problem {
+        code: "galera-invalid-timeout",
+        node: None,
+        stops_writes: false,
+        why: format!(
+            "`{name}` must be a time such as 30s, found `{value}`; {TIMEOUT_DEFAULT} applies"
+        ),
+        fix: "correct the parameter with `quorate edit`".to_owned(),
     }
 }
 
 impl Galera {
-    pub fn all(state: &ClusterState) -> Vec<Self> {
-        Roster::all(state)
-            .iter()
-            .map(|roster| Self::new(roster, state))
-            .collect()
+    pub fn all(state: &ClusterState, standing: &Standing, has_quorum: bool) -> Vec<Self> {
+        let galera = |it: &Roster| Self::new(it, state, &it.cluster(state, standing, has_quorum));
+        Roster::all(state).iter().map(galera).collect()
     }
 
-    pub fn new(roster: &Roster, state: &ClusterState) -> Self {
-        let cluster = roster.cluster(state, true);
+    pub fn new(roster: &Roster, state: &ClusterState, cluster: &Cluster) -> Self {
         let (election, history) = (cluster.election(), cluster.history());
         let line = |(index, member): (usize, &Member)| {
-            let (phase, position) = (member.phase(), member.record.position.as_ref());
+            let (phase, recovered) = (member.phase(), member.health.recovered.as_ref());
+            let position = recovered.or(member.record.position.as_ref());
             MemberLine {
                 node: member.name.clone(),
                 state: phase,
@@ -104,43 +103,14 @@ impl Galera {
                 last_view: member.record.view.clone(),
             }
         };
-        let blocks = |code, why, way_out| Blocked {
+        let mut problems = cluster.problems(&roster.id);
+        problems.extend(roster.invalid_timeouts().map(invalid_timeout));
+        let blocked = |problem: &Problem| Blocked {
             what: roster.id.clone(),
-            code,
-            why,
-            way_out,
+            code: problem.code,
+            why: problem.why.clone(),
+            way_out: problem.fix.clone(),
         };
-        let problem = |member: &Member| {
-            let problem = member
-                .record
-                .problem
-                .as_ref()
-                .filter(|_| member.phase().is_running())?;
-            let fix = "check the account in the resource's `client_file`, and the server's log"
-                .to_owned();
-            Some(blocks(
-                "galera-query-refused",
-                format!("on {}, {problem}", member.name),
-                fix,
-            ))
-        };
-        let mut blocked: Vec<Blocked> = cluster.members().filter_map(problem).collect();
-        // If no server waits, the cluster is stopped on purpose or for a reason that is shown elsewhere.
-        if let Outcome::Blocked(obstacles) = &election.outcome
-            && cluster
-                .servers
-                .iter()
-                .any(|server| server.phase() == Phase::Waiting)
-        {
-            let best = election.best.as_deref();
-            blocked.extend(obstacles.iter().map(|it| {
-                blocks(
-                    it.code(),
-                    format!("Galera cannot bootstrap: {it}"),
-                    next_step(it, best),
-                )
-            }));
-        }
         Self {
             resource: roster.id.clone(),
             writer: roster.writer(state),
@@ -150,7 +120,8 @@ impl Galera {
                 Outcome::Winner(name) => Some(name.clone()),
                 _ => None,
             },
-            blocked,
+            blocked: problems.iter().map(blocked).collect(),
+            problems,
         }
     }
 

@@ -2,10 +2,13 @@
 
 use quorate_core::api::evidence::{Evidence, FenceOutcome};
 use quorate_core::api::reason::{ChangeEvent, FenceCause, IncidentEvent, TransitionEnd, Trigger};
-use quorate_core::state::{ClusterState, FenceRecord, Incident, OpRecord, TransitionRecord};
+use quorate_core::state::{
+    ChangeRecord, ClusterState, FenceRecord, Incident, OpRecord, TransitionRecord,
+};
 use serde::Serialize;
 
 use super::when;
+use crate::ocf::galera::notice::Notice;
 
 /// Lines of a failed call's output that are shown.
 const LAST_WORDS_MAX: usize = 10;
@@ -53,13 +56,7 @@ pub fn all(state: &ClusterState) -> Vec<Happening> {
     let mut list: Vec<Happening> = Vec::new();
     // Logs of earlier versions have the hosts' own notes among the changes.
     let changes = state.changes.iter().filter(|c| !c.what.starts_with('#'));
-    list.extend(changes.map(|c| Happening {
-        at_ms: c.wall_ms,
-        kind: "change",
-        code: ChangeEvent::read(&c.what).code(),
-        text: format!("{} ({})", ChangeEvent::read(&c.what), c.who),
-        ..Happening::default()
-    }));
+    list.extend(changes.filter_map(change));
     list.extend(state.incidents.iter().map(incident));
     list.extend(state.fencing.iter().map(fencing));
     let last = state.ledger.back().map(|record| record.number);
@@ -67,6 +64,21 @@ pub fn all(state: &ClusterState) -> Vec<Happening> {
     list.extend(transitions.map(|record| transition(record, Some(record.number) == last)));
     list.sort_by_key(|h| h.at_ms);
     list
+}
+
+fn change(record: &ChangeRecord) -> Option<Happening> {
+    let event = ChangeEvent::read(&record.what);
+    let (code, text) = match Notice::read(&record.what, &record.who) {
+        Some(it) => (it.notice.code(), it.notice.text(it.node, it.reason?)),
+        None => (event.code(), format!("{event} ({})", record.who)),
+    };
+    Some(Happening {
+        at_ms: record.wall_ms,
+        kind: "change",
+        code,
+        text,
+        ..Happening::default()
+    })
 }
 
 fn incident(incident: &Incident) -> Happening {

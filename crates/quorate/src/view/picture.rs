@@ -240,7 +240,7 @@ impl Picture {
         let idle = without_a_node(state, local, &resources, &blocked);
         blocked.extend(idle);
         super::failed::add_exit_reasons(&mut blocked, &failures);
-        let galera = Galera::all(state);
+        let galera = Galera::all(state, &standing, local.has_quorum);
         blocked.splice(0..0, galera.iter().flat_map(|it| it.blocked.clone()));
         Self {
             cluster: state.cluster.clone(),
@@ -270,6 +270,12 @@ impl Picture {
             controls: Controls::of(state, &standing),
             standing,
         }
+    }
+
+    /// A service cannot work. Less redundancy does not count: it can be what the operator has asked for.
+    pub fn has_outage(&self) -> bool {
+        let problems = self.galera.iter().flat_map(|it| &it.problems);
+        self.blocked.len() > problems.filter(|it| !it.stops_writes).count()
     }
 
     /// Something needs an operator.

@@ -117,10 +117,16 @@ fn galera(site: &Site) -> String {
         );
         location = format!("location galera-on-tiebreaker cl-{GALERA} 100: {host}\n");
     }
+    let timeouts = [
+        ("commit_timeout", site.galera.commit_timeout_s),
+        ("flow_control_timeout", site.galera.flow_control_timeout_s),
+    ];
+    let parameter = |(name, seconds): (_, Option<_>)| Some(format!(" {name}={}s", seconds?));
+    let timeouts = String::from_iter(timeouts.into_iter().filter_map(parameter));
     format!(
         r#"primitive {GALERA} ocf:quorate:galera \
 {own_options}    params servers="{servers}"{arbitrator} config="{config}" datadir="{DATA_DIRECTORY}" \
-    log="{ERROR_LOG}" socket="{socket}" \
+    log="{ERROR_LOG}" socket="{socket}"{timeouts} \
     op start timeout=120s op stop timeout=600s op monitor interval=10s timeout=60s \
     meta failure-timeout=60s
 clone cl-{GALERA} {GALERA} meta clone-max={members}

@@ -42,6 +42,8 @@ pub struct Site {
     #[serde(default)]
     pub(crate) mariadb: BTreeMap<String, toml::Value>,
     #[serde(default)]
+    pub(crate) galera: Galera,
+    #[serde(default)]
     pub(crate) rabbitmq: Rabbitmq,
     #[serde(default)]
     pub(crate) services: BTreeMap<String, Service>,
@@ -103,6 +105,14 @@ pub(crate) struct Fencing {
     pub user: String,
     #[serde(default)]
     pub parameters: BTreeMap<String, toml::Value>,
+}
+
+/// Parameters of `ocf:quorate:galera`.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Galera {
+    pub commit_timeout_s: Option<u32>,
+    pub flow_control_timeout_s: Option<u32>,
 }
 
 #[derive(Debug, Deserialize)]

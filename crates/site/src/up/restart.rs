@@ -49,7 +49,8 @@ fn by_cluster(run: &Run<'_>, lead: &str, unit: &str, host: &str) -> Result<()> {
     if !run.holds(host, &is_running(unit))? {
         return Ok(());
     }
-    if unit == names::GALERA && run.json(lead, "quorate --json galera report")?["writer"] == host {
+    let report = "quorate --json galera report || [ $? = 6 ]";
+    if unit == names::GALERA && run.json(lead, report)?["writer"] == host {
         run.execute(lead, "quorate galera switchover")?;
     }
     run.execute(lead, &format!("quorate --yes restart {unit} --node {host}"))

@@ -67,8 +67,9 @@ pub fn run(supervisor: &mut Supervisor<'_>) -> Outcome<Infallible> {
             Phase::Waiting
         };
         // The servers evict a member whose record says that it does not run.
-        if supervisor.own.publish().is_ok() && is_needed && started_in.is_none() {
+        if supervisor.publish_idle().is_ok() && is_needed && started_in.is_none() {
             supervisor.spawn(command(supervisor))?;
+            supervisor.begin_serving();
             started_in = Some(cluster.history().epoch);
         }
         supervisor.wait()?;

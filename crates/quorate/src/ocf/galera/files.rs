@@ -1,68 +1,115 @@
 //! Galera's files in the data directory.
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::SystemTime;
 
-use quorate_galera::{Position, with_safe_to_bootstrap};
+use quorate_galera::{Grastate, Position, with_safe_to_bootstrap};
 
 use crate::ocf::call::{Call, Failure, Outcome, cannot, remove_file};
 use crate::ocf::server;
 
+const GRASTATE: &str = "grastate.dat";
+
 fn grastate_file(call: &Call) -> PathBuf {
-    call.path("datadir").join("grastate.dat")
+    call.path("datadir").join(GRASTATE)
 }
 
-/// The text of `grastate.dat`; empty if there is none.
-fn grastate(call: &Call) -> Outcome<String> {
-    let path = grastate_file(call);
-    match std::fs::read(&path) {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(String::new()),
-        read => Ok(String::from_utf8_lossy(&read.map_err(cannot("read", &path))?).into_owned()),
+/// The text of `grastate.dat`, if there is one.
+fn read(path: &Path) -> Outcome<Option<String>> {
+    match std::fs::read(path) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+        read => Ok(Some(
+            String::from_utf8_lossy(&read.map_err(cannot("read", path))?).into_owned(),
+        )),
     }
 }
 
-/// The position, if the server has shut down cleanly.
+/// In place, and shortened only afterwards, so that the file keeps its owner and survives a power cut.
+fn rewrite(path: &Path, text: &str) -> Outcome {
+    let write = || {
+        let mut file = std::fs::OpenOptions::new().write(true).open(path)?;
+        std::io::Write::write_all(&mut file, text.as_bytes())?;
+        file.set_len(text.len() as u64)?;
+        file.sync_all()
+    };
+    write().map_err(cannot("write", path))
+}
+
+/// The position, if the server has shut down cleanly or its files are unusable.
 pub fn saved_position(call: &Call) -> Option<Position> {
-    Position::of_grastate(&grastate(call).ok()?)
+    match Grastate::parse(read(&grastate_file(call)).ok()?.as_deref()) {
+        Grastate::Saved(position) => Some(position),
+        Grastate::Unusable => Some(Position::zero()),
+        Grastate::Crashed(_) | Grastate::Damaged => None,
+    }
 }
 
-/// The position of a stopped server. After a crash this runs the storage engine's recovery.
-pub fn position(call: &Call) -> Outcome<Position> {
-    let grastate = grastate(call)?;
-    if let Some(position) = Position::of_grastate(&grastate) {
-        return Ok(position);
+/// The files of a stopped server.
+pub struct DataDirectory {
+    path: PathBuf,
+    recovery: Command,
+}
+
+impl DataDirectory {
+    pub fn of(call: &Call) -> Self {
+        let mut recovery = server::command(call);
+        recovery.args(["--wsrep-recover", "--skip-log-error"]);
+        Self {
+            path: call.path("datadir"),
+            recovery,
+        }
     }
-    let mut command = server::command(call);
-    let output = command
-        .args(["--wsrep-recover", "--skip-log-error"])
-        .output()
-        .map_err(cannot("run", &call.path("binary")))?;
-    let log = String::from_utf8_lossy(&output.stderr);
-    Position::recovered(&grastate, &log).ok_or_else(|| {
-        let error = log
-            .lines()
-            .find(|line| line.contains("[ERROR]"))
-            .unwrap_or_default();
-        Failure::error(format!(
-            "--wsrep-recover found no position ({}): {error}",
-            output.status
-        ))
-    })
+
+    /// Their position. After a crash this runs the storage engine's recovery.
+    pub fn position(&mut self) -> Outcome<Position> {
+        let file = self.path.join(GRASTATE);
+        match Grastate::parse(read(&file)?.as_deref()) {
+            Grastate::Saved(position) => Ok(position),
+            Grastate::Unusable => Ok(Position::zero()),
+            Grastate::Damaged if !self.is_complete() => Ok(Position::zero()),
+            grastate => {
+                let position = grastate.position(self.recover()?);
+                if grastate == Grastate::Damaged && !position.is_zero() {
+                    rewrite(&file, &position.grastate_after_crash())?;
+                }
+                Ok(position)
+            }
+        }
+    }
+
+    /// The position that InnoDB holds, whatever `grastate.dat` says.
+    pub fn salvage(&mut self) -> Option<Position> {
+        let recovered = self.is_complete().then(|| self.recover().ok());
+        recovered.flatten().filter(|it| !it.is_zero())
+    }
+
+    /// They hold a database, and not part of an interrupted state transfer.
+    fn is_complete(&self) -> bool {
+        let has = |name: &str| self.path.join(name).exists();
+        has("mysql") && !has("sst_in_progress") && !has(".sst")
+    }
+
+    fn recover(&mut self) -> Outcome<Position> {
+        let program = PathBuf::from(self.recovery.get_program());
+        let output = self.recovery.output().map_err(cannot("run", &program))?;
+        let log = String::from_utf8_lossy(&output.stderr);
+        Position::recovered(&log).ok_or_else(|| {
+            let error = log.lines().find_map(|line| line.split_once("[ERROR]"));
+            Failure::error(format!(
+                "--wsrep-recover found no position ({}):{}",
+                output.status,
+                error.unwrap_or_default().1
+            ))
+        })
+    }
 }
 
 /// Galera refuses to bootstrap a server that was not the last one to stop.
 pub fn permit_bootstrap(call: &Call) -> Outcome {
-    let (path, text) = (grastate_file(call), grastate(call)?);
-    if text.is_empty() {
-        return Ok(());
-    }
-    // In place and without truncating, so that it keeps its owner and survives a power cut.
-    let write = || {
-        let mut file = std::fs::OpenOptions::new().write(true).open(&path)?;
-        std::io::Write::write_all(&mut file, with_safe_to_bootstrap(&text).as_bytes())?;
-        file.sync_all()
-    };
-    write().map_err(cannot("write", &path))
+    let path = grastate_file(call);
+    let text = read(&path)?.filter(|it| !it.is_empty());
+    text.map_or(Ok(()), |it| rewrite(&path, &with_safe_to_bootstrap(&it)))
 }
 
 /// Makes the next start a full state transfer.

@@ -7,17 +7,30 @@
 //! | `ID-accept-loss` | permanent | the epoch in which an operator has chosen this server |
 //! | `ID-synced` | until a reboot | 1 while the server can be the writer |
 //! | `ID-seqno` | private | its last transaction, for display |
+//! | `#ID-health` | private | the member's [`Health`] |
+//! | `#ID-inspect` | private | on the next writer: a switchover's request for an inspection |
+//! | `#ID-route` | private | the result of HAProxy's check, while it takes the writer for dead |
 
-use quorate_core::api::admin::Lifetime;
+use std::time::Duration;
+
+use quorate_core::api::admin::{Lifetime, LocalView};
 use quorate_core::api::evidence::Evidence;
+use quorate_core::state::facts::{self, Quorum};
 use quorate_core::state::{ClusterState, NodeStatus, Presence};
-use quorate_galera::{Cluster, Host, LastWriter, Member, Record};
+use quorate_galera::{Cluster, Health, Host, LastWriter, Limits, Member};
 use quorate_model::cib::{Primitive, SetKind};
+use quorate_scheduler::standing::{self, Standing};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::worker::millis;
 use crate::ocf::call::{Call, Failure, Outcome};
-use crate::ocf::daemon::{self, Snapshot};
+use crate::ocf::daemon;
+
+/// The parameters that a running supervisor reads from the configuration. An invalid one must not stop every server, so the default
+/// applies and `status` shows it.
+const TIMEOUTS: [&str; 2] = ["commit_timeout", "flow_control_timeout"];
+pub const TIMEOUT_DEFAULT: &str = "15s";
 
 /// That a server is or was the writer.
 #[derive(Debug, Serialize, Deserialize)]
@@ -33,6 +46,29 @@ pub struct Roster {
     pub id: String,
     pub servers: Vec<String>,
     pub arbitrator: Option<String>,
+    /// The values of [`TIMEOUTS`], as they are written.
+    timeouts: [String; 2],
+}
+
+/// The configuration with its defaults and rules applied.
+pub fn standing(state: &ClusterState, local: &LocalView) -> Standing {
+    let cib = facts::cib(state, Quorum::Has, local.wall_ms);
+    standing::of(&cib, &crate::inputs::options(local.wall_ms / 1_000))
+}
+
+/// Whether the cluster may act on a resource on a node. It may stop one that is no longer configured.
+pub fn is_managed_on(standing: &Standing, resource: &str, node: &str) -> bool {
+    let instances = standing.resources.get(resource).map_or(&[][..], |it| it);
+    let own = (instances.iter()).find(|it| it.nodes.iter().any(|name| name == node));
+    let may_be_placed = || instances.is_empty() || instances.iter().any(|it| it.is_managed);
+    !standing.settings.is_maintenance
+        && !standing.nodes.get(node).is_some_and(|it| it.is_maintenance)
+        && own.map_or_else(may_be_placed, |it| it.is_managed)
+}
+
+fn is_disabled(standing: &Standing, resource: &str) -> bool {
+    let mut instances = standing.resources.get(resource).into_iter().flatten();
+    standing.settings.stops_all || instances.all(|it| it.target_role == Some("Stopped"))
 }
 
 /// The primitives that use one of Quorate's agents.
@@ -74,6 +110,27 @@ impl Roster {
                 .map(str::to_owned)
                 .collect(),
             arbitrator: Some(arbitrator.to_owned()).filter(|it| !it.is_empty()),
+            timeouts: Default::default(),
+        }
+    }
+
+    /// The timeouts that are set, but are not times, each with its value.
+    pub fn invalid_timeouts(&self) -> impl Iterator<Item = (&'static str, &String)> {
+        let is_invalid =
+            |it: &str| !it.is_empty() && quorate_model::times::milliseconds(it).is_none();
+        (TIMEOUTS.into_iter().zip(&self.timeouts)).filter(move |(_, value)| is_invalid(value))
+    }
+
+    pub(super) fn limits(&self, transfer_timeout: Duration) -> Limits {
+        let [commit_ms, flow_control_ms] = self.timeouts.each_ref().map(|value| {
+            let values = [value, TIMEOUT_DEFAULT].into_iter();
+            let ms = values.filter_map(quorate_model::times::milliseconds).next();
+            ms.filter(|ms| *ms > 0).unwrap_or(u64::MAX)
+        });
+        Limits {
+            transfer_ms: millis(transfer_timeout),
+            commit_ms,
+            flow_control_ms,
         }
     }
 
@@ -87,8 +144,9 @@ impl Roster {
 
     /// Those that are configured.
     pub fn all(state: &ClusterState) -> Vec<Self> {
-        let roster = |it: &Primitive| {
-            Self::new(
+        let roster = |it: &Primitive| Self {
+            timeouts: TIMEOUTS.map(|name| parameter(it, name).to_owned()),
+            ..Self::new(
                 &it.id,
                 parameter(it, "servers"),
                 parameter(it, "arbitrator"),
@@ -108,10 +166,10 @@ impl Roster {
     }
 
     /// Takes the list of servers from the configuration, so that all members decide on the same one. A deleted resource keeps its list.
-    fn follow(&mut self, state: &ClusterState) {
+    pub(super) fn follow(&mut self, state: &ClusterState) {
         let configured = Self::named(state, &self.id).ok();
         if let Some(configured) = configured.filter(|it| !it.servers.is_empty()) {
-            self.servers = configured.servers;
+            (self.servers, self.timeouts) = (configured.servers, configured.timeouts);
         }
     }
 
@@ -142,15 +200,34 @@ impl Roster {
         daemon::set(node, &self.writer_attribute(), &value, Lifetime::Forever).map(drop)
     }
 
-    fn writer_mark(&self, state: &ClusterState, node: &str) -> Option<WriterMark> {
+    pub(super) fn writer_mark(&self, state: &ClusterState, node: &str) -> Option<WriterMark> {
         permanent(state.node(&node.into()), &self.writer_attribute())
     }
 
-    fn record_attribute(&self) -> String {
+    pub(super) fn record_attribute(&self) -> String {
         format!("#{}-member", self.id)
     }
 
-    fn synced_attribute(&self) -> String {
+    pub(super) fn health_attribute(&self) -> String {
+        format!("#{}-health", self.id)
+    }
+
+    pub fn inspection_attribute(&self) -> String {
+        format!("#{}-inspect", self.id)
+    }
+
+    pub(in crate::ocf) fn route_attribute(&self) -> String {
+        format!("#{}-route", self.id)
+    }
+
+    /// Whether the server on a node offers to be the writer.
+    pub fn is_candidate(&self, state: &ClusterState, node: &str) -> bool {
+        let node = state.node(&node.into());
+        let value = node.and_then(|it| it.transient.get(&self.synced_attribute()));
+        value.is_some_and(|it| it == "1")
+    }
+
+    pub(super) fn synced_attribute(&self) -> String {
         format!("{}-synced", self.id)
     }
 
@@ -168,7 +245,8 @@ impl Roster {
             .ok()
     }
 
-    fn member(&self, state: &ClusterState, name: &str) -> Member {
+    /// A member, apart from what the configuration says about its node.
+    pub fn member(&self, state: &ClusterState, name: &str) -> Member {
         let node = state.node(&name.into());
         let evidence = node
             .and_then(|node| node.certificate.as_ref())
@@ -186,121 +264,52 @@ impl Roster {
             },
             boot: state.boot(&name.into()).0,
             forced_in: permanent(node, &self.accept_loss_attribute()),
+            health: self.health(node).unwrap_or_default(),
+            is_managed: true,
+            is_standby: false,
         }
     }
 
-    pub fn cluster(&self, state: &ClusterState, has_quorum: bool) -> Cluster {
+    fn health(&self, node: Option<&NodeStatus>) -> Option<Health> {
+        let node = node.filter(|it| it.presence == Presence::Online)?;
+        serde_json::from_str(node.private.get(&self.health_attribute())?).ok()
+    }
+
+    pub fn cluster(&self, state: &ClusterState, standing: &Standing, has_quorum: bool) -> Cluster {
         let marks = self
             .servers
             .iter()
             .filter_map(|name| Some((name, self.writer_mark(state, name)?)));
         let last = marks.max_by_key(|(_, mark)| mark.since);
+        let member = |name: &String| Member {
+            is_managed: is_managed_on(standing, &self.id, name),
+            is_standby: standing.nodes.get(name).is_some_and(|it| it.is_standby),
+            ..self.member(state, name)
+        };
+        let (writer, writer_resource) = (self.writer(state), self.writer_resource(state));
+        let of_each_node = |attribute: String| {
+            let online = (state.nodes.iter()).filter(|(_, it)| it.presence == Presence::Online);
+            online.filter_map(move |(name, node)| {
+                Some((name.0.clone(), node.private.get(&attribute)?.clone()))
+            })
+        };
+        let closed_routes = of_each_node(self.route_attribute());
         Cluster {
-            servers: self
-                .servers
-                .iter()
-                .map(|name| self.member(state, name))
-                .collect(),
-            arbitrator: self
-                .arbitrator
-                .as_ref()
-                .map(|name| self.member(state, name)),
+            servers: self.servers.iter().map(member).collect(),
+            arbitrator: self.arbitrator.as_ref().map(member),
             last_writer: last.map(|(name, mark)| LastWriter {
                 name: name.clone(),
                 stopped_at: mark.stopped_at,
             }),
             has_quorum,
+            is_disabled: is_disabled(standing, &self.id),
+            needs_writer: writer_resource.is_some_and(|id| !is_disabled(standing, id)),
+            is_writer_managed: writer_resource.is_some_and(|id| {
+                is_managed_on(standing, id, writer.as_deref().unwrap_or_default())
+            }),
+            closed_routes: closed_routes.filter(|_| writer.is_some()).collect(),
+            inspections: of_each_node(self.inspection_attribute()).collect(),
+            writer,
         }
-    }
-}
-
-/// This node's record, and the latest state of the cluster.
-pub(super) struct OwnRecord {
-    pub roster: Roster,
-    pub name: String,
-    /// What the log should say.
-    pub record: Record,
-    snapshot: Snapshot,
-    /// A request has failed, and may still be applied.
-    is_in_doubt: bool,
-}
-
-impl OwnRecord {
-    pub fn load(mut roster: Roster) -> Outcome<Self> {
-        let snapshot = daemon::current_state()?;
-        roster.follow(&snapshot.0);
-        let name = snapshot.1.name.clone();
-        let record = Record {
-            boot: snapshot.1.incarnation.boot.0,
-            ..roster.member(&snapshot.0, &name).record
-        };
-        Ok(Self {
-            roster,
-            name,
-            record,
-            snapshot,
-            is_in_doubt: false,
-        })
-    }
-
-    /// Takes a newer state, or notes that the daemon is unreachable.
-    pub fn update(&mut self, snapshot: Option<Snapshot>) {
-        match snapshot {
-            Some(snapshot) if snapshot.0.applied >= self.snapshot.0.applied => self.take(snapshot),
-            Some((_, local)) => self.snapshot.1 = local,
-            None => self.snapshot.1.has_quorum = false,
-        }
-    }
-
-    fn take(&mut self, snapshot: Snapshot) {
-        self.roster.follow(&snapshot.0);
-        self.snapshot = snapshot;
-    }
-
-    pub fn cluster(&self) -> Cluster {
-        self.roster
-            .cluster(&self.snapshot.0, self.snapshot.1.has_quorum)
-    }
-
-    /// Records the last transaction of this server's time as the writer.
-    pub fn end_writing(&self, seqno: i64) -> Outcome {
-        let mark = self.roster.writer_mark(&self.snapshot.0, &self.name);
-        mark.map_or(Ok(()), |mark| {
-            self.roster.set_writer_mark(
-                &self.name,
-                &WriterMark {
-                    stopped_at: Some(seqno),
-                    ..mark
-                },
-            )
-        })
-    }
-
-    /// Makes the log agree with `record`. Afterwards the state includes the change.
-    pub fn publish(&mut self) -> Outcome {
-        if self.is_in_doubt {
-            self.take(daemon::current_state()?);
-        }
-        self.is_in_doubt = true;
-        let record = serde_json::to_string(&self.record).map_err(Failure::error)?;
-        let synced = u8::from(self.record.phase.is_serving()).to_string();
-        // In this order: a server may become the writer only after its term is recorded.
-        for (name, value, lifetime) in [
-            (self.roster.record_attribute(), record, Lifetime::Forever),
-            (self.roster.synced_attribute(), synced, Lifetime::Reboot),
-        ] {
-            let node = self.snapshot.0.node(&self.name.as_str().into());
-            let known = node.and_then(|node| {
-                node.permanent
-                    .get(&name)
-                    .or_else(|| node.transient.get(&name))
-            });
-            if known != Some(&value) {
-                let index = daemon::set(&self.name, &name, &value, lifetime)?;
-                self.take(daemon::state_when(|(state, _)| state.applied >= index)?);
-            }
-        }
-        self.is_in_doubt = false;
-        Ok(())
     }
 }

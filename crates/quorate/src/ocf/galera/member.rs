@@ -1,22 +1,21 @@
-//! Carries out the decisions of `quorate_galera` for the server on this host.
+//! Carries out the decisions of `quorate_galera` for the server on this host, up to its start.
 
 use std::convert::Infallible;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use quorate_core::api::admin::Lifetime;
-use quorate_galera::{Cluster, History, Launch, Observation, Phase, Position, Step};
+use quorate_galera::{Cluster, Data, Launch, Outcome as Election, Phase, Position};
 
-use super::observer::{Observer, QUERY_LIMIT};
+use super::files::{self, DataDirectory};
+use super::running::Running;
 use super::supervisor::Supervisor;
-use super::{RunFiles, access, arbitrator, files};
-use crate::ocf::call::{Call, Failure, Outcome, write_file};
-use crate::ocf::{daemon, server};
+use super::worker::Worker;
+use super::{RunFiles, arbitrator};
+use crate::ocf::call::{Call, Outcome, write_file};
+use crate::ocf::{server, sessions};
 
 /// A change of members often needs one retransmission, and writes pause meanwhile. The default is 1 s. Failure detection is not affected.
 pub const RETRANSMIT: &str = "evs.join_retrans_period=PT0.1S";
-/// How often a changing seqno is reported.
-const REPORT_EVERY: Duration = Duration::from_secs(5);
 /// How long a server outside the primary component gets to apply what it has received.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(120);
 /// A failure that comes sooner after the start is reported after this time, so that restarts do not spin.
@@ -27,16 +26,9 @@ pub fn supervise(call: &Call) -> Outcome {
     let began = Instant::now();
     let mut supervisor = Supervisor::connect(call);
     let is_arbitrator = supervisor.own.roster.arbitrator.as_ref() == Some(&supervisor.own.name);
-    let Err(failure) = if is_arbitrator {
-        arbitrator::run(&mut supervisor)
-    } else {
-        run(&mut supervisor)
-    };
-    supervisor.terminate(Duration::ZERO)?;
-    // The others evict the member when they read this.
-    supervisor.own.record.phase = Phase::Stopped;
-    let _ = supervisor.own.publish();
-    supervisor.note(&failure.reason);
+    let run = if is_arbitrator { arbitrator::run } else { run };
+    let Err(failure) = (supervisor.pause_after_failures()).and_then(|()| run(&mut supervisor));
+    supervisor.fail(&failure.reason)?;
     std::thread::sleep(SHORTEST_LIFE.saturating_sub(began.elapsed()));
     write_file(&RunFiles::of(&call.resource).reason, &failure.reason)?;
     Err(failure)
@@ -47,43 +39,62 @@ fn run(supervisor: &mut Supervisor<'_>) -> Outcome<Infallible> {
     server::prepare(call)?;
     loop {
         supervisor.own.record.phase = Phase::Stopped;
-        let _ = supervisor.own.publish();
-        let position = files::position(call)?;
-        let database = access(call).open()?;
+        // Reading the position changes the files, on which an operator may be working.
+        let is_managed = |it: &Supervisor<'_>| it.own.cluster().is_managed(&it.own.name);
+        supervisor.idle_until(|it| is_managed(it).then_some(()))?;
+        let position = on_files(supervisor, DataDirectory::position)??;
         supervisor.note(&format!("Waiting at position {position}."));
-        let (launch, cluster) = wait_for_turn(supervisor, &position)?;
-        start(supervisor, &launch, &position)?;
-        let observer = Observer::new(database, supervisor.own.record.phase, call.path("datadir"));
+        let Some((launch, cluster)) = wait_for_turn(supervisor, &position)? else {
+            continue;
+        };
+        start(supervisor, &launch, &position, &cluster)?;
         let new_history = (launch == Launch::Bootstrap)
             .then(|| cluster.history_after_bootstrap(&supervisor.own.name, position.seqno));
-        Running {
-            supervisor,
-            observer,
-            new_history,
-            has_served: false,
-            evicted_at: None,
-            reported: None,
-        }
-        .attend()?;
-        supervisor.note("The server is outside the primary component; restarting it.");
+        let reason = Running::new(supervisor, new_history)?.attend()?;
+        supervisor.note(&format!("{reason}; restarting it."));
+        supervisor.own.record.phase = Phase::NonPrimary;
+        let _ = supervisor.publish_idle();
+        super::clear_for_shutdown(call, SHUTDOWN_LIMIT);
         supervisor.terminate(SHUTDOWN_LIMIT)?;
     }
 }
 
-/// Returns when this server may start and the log says so, with the cluster as it was decided on.
+/// Runs a job on the data directory, and keeps reporting meanwhile: with a full disk, InnoDB's recovery can wait for ever.
+fn on_files<R: Send + 'static>(
+    supervisor: &mut Supervisor<'_>,
+    job: fn(&mut DataDirectory) -> R,
+) -> Outcome<R> {
+    let pending = Worker::new(DataDirectory::of(supervisor.call)).submit(job);
+    supervisor.idle_until(|_| pending.wait(Duration::from_millis(250)))
+}
+
+/// Returns when this server may start and the log says so, with the cluster as it was decided on. Returns `None` when maintenance
+/// begins, because the position may be another one afterwards.
 fn wait_for_turn(
     supervisor: &mut Supervisor<'_>,
     position: &Position,
-) -> Outcome<(Launch, Cluster)> {
+) -> Outcome<Option<(Launch, Cluster)>> {
+    let mut is_recovery_due = position.is_zero();
     loop {
         let own = &mut supervisor.own;
+        if !own.cluster().is_managed(&own.name) {
+            (own.record.position, own.health.recovered) = (None, None);
+            return Ok(None);
+        }
         (own.record.phase, own.record.position, own.record.problem) =
             (Phase::Waiting, Some(position.clone()), None);
-        if let Some(launch) = own
-            .publish()
-            .ok()
-            .and_then(|()| own.cluster().launch(&own.name))
-        {
+        let is_published = supervisor.publish_idle().is_ok();
+        // An operator may have to choose a server, and must see what these files still hold.
+        let is_blocked = matches!(
+            supervisor.own.cluster().election().outcome,
+            Election::Blocked(_)
+        );
+        if is_blocked && std::mem::take(&mut is_recovery_due) {
+            supervisor.own.health.recovered = on_files(supervisor, DataDirectory::salvage)?;
+            continue;
+        }
+        let own = &mut supervisor.own;
+        if let Some(launch) = own.cluster().launch(&own.name).filter(|_| is_published) {
             let waiting = own.record.clone();
             own.record.phase = if launch == Launch::Bootstrap {
                 Phase::Bootstrapping
@@ -97,7 +108,8 @@ fn wait_for_turn(
                     server.record = waiting;
                 }
                 if cluster.launch(&own.name).as_ref() == Some(&launch) {
-                    return Ok((launch, cluster));
+                    own.health.recovered = None;
+                    return Ok(Some((launch, cluster)));
                 }
             }
         }
@@ -123,11 +135,28 @@ fn provider_options(call: &Call) -> Option<String> {
     (!options.contains(RETRANSMIT.split('=').next()?)).then(|| format!("{RETRANSMIT};{options}"))
 }
 
-fn start(supervisor: &mut Supervisor<'_>, launch: &Launch, position: &Position) -> Outcome {
+/// Why a joining server gets a full copy of the data, if that is known in advance.
+fn reason_for_transfer(cluster: &Cluster, name: &str) -> Option<&'static str> {
+    let index = cluster.servers.iter().position(|it| it.name == name)?;
+    match cluster.election().data[index] {
+        Data::At(_) | Data::Unknown => None,
+        Data::Zero => Some("its files are new, or Galera has marked them as inconsistent"),
+        Data::Foreign => Some("its files have another state UUID than the cluster"),
+        Data::Diverged => Some("the cluster has continued without its last transactions"),
+    }
+}
+
+fn start(
+    supervisor: &mut Supervisor<'_>,
+    launch: &Launch,
+    position: &Position,
+    cluster: &Cluster,
+) -> Outcome {
     let call = supervisor.call;
     let mut command = server::command(call);
     command.args([
         "--read-only",
+        &format!("--plugin-load-add={}", sessions::LOCKS_PLUGIN),
         &format!("--wsrep-node-name={}", supervisor.own.name),
     ]);
     command.arg(format!(
@@ -147,8 +176,10 @@ fn start(supervisor: &mut Supervisor<'_>, launch: &Launch, position: &Position) 
             discards_files,
             donors,
         } => {
+            if let Some(reason) = reason_for_transfer(cluster, &supervisor.own.name) {
+                supervisor.announce_transfer(reason);
+            }
             if *discards_files {
-                supervisor.note("The cluster has continued without this server's last transactions; replacing its data.");
                 files::discard(call)?;
                 keeps_files = false;
             }
@@ -161,118 +192,4 @@ fn start(supervisor: &mut Supervisor<'_>, launch: &Launch, position: &Position) 
     command.args(keeps_files.then(|| format!("--wsrep-start-position={position}")));
     files::forget_membership(call)?;
     supervisor.spawn(command)
-}
-
-/// One run of the server.
-struct Running<'s, 'c> {
-    supervisor: &'s mut Supervisor<'c>,
-    observer: Observer,
-    /// What a bootstrapping server records when it first serves.
-    new_history: Option<History>,
-    has_served: bool,
-    /// When the eviction list last had an entry.
-    evicted_at: Option<Instant>,
-    reported: Option<(i64, Instant)>,
-}
-
-impl Running<'_, '_> {
-    /// Returns when the server must be restarted.
-    fn attend(&mut self) -> Outcome {
-        let transfer_timeout = self.supervisor.call.duration("transfer_timeout")?;
-        let transfer_timeout_ms = u64::try_from(transfer_timeout.as_millis()).unwrap_or(u64::MAX);
-        loop {
-            self.supervisor.wait()?;
-            let (seen, cluster) = (self.observer.observe(), self.supervisor.own.cluster());
-            match cluster.step(&self.supervisor.own.name, &seen, transfer_timeout_ms) {
-                Step::Continue => {}
-                Step::Evict(uuids) => uuids.iter().for_each(|uuid| self.evict(uuid)),
-                Step::ForgetEvictions => self.set_option("evs.evict="),
-                Step::BecomePrimary => self.set_option("pc.bootstrap=YES"),
-                Step::Restart => return Ok(()),
-                Step::Fail(trouble) => return Err(Failure::error(trouble)),
-            }
-            self.record(&seen, &cluster)?;
-            if cluster.has_quorum && self.supervisor.own.publish().is_ok() {
-                self.report_seqno();
-            }
-        }
-    }
-
-    fn evict(&mut self, uuid: &str) {
-        if uuid.chars().all(|it| it.is_ascii_hexdigit() || it == '-') {
-            self.set_option(&format!("evs.evict={uuid}"));
-        }
-    }
-
-    /// After a failure, the next step decides again.
-    fn set_option(&mut self, option: &str) {
-        let done = self.observer.database.query(
-            &format!("SET GLOBAL wsrep_provider_options = '{option}'"),
-            QUERY_LIMIT,
-        );
-        self.supervisor.note(&match &done {
-            Ok(_) => format!("Set {option}."),
-            Err(error) => format!("Cannot set {option}: {error}."),
-        });
-    }
-
-    fn record(&mut self, seen: &Observation, cluster: &Cluster) -> Outcome {
-        let record = &mut self.supervisor.own.record;
-        record.phase = seen.phase;
-        record.problem.clone_from(&self.observer.refusal);
-        let Some((uuid, seqno)) = self
-            .observer
-            .position
-            .as_ref()
-            .filter(|_| seen.phase.is_serving())
-        else {
-            return Ok(());
-        };
-        if !std::mem::replace(&mut self.has_served, true) {
-            files::flush(self.supervisor.call)?;
-            record.term += 1;
-        }
-        let view = Vec::from_iter(seen.view.iter().map(|(name, _)| name.clone()));
-        if !seen.evicted.is_empty() {
-            self.evicted_at = Some(Instant::now());
-        }
-        // An evicted member joins again when it is no longer in the recorded view.
-        if self
-            .evicted_at
-            .is_none_or(|at| at.elapsed() >= arbitrator::FORGETS_WITHIN)
-        {
-            record.view.clone_from(&view);
-        }
-        if let Some(history) = self.new_history.take() {
-            record.history = History {
-                uuid: uuid.clone(),
-                ..history
-            };
-        }
-        // Until its own new epoch is in the log, the log's history is out of date.
-        let history = cluster.history_in_view(&view, *seqno);
-        if history.epoch >= record.history.epoch {
-            record.history = history;
-        }
-        Ok(())
-    }
-
-    fn report_seqno(&mut self) {
-        let Some((_, seqno)) = self.observer.position else {
-            return;
-        };
-        if self
-            .reported
-            .is_none_or(|(known, at)| known != seqno && at.elapsed() >= REPORT_EVERY)
-        {
-            let own = &self.supervisor.own;
-            let _ = daemon::set(
-                &own.name,
-                &own.roster.seqno_attribute(),
-                &seqno.to_string(),
-                Lifetime::Private,
-            );
-            self.reported = Some((seqno, Instant::now()));
-        }
-    }
 }

@@ -2,25 +2,30 @@
 //! turn, starts the server, and keeps the member's record in the cluster's log.
 
 mod arbitrator;
+mod disk;
 mod files;
 pub mod log;
 mod member;
+pub mod notice;
 mod observer;
+mod own;
+mod running;
 mod supervisor;
+mod worker;
 
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use quorate_agents::processes::ProcessId;
-use quorate_galera::Phase;
+use quorate_galera::{Health, Phase, Session};
 
 use super::call::{
     Agent, Call, Code, Failure, Outcome, Parameter, remove_file, run_file, write_file,
 };
-use super::server;
 use super::sql::Access;
+use super::{server, sessions};
 
 pub const AGENT: Agent = Agent {
     name: "galera",
@@ -42,6 +47,16 @@ pub const AGENT: Agent = Agent {
                 "transfer_timeout",
                 Some("300s"),
                 "How long a starting server may leave its files unchanged.",
+            ),
+            Parameter(
+                "commit_timeout",
+                Some(log::TIMEOUT_DEFAULT),
+                "How long the writer may be unable to commit before another server takes over. 0 waits for ever.",
+            ),
+            Parameter(
+                "flow_control_timeout",
+                Some(log::TIMEOUT_DEFAULT),
+                "How long a server may stop all writes through flow control. The sessions that hold locks on it are then closed, and if that does not help, it is restarted. 0 waits for ever.",
             ),
             Parameter(
                 "arbitrator_binary",
@@ -66,8 +81,8 @@ pub const AGENT: Agent = Agent {
         ],
         server::PARAMETERS,
     ],
-    // The supervisor reads it from the cluster's configuration.
-    reloadable: &["servers"],
+    // The supervisor reads them from the cluster's configuration.
+    reloadable: &["servers", "commit_timeout", "flow_control_timeout"],
     timeout_s: 120,
     act: |call, action| match action {
         "start" => Some(start(call)),
@@ -90,19 +105,26 @@ pub struct RunFiles {
     pub access: PathBuf,
     /// From `galera-writer`: the last transaction before the server became read-only.
     pub last_write: PathBuf,
+    /// For `galera-writer`: the filter for `ss` that matches the clients' connections.
+    pub socket_filter: PathBuf,
+    /// The failures in a row. It outlasts the stop that follows a failure.
+    retries: PathBuf,
+    /// Exists from the announcement of a full state transfer until the server serves.
+    transfer: PathBuf,
 }
 
 impl RunFiles {
     pub fn of(resource: &str) -> Self {
-        let [supervisor, server, reason, access, last_write] =
-            ["supervisor", "server", "reason", "access", "last-write"]
-                .map(|kind| run_file(resource, kind));
+        let file = |kind| run_file(resource, kind);
         Self {
-            supervisor,
-            server,
-            reason,
-            access,
-            last_write,
+            supervisor: file("supervisor"),
+            server: file("server"),
+            reason: file("reason"),
+            access: file("access"),
+            last_write: file("last-write"),
+            socket_filter: file("socket-filter"),
+            retries: file("retries"),
+            transfer: file("transfer"),
         }
     }
 }
@@ -177,9 +199,32 @@ fn start(call: &Call) -> Outcome {
     record_process(&files.supervisor, server::process_of(&child)?)
 }
 
+/// Prepares a clean shutdown, as far as the server answers. A schema change gets `patience` to finish: interrupted on one server
+/// only, it makes that server inconsistent. Clients that hold locks are closed, because a shutdown first waits for the appliers.
+fn clear_for_shutdown(call: &Call, patience: Duration) {
+    const LIMIT: Duration = Duration::from_secs(1);
+    let (began, mut database) = (Instant::now(), access(call).open().ok());
+    while let Some(database) = &mut database
+        && let Ok(mut all) = sessions::list(database, LIMIT)
+    {
+        sessions::add_locks(database, &mut all, LIMIT);
+        let is_holder = |it: &&Session| it.is_client() && !it.locks.is_empty();
+        let holders = all
+            .iter()
+            .filter(is_holder)
+            .filter(|it| !it.changes_schema());
+        let _ = sessions::close(database, holders.map(|it| it.id), LIMIT);
+        if began.elapsed() >= patience || !all.iter().any(Session::changes_schema) {
+            return;
+        }
+        std::thread::sleep(LIMIT / 4);
+    }
+}
+
 fn stop(call: &Call) -> Outcome {
     let files = RunFiles::of(&call.resource);
-    let supervisor = recorded_process(&files.supervisor);
+    let (supervisor, has_failed) = (recorded_process(&files.supervisor), files.reason.exists());
+    clear_for_shutdown(call, call.remaining() * 2 / 3);
     if let Some(supervisor) = supervisor {
         server::terminate(supervisor, Duration::ZERO)?;
     }
@@ -191,9 +236,12 @@ fn stop(call: &Call) -> Outcome {
         server::terminate(process, arbitrator::LEAVE_LIMIT)?;
     }
     // Without quorum this fails. The record is then corrected by the next start, or overruled by a fencing.
-    if let (Some(_), Ok(mut own)) = (supervisor, log::OwnRecord::load(log::Roster::of_call(call))) {
+    if let (Some(_), Ok(mut own)) = (supervisor, own::OwnRecord::load(log::Roster::of_call(call))) {
         own.record.phase = Phase::Stopped;
         own.record.problem = None;
+        if !has_failed {
+            own.health = Health::default();
+        }
         own.record.position = own
             .record
             .position
@@ -204,6 +252,9 @@ fn stop(call: &Call) -> Outcome {
             .ok()
             .and_then(|text| text.parse().ok());
         let _ = last_write.map(|seqno| own.end_writing(seqno));
+    }
+    if !has_failed {
+        remove_file(&files.retries)?;
     }
     [
         &files.server,

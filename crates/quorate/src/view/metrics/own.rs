@@ -6,6 +6,7 @@ use quorate_core::api::reason::IncidentEvent;
 use quorate_core::base::timing::Timing;
 
 use super::Page;
+use crate::view::galera::Galera;
 use crate::view::links;
 use crate::view::report::Report;
 
@@ -75,8 +76,48 @@ pub fn write(page: &mut Page, report: &Report<'_>, local: &LocalView) {
         )
         .add(&[], end);
     }
+    galera(page, &picture.galera);
     network(page, local);
     durations(page, report);
+}
+
+fn galera(page: &mut Page, clusters: &[Galera]) {
+    if clusters.is_empty() {
+        return;
+    }
+    page.gauge(
+        "quorate_galera_problem",
+        "Something that stops a Galera cluster's writes or reduces its redundancy.",
+    );
+    for cluster in clusters {
+        for problem in &cluster.problems {
+            let effect = match problem.stops_writes {
+                true => "writes",
+                false => "redundancy",
+            };
+            let node = problem.node.as_deref().unwrap_or_default();
+            let labels = [
+                ("code", problem.code),
+                ("effect", effect),
+                ("node", node),
+                ("resource", &cluster.resource),
+            ];
+            page.add(&labels, 1);
+        }
+    }
+    page.gauge(
+        "quorate_galera_writer",
+        "Whether a Galera member is the writer.",
+    );
+    for cluster in clusters {
+        for member in &cluster.members {
+            let is_writer = cluster.writer.as_ref() == Some(&member.node);
+            page.add(
+                &[("node", &member.node), ("resource", &cluster.resource)],
+                u8::from(is_writer),
+            );
+        }
+    }
 }
 
 fn network(page: &mut Page, local: &LocalView) {

@@ -1,6 +1,8 @@
 //! Quorate's own database agents, on lab hosts with the real MariaDB, Galera and HAProxy.
 
 mod slow {
+    mod ordinary_days;
+
     use std::time::{Duration, Instant};
 
     use quorate_lab::demo::{GaleraFault, GaleraScenario, Quorate};
