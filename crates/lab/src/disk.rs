@@ -90,6 +90,8 @@ const SESSIONS: [(&str, &str); 2] = [
         include_str!("../../../packaging/systemd/session-.scope.d/quorate.conf"),
     ),
 ];
+const AGENT: &str = include_str!("../../../packaging/ocf/native");
+const AGENT_DIRECTORY: &str = "usr/lib/ocf/resource.d/quorate";
 const CLUSTERCHECK_FILE: &str = "etc/systemd/system/galera-python-clustercheck.service";
 
 /// Makes the image of one host's disk.
@@ -112,6 +114,13 @@ pub(crate) fn make(layout: &Layout, contents: &Contents<'_>) -> Result<(), LabEr
                 write(&upper, file, text)?;
             }
             write(&upper, CLUSTERCHECK_FILE, CLUSTERCHECK)?;
+            for name in quorate_model::NATIVE_AGENTS {
+                let file = format!("{AGENT_DIRECTORY}/{name}");
+                write(&upper, &file, AGENT)?;
+                let file = upper.join(file);
+                fs::set_permissions(&file, fs::Permissions::from_mode(0o755))
+                    .io("cannot change", &file)?;
+            }
         }
     }
     let image = dir.join("disk.img");

@@ -127,7 +127,6 @@ pub fn prepare(hosts: &[Host], setup: Setup) -> Result<(), LabError> {
             "/var/log/mysql",
         ])?;
         if setup.agents == Agents::Native {
-            crate::agents::install(host)?;
             host.run(["install", "-d", "-m", "0700", "/etc/quorate/galera"])?;
             host.write(
                 "/etc/quorate/galera/client.cnf",

@@ -1,9 +1,32 @@
 //! The site file that `quorate blueprint` writes.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::net::Ipv4Addr;
 
 use crate::quote;
+use crate::site::Site;
+
+/// The packages that `up` installs on the hosts of an OpenStack blueprint.
+#[must_use]
+pub fn openstack_packages() -> Vec<&'static str> {
+    let host = |number: u8| Host {
+        name: format!("h{number}"),
+        is_tiebreaker: number == 3,
+        address: Ipv4Addr::new(192, 0, 2, number),
+        bmc: format!("h{number}-bmc"),
+    };
+    let blueprint = Blueprint {
+        hosts: Vec::from([1, 2, 3].map(host)),
+        address: Ipv4Addr::new(192, 0, 2, 100),
+        networks: Vec::new(),
+        bmc_user: "admin".to_owned(),
+        secrets: "secrets.toml".to_owned(),
+    };
+    let site = Site::parse("site.toml", &blueprint.openstack()).expect("a blueprint is valid");
+    let all = (site.hosts.keys()).flat_map(|host| crate::up::wanted_packages(&site, host));
+    Vec::from_iter(BTreeSet::from_iter(all))
+}
 
 /// What is known about one host.
 #[derive(Debug)]

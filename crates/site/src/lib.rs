@@ -9,7 +9,7 @@ mod catalog;
 mod distribution;
 pub mod import;
 mod merge;
-mod quote;
+pub mod quote;
 pub mod render;
 pub mod secrets;
 pub mod site;

@@ -1,5 +1,7 @@
 //! `quorate lab`: hosts on this machine to rehearse on.
 
+mod openstack;
+
 use std::path::PathBuf;
 
 use clap::Subcommand;
@@ -138,6 +140,7 @@ pub fn run(args: Args, context: &Context) -> Result {
                     second.name()
                 ));
             }
+            context.note(&openstack::instructions(&lab));
             Ok(exit)
         }
         Verb::Down => {

@@ -8,7 +8,7 @@ use quorate_model::NATIVE_AGENTS;
 use super::step::{Change, Run, STATE, Step, quietly, require};
 use crate::render::{self, names};
 use crate::secrets::BROKER_COOKIE;
-use crate::site::{Network, Queues, Role};
+use crate::site::{Network, Queues, Role, Site};
 use crate::{Problem, Result, quote};
 
 const PROGRAM: &str = "/usr/sbin/quorate";
@@ -172,8 +172,8 @@ if [ -e {STATE}/broker ] && [ -s /var/lib/rabbitmq/.erlang.cookie ]; then echo "
     })
 }
 
-fn wanted_packages(run: &Run<'_>, host: &str) -> Vec<&'static str> {
-    let (site, table) = (run.site, run.site.distribution());
+pub fn wanted_packages(site: &Site, host: &str) -> Vec<&'static str> {
+    let table = site.distribution();
     let role = site.hosts[host].role;
     let mut packages = Vec::new();
     if site.fencing.is_some() {
@@ -210,7 +210,7 @@ fn wanted_packages(run: &Run<'_>, host: &str) -> Vec<&'static str> {
 }
 
 pub fn packages(run: &Run<'_>, host: &str) -> Result<()> {
-    let (table, wanted) = (run.site.distribution(), wanted_packages(run, host));
+    let (table, wanted) = (run.site.distribution(), wanted_packages(run.site, host));
     if wanted.is_empty() {
         return Ok(());
     }

@@ -19,6 +19,7 @@ mod step;
 use std::path::PathBuf;
 use std::sync::Mutex;
 
+pub(crate) use hosts::wanted_packages;
 pub use remote::{Access, Remote};
 pub use step::{Change, Operator, Progress};
 

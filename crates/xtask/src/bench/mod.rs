@@ -227,9 +227,6 @@ impl Failover {
         database::prepare(&servers)?;
         let mut configuration = demo::configuration(&servers, Fencing::FenceIpmilan);
         if who == Who::Quorate && self.agents == AgentsChoice::Native {
-            lab.hosts()
-                .iter()
-                .try_for_each(quorate_lab::agents::install)?;
             configuration = configuration.replace("ocf:heartbeat:mysql", "ocf:quorate:mariadb");
         }
         match who {

@@ -1,0 +1,84 @@
+//! The commands that build an OpenStack site on a new lab's hosts.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use quorate_lab::{BMC_PASSWORD, BMC_USER, Host, Lab, Link, STATE_DEFAULT, VIRTUAL_ADDRESS};
+use quorate_site::quote;
+
+/// Changes a blueprint for the lab: its BMCs need cipher suite 3, and its hosts share a few processors.
+const FIT_TO_LAB: &str = r"-e 's/lanplus = true/&, cipher = 3, power_wait = 0/' -e 's/^detection_ms = 1000/detection_ms = 3000/' -e 's/^run = true/workers = 1\n&/'";
+
+/// A word for the shell, in quotes only if it needs them.
+fn word(text: impl AsRef<Path>) -> String {
+    let text = text.as_ref().to_string_lossy();
+    let is_plain = |it: char| it.is_ascii_alphanumeric() || "/._-".contains(it);
+    match text.chars().all(is_plain) {
+        true => text.into_owned(),
+        false => quote::shell(&text),
+    }
+}
+
+/// The name of this program if `PATH` finds it, or else its path.
+fn program() -> PathBuf {
+    let own = std::env::current_exe().unwrap_or_else(|_| "quorate".into());
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let found = std::env::split_paths(&path).find_map(|it| it.join("quorate").canonicalize().ok());
+    match found.as_ref() == Some(&own) {
+        true => "quorate".into(),
+        false => own,
+    }
+}
+
+/// The hosts have this machine's packages, and no network to install others.
+fn missing_packages() -> Vec<&'static str> {
+    let is_installed = |name: &str| {
+        let mut query = Command::new("dpkg-query");
+        let output = query
+            .args(["-W", "-f", "${db:Status-Status}", name])
+            .output();
+        output.is_ok_and(|output| output.stdout == b"installed")
+    };
+    let mut packages = quorate_site::blueprint::openstack_packages();
+    packages.retain(|name| !is_installed(name));
+    packages
+}
+
+/// The text for the operator. Its indented lines can be pasted into a shell.
+pub fn instructions(lab: &Lab) -> String {
+    let [first, second, third, ..] = lab.hosts() else {
+        return "An OpenStack site needs a lab of three hosts.".to_owned();
+    };
+    let directory = lab.dir();
+    let state = directory.parent().unwrap_or(&directory);
+    let mut own_lab = format!("{} lab --name {}", program().display(), lab.name());
+    if state != Path::new(STATE_DEFAULT) {
+        own_lab += &format!(" --state {}", state.display());
+    }
+    let (quorate, site) = (word(program()), word(directory.join("site.toml")));
+    let named = |host: &Host| format!("{}={}", host.name(), host.address(Link::Service));
+    let [link1, link2] = [Link::Link1, Link::Link2].map(Link::network);
+    let mut text =
+        "To build an OpenStack control plane instead, which takes a few minutes:\n".to_owned();
+    let missing = missing_packages().join(" ");
+    if !missing.is_empty() {
+        let hosts = Vec::from_iter(lab.hosts().iter().map(Host::name)).join(" ");
+        text += &format!(
+            "  # The hosts use this machine's packages. Their services need not run here.\n  \
+             DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends {missing} </dev/null\n  \
+             {own_lab} up {hosts} >/dev/null 2>&1\n"
+        );
+    }
+    text + &format!(
+        "  echo {BMC_PASSWORD} | {quorate} blueprint openstack --controllers {},{} --tiebreaker {} --vip {VIRTUAL_ADDRESS} \
+         --heartbeat {link1}.0/24,{link2}.0/24 --bmc-user {BMC_USER} --bmc-password-file - --output {site}\n  \
+         sed -i {FIT_TO_LAB} {site}\n  \
+         {quorate} up {site} --yes --via {}\n  \
+         {own_lab} exec {} -- quorate status",
+        named(first),
+        named(second),
+        named(third),
+        quote::shell(&format!("{own_lab} exec {{node}} --")),
+        third.name(),
+    )
+}
