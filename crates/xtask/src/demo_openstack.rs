@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::path::Path;
 use std::time::Instant;
 
-use quorate_lab::openstack::{Fault, Load, Scenario};
+use quorate_lab::openstack::{Fault, Load, Scenario, WITH_DATA_DISK, attach_data_disk};
 use quorate_lab::{Host, Lab, LabError, Workstation};
 use serde_json::{Value, json};
 
@@ -39,6 +39,7 @@ impl OpenStackDemo<'_> {
         let say = self.say;
         let workstation = Workstation::open(lab, program)?;
         let hosts: Vec<&Host> = lab.hosts().iter().collect();
+        attach_data_disk(hosts[WITH_DATA_DISK])?;
         say("quorate blueprint openstack");
         workstation.blueprint(&hosts[..2], Some(hosts[2]))?;
         workstation.fit_to_lab(self.detection_ms)?;

@@ -1,5 +1,6 @@
 //! Faults for an OpenStack control plane that `quorate up` has built.
 
+mod data_disk;
 mod load;
 
 use std::cell::Cell;
@@ -8,13 +9,18 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use serde_json::Value;
 
+pub use data_disk::attach as attach_data_disk;
 pub use load::{Load, PROBES};
 
+use self::data_disk::Trouble;
 use crate::demo::{FaultResult, Phases};
 use crate::{Host, Lab, LabError, Link, VIRTUAL_ADDRESS};
 
 /// Two controllers and the tiebreaker.
 pub const HOSTS: [&str; 3] = ["c1", "c2", "t1"];
+
+/// The controller whose database has a disk of its own.
+pub const WITH_DATA_DISK: usize = 1;
 
 /// How long the site may take to recover fully.
 const RECOVERY: Duration = Duration::from_secs(420);
@@ -41,13 +47,19 @@ pub enum Fault {
     BrokersSplit,
     /// A broker pauses and does not resume, as RabbitMQ 3.10 sometimes does after a partition.
     BrokerStuck,
+    /// HAProxy is reloaded, and the writer is then moved.
+    ReloadThenSwitchover,
+    /// The writer's data disk fills up.
+    DiskFull,
+    /// The writer's data disk finishes no write.
+    DiskHung,
     /// All hosts lose power at once.
     AllReset,
 }
 
 impl Fault {
     /// In the order of the demo.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 12] = [
         Self::PowerLoss(0),
         Self::PowerLoss(1),
         Self::PowerLoss(2),
@@ -56,6 +68,9 @@ impl Fault {
         Self::Partition,
         Self::BrokersSplit,
         Self::BrokerStuck,
+        Self::ReloadThenSwitchover,
+        Self::DiskFull,
+        Self::DiskHung,
         Self::AllReset,
     ];
 
@@ -69,6 +84,12 @@ impl Fault {
             Self::Partition => ("partition", "The host with the address loses all networks"),
             Self::BrokersSplit => ("brokers-split", "One broker is cut off from the others"),
             Self::BrokerStuck => ("broker-stuck", "A broker pauses and does not resume"),
+            Self::ReloadThenSwitchover => (
+                "reload-switchover",
+                "HAProxy is reloaded, and the writer moves",
+            ),
+            Self::DiskFull => ("disk-full", "The writer's data disk is full"),
+            Self::DiskHung => ("disk-hung", "The writer's data disk hangs"),
             Self::AllReset => ("all-reset", "All hosts lose power at once"),
         }
     }
@@ -113,15 +134,20 @@ impl<'a> Scenario<'a> {
         fault: Fault,
         progress: &mut dyn FnMut(&str),
     ) -> Result<(FaultResult, BTreeMap<&'static str, f64>), LabError> {
-        let active = self.active()?;
+        let (active, with_disk) = (self.active()?, &self.lab.hosts()[WITH_DATA_DISK]);
+        if matches!(fault, Fault::DiskFull | Fault::DiskHung) {
+            with_disk.run(["quorate", "galera", "switchover", with_disk.name()])?;
+            self.wait_served()?;
+        }
         let begun_s = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .unwrap_or_default()
             .as_secs_f64();
         let begun = Instant::now();
-        self.inject(fault, active)?;
+        let trouble = self.inject(fault, active)?;
         self.wait_served()?;
         progress("all clients are served again");
+        drop(trouble);
         self.lab.heal()?;
         self.wait("the site to recover", || self.is_whole())?;
         progress(&format!(
@@ -181,9 +207,60 @@ impl<'a> Scenario<'a> {
         }
     }
 
-    fn inject(&self, fault: Fault, active: &Host) -> Result<(), LabError> {
+    /// The database's part of `quorate status`.
+    fn database(&self) -> Result<Value, LabError> {
+        let output = self.lab.hosts()[2].output(["quorate", "--json", "status"])?;
+        let mut status: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+        Ok(status["galera"][0].take())
+    }
+
+    /// Waits until another server is the writer, and `status` names the cause.
+    fn expect_takeover(&self, from: &Host, code: &str) -> Result<(), LabError> {
+        self.wait(&format!("another writer, and {code} in the status"), || {
+            let database = self.database().map_err(|error| error.to_string())?;
+            let mut problems = database["blocked"].as_array().into_iter().flatten();
+            let has_moved = database["writer"]
+                .as_str()
+                .is_some_and(|it| it != from.name());
+            match has_moved && problems.any(|it| it["code"] == code) {
+                true => Ok(()),
+                false => Err(database.to_string()),
+            }
+        })
+    }
+
+    fn reload_then_switch_over(&self) -> Result<(), LabError> {
+        let (hosts, database) = (self.lab.hosts(), self.database()?);
+        let former = self
+            .lab
+            .host(database["writer"].as_str().unwrap_or_default())?;
+        for host in &hosts[..2] {
+            host.run(["systemctl", "reload", "haproxy"])?;
+        }
+        self.wait_served()?;
+        former.run(["quorate", "galera", "switchover"])?;
+        let own = former.address(Link::Service);
+        let sessions = former.shell(&format!("ss -Htn state established src {own}:3306"))?;
+        match sessions.trim() {
+            "" => Ok(()),
+            sessions => Err(LabError::Client {
+                what: format!("sessions stay on the former writer:\n{sessions}"),
+            }),
+        }
+    }
+
+    /// Returns the trouble with a disk, which lasts until it is dropped.
+    fn inject(&self, fault: Fault, active: &Host) -> Result<Option<Trouble<'a>>, LabError> {
         let hosts = self.lab.hosts();
-        match fault {
+        let with_disk = &hosts[WITH_DATA_DISK];
+        let lasting = |trouble, code| {
+            self.expect_takeover(with_disk, code)
+                .map(|()| Some(trouble))
+        };
+        let injected = match fault {
+            Fault::DiskFull => return lasting(Trouble::fill(with_disk)?, "galera-disk-full"),
+            Fault::DiskHung => return lasting(Trouble::hang(with_disk)?, "galera-disk-hung"),
+            Fault::ReloadThenSwitchover => self.reload_then_switch_over(),
             Fault::PowerLoss(index) => hosts[index].power_off(),
             Fault::DatabaseKilled => {
                 let clients = |host: &&Host| {
@@ -212,7 +289,8 @@ impl<'a> Scenario<'a> {
                 hosts.iter().try_for_each(Host::power_off)?;
                 self.lab.boot()
             }
-        }
+        };
+        injected.map(|()| None)
     }
 
     fn wait_served(&self) -> Result<(), LabError> {
