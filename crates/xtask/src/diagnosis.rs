@@ -31,7 +31,9 @@ pub fn of(lab: &Lab) -> String {
 
 fn power_events(host: &Host) -> String {
     let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-    let log = host.power_log();
+    let mut log = host.power_log();
+    // A fence device's monitors would push out the resets and boots.
+    log.retain(|(_, event)| !event.starts_with("get ") && event != "done");
     let mut text = String::new();
     for (at, event) in &log[log.len().saturating_sub(POWER_EVENTS_MAX)..] {
         let _ = writeln!(text, "{:.0} s ago: {event}", now.as_secs_f64() - at);
