@@ -601,7 +601,14 @@ fn only_words_of_documentation_are_refused_as_placeholders() {
         let told = "Warning: `VG_DATA` looks like a placeholder";
         assert_eq!(found(value), [told]);
     }
-    assert!(found("vg_data").is_empty());
+    for value in [
+        "vg_data",
+        "QAS_ASCS20",
+        "HA1_D00_SAPHOST",
+        "/usr/sap/PRD/SYS/profile/PRD_ERS10",
+    ] {
+        assert!(found(value).is_empty(), "{value}");
+    }
 }
 
 #[test]

@@ -448,7 +448,17 @@ fn placeholder_in(value: &str) -> Option<&str> {
     let words = value.split(|c: char| !(c.is_alphanumeric() || matches!(c, '_' | '<' | '>' | '-')));
     let words = words.map(|word| word.trim_start_matches('-'));
     let known = words.clone().find(|word| is_of_documentation(word));
-    known.or_else(|| words.into_iter().find(|word| is_shouting(word)))
+    known.or_else(|| {
+        words
+            .into_iter()
+            .find(|word| is_shouting(word) && !is_numbered(word))
+    })
+}
+
+/// `QAS_ASCS20`, `PRD_HDB00`: a number of several digits names a real instance. Documentation counts only to `SERVER2`.
+fn is_numbered(word: &str) -> bool {
+    let mut pairs = word.as_bytes().windows(2);
+    pairs.any(|pair| pair.iter().all(u8::is_ascii_digit))
 }
 
 /// `MYSQL_VIP`; volume groups, databases and passwords may look so, too.
