@@ -7,6 +7,7 @@
 pub mod cib;
 pub mod crm;
 pub mod diag;
+pub mod drbd;
 pub mod fence_agents;
 pub mod input;
 pub mod lint;

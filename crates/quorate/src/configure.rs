@@ -1,6 +1,7 @@
 //! From a changed text to a changed cluster: check, what it would do, question, backup, proposal.
 
 pub mod backups;
+pub mod barriers;
 mod impact;
 pub mod inherited;
 pub mod kept;
@@ -267,6 +268,7 @@ pub fn apply(context: &Context, current: &Current, change: &Change) -> Result {
         ..change.clone()
     };
     if change.text == current.text {
+        change.notes.iter().for_each(|note| context.note(note));
         context.say("No changes: the cluster already has this configuration.");
         return Ok(Exit::Done);
     }

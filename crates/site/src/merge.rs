@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use quorate_model::crm::{self, Document, Verb};
+use quorate_model::drbd;
 
 /// The configuration to apply.
 #[derive(Debug, PartialEq, Eq)]
@@ -31,11 +32,13 @@ pub fn merge(live: &str, before: &str, wanted: &str) -> Merged {
     let documents = [live, before, wanted].map(|text| crm::parse(text).0);
     let [present, old, new] = documents.each_ref().map(statements);
     let (mut text, mut replaced, mut edited) = (String::new(), Vec::new(), Vec::new());
+    let placed = Vec::from_iter(drbd::barriers(documents[0].configuration()).map(|it| &it.id));
     let mut copied = 0;
     for statement in documents[0].statements() {
         let key = (statement.verb, statement.id.as_str());
         let (current, old, new) = (present.get(&key), old.get(&key), new.get(&key));
-        if old == new || current == new {
+        // Only DRBD's handler changes or removes its constraint.
+        if old == new || current == new || placed.contains(&&statement.id) {
             continue;
         }
         replaced.push(statement.id.clone());
@@ -50,8 +53,12 @@ pub fn merge(live: &str, before: &str, wanted: &str) -> Merged {
         }
     }
     text += &live[copied..];
+    // An imported constraint of DRBD's handler is applied once. When the handler has removed it, it must not return.
+    let lifted = Vec::from_iter(drbd::barriers(documents[1].configuration()).map(|it| &it.id));
     for statement in documents[2].statements() {
-        if present.contains_key(&(statement.verb, statement.id.as_str())) {
+        if present.contains_key(&(statement.verb, statement.id.as_str()))
+            || lifted.contains(&&statement.id)
+        {
             continue;
         }
         if !text.is_empty() && !text.ends_with('\n') {
@@ -86,6 +93,17 @@ mod tests {
         assert!(merged.edited.is_empty());
         // A run that was interrupted before it recorded `wanted` finds nothing to do.
         assert_eq!(merge(&merged.text, BEFORE, wanted).text, merged.text);
+    }
+
+    #[test]
+    fn an_imported_constraint_of_drbds_handler_stays_the_handlers() {
+        let barring = |node: &str| {
+            format!("{BEFORE}location drbd-fence-by-handler-r0-a a rule -inf: #uname ne {node}\n")
+        };
+        let imported = barring("n1");
+        assert_eq!(merge("", "", &imported).text, imported);
+        assert_eq!(merge(BEFORE, &imported, &imported).text, BEFORE);
+        assert_eq!(merge(&barring("n2"), &imported, BEFORE).text, barring("n2"));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use quorate_model::crm::OnExisting;
 
 use crate::cli::context::Context;
 use crate::cli::error::Result;
-use crate::configure::{Change, Current, apply, kept, read_file, unreadable};
+use crate::configure::{Change, Current, apply, barriers, kept, read_file, unreadable};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -45,6 +45,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         }
         Change::new(merged.text, &name)
     };
+    barriers::keep(&current.text, &mut change)?;
     change.force = args.force;
     change.no_host = args.no_host;
     change.wait = args.wait || (change.wait && !args.no_wait);

@@ -95,6 +95,7 @@ impl Pending {
             force,
             name: "configure".to_owned(),
             part: String::new(),
+            replaced: None,
             has_answered: false,
             context: context.clone(),
         };
@@ -189,12 +190,15 @@ impl Pending {
             }
             return Ok(Exit::Done);
         }
-        let change = Change {
+        let mut change = Change {
             notes: session.notes.clone(),
             force: session.force,
             part: (!session.part.is_empty()).then(|| session.part.clone()),
             ..Change::new(session.text.clone(), &session.name)
         };
+        if let Some(replaced) = &session.replaced {
+            crate::configure::barriers::keep(replaced, &mut change)?;
+        }
         let result = apply(&session.context, &self.current, &change);
         for file in &self.edited_files {
             match result {
@@ -215,6 +219,8 @@ struct Session {
     name: String,
     /// The statements that were given, where they are not the whole text.
     part: String,
+    /// The text before the first `erase` or `load`.
+    replaced: Option<String>,
     /// Something was printed for a command, which then is the answer.
     has_answered: bool,
     context: Context,
@@ -231,6 +237,9 @@ impl Session {
             return Ok(());
         };
         let rest: Vec<&str> = rest.iter().map(String::as_str).collect();
+        if matches!(first.as_str(), "erase" | "load") && self.replaced.is_none() {
+            self.replaced = Some(self.text.clone());
+        }
         match first.as_str() {
             // There is no schema version to upgrade.
             "_regtest" | "_test" | "upgrade" => Ok(()),
@@ -245,6 +254,10 @@ impl Session {
                     .into_iter()
                     .filter(|word| !matches!(*word, "--force" | "-f"))
                     .collect();
+                // What is deleted by name is not kept, even if it is DRBD's constraint.
+                if let Some(replaced) = &mut self.replaced {
+                    crate::configure::barriers::release(replaced, &names);
+                }
                 self.edited(
                     self.document()
                         .remove(&names)
@@ -489,6 +502,7 @@ mod tests {
             force: false,
             name: "configure".to_owned(),
             part: String::new(),
+            replaced: None,
             has_answered: false,
             context: Context::of_tool(),
         }

@@ -10,7 +10,7 @@ use super::check::diagnostic_json;
 use crate::cli::context::Context;
 use crate::cli::error::{Exit, Result};
 use crate::configure::{
-    Change, Current, Impact, kept, masked_diff, new_findings, read_file, unmasked,
+    Change, Current, Impact, barriers, kept, masked_diff, new_findings, read_file, unmasked,
 };
 
 /// Arguments.
@@ -40,6 +40,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         }
         Change::new(unmasked(&merged.text, &current)?, &name)
     };
+    barriers::keep(&current.text, &mut change)?;
     change.no_host = args.no_host;
     let found = new_findings(&current, &change);
     let impact = Impact::of(&current, &change.text);

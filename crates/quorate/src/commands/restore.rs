@@ -9,7 +9,7 @@ use quorate_core::state::running::in_maintenance;
 
 use crate::cli::context::Context;
 use crate::cli::error::{Error, ErrorCode, Result};
-use crate::configure::{Change, Current, apply, backups, read_backup, read_file};
+use crate::configure::{Change, Current, apply, backups, barriers, read_backup, read_file};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -29,11 +29,12 @@ pub fn run(args: Args, context: &Context) -> Result {
     context.note(&format!("Restoring from {}:", path.display()));
     let text = with_present_maintenance(text, &current, context)?;
     // What ran before may run again, whatever this host thinks of it today.
-    let change = Change {
+    let mut change = Change {
         force: args.force,
         no_host: true,
         ..Change::new(text, &path.display().to_string())
     };
+    barriers::keep(&current.text, &mut change)?;
     apply(context, &current, &change)
 }
 

@@ -22,7 +22,7 @@ use super::{INVALID, UNSUPPORTED, validate};
 use crate::cli::context::Context;
 use crate::client::{unexpected, who};
 use crate::compat::live_cib;
-use crate::configure::{self, Change, Current, backups};
+use crate::configure::{self, Change, Current, backups, barriers};
 
 /// Makes the change. If the configuration changes meanwhile, it is made again on the new one.
 pub fn change(cluster: &mut dyn Cluster, edit: &Edit<'_>) -> Result<Said, Said> {
@@ -40,7 +40,12 @@ pub fn change(cluster: &mut dyn Cluster, edit: &Edit<'_>) -> Result<Said, Said> 
         let wanted = split.stored(edited, &edit.command)?;
         let requests = split.requests;
         let text = as_crm(&state.document.text);
-        if !configure(cluster, &Current { state, local, text }, &wanted)? {
+        if !configure(
+            cluster,
+            &Current { state, local, text },
+            &wanted,
+            &edit.command,
+        )? {
             continue;
         }
         for request in &requests {
@@ -109,12 +114,21 @@ fn configure(
     cluster: &mut dyn Cluster,
     current: &Current,
     wanted: &Configuration,
+    command: &Command,
 ) -> Result<bool, Said> {
     let text = current.document().rewritten(wanted).map_err(invalid)?;
-    if text == current.text {
+    let mut change = Change::new(text, "configuration");
+    // DRBD's handlers replace or delete their constraint by its name.
+    if matches!(command, Command::Replace(input) if ["cib", "configuration", "constraints"].contains(&input.name.as_str()))
+    {
+        barriers::keep(&current.text, &mut change)?;
+        for note in &change.notes {
+            eprintln!("cibadmin: {note}");
+        }
+    }
+    if change.text == current.text {
         return Ok(true);
     }
-    let change = Change::new(text, "configuration");
     configure::vet(&Context::of_tool(), current, &change).map_err(|error| Said {
         code: INVALID,
         ..error.into()

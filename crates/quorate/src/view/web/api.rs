@@ -95,10 +95,9 @@ impl Draft {
             return Err(conflict());
         }
         let text = configure::to_crm("the configuration", &self.text)?;
-        Ok(Change::new(
-            configure::unmasked(&text, current)?,
-            "configuration",
-        ))
+        let mut change = Change::new(configure::unmasked(&text, current)?, "configuration");
+        configure::barriers::keep(&current.text, &mut change)?;
+        Ok(change)
     }
 }
 
@@ -120,7 +119,7 @@ fn plan(current: &Current, change: &Change) -> Value {
         .any(|finding| finding.severity == Severity::Error);
     json!({
         "diff": configure::masked_diff(&current.text, &change.text),
-        "effect": impact.text(),
+        "effect": change.notes.iter().fold(impact.text(), |text, note| text + note + "\n"),
         "interrupts": impact.interrupts(),
         "findings": findings,
         "can_apply": !has_errors && impact.abandoned.is_empty() && change.text != current.text,

@@ -105,6 +105,10 @@ fn drbds_handlers_keep_outdated_peers_from_being_promoted() {
     call(&n1, FENCE, 0b001, 4);
     assert_eq!(allowed(), "value=n1\n");
 
+    // The file was written before the link broke.
+    n1.good(&format!("quorate apply --yes --no-host {}", file.display()));
+    assert_eq!(allowed(), "value=n1\n");
+
     // The other side of the broken link comes second and must fail.
     n2.node.until("the constraint", |s| {
         s["applied"].as_u64() >= n1.node.status().unwrap()["applied"].as_u64()
@@ -125,6 +129,56 @@ fn drbds_handlers_keep_outdated_peers_from_being_promoted() {
     leaving[0].end();
     n2.node.until("n3 gone", |s| state_of(s, "n3") == "OFFLINE");
     call(&n2, FENCE, 0b011, 7);
+}
+
+#[test]
+fn a_handlers_constraint_survives_every_replacement_of_the_configuration() {
+    if !is_installed(&["/usr/lib/ocf/resource.d/heartbeat/Stateful"]) {
+        return;
+    }
+    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let node = single(root.path());
+    let shell = Shell::on(&node);
+    let text = "primitive disk ocf:heartbeat:Stateful meta target-role=Stopped\n\
+                clone disks disk meta promotable=true\nproperty stonith-enabled=false\n";
+    fs::write(node.root.join("old.crm"), text).unwrap();
+    shell.good("quorate apply --yes --no-host old.crm; cibadmin -Q -o configuration >old.xml");
+    // As the handler writes it with `--id-prefix stale --fencing-attribute site`.
+    let place = r#"cibadmin -C -o constraints -X '<rsc_location rsc="disks" id="stale-r0-disks">
+        <rule role="Master" score="-INFINITY" id="stale-r0-rule-disks">
+        <expression attribute="site" operation="ne" value="east" id="stale-r0-expr-0-disks"/></rule></rsc_location>'"#;
+    shell.good(place);
+    let barrier = || shell.good("cibadmin -Q -o constraints");
+    let placed = barrier();
+    shell.good(
+        "quorate show | sed s/east/west/ >other.crm; sed s/disks/mirror/ old.crm >renamed.crm",
+    );
+    for command in [
+        "quorate apply --yes --no-host old.crm",
+        "quorate apply --yes --no-host --force other.crm",
+        "quorate apply --yes --no-host --update other.crm",
+        "quorate restore --yes old.crm",
+        "quorate configure --yes load replace old.crm",
+        "quorate configure --yes load update other.crm",
+        "{ echo erase; cat old.crm; } | quorate configure --yes",
+        "cibadmin --replace -o configuration -x old.xml",
+        "cibadmin --replace -o constraints -X '<constraints/>'",
+    ] {
+        shell.good(command);
+        assert_eq!(barrier(), placed, "{command}");
+    }
+    assert!(
+        shell
+            .good("quorate plan --no-host old.crm")
+            .contains("Keeping `stale-r0-disks`")
+    );
+    shell.fails(
+        "quorate apply --yes --no-host renamed.crm",
+        3,
+        "stale replica",
+    );
+    shell.good("printf 'load update old.crm\\ndelete stale-r0-disks\\n' | quorate configure --yes");
+    assert!(!barrier().contains("stale"));
 }
 
 /// The handler places its constraint only if `crm_mon` finds quorum in a copy of the CIB. That CIB does not list a witness.
