@@ -8,6 +8,7 @@ mod configuration;
 mod database;
 mod files;
 mod hosts;
+mod identity;
 mod members;
 mod remote;
 mod restart;

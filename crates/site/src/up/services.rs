@@ -1,20 +1,17 @@
-//! The OpenStack services that `up` runs: tables, Keystone's keys, users and catalog.
+//! The OpenStack services that `up` runs: their tables, their units and Keystone's keys.
 
-use serde_json::{Value, json};
-
-use super::step::{Change, Run, Step, items, mark, quietly, require, set_aside};
-use super::{configuration, restart};
+use super::step::{Change, Run, Step, mark, quietly, set_aside};
+use super::{configuration, identity, restart};
 use crate::catalog::{KEYSTONE, Recipe};
-use crate::render::{Part, REGION, identity_user, names, units_of};
-use crate::{Problem, Result, quote};
+use crate::render::{Part, names, units_of};
+use crate::{Result, quote};
 
 /// The mark of a controller that has the site's token and credential keys.
 const KEYS: &str = "keystone.keys";
 const KEY_DIRECTORIES: [&str; 2] = ["/etc/keystone/fernet-keys", "/etc/keystone/credential-keys"];
-const INTERFACES: [&str; 3] = ["public", "internal", "admin"];
 
 /// Shell text that runs commands as a service's user.
-fn as_user(user: &str, commands: &str) -> String {
+pub fn as_user(user: &str, commands: &str) -> String {
     let command = format!(
         "setpriv --reuid {user} --regid {user} --init-groups sh -c {}",
         quote::shell(commands)
@@ -54,8 +51,8 @@ pub fn set_up(run: &Run<'_>, lead: &str, recipe: &Recipe, part: &Part) -> Result
     )?;
     if name != KEYSTONE {
         // Its daemons exit if Keystone rejects their user.
-        user(run, lead, recipe)?;
-        catalog(run, lead, recipe)?;
+        identity::service_user(run, lead, name)?;
+        identity::catalog(run, lead, recipe)?;
     }
     configuration::apply(run, lead, part)?;
     let units = units_of(run.site, recipe);
@@ -82,7 +79,8 @@ pub fn set_up(run: &Run<'_>, lead: &str, recipe: &Recipe, part: &Part) -> Result
             .try_for_each(|host| restart::is_served(run, recipe.api_unit, host))
     })?;
     if name == KEYSTONE {
-        user(run, lead, recipe)?;
+        identity::administrator(run, lead)?;
+        identity::catalog(run, lead, recipe)?;
     }
     Ok(())
 }
@@ -130,154 +128,4 @@ pub fn share_keys(run: &Run<'_>, lead: &str) -> Result<()> {
     };
     let others = Vec::from_iter(controllers.into_iter().filter(|host| *host != source));
     run.each(&others, copy).map(drop)
-}
-
-/// Keystone's answer to one request.
-struct Answer {
-    status: u16,
-    token: String,
-    body: Value,
-}
-
-fn url(run: &Run<'_>, port: u16, path: &str) -> String {
-    format!("http://{}:{port}{path}", run.site.virtual_address())
-}
-
-/// A GET, or a POST if there is a body. curl reads the request from standard input, because it contains secrets.
-fn request(
-    run: &Run<'_>,
-    lead: &str,
-    path: &str,
-    token: &str,
-    body: Option<Value>,
-) -> Result<Answer> {
-    let mut options = format!(
-        "url = {}\nheader = \"Content-Type: application/json\"\nheader = \"X-Auth-Token: {token}\"\n",
-        quote::double(&url(run, 5000, &format!("/v3/{path}")))
-    );
-    if let Some(body) = body {
-        options += &format!("data-raw = {}\n", quote::double(&body.to_string()));
-    }
-    let script = format!(
-        "printf %s {} | curl -sS --noproxy '*' -m 60 -i -K -",
-        quote::shell(&options)
-    );
-    let output = run.sh(lead, &script)?;
-    let (head, body) = output.split_once("\r\n\r\n").unwrap_or((&output, ""));
-    let mut headers = head.lines().filter_map(|line| line.split_once(": "));
-    let token = headers.find(|(name, _)| name.eq_ignore_ascii_case("x-subject-token"));
-    let status = head
-        .split(' ')
-        .nth(1)
-        .and_then(|code| code.parse().ok())
-        .unwrap_or(0);
-    if !matches!(status, 200..=299 | 401) {
-        return Err(Problem::failed(
-            format!("Keystone answered with status {status}: {body}"),
-            "",
-        ));
-    }
-    Ok(Answer {
-        status,
-        token: token.map_or("", |(_, value)| value).to_owned(),
-        body: serde_json::from_str(body).unwrap_or_default(),
-    })
-}
-
-fn project_of(user: &str) -> &'static str {
-    if user == "admin" { "admin" } else { "service" }
-}
-
-fn log_in(run: &Run<'_>, lead: &str, user: &str) -> Result<Answer> {
-    let (domain, password) = (json!({"id": "default"}), run.secrets.identity(user));
-    let body = json!({"auth": {
-        "identity": {"methods": ["password"], "password": {"user": {"name": user, "domain": domain, "password": password}}},
-        "scope": {"project": {"name": project_of(user), "domain": domain}},
-    }});
-    request(run, lead, "auth/tokens", "", Some(body))
-}
-
-/// `keystone-manage bootstrap` creates a user with its project and role, or resets its password.
-fn user(run: &Run<'_>, lead: &str, recipe: &Recipe) -> Result<()> {
-    let user = identity_user(recipe);
-    let urls = INTERFACES
-        .map(|interface| format!("--bootstrap-{interface}-url {}", url(run, 5000, "/v3")));
-    let bootstrap = format!(
-        "keystone-manage --log-file /dev/null bootstrap --bootstrap-username {user} --bootstrap-project-name {} --bootstrap-region-id {REGION} {}",
-        project_of(user),
-        urls.join(" ")
-    );
-    // Each Keystone caches users, and does not notice a change that was made through another.
-    let flush = "echo flush_all | socat - TCP:127.0.0.1:11211";
-    run.ensure(
-        &Step::new(lead, format!("keystone user {user}")).journal(KEYSTONE),
-        || {
-            Ok(Change::unless(
-                log_in(run, lead, user)?.status != 401,
-                "create it or set its password",
-            ))
-        },
-        || {
-            let password = quote::shell(run.secrets.identity(user));
-            run.execute(
-                lead,
-                &format!(
-                    "export OS_BOOTSTRAP_PASSWORD={password}\n{}",
-                    as_user(KEYSTONE, &bootstrap)
-                ),
-            )?;
-            run.each(&run.site.controllers(), |host| run.execute(host, flush))
-                .map(drop)
-        },
-    )
-}
-
-fn catalog(run: &Run<'_>, lead: &str, recipe: &Recipe) -> Result<()> {
-    let ask = |token: &str, path: &str, body| -> Result<Value> {
-        let answer = request(run, lead, path, token, body)?;
-        require(
-            answer.status != 401,
-            "Keystone rejects the administrator's token",
-        )?;
-        Ok(answer.body)
-    };
-    // The service's ID, and the interfaces for which it has no endpoint.
-    let inventory = |token: &str| -> Result<(Value, Vec<&str>)> {
-        let services = ask(
-            token,
-            &format!("services?type={}", recipe.catalog_type),
-            None,
-        )?;
-        let (id, endpoints) = (
-            services["services"][0]["id"].clone(),
-            ask(token, "endpoints", None)?,
-        );
-        let lacks = |interface: &&str| {
-            let mut all = items(&endpoints["endpoints"]).iter();
-            !all.any(|endpoint| {
-                endpoint["service_id"] == id && endpoint["interface"] == **interface
-            })
-        };
-        let missing = INTERFACES.into_iter().filter(lacks).collect();
-        Ok((id, missing))
-    };
-    let token = || Ok(log_in(run, lead, "admin")?.token);
-    run.ensure(
-        &Step::new(lead, format!("{} endpoints", recipe.name)).journal(KEYSTONE),
-        || Ok(Change::unless(inventory(&token()?)?.1.is_empty(), "add them to the catalog")),
-        || {
-            let token: String = token()?;
-            let (mut id, missing) = inventory(&token)?;
-            if id.is_null() {
-                let service = json!({"service": {"name": recipe.name, "type": recipe.catalog_type}});
-                id = ask(&token, "services", Some(service))?["service"]["id"].clone();
-            }
-            for interface in missing {
-                let address = url(run, recipe.port, recipe.path);
-                let endpoint = json!({"service_id": id, "interface": interface, "region_id": REGION, "url": address});
-                ask(&token, "endpoints", Some(json!({ "endpoint": endpoint })))?;
-            }
-            Ok(())
-        },
-    )
 }

@@ -13,11 +13,11 @@ use serde_json::Value;
 use super::{has, lab};
 use crate::PROGRAM;
 
-const NEEDED: [&str; 2] = ["/usr/sbin/sshd", "/usr/bin/nova-conductor"];
+pub const NEEDED: [&str; 2] = ["/usr/sbin/sshd", "/usr/bin/nova-conductor"];
 const NOVA: &str = "\"nova_cell0\"]\nrun = true";
 
 /// Writes the site file for the lab's first three hosts. A host named `t1` is the tiebreaker.
-fn blueprint(lab: &Lab) -> Workstation {
+pub fn blueprint(lab: &Lab) -> Workstation {
     let workstation = Workstation::open(lab, Path::new(PROGRAM)).unwrap();
     let (tiebreakers, controllers): (Vec<&Host>, _) = lab.hosts()[..3]
         .iter()
@@ -30,7 +30,7 @@ fn blueprint(lab: &Lab) -> Workstation {
 }
 
 /// Runs `up`, which must succeed and leave nothing to do.
-fn up(workstation: &Workstation, options: &[&str]) {
+pub fn up(workstation: &Workstation, options: &[&str]) {
     assert!(workstation.up(options).status().unwrap().success());
     assert_eq!(workstation.changes(&[]).unwrap(), Vec::<Value>::new());
 }
