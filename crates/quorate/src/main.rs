@@ -18,6 +18,7 @@ mod inputs;
 mod manual;
 mod ocf;
 mod promotion_scores;
+mod site_check;
 mod site_files;
 mod view;
 

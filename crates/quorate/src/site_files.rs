@@ -66,6 +66,8 @@ pub struct SiteFiles {
     pub secrets: Secrets,
     /// The text of its `configuration` file.
     pub configuration: Option<String>,
+    /// The path of that file.
+    pub configuration_path: Option<PathBuf>,
 }
 
 impl SiteFiles {
@@ -73,11 +75,11 @@ impl SiteFiles {
     pub fn read(path: &Path, new_secrets: NewSecrets) -> Result<Self> {
         let source = Source::read(path)?;
         let site = Site::parse(&source.name, source.exact_text()?)?;
-        if let Some(warning) = site.warning() {
+        for warning in site.warning().into_iter().chain(site.address_warning()) {
             eprintln!("warning: {warning}");
         }
-        let configuration = site.configuration.as_ref();
-        let configuration = configuration.map(|name| own_configuration(&beside(path, name)));
+        let configuration_path = site.configuration.as_ref().map(|name| beside(path, name));
+        let configuration = configuration_path.as_deref().map(own_configuration);
         let configuration = configuration.transpose()?;
         let secrets = match &site.secrets {
             Some(name) => secrets(&site, &beside(path, name), new_secrets)?,
@@ -98,8 +100,20 @@ impl SiteFiles {
             site,
             secrets,
             configuration,
+            configuration_path,
         })
     }
+
+    /// The file with Pacemaker's configuration as `import` read it, if there is one.
+    pub fn imported_path(&self) -> Option<PathBuf> {
+        let path = self.configuration_path.as_deref().map(imported_path);
+        path.filter(|path| path.exists())
+    }
+}
+
+/// Where `import` keeps an unedited copy beside a configuration file, for `up --adopt` to compare with Pacemaker's.
+pub fn imported_path(configuration: &Path) -> PathBuf {
+    configuration.with_extension("imported")
 }
 
 /// A path that is relative to the directory of `file`.
@@ -140,7 +154,7 @@ pub fn unwritable(path: &Path, error: &std::io::Error) -> Error {
 fn own_configuration(path: &Path) -> Result<String> {
     let text = read_file(path, "", false)?;
     let (_, findings) = crm::parse(&text);
-    // A constraint may refer to a generated resource.
+    // A constraint may refer to a generated resource. `site_check` has those too.
     let is_syntax = |code| code != Code::UndefinedReference;
     match findings
         .iter()

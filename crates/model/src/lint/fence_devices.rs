@@ -5,7 +5,7 @@ use super::view::View;
 use crate::cib::{FencingLevel, SetKind};
 use crate::diag::{Code, Diagnostic, Span};
 use crate::fence_agents::{
-    Role, SBD_AGENT, SBD_PLUGIN, Targets, Traits, is_off_action, takes_target, unfit,
+    Role, SBD_AGENT, SBD_PLUGIN, Targets, Traits, Unfit, is_off_action, takes_target, unfit,
 };
 use crate::pattern::Pattern;
 use crate::sets::Setting;
@@ -15,7 +15,10 @@ pub(super) struct Device<'a> {
     pub id: &'a str,
     pub targets: Targets,
     pub is_stopped: bool,
-    traits: Traits,
+    pub traits: Traits,
+    pub unfit: Option<Unfit>,
+    /// It works only while the target runs an `sbd` daemon.
+    pub needs_sbd: bool,
     is_sbd: bool,
     /// The cluster refuses to use it. That has its own finding.
     is_refused: bool,
@@ -60,13 +63,16 @@ impl<'a> Linter<'a> {
             traits.role = Role::Fabric;
         }
         let value = |name: &str| Some(self.device_setting(view, SetKind::Instance, name)?.value);
+        let unfit = unfit(agent, value);
         Device {
             id: &view.primitive.id,
             targets: Targets::of(agent, traits, value),
             is_stopped: view.is_stopped(self.configuration),
             traits,
+            unfit,
+            needs_sbd: [SBD_AGENT, SBD_PLUGIN, "fence_watchdog"].contains(&agent),
             is_sbd: agent == SBD_AGENT,
-            is_refused: agent == SBD_PLUGIN || unfit(agent, value).is_some_and(|it| it.would_lie),
+            is_refused: agent == SBD_PLUGIN || unfit.is_some_and(|it| it.would_lie),
         }
     }
 
@@ -109,7 +115,11 @@ impl<'a> Linter<'a> {
     }
 
     /// The usable levels of a node, without preconditions. Without a topology each device is a level.
-    fn levels_of<'d>(&self, devices: &'d [Device<'d>], node: &str) -> Vec<Vec<&'d Device<'d>>> {
+    pub(super) fn levels_of<'d>(
+        &self,
+        devices: &'d [Device<'d>],
+        node: &str,
+    ) -> Vec<Vec<&'d Device<'d>>> {
         let topology = self.topology_of(node);
         let usable = || devices.iter().filter(|device| device.is_usable());
         let find = |id: &String| usable().find(|it| it.id == id && !it.targets.exclude(node));

@@ -14,6 +14,7 @@ mod forecast;
 mod galera;
 mod habits;
 mod host;
+mod migration;
 mod misplaced;
 mod nodes;
 mod operations;
@@ -30,6 +31,7 @@ mod view;
 pub use facts::{
     Account, AgentFact, AppArmorProfile, Facts, HostFacts, Member, PROGRAMS, Questions, questions,
 };
+pub use migration::lost_in_adoption;
 pub(crate) use operations::default_timeout_ms;
 pub use storage::{StorageFacts, filter_accepts};
 pub(crate) use view::{View, views};
@@ -110,21 +112,7 @@ fn lint_at(
     spans: &Spans,
     facts: &Facts,
 ) -> Vec<Diagnostic> {
-    let mut linter = Linter {
-        configuration,
-        document,
-        spans,
-        text: document.map_or("", Document::print),
-        facts,
-        views: views(configuration),
-        statements: document
-            .into_iter()
-            .flat_map(Document::statements)
-            .map(|s| (s.id.as_str(), s.span))
-            .rev()
-            .collect(),
-        found: Vec::new(),
-    };
+    let mut linter = Linter::new(configuration, document, spans, facts);
     linter.nodes();
     linter.values();
     linter.options();
@@ -239,6 +227,29 @@ struct Linter<'a> {
 }
 
 impl<'a> Linter<'a> {
+    fn new(
+        configuration: &'a Configuration,
+        document: Option<&'a Document>,
+        spans: &'a Spans,
+        facts: &'a Facts,
+    ) -> Self {
+        Self {
+            configuration,
+            document,
+            spans,
+            text: document.map_or("", Document::print),
+            facts,
+            views: views(configuration),
+            statements: document
+                .into_iter()
+                .flat_map(Document::statements)
+                .map(|s| (s.id.as_str(), s.span))
+                .rev()
+                .collect(),
+            found: Vec::new(),
+        }
+    }
+
     fn push(&mut self, diagnostic: Diagnostic) {
         self.found.push(diagnostic);
     }

@@ -113,7 +113,11 @@ pub fn run(args: Args, context: &Context) -> Result {
     let site =
         Site::parse(&name, &text).map_err(|problem| Error::from(problem).exit(Exit::Usage))?;
     let mut steps = Vec::new();
-    if !unresolved.is_empty() {
+    if unresolved.is_empty() {
+        if let Some(warning) = site.address_warning() {
+            eprintln!("warning: {warning}");
+        }
+    } else {
         steps.push(format!(
             "replace the example addresses of {} in {name}",
             unresolved.join(", ")

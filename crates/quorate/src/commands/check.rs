@@ -183,7 +183,8 @@ fn site(args: &Args, context: &Context) -> Result {
             Error::new(ErrorCode::Usage, "a site file is checked alone", help).exit(Exit::Usage),
         );
     }
-    SiteFiles::read(&args.files[0], NewSecrets::Discard)?;
+    let files = SiteFiles::read(&args.files[0], NewSecrets::Discard)?;
+    crate::site_check::check(&files, !args.no_host, context)?;
     context.say("The site file is valid. `quorate up --plan` compares it with the hosts.");
     Ok(Exit::Done)
 }

@@ -2,9 +2,10 @@
 
 use std::path::PathBuf;
 
-use quorate_model::diag::{Code, Severity};
-use quorate_model::lint::{self, Facts};
-use quorate_site::import::{self, Omission};
+use quorate_model::diag::{Code, Diagnostic, Severity};
+use quorate_model::lint::Facts;
+use quorate_model::{crm, drbd};
+use quorate_site::import::{self, COROSYNC_FILE, Omission};
 use quorate_site::site::Site;
 use quorate_site::up::Remote;
 use serde_json::json;
@@ -13,9 +14,8 @@ use crate::cli::context::Context;
 use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::cli::reader::Source;
 use crate::configure::{read_file, to_crm};
-use crate::site_files::{AccessArgs, create_all};
-
-const COROSYNC_FILE: &str = "/etc/corosync/corosync.conf";
+use crate::site_check;
+use crate::site_files::{AccessArgs, create_all, imported_path};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -29,14 +29,14 @@ pub struct Args {
     /// Pacemaker's configuration, as CIB XML or crm text.
     #[arg(long, value_name = "FILE")]
     cib: Option<PathBuf>,
-    /// The site file to create. The configuration is written beside it, with the extension `crm`.
+    /// The site file to create. The configuration is written beside it, with the extension `crm`, and an unedited copy with the extension `imported`.
     #[arg(long, short, default_value = "site.toml", value_name = "FILE")]
     output: PathBuf,
     #[command(flatten)]
     access: AccessArgs,
 }
 
-/// Writes the two files, and lists what has no equivalent.
+/// Writes the files, and lists what has no equivalent.
 pub fn run(args: Args, context: &Context) -> Result {
     let (corosync, configuration) = match (&args.from, &args.cib) {
         (Some(host), _) => {
@@ -68,44 +68,56 @@ pub fn run(args: Args, context: &Context) -> Result {
             )
         }
     };
-    let (document, findings) = lint::check(&configuration, &Facts::default());
-    let nodes = document.configuration().nodes.iter();
-    let members = nodes.filter(|node| node.kind.as_deref() != Some("remote"));
-    let members: Vec<&str> = members.map(|node| node.uname.as_str()).collect();
     let path = args.output.with_extension("crm");
     let file_name = path.file_name().unwrap_or_default().display().to_string();
-    let mut imported = import::site(
-        &args.corosync.display().to_string(),
-        &corosync,
-        &members,
-        &file_name,
-    )?;
+    let source = args.corosync.display().to_string();
+    let mut imported = import::site(&source, &corosync, &configuration, &file_name)?;
     let name = args.output.display().to_string();
-    Site::parse(&name, &imported.site)?;
-    create_all(&[(&args.output, &imported.site), (&path, &configuration)])?;
-    let errors = findings
-        .iter()
-        .filter(|finding| finding.severity == Severity::Error)
-        .count();
-    for finding in findings
-        .iter()
-        .filter(|f| f.severity == Severity::Error || f.code == Code::NoEffect)
-    {
-        let line = finding.span.map_or(1, |span| {
-            1 + configuration[..span.start].matches('\n').count()
-        });
+    let site = Site::parse(&name, &imported.site)?;
+    let text = &imported.configuration;
+    create_all(&[
+        (&args.output, &imported.site),
+        (&path, text),
+        (&imported_path(&path), &configuration),
+    ])?;
+    let findings = findings(&site, text);
+    let errors = imported.losses.len()
+        + findings
+            .iter()
+            .filter(|it| it.severity == Severity::Error)
+            .count();
+    imported.omissions.append(&mut imported.losses);
+    for finding in findings {
+        let line = finding
+            .span
+            .map_or(1, |span| 1 + text[..span.start].matches('\n').count());
+        let cause = finding.cause.map(|cause| format!(": {cause}"));
         imported.omissions.push(Omission {
             settings: vec![format!("{file_name}:{line}")],
-            reason: format!("{}: {}", finding.severity.as_str(), finding.message),
+            reason: format!(
+                "{}: {}{}",
+                finding.severity.as_str(),
+                finding.message,
+                cause.unwrap_or_default()
+            ),
         });
     }
+    let configuration = crm::parse(text).0.into_configuration();
+    let replicated = configuration
+        .primitives()
+        .filter(|it| drbd::replicated_by(it).is_some());
+    imported.omissions.extend(replicated.map(|primitive| Omission {
+        settings: vec![primitive.id.clone()],
+        reason: "DRBD's fence-peer handler calls Pacemaker's tools; install `quorate-compat` on each node right after the adoption".into(),
+    }));
     if context.json {
         println!(
             "{}",
             json!({"site": args.output, "configuration": path, "without_equivalent": imported.omissions, "errors": errors})
         );
     } else {
-        println!("Wrote {name} and {}.", path.display());
+        let copy = imported_path(&path);
+        println!("Wrote {name}, {} and {}.", path.display(), copy.display());
         if !imported.omissions.is_empty() {
             println!("\nWithout an equivalent:");
         }
@@ -119,8 +131,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         match errors {
             0 => println!("\nNext: quorate up --adopt --plan {name}"),
             _ => println!(
-                "\nThe configuration has errors. Next: quorate check {}",
-                path.display()
+                "\nCorrect the errors before you adopt the cluster. Next: quorate check {name}"
             ),
         }
     }
@@ -129,4 +140,27 @@ pub fn run(args: Args, context: &Context) -> Result {
     } else {
         Exit::Configuration
     })
+}
+
+/// The errors, and the warnings about what works differently than under Pacemaker or not at all.
+fn findings(site: &Site, configuration: &str) -> Vec<Diagnostic> {
+    let facts = Facts {
+        members: site.members(),
+        ..Facts::default()
+    };
+    let mut found = site_check::findings(configuration, &facts, true);
+    found.retain(|finding| {
+        finding.severity == Severity::Error
+            || matches!(
+                finding.code,
+                Code::NoEffect
+                    | Code::UnknownOption
+                    | Code::UnfitDevice
+                    | Code::HeuristicAlone
+                    | Code::NoFenceDevice
+                    | Code::NodeWithoutFencing
+                    | Code::FencingOff
+            )
+    });
+    found
 }

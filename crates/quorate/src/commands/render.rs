@@ -34,6 +34,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         site,
         secrets,
         configuration,
+        ..
     } = SiteFiles::read(&args.site, NewSecrets::Save)?;
     let created = DirBuilder::new().recursive(true).mode(0o700).create(root);
     created.map_err(|error| unwritable(root, &error))?;

@@ -10,6 +10,8 @@ use serde_json::json;
 
 use crate::cli::context::Context;
 use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use crate::configure::read_backup;
+use crate::site_check;
 use crate::site_files::{AccessArgs, NewSecrets, SiteFiles};
 
 /// Arguments.
@@ -20,7 +22,7 @@ pub struct Args {
     /// Show the differences and the restarts, and change nothing.
     #[arg(long)]
     plan: bool,
-    /// Take over from a running Pacemaker cluster without restarting its resources.
+    /// Take over from a running Pacemaker cluster without restarting its resources. If that fails, Pacemaker is put back.
     #[arg(long)]
     adopt: bool,
     /// Erase this shared disk although it is not empty. A disk that `up` has already prepared is left as it is.
@@ -38,6 +40,9 @@ pub fn run(args: Args, context: &Context) -> Result {
         NewSecrets::Save
     };
     let files = SiteFiles::read(&args.site, new_secrets)?;
+    site_check::before_up(&files, args.adopt, context)?;
+    let imported = files.imported_path().filter(|_| args.adopt);
+    let imported = imported.map(|path| read_backup(&path)).transpose()?;
     let program = std::env::current_exe().map_err(|error| {
         Error::new(
             ErrorCode::System,
@@ -49,6 +54,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         access: args.access.into(),
         is_plan: args.plan,
         adopts: args.adopt,
+        imported,
         format: args.format,
         program,
     };

@@ -1,15 +1,21 @@
 //! `quorate import`: a site file for a cluster that Corosync and Pacemaker run.
 
 mod corosync;
+mod members;
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use quorate_model::cib::Configuration;
+use quorate_model::crm;
+use quorate_model::truth::parse_bool;
 use serde::Serialize;
 
 use crate::blueprint::{key, list};
 use crate::{Problem, Result, quote};
 use corosync::Setting;
+
+/// Where a node has Corosync's configuration.
+pub const COROSYNC_FILE: &str = "/etc/corosync/corosync.conf";
 
 /// Corosync 3's token timeout, and what it adds for each node after the second.
 const TOKEN_MS: u64 = 3000;
@@ -88,13 +94,27 @@ pub struct Omission {
 pub struct Imported {
     /// The text of the site file.
     pub site: String,
+    /// The text of its configuration file.
+    pub configuration: String,
     /// What was not carried over.
     pub omissions: Vec<Omission>,
+    /// What the old cluster could do because of Corosync's settings, and the new one cannot.
+    pub losses: Vec<Omission>,
 }
 
-/// Converts the text of the Corosync file `name`. `nodes` are the names in the cluster configuration, which is in the file `configuration`.
-pub fn site(name: &str, text: &str, nodes: &[&str], configuration: &str) -> Result<Imported> {
+/// The names of the nodes that a Corosync file admits.
+pub(crate) fn member_names(corosync: &str, configuration: &Configuration) -> Result<Vec<String>> {
+    let settings = corosync::parse(COROSYNC_FILE, corosync)?;
+    let members = members::members(COROSYNC_FILE, &settings, configuration)?;
+    Ok(members.hosts.into_keys().collect())
+}
+
+/// Converts the text of the Corosync file `name`, and Pacemaker's configuration as crm text. That will be in the file `configuration`.
+pub fn site(name: &str, text: &str, pacemaker: &str, configuration: &str) -> Result<Imported> {
     let settings = corosync::parse(name, text)?;
+    let document = crm::parse(pacemaker).0;
+    let members::Members { hosts, retired } =
+        members::members(name, &settings, document.configuration())?;
     let find = |path: &str| {
         settings
             .iter()
@@ -109,7 +129,6 @@ pub fn site(name: &str, text: &str, nodes: &[&str], configuration: &str) -> Resu
             )
         }),
     };
-    let mut hosts = listed_hosts(&settings);
     let extra_ms = number("totem.token_coefficient", TOKEN_PER_NODE_MS)?
         * hosts.len().saturating_sub(2) as u64;
     let detection_ms = (number("totem.token", TOKEN_MS)? + extra_ms).clamp(100, 60_000);
@@ -117,21 +136,6 @@ pub fn site(name: &str, text: &str, nodes: &[&str], configuration: &str) -> Resu
         .iter()
         .filter(|s| s.path == "totem.interface.bindnetaddr" && !s.value.is_empty());
     let networks: Vec<String> = networks.take(2).map(|s| s.value.clone()).collect();
-    for node in nodes {
-        if !hosts.keys().any(|host| host.eq_ignore_ascii_case(node)) {
-            hosts.insert((*node).to_owned(), Vec::new());
-        }
-    }
-    // A node that is listed only by its address has its host name in the configuration, and only the operator can match the two.
-    if let Some(address) = hosts
-        .keys()
-        .find(|host| host.parse::<std::net::IpAddr>().is_ok())
-    {
-        return Err(Problem::input(
-            format!("{name}: the node at {address} has no name"),
-            "add `name:` to each node in a copy of the file, as `crm_node --list` shows them",
-        ));
-    }
     if hosts.is_empty() {
         let help =
             "give a configuration with `node` statements, or a Corosync file with a `nodelist`";
@@ -162,31 +166,41 @@ pub fn site(name: &str, text: &str, nodes: &[&str], configuration: &str) -> Resu
         }
         site += " }\n";
     }
+    let mut omissions = omissions(&settings);
+    let mut kept = document.configuration().clone();
+    for node in &retired {
+        members::forget(&mut kept, node);
+        omissions.push(Omission {
+            settings: vec![format!("node {node}")],
+            reason: "left out, with its constraints and fencing levels: Corosync's node list does not have it".into(),
+        });
+    }
+    let is_pair = hosts.len() == 2 && witness.is_none();
     Ok(Imported {
         site,
-        omissions: omissions(&settings),
+        configuration: match retired.is_empty() {
+            true => pacemaker.to_owned(),
+            false => document
+                .rewritten(&kept)
+                .unwrap_or_else(|_| crm::print(&kept)),
+        },
+        omissions,
+        losses: Vec::from_iter(lost_quorum(&settings, &kept).filter(|_| is_pair)),
     })
 }
 
-/// The nodes of the `nodelist`, each with its addresses.
-fn listed_hosts(settings: &[Setting]) -> BTreeMap<String, Vec<String>> {
-    let mut sections: BTreeMap<usize, BTreeMap<&str, &String>> = BTreeMap::new();
-    for setting in settings.iter().filter(|setting| !setting.value.is_empty()) {
-        if let Some(key) = setting.path.strip_prefix("nodelist.node.") {
-            sections
-                .entry(setting.section)
-                .or_default()
-                .insert(key, &setting.value);
-        }
-    }
-    let host = |node: BTreeMap<&str, &String>| {
-        let links = ["ring0_addr", "ring1_addr"]
-            .iter()
-            .filter_map(|key| node.get(key));
-        let links: Vec<String> = links.map(|link| (*link).clone()).collect();
-        Some((node.get("name").copied().or(links.first())?.clone(), links))
+/// Corosync can let one node of two continue without fencing the other.
+fn lost_quorum(settings: &[Setting], configuration: &Configuration) -> Option<Omission> {
+    let fencing = configuration.option("stonith-enabled")?;
+    let is_shortcut = |setting: &&Setting| {
+        ["quorum.two_node", "quorum.auto_tie_breaker"].contains(&setting.path.as_str())
+            && setting.value == "1"
     };
-    sections.into_values().filter_map(host).collect()
+    let setting = settings.iter().find(is_shortcut)?;
+    (parse_bool(fencing.value) == Some(false)).then(|| Omission {
+        settings: vec![setting.path.clone()],
+        reason: "error: fencing is disabled, so one node could no longer take over from the other; add a power fence device, or a host with role = \"witness\"".into(),
+    })
 }
 
 fn omissions(settings: &[Setting]) -> Vec<Omission> {
@@ -221,7 +235,10 @@ mod tests {
     use crate::site::{Role, Site};
 
     fn import(text: &str, nodes: &[&str]) -> (Site, Vec<String>) {
-        let imported = site("corosync.conf", text, nodes, "cluster.crm").unwrap();
+        let nodes = nodes
+            .iter()
+            .fold(String::new(), |all, node| all + "node " + node + "\n");
+        let imported = site("corosync.conf", text, &nodes, "cluster.crm").unwrap();
         let omitted = imported.omissions.into_iter().flat_map(|o| o.settings);
         (
             Site::parse("site.toml", &imported.site).unwrap(),
@@ -262,6 +279,69 @@ mod tests {
         assert_eq!(omitted, ["totem.interface.mcastport", "amf.mode"]);
     }
 
+    fn listing(nodes: [&str; 2]) -> String {
+        let [first, second] = nodes;
+        format!(
+            "totem {{ version: 2 }}\nnodelist {{\nnode {{\n{first}\n}}\nnode {{\n{second}\n}}\n}}"
+        )
+    }
+
+    #[test]
+    fn a_node_without_a_name_gets_that_of_the_configuration() {
+        for (listed, nodes) in [
+            (
+                [
+                    "nodeid: 2\nring0_addr: 10.0.0.1",
+                    "nodeid: 1\nring0_addr: fd00::2",
+                ],
+                ["1: b", "2: a"],
+            ),
+            (
+                [
+                    "nodeid: 1\nring0_addr: a-ring0",
+                    "nodeid: 2\nring0_addr: b-ring0",
+                ],
+                ["1: a", "2: b"],
+            ),
+            (
+                ["ring0_addr: 192.0.2.1", "ring0_addr: 192.0.2.2"],
+                ["3221225985: a", "1073742338: b"],
+            ),
+            (
+                ["ring0_addr: a.example.org", "name: b\nring0_addr: 10.0.0.2"],
+                ["a", "b"],
+            ),
+        ] {
+            let (site, omitted) = import(&listing(listed), &nodes);
+            assert_eq!((site.all_hosts(), omitted.len()), (vec!["a", "b"], 0));
+            assert!(listed[0].ends_with(&site.hosts["a"].heartbeat[0]));
+        }
+        for listed in [
+            ["ring0_addr: 10.0.0.1", "name: b"],
+            ["ring0_addr: a-ring0", "name: b"],
+        ] {
+            site("c", &listing(listed), "node a\nnode b\n", "cluster.crm").unwrap_err();
+        }
+    }
+
+    #[test]
+    fn a_retired_node_is_left_out_with_what_applies_only_to_it() {
+        let kept = "node a\nnode b\nprimitive app Dummy\nlocation stays app 5: a\n";
+        let text = format!(
+            "{kept}node old\nlocation plain app -inf: old\nlocation ruled app rule 1: #uname eq old\n\
+             location both app rule -inf: #uname ne a and #uname ne old\n"
+        );
+        let imported = site("c", &listing(["name: a", "name: b"]), &text, "cluster.crm").unwrap();
+        let wanted = format!("{kept}location both app rule -inf: #uname ne a\n");
+        let [got, wanted] = [&imported.configuration, &wanted].map(|it| crm::parse(it).0);
+        assert!(
+            crm::differences(got.configuration(), wanted.configuration()).is_empty(),
+            "{imported:?}"
+        );
+        assert_eq!(imported.omissions[0].settings, ["node old"]);
+        assert!(!imported.site.contains("old"));
+    }
+
     #[test]
     fn a_damaged_file_is_refused_at_its_line() {
         for text in [
@@ -269,7 +349,7 @@ mod tests {
             "totem {\n token: soon\n}",
             "totem { token: 1 }\n}",
         ] {
-            let problem = site("c", text, &["a"], "cluster.crm").unwrap_err();
+            let problem = site("c", text, "node a", "cluster.crm").unwrap_err();
             assert!(problem.message.starts_with("c:2:"), "{problem:?}");
         }
     }

@@ -1,11 +1,13 @@
 //! The site file: its keys and their defaults.
 
+mod addresses;
 pub(crate) mod storage;
 mod validate;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
+use quorate_model::lint::Member;
 use serde::Deserialize;
 
 use crate::catalog::{RECIPES, Recipe};
@@ -217,6 +219,15 @@ impl Site {
                 table.name
             )
         })
+    }
+
+    /// The hosts as the cluster's members.
+    pub fn members(&self) -> Vec<Member> {
+        let member = |(name, host): (&String, &Host)| Member {
+            name: name.clone(),
+            is_witness: host.role.is_witness(),
+        };
+        self.hosts.iter().map(member).collect()
     }
 
     pub(crate) fn distribution(&self) -> &'static Distribution {

@@ -107,6 +107,17 @@ impl Site {
             )?;
             source.check_text(&at("bmc"), host.bmc.as_deref().unwrap_or("-"))?;
         }
+        let mut bmcs = BTreeMap::new();
+        for (name, bmc) in self.exclusive_bmcs() {
+            if let Some(other) = bmcs.insert(bmc, name) {
+                source.require(
+                    false,
+                    &["hosts", name, "bmc"],
+                    &format!("`{other}` and `{name}` have the same BMC, so fencing one host would power off the other"),
+                    "give each host the address of its own BMC; in `quorate blueprint --bmc`, write {node} for the host's name",
+                )?;
+            }
+        }
         let Some(fencing) = &self.fencing else {
             return Ok(());
         };

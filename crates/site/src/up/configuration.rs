@@ -20,6 +20,11 @@ fn record(part: &str) -> String {
     format!("{STATE}/{part}.crm")
 }
 
+/// A part as it was last applied.
+pub fn recorded(run: &Run<'_>, host: &str, part: &str) -> Result<String> {
+    run.sh(host, &format!("cat {} 2>/dev/null || true", record(part)))
+}
+
 /// Removes the resources of services that the site no longer runs.
 pub fn remove_unused(run: &Run<'_>, lead: &str, parts: &[Part]) -> Result<()> {
     for recipe in RECIPES
@@ -36,7 +41,7 @@ pub fn remove_unused(run: &Run<'_>, lead: &str, parts: &[Part]) -> Result<()> {
 
 pub fn apply(run: &Run<'_>, lead: &str, part: &Part) -> Result<()> {
     let (all, record) = (run.site.all_hosts(), record(part.name));
-    let read = |host: &str| run.sh(host, &format!("cat {record} 2>/dev/null || true"));
+    let read = |host: &str| recorded(run, host, part.name);
     let merged = || -> Result<(String, Merged)> {
         let live = run.sh(lead, "quorate show --secrets")?;
         let merged = merge(&live, &read(lead)?, &part.text);
@@ -87,7 +92,7 @@ pub fn apply(run: &Run<'_>, lead: &str, part: &Part) -> Result<()> {
     })
 }
 
-fn piped(text: &str, command: &str) -> String {
+pub fn piped(text: &str, command: &str) -> String {
     format!("printf %s {} | {command}", quote::shell(text))
 }
 
@@ -139,11 +144,11 @@ fn apply_without_restarts(run: &Run<'_>, lead: &str, text: &str) -> Result<()> {
             None => Ok(()),
             Some(effect) => Err(Problem::failed(
                 format!(
-                    "the cluster stays in maintenance mode, because otherwise {} {}",
+                    "taking over would interrupt a resource: {} {}",
                     effect["resource"], effect["what"]
                 )
                 .replace('"', ""),
-                "correct the configuration, or accept that with `quorate maintenance off`",
+                "correct the configuration, or migrate step by step to accept that (docs/guides/migrating.md)",
             )),
         }
     };

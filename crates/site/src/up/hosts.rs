@@ -11,7 +11,7 @@ use crate::secrets::BROKER_COOKIE;
 use crate::site::{Network, Queues, Role, Site};
 use crate::{Problem, Result, quote};
 
-const PROGRAM: &str = "/usr/sbin/quorate";
+pub const PROGRAM: &str = "/usr/sbin/quorate";
 
 macro_rules! units {
     ($($name:literal),*) => { [$(($name, include_str!(concat!("../../../../packaging/systemd/", $name)))),*] };
@@ -209,21 +209,33 @@ pub fn wanted_packages(site: &Site, host: &str) -> Vec<&'static str> {
     packages
 }
 
+/// Shell text that prints the wanted packages that are not installed.
+fn list_missing(run: &Run<'_>, host: &str) -> String {
+    format!(
+        "installed() {{ {}\n}}\nfor package in {}; do installed $package || echo $package; done",
+        run.site.distribution().is_installed,
+        wanted_packages(run.site, host).join(" ")
+    )
+}
+
+/// The packages that [`packages`] would install, separated by spaces.
+pub fn missing_packages(run: &Run<'_>, host: &str) -> Result<String> {
+    Ok(run
+        .sh(host, &list_missing(run, host))?
+        .trim()
+        .replace('\n', " "))
+}
+
 pub fn packages(run: &Run<'_>, host: &str) -> Result<()> {
-    let (table, wanted) = (run.site.distribution(), wanted_packages(run.site, host));
-    if wanted.is_empty() {
+    if wanted_packages(run.site, host).is_empty() {
         return Ok(());
     }
-    let list_missing = format!(
-        "installed() {{ {}\n}}\nfor package in {}; do installed $package || echo $package; done",
-        table.is_installed,
-        wanted.join(" ")
-    );
+    let (table, list_missing) = (run.site.distribution(), list_missing(run, host));
     let step = Step::new(host, "packages").hint("check the host's package sources");
     run.ensure(
         &step,
         || {
-            let missing = run.sh(host, &list_missing)?.trim().replace('\n', " ");
+            let missing = missing_packages(run, host)?;
             Ok(Change::unless(
                 missing.is_empty(),
                 &format!("install {missing}"),
@@ -253,6 +265,39 @@ pub fn packages(run: &Run<'_>, host: &str) -> Result<()> {
     })
 }
 
+pub fn upload_program(run: &Run<'_>, host: &str, executable: &Path, path: &str) -> Result<()> {
+    let bytes = std::fs::read(executable).map_err(|error| {
+        Problem::failed(format!("cannot read {}: {error}", executable.display()), "")
+    })?;
+    run.remote.upload(host, run.destination(host), path, &bytes)
+}
+
+/// Fails if the names of two hosts' BMCs resolve to one address on `host`.
+pub fn distinct_bmcs(run: &Run<'_>, host: &str) -> Result<()> {
+    let mut seen = std::collections::BTreeMap::new();
+    for (target, (name, port)) in run.site.exclusive_bmcs() {
+        let resolve = format!(
+            "getent ahosts -- {} | cut -d' ' -f1 | sort -u",
+            quote::shell(&name)
+        );
+        let addresses = match name.parse::<IpAddr>() {
+            Ok(_) => name,
+            Err(_) => run.sh(host, &resolve)?,
+        };
+        for address in addresses.lines() {
+            if let Some(other) = seen.insert((address.to_owned(), port), target) {
+                return Err(Problem::input(
+                    format!(
+                        "on {host}, the BMCs of `{other}` and `{target}` both resolve to {address}, so fencing one host would power off the other"
+                    ),
+                    "give each host the address of its own BMC",
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Copies the running executable to a host that has no Quorate. An installed one is never replaced.
 pub fn program(run: &Run<'_>, host: &str, executable: &Path) -> Result<()> {
     let step = Step::new(host, "quorate").hint("install Quorate's package on the host");
@@ -261,12 +306,9 @@ pub fn program(run: &Run<'_>, host: &str, executable: &Path) -> Result<()> {
         &step,
         || Ok(Change::unless(is_installed()?, "copy this executable, its units and its agents")),
         || {
-            let bytes = std::fs::read(executable).map_err(|error| {
-                Problem::failed(format!("cannot read {}: {error}", executable.display()), "")
-            })?;
             // A name for each run, so that the upload of an interrupted run cannot write into this one's file.
             let partial = format!("{PROGRAM}.part{}", std::process::id());
-            run.remote.upload(host, run.destination(host), &partial, &bytes)?;
+            upload_program(run, host, executable, &partial)?;
             let mut script = String::from("getent group quorate >/dev/null || groupadd --system quorate\n");
             for (name, text) in UNITS {
                 let path = format!("{}/{name}", run.site.distribution().unit_directory);

@@ -10,6 +10,7 @@ mod files;
 mod hosts;
 mod identity;
 mod members;
+mod preflight;
 mod remote;
 mod restart;
 mod self_fencing;
@@ -40,6 +41,8 @@ pub struct Options {
     pub is_plan: bool,
     /// Take over from a running Pacemaker.
     pub adopts: bool,
+    /// Pacemaker's configuration as `import` read it.
+    pub imported: Option<String>,
     /// The WWIDs of shared disks that may be erased.
     pub format: Vec<String>,
     /// The executable to copy to hosts that do not have Quorate.
@@ -82,44 +85,90 @@ pub fn up(
     let parts = render::parts(site, secrets, own_configuration);
     let facts = run.each(&all, |host| hosts::inspect(&run, host, options.adopts))?;
     let lead = members::lead(&run, &facts)?;
-    if let Some(storage) = &site.storage {
-        shared_disk::inspect(&run, storage, &options.format)?;
-    }
-    run.each(&all, |host| {
-        hosts::packages(&run, host)?;
-        hosts::program(&run, host, &options.program)?;
-        hosts::autostart(&run, host)?;
-        files::write(&run, host)
-    })?;
-    if options.adopts {
-        adopt::release_resources(&run, &parts[0].text)?;
-    }
-    // Before a new host joins: the cluster starts services on it at once.
-    if !site.controllers().is_empty() {
-        database::prepare_data(&run)?;
-        broker::prepare_data(&run)?;
-        services::share_keys(&run, lead)?;
-    }
-    if let Some(storage) = &site.storage {
-        shared_disk::prepare(&run, storage, &options.format)?;
-    }
-    members::form(&run, lead, &facts)?;
-    if let Some(storage) = &site.storage {
-        shared_disk::start(&run, storage, lead, &parts[0])?;
-    } else if site.controllers().is_empty() {
-        configuration::apply(&run, lead, &parts[0])?;
-    } else {
-        control_plane(&run, lead, &parts)?;
-    }
-    configuration::remove_unused(&run, lead, &parts)?;
-    members::verify(&run, lead)?;
+    let subject = preflight::Subject {
+        parts: &parts,
+        own: own_configuration,
+        program: &options.program,
+    };
+    let expected = adopt::Expected {
+        wanted: &parts[0].text,
+        imported: options.imported.as_deref(),
+    };
+    let can_undo = options.adopts && !options.is_plan && adopt::is_under_way(&run)?;
+    prepare(&run, lead, &facts, options, &subject, &expected)
+        .and_then(|()| build(&run, lead, &facts, options, &parts))
+        .map_err(|problem| match can_undo {
+            true => adopt::put_back(&run, &expected, problem),
+            false => problem,
+        })?;
     // A service may not have synchronized what it was just told: RabbitMQ's file for a new vhost is empty after a power cut.
     run.each(&all, |host| {
         run.wait(&Step::new(host, "flush to disk"), || {
-            run.execute(host, "sync -f /var/lib")
+            run.execute(host, &format!("{}; sync -f /var/lib", adopt::forget()))
         })
     })?;
     Ok(run.changes.into_inner().unwrap_or_default())
+}
+
+/// Checks everything that can be checked, and only then makes the hosts ready for the cluster.
+fn prepare(
+    run: &Run<'_>,
+    lead: &str,
+    facts: &[hosts::Facts],
+    options: &Options,
+    subject: &preflight::Subject<'_>,
+    expected: &adopt::Expected<'_>,
+) -> Result<()> {
+    hosts::distinct_bmcs(run, lead)?;
+    if options.adopts {
+        adopt::inspect(run, lead, facts, expected)?;
+    }
+    let is_checked = preflight::check(run, lead, facts, subject)?;
+    if let Some(storage) = &run.site.storage {
+        shared_disk::inspect(run, storage, &options.format)?;
+    }
+    run.each(&run.site.all_hosts(), |host| {
+        hosts::packages(run, host)?;
+        hosts::program(run, host, &options.program)?;
+        hosts::autostart(run, host)?;
+        files::write(run, host)
+    })?;
+    if !is_checked && !run.is_plan {
+        preflight::check(run, lead, facts, subject)?;
+    }
+    match options.adopts {
+        true => adopt::release_resources(run, expected),
+        false => Ok(()),
+    }
+}
+
+fn build(
+    run: &Run<'_>,
+    lead: &str,
+    facts: &[hosts::Facts],
+    options: &Options,
+    parts: &[render::Part],
+) -> Result<()> {
+    let site = run.site;
+    // Before a new host joins: the cluster starts services on it at once.
+    if !site.controllers().is_empty() {
+        database::prepare_data(run)?;
+        broker::prepare_data(run)?;
+        services::share_keys(run, lead)?;
+    }
+    if let Some(storage) = &site.storage {
+        shared_disk::prepare(run, storage, &options.format)?;
+    }
+    members::form(run, lead, facts)?;
+    if let Some(storage) = &site.storage {
+        shared_disk::start(run, storage, lead, &parts[0])?;
+    } else if site.controllers().is_empty() {
+        configuration::apply(run, lead, &parts[0])?;
+    } else {
+        control_plane(run, lead, parts)?;
+    }
+    configuration::remove_unused(run, lead, parts)?;
+    members::verify(run, lead)
 }
 
 fn control_plane(run: &Run<'_>, lead: &str, parts: &[render::Part]) -> Result<()> {

@@ -14,6 +14,9 @@ use crate::{Problem, ProblemKind, Result};
 /// Where a host keeps what `up` has written and done.
 pub const STATE: &str = "/var/lib/quorate-site";
 
+/// The end of every failed step's advice.
+pub const CONTINUES: &str = ", then run `quorate up` again; it continues where it stopped";
+
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The timeout of Galera's promote operation, which includes a state transfer.
 const LONGEST_WAIT: Duration = Duration::from_secs(30 * 60);
@@ -320,7 +323,7 @@ impl Run<'_> {
         Problem {
             kind: problem.kind,
             message: self.secrets.mask(&message),
-            help: format!("{hint}, then run `quorate up` again; it continues where it stopped"),
+            help: format!("{hint}{CONTINUES}"),
         }
     }
 }

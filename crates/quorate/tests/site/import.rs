@@ -1,0 +1,178 @@
+//! `quorate import`, and what `check` and `up` refuse before they contact a host.
+
+use std::fs;
+use std::process::Output;
+
+use super::{blueprint, quorate};
+
+const PAIR: [&str; 2] = ["alpha", "beta"];
+const TRIO: [&str; 3] = ["alpha", "beta", "gamma"];
+const POWER: &str = "primitive power stonith:fence_apc params ip=192.0.2.9 username=u pcmk_host_list=\"alpha beta gamma\"\n";
+const SCSI: &str =
+    "primitive disk stonith:fence_scsi params devices=/dev/sdz meta provides=unfencing\n";
+
+fn printed(output: &Output) -> String {
+    String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned()
+}
+
+/// Imports a cluster that runs one resource and has these statements.
+fn import(nodes: &[&str], statements: &str) -> (tempfile::TempDir, Output) {
+    let directory = tempfile::tempdir().unwrap();
+    let list = nodes.iter().fold(String::new(), |list, name| {
+        list + "node { name: " + name + " }\n"
+    });
+    let two_node = u8::from(nodes.len() == 2);
+    let corosync = format!(
+        "totem {{ version: 2 }}\nnodelist {{\n{list}}}\nquorum {{ two_node: {two_node} }}\n"
+    );
+    fs::write(directory.path().join("corosync.conf"), corosync).unwrap();
+    let text = format!("primitive app ocf:heartbeat:Dummy op monitor interval=10s\n{statements}\n");
+    fs::write(directory.path().join("old.crm"), text).unwrap();
+    let output = quorate(
+        directory.path(),
+        "import --corosync corosync.conf --cib old.crm",
+    );
+    (directory, output)
+}
+
+#[test]
+fn a_cluster_that_would_lose_fencing_or_a_resource_is_refused_by_import_check_and_up() {
+    for (nodes, statements, reason) in [
+        (
+            &PAIR[..],
+            "primitive disk stonith:external/sbd",
+            "external/sbd",
+        ),
+        (
+            &PAIR,
+            "primitive cloud stonith:external/ec2 params tag=demo",
+            "two-node",
+        ),
+        (&TRIO, SCSI, "without `key`"),
+        (&TRIO, &format!("{POWER}{SCSI}"), "cannot unfence"),
+        (
+            &TRIO,
+            "property have-watchdog=true stonith-watchdog-timeout=10s",
+            "fence `gamma`",
+        ),
+        (
+            &TRIO,
+            &(POWER.replace(" gamma", "") + "property fencing-watchdog-timeout=-1"),
+            "fence `gamma`",
+        ),
+        (
+            &TRIO,
+            "primitive disk stonith:fence_sbd params devices=/dev/sdz",
+            "quorate-sbd",
+        ),
+        (&TRIO, "primitive dump stonith:fence_kdump", "fence `alpha`"),
+        (
+            &TRIO,
+            "primitive vm stonith:fence_virsh params plug=guest1",
+            "fence `alpha`",
+        ),
+        (
+            &TRIO,
+            &format!("{POWER}primitive job upstart:cron"),
+            "`job` cannot start",
+        ),
+        (
+            &TRIO,
+            &format!("{POWER}location l app 5: delta"),
+            "unknown node `delta`",
+        ),
+    ] {
+        let (directory, imported) = import(nodes, statements);
+        // With `false` for ssh, contacting a host would end with another code.
+        let later = [
+            "check --no-host site.toml",
+            "up --adopt --via false site.toml",
+        ];
+        for output in later
+            .map(|line| quorate(directory.path(), line))
+            .iter()
+            .chain([&imported])
+        {
+            let text = printed(output);
+            assert!(
+                output.status.code() == Some(3) && text.contains(reason),
+                "{statements}\n{text}"
+            );
+        }
+    }
+    let (_, output) = import(&PAIR, "property stonith-enabled=false");
+    assert_eq!(output.status.code(), Some(3), "{}", printed(&output));
+}
+
+#[test]
+fn what_leaves_fencing_intact_is_listed_and_accepted() {
+    for (nodes, statements, listed) in [
+        (
+            &PAIR[..],
+            "node alpha\nnode beta\nnode old\nlocation l app 5: old",
+            "node old",
+        ),
+        (
+            &TRIO,
+            "property stonith-watchdog-timeout=10s",
+            "stonith-watchdog-timeout",
+        ),
+        (
+            &TRIO,
+            "primitive dump stonith:fence_kdump\nfencing_topology dump power",
+            "`dump`",
+        ),
+    ] {
+        let (directory, output) = import(nodes, &format!("{POWER}{statements}"));
+        let text = printed(&output);
+        assert!(output.status.success() && text.contains(listed), "{text}");
+        let checked = quorate(directory.path(), "check --no-host site.toml");
+        assert!(checked.status.success(), "{}", printed(&checked));
+    }
+}
+
+#[test]
+fn a_sites_own_statements_are_checked_together_with_the_generated_ones() {
+    let directory = blueprint();
+    let here = directory.path();
+    let site = fs::read_to_string(here.join("site.toml")).unwrap();
+    fs::write(
+        here.join("site.toml"),
+        format!("configuration = \"own.crm\"\n{site}"),
+    )
+    .unwrap();
+    for (statement, code) in [
+        ("location l address 5: c2", 0),
+        ("location l adress 5: c2", 3),
+        ("location l address 5: c9", 3),
+        ("primitive address Dummy", 3),
+        ("property no-quorum-policy=sometimes", 3),
+    ] {
+        fs::write(here.join("own.crm"), statement).unwrap();
+        let output = quorate(here, "check --no-host site.toml");
+        assert_eq!(
+            output.status.code(),
+            Some(code),
+            "{statement}\n{}",
+            printed(&output)
+        );
+    }
+    assert_eq!(
+        quorate(here, "up --via false site.toml").status.code(),
+        Some(3)
+    );
+}
+
+#[test]
+fn blueprint_refuses_one_bmc_for_all_hosts_and_warns_of_a_distant_address() {
+    let directory = tempfile::tempdir().unwrap();
+    let here = directory.path();
+    fs::write(here.join("bmc"), "secret\n").unwrap();
+    let line = "blueprint openstack --controllers c1=10.0.0.1,c2=10.0.0.2,c3=10.0.0.3 --vip 10.9.0.100 --bmc-password-file bmc";
+    let refused = quorate(here, &format!("{line} --bmc 10.0.9.1"));
+    assert!(printed(&refused).contains("same BMC") && !here.join("site.toml").exists());
+    for line in [line, "check --no-host site.toml"] {
+        let output = quorate(here, line);
+        assert!(output.status.success() && printed(&output).contains("outside the hosts' network"));
+    }
+}

@@ -1,0 +1,229 @@
+//! Gives the resources back to Pacemaker after a failed adoption.
+//!
+//! Safety before availability: Pacemaker leaves maintenance only after Quorate has stopped on every host.
+
+use quorate_model::truth::is_true;
+use quorate_model::{crm, drbd};
+
+use super::{BEFORE, Expected, IS_ACTIVE, MAINTENANCE, UNITS, forget};
+use crate::up::configuration::{OWN_MAINTENANCE, SETTLE};
+use crate::up::step::{CONTINUES, Change, Run, STATE, Step, require};
+use crate::{Problem, Result};
+
+const GUIDE: &str = "see \"If the adoption fails\" in docs/guides/migrating.md";
+
+/// What a host recorded before the adoption.
+struct Before<'a> {
+    host: &'a str,
+    lines: String,
+}
+
+impl Before<'_> {
+    fn has(&self, fact: &str) -> bool {
+        self.lines.lines().any(|line| line == fact)
+    }
+
+    fn ran_pacemaker(&self) -> bool {
+        self.has("active pacemaker")
+    }
+}
+
+/// Undoes the adoption as far as that is safe, and adds the outcome to the problem that ended it.
+pub fn put_back(run: &Run<'_>, expected: &Expected<'_>, problem: Problem) -> Problem {
+    let read = format!("cat {STATE}/{BEFORE} 2>/dev/null || true");
+    let (mut reached, mut unreachable) = (Vec::new(), Vec::new());
+    for host in run.site.all_hosts() {
+        match run.sh(host, &read) {
+            Ok(lines) => reached.push(Before { host, lines }),
+            Err(_) => unreachable.push(host),
+        }
+    }
+    if !reached.iter().any(Before::ran_pacemaker) {
+        return problem;
+    }
+    let remedy = problem
+        .help
+        .strip_suffix(CONTINUES)
+        .unwrap_or(&problem.help);
+    let (outcome, help) = match restore(run, expected, &reached, &unreachable) {
+        Ok(()) => (
+            "The adoption was undone: Pacemaker is back as it was.".to_owned(),
+            format!("{remedy}, then run `quorate up --adopt` again"),
+        ),
+        Err(failure) => (
+            format!(
+                "The adoption could not be undone completely, so failed resources may not be recovered: {}",
+                failure.message
+            ),
+            format!(
+                "{remedy}, then run `quorate up --adopt` again to complete it; to go back by hand, {GUIDE}"
+            ),
+        ),
+    };
+    Problem {
+        kind: problem.kind,
+        message: format!("{}\n{outcome}", problem.message),
+        help,
+    }
+}
+
+fn restore(
+    run: &Run<'_>,
+    expected: &Expected<'_>,
+    reached: &[Before<'_>],
+    unreachable: &[&str],
+) -> Result<()> {
+    let hosts = Vec::from_iter(reached.iter().map(|it| it.host));
+    let of = |host: &str| reached.iter().find(|it| it.host == host);
+    let had = |host: &str, fact: &str| of(host).is_some_and(|it| it.has(fact));
+    let missing = format!("cannot reach {}", unreachable.join(", "));
+    let new_barrier = freeze_quorate(run, expected, &hosts, || {
+        require(
+            unreachable.is_empty(),
+            format!("{missing}; Quorate keeps managing the resources"),
+        )
+    })?;
+    run.each(&hosts, |host| {
+        run.ensure_that(
+            &Step::new(host, "undo: quorate").journal("quorate"),
+            "case $(systemctl is-active quorate) in inactive|failed|unknown) ! systemctl -q is-enabled quorate;; *) false;; esac",
+            "stop and disable it",
+            "systemctl -q disable --now quorate",
+        )
+    })?;
+    for unit in UNITS.iter().rev() {
+        run.each(&hosts, |host| {
+            let wanted = [("enabled", "enable"), ("active", "start")].into_iter();
+            let wanted =
+                Vec::from_iter(wanted.filter(|(state, _)| had(host, &format!("{state} {unit}"))));
+            if wanted.is_empty() {
+                return Ok(());
+            }
+            let tests = wanted
+                .iter()
+                .map(|(state, _)| format!("systemctl -q is-{state} {unit}"));
+            let commands = wanted
+                .iter()
+                .map(|(_, verb)| format!("systemctl -q {verb} {unit}"));
+            run.ensure_that(
+                &Step::new(host, format!("undo: {unit}")).journal(unit),
+                &Vec::from_iter(tests).join(" && "),
+                "start it again",
+                &Vec::from_iter(commands).join("\n"),
+            )
+        })?;
+    }
+    let stays = "Pacemaker runs, but stays in maintenance mode";
+    require(
+        unreachable.is_empty(),
+        format!("{missing}, where Quorate may be running. {stays}"),
+    )?;
+    if let Some(id) = new_barrier {
+        let message = format!("DRBD's handler has placed `{id}`, which Pacemaker lacks. {stays}");
+        return Err(Problem::failed(message, ""));
+    }
+    // Before Pacemaker takes over: a later `up` must not find a cluster with the same resources.
+    let wipe = format!(
+        "[ ! -e /etc/quorate/node.toml ] || quorate --yes leave --wipe\nrm -f {STATE}/cluster.crm"
+    );
+    run.each(&hosts, |host| match had(host, "member") {
+        true => Ok(()),
+        false => run.execute(host, &wipe),
+    })?;
+    end_maintenance(run, reached)
+        .map_err(|it| Problem::failed(format!("{}\n{stays}", it.message), ""))?;
+    let clean = format!(
+        "rm -f {STATE}/{OWN_MAINTENANCE}; {}; sync {STATE}",
+        forget()
+    );
+    run.each(&hosts, |host| run.execute(host, &clean)).map(drop)
+}
+
+/// Puts Quorate in maintenance if it manages resources and `may_change` agrees, so that stopping it stops none of them.
+///
+/// Returns a constraint that DRBD's handler has placed since the import.
+fn freeze_quorate(
+    run: &Run<'_>,
+    expected: &Expected<'_>,
+    hosts: &[&str],
+    may_change: impl Fn() -> Result<()>,
+) -> Result<Option<String>> {
+    let wanted = crm::parse(expected.wanted).0.into_configuration();
+    let mut new_barrier = None;
+    for host in hosts {
+        if !run.holds(host, "systemctl -q is-active quorate")? {
+            continue;
+        }
+        let show = || {
+            Ok(crm::parse(&run.sh(host, "quorate show")?)
+                .0
+                .into_configuration())
+        };
+        let check = || {
+            let live: quorate_model::cib::Configuration = show()?;
+            let is_frozen = live
+                .option("maintenance-mode")
+                .is_some_and(|it| is_true(it.value));
+            Ok(Change::unless(
+                is_frozen || live.resources.is_empty(),
+                "turn it on",
+            ))
+        };
+        let step = Step::new(host, "undo: Quorate's maintenance").journal("quorate");
+        run.ensure(&step, check, || {
+            may_change()?;
+            run.execute(host, &format!("quorate --yes maintenance on\n{SETTLE}"))
+        })?;
+        let live = show()?;
+        let mut new =
+            drbd::barriers(&live).filter(|it| drbd::barriers(&wanted).all(|known| known != *it));
+        new_barrier = new_barrier.or(new.next().map(|it| it.id.clone()));
+    }
+    Ok(new_barrier)
+}
+
+/// Pacemaker would fence a node that has not rejoined by then.
+fn end_maintenance(run: &Run<'_>, all: &[Before<'_>]) -> Result<()> {
+    let members = Vec::from_iter(all.iter().filter(|it| it.ran_pacemaker()));
+    let has_joined = format!(
+        "{IS_ACTIVE} && [ \"$(crm_node --quorum)\" = 1 ] && [ $(crm_node --partition | wc -w) -ge {} ] &&
+crmadmin --status \"$(crm_node --name)\" 2>&1 | grep -qE 'S_IDLE|S_NOT_DC'",
+        members.len()
+    );
+    run.each(&Vec::from_iter(members.iter().map(|it| it.host)), |host| {
+        let step = Step::new(host, "undo: Pacemaker rejoined").journal("pacemaker");
+        run.wait(&step.patience_s(300), || {
+            require(
+                run.holds(host, &has_joined)?,
+                "it has not joined a partition with quorum",
+            )
+        })
+    })?;
+    let first = members[0];
+    let mut lines = first.lines.lines();
+    let former = lines
+        .find_map(|line| line.strip_prefix("maintenance "))
+        .unwrap_or_default();
+    let is_server = |it: &&Before<'_>| !run.site.hosts[it.host].role.is_witness();
+    let absent = all.iter().filter(is_server).find(|it| !it.ran_pacemaker());
+    if let Some(absent) = absent.filter(|_| !is_true(former)) {
+        let message = format!(
+            "Pacemaker is stopped on {}, and would fence that node",
+            absent.host
+        );
+        return Err(Problem::failed(message, ""));
+    }
+    let former_word = crate::quote::shell(former);
+    let change = match former {
+        "" => "--delete".to_owned(),
+        _ => format!("--update {former_word}"),
+    };
+    run.ensure_that(
+        &Step::new(first.host, "undo: Pacemaker's maintenance").journal("pacemaker"),
+        &format!(
+            "cibadmin --query && [ \"$({MAINTENANCE} --query --quiet || true)\" = {former_word} ]"
+        ),
+        "end it",
+        &format!("crm_resource --wait --timeout 300s\n{MAINTENANCE} {change}"),
+    )
+}
