@@ -216,7 +216,7 @@ impl Placer<'_> {
         let node = best.as_ref().map(|it| it.node);
         self.is_sensitive[unit.index()] |= best.as_ref().is_some_and(|it| it.is_by_load);
         let cause = match (current, node) {
-            (_, None) => Some(self.closing_cause(&tally, current)),
+            (_, None) => Some(self.closing_cause(unit, &tally, current)),
             (Some(from), Some(to)) if from != to => Some(match self.room.is_usable(from) {
                 true => tally.drawn_by(from, to).unwrap_or(Cause::Balance),
                 false => Cause::Unavailable,
@@ -230,12 +230,15 @@ impl Placer<'_> {
     }
 
     /// Why a unit has no node.
-    fn closing_cause(&self, tally: &Tally, current: Option<NodeId>) -> Cause {
+    fn closing_cause(&self, unit: UnitId, tally: &Tally, current: Option<NodeId>) -> Cause {
         let is_veto = |term: &&Term| matches!(term.cause, Cause::TargetRole | Cause::StopAll);
         let veto = tally.terms.last().filter(is_veto).map(|term| term.cause);
         let here = current.filter(|node| self.room.is_usable(*node));
+        let root = self.catalog.scope(self.catalog.unit(unit).root);
         veto.or_else(|| match here {
             Some(node) => tally.closed_by(|sum| sum.on(node) >= 0),
+            // An instance of a clone stops because its node is unavailable. That the other nodes have their own instances is normal.
+            None if current.is_some() && root.copies().is_some() => None,
             None if self.room.is_open(&Scores::default()) => {
                 tally.closed_by(|sum| self.room.is_open(sum))
             }

@@ -237,3 +237,20 @@ fn codes_are_unique() {
     let names: std::collections::BTreeSet<_> = Code::ALL.iter().map(|it| it.as_str()).collect();
     assert_eq!(names.len(), Code::ALL.len());
 }
+
+#[test]
+fn an_instance_stops_because_of_its_own_node_and_not_because_the_others_are_full() {
+    for clone in [
+        "clone c db",
+        "clone c db meta globally-unique=true",
+        "group g db\nclone c g",
+    ] {
+        let mut made = settled(&[&TWO[..], &[clone]].concat());
+        made.events.push("node a standby".to_owned());
+        let plan = quorate_scheduler::schedule(&made.struck(), &options());
+        let mut actions = plan.actions.iter();
+        let stop = actions.find(|it| it.kind == quorate_scheduler::plan::ActionKind::Stop);
+        let reason = &stop.expect("a stop").reason;
+        assert_eq!(reason.code, Code::NodeStandby, "{clone}: {}", reason.text);
+    }
+}
