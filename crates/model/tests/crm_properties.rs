@@ -220,7 +220,7 @@ fn config() -> ProptestConfig {
 }
 
 /// What texts with secrets in odd places are made of.
-const FRAGMENTS: [&str; 20] = [
+const FRAGMENTS: [&str; 26] = [
     "\n",
     "\n# ",
     " \\\n",
@@ -239,6 +239,12 @@ const FRAGMENTS: [&str; 20] = [
     " options=\"user=u,password=four\" ",
     "xml <nvpair id=\"i\" name=\"passwd\" value=\"five\"/>",
     " state=/run/x",
+    " url=amqp://u:six@h",
+    " options=\"-u u -pseven ftp://v:eight@h\"",
+    " -p",
+    " --password ",
+    ":",
+    "@",
     "node n1 ",
     " op monitor",
 ];

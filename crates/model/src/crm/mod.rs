@@ -32,8 +32,9 @@ pub(crate) use pasted::without_prefix;
 pub use pasted::{keep_root_cause, paste_damage};
 pub use print::{Detail, print, print_with};
 pub use secrets::{
-    MASK, MaskError, is_masked, is_secret, is_secret_note, mask, mask_both, mask_in_place,
-    mask_quoted, mask_said, mask_values, secret_values, unmask,
+    MASK, MaskError, inline_passwords, is_masked, is_secret, is_secret_note, mask, mask_attribute,
+    mask_both, mask_in_place, mask_inline, mask_parameter, mask_quoted, mask_said, mask_values,
+    secret_values, unmask,
 };
 pub(crate) use secrets::{is_in_secret, is_path};
 pub use spans::Spans;

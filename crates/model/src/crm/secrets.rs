@@ -1,13 +1,17 @@
 //! Secrets in a configuration: passwords and keys are shown to nobody who did not ask for them, and a text that
 //! comes back with masks in their places keeps what the cluster has.
 
+mod inline;
 mod restore;
 #[cfg(test)]
 mod tests;
+mod values;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use inline::{Inline, Login, Source};
 pub use restore::{MaskError, unmask};
+use values::{within, within_written};
 
 use crate::diag::{Code, Diagnostic, Severity, Span};
 
@@ -74,8 +78,8 @@ pub(crate) fn is_path(value: &str) -> bool {
 enum Form {
     /// As a word or the end of one, with quotes of its own where it needs them.
     Word,
-    /// In a pair that is quoted as a whole.
-    Quoted,
+    /// Inside these quotes: in a pair that is quoted as a whole, or as a part of a quoted value.
+    Quoted(char),
     /// In an element, which has escapes of another kind.
     Element,
 }
@@ -91,9 +95,26 @@ struct Secret<'a> {
     form: Form,
     /// It stands in a comment, mostly in a statement that was taken out for a while.
     is_comment: bool,
+    /// It is only a part of the value of `name`: the option that it follows, or `url`.
+    kind: Option<String>,
+    login: Login,
 }
 
 impl<'a> Secret<'a> {
+    /// The value at this place of a text, outside comments.
+    fn at(text: &'a str, span: Span, (id, name): (String, &'a str), form: Form) -> Self {
+        Self {
+            id,
+            name,
+            value: &text[span.start..span.end],
+            span,
+            form,
+            is_comment: false,
+            kind: None,
+            login: Login::default(),
+        }
+    }
+
     fn bare(&self) -> &'a str {
         self.value.trim_matches(['"', '\''])
     }
@@ -113,58 +134,44 @@ impl<'a> Secret<'a> {
         if self.form == place.form {
             return Some(self.value);
         }
+        if self.kind.is_some() {
+            let is_xml = self.form == Form::Element || place.form == Form::Element;
+            let is_special =
+                |c: char| c.is_whitespace() || "\"'\\".contains(c) || is_xml && "&<>".contains(c);
+            return Some(self.value).filter(|value| !value.contains(is_special));
+        }
         let is_plain = |c: char| c.is_alphanumeric() || "-_.:/@%+*".contains(c);
         Some(self.bare()).filter(|bare| bare.chars().all(is_plain))
     }
-}
 
-/// What may stand between two options of one value.
-const SEPARATORS: [char; 6] = [',', ';', ' ', '&', '"', '\''];
-
-/// Secrets among the options that a value holds (`options="credentials=/x,password=tiger"`, `--wsrep-sst-auth=sst:tiger`):
-/// names, with the places of their values in it. A password may have a separator in it: it ends where another option begins.
-fn within(value: &str) -> Vec<(&str, Span)> {
-    let own_quote = value.chars().next().filter(|c| matches!(c, '"' | '\''));
-    let mut found: Vec<(&str, Span)> = Vec::new();
-    let mut open: Option<&str> = None;
-    let mut at = 0;
-    for part in value.split_inclusive(SEPARATORS) {
-        let option = part.trim_end_matches(SEPARATORS);
-        let end = at + option.len();
-        let named = option.split_once('=').filter(|(name, _)| {
-            let is_letter = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-            !name.is_empty() && name.chars().all(is_letter)
-        });
-        if let Some((name, secret)) = named {
-            let plain = name.trim_start_matches('-').replace('-', "_");
-            open = Some(name).filter(|_| is_secret(&plain) && !is_path(secret));
-            if open.is_some() && !secret.is_empty() {
-                found.push((name, Span::new(at + name.len() + 1, end)));
-            }
-        } else if let Some(name) = open
-            && !option.is_empty()
-            && !option.starts_with('-')
-        {
-            // Better an option too many is hidden than a part of a password shown. The value's own quotes stay, or it would end elsewhere.
-            match found.last_mut() {
-                Some((known, span))
-                    if *known == name
-                        && !own_quote.is_some_and(|own| value[span.end..at].contains(own)) =>
-                {
-                    span.end = end;
-                }
-                _ => found.push((name, Span::new(at, end))),
-            }
+    /// A secret inside this value.
+    fn part(&self, part: Inline) -> Self {
+        let (start, end) = (part.span.start, part.span.end);
+        let quote = self
+            .value
+            .chars()
+            .next()
+            .filter(|c| matches!(c, '"' | '\''));
+        Self {
+            id: format!("{}={}", self.id, part.kind),
+            name: self.name,
+            value: &self.value[start..end],
+            span: Span::new(self.span.start + start, self.span.start + end),
+            form: match (self.form, quote) {
+                (Form::Word, Some(quote)) => Form::Quoted(quote),
+                (form, _) => form,
+            },
+            is_comment: self.is_comment,
+            kind: Some(part.kind),
+            login: part.login,
         }
-        at += part.len();
     }
-    found
 }
 
 /// Whether a part of a parameter's value is secret, or a part of what is.
 pub(crate) fn is_in_secret(name: &str, value: &str, part: &str) -> bool {
     let mut secrets = within(value).into_iter();
-    is_secret(name) || secrets.any(|(_, span)| value[span.start..span.end].contains(part))
+    is_secret(name) || secrets.any(|it| value[it.span.start..it.span.end].contains(part))
 }
 
 /// Shorter secrets are not looked for in what a program says: they would hide half of it.
@@ -179,7 +186,7 @@ pub fn mask_said(said: &str, parameters: &[(String, String)]) -> String {
             secrets.push(value.as_str());
         } else {
             let parts = within(value).into_iter();
-            secrets.extend(parts.map(|(_, span)| &value[span.start..span.end]));
+            secrets.extend(parts.map(|it| &value[it.span.start..it.span.end]));
         }
     }
     mask_values(said, secrets)
@@ -187,12 +194,61 @@ pub fn mask_said(said: &str, parameters: &[(String, String)]) -> String {
 
 /// What a program said, without these values.
 #[must_use]
-pub fn mask_values(said: &str, mut secrets: Vec<&str>) -> String {
+pub fn mask_values(said: &str, secrets: Vec<&str>) -> String {
+    let decoded = secrets.iter().filter_map(|it| inline::percent_decoded(it));
+    let decoded: Vec<String> = decoded.collect();
+    let mut secrets = [secrets, decoded.iter().map(String::as_str).collect()].concat();
     secrets.retain(|secret| secret.len() >= SAID_CHARACTERS_MIN && !is_path(secret));
     // One may be a part of another.
     secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
     let without = |text: String, secret: &str| text.replace(secret, MASK);
     secrets.into_iter().fold(said.to_owned(), without)
+}
+
+/// The value of a parameter as it may be shown: a mask if the name says that it is secret, otherwise with the passwords in it masked.
+#[must_use]
+pub fn mask_parameter(name: &str, value: &str) -> String {
+    match is_secret(name) {
+        true => MASK.to_owned(),
+        false => with_masks(value, within(value).into_iter().map(|it| it.span)),
+    }
+}
+
+/// The same for a node attribute. Those that the cluster maintains itself hold no secrets.
+#[must_use]
+pub fn mask_attribute(name: &str, value: &str) -> String {
+    match is_secret_note(name) {
+        true => MASK.to_owned(),
+        false if name.starts_with('#') => value.to_owned(),
+        false => mask_parameter("", value),
+    }
+}
+
+/// The places of the passwords in URLs and command lines in any text, in order.
+#[must_use]
+pub fn inline_passwords(text: &str) -> Vec<Span> {
+    let (mut found, mut at) = (Vec::new(), 0);
+    for line in text.split_inclusive('\n') {
+        let spans = inline::find(line.trim_end(), Source::Prose).into_iter();
+        found.extend(spans.map(|it| Span::new(at + it.span.start, at + it.span.end)));
+        at += line.len();
+    }
+    found
+}
+
+/// Any text, with the passwords in its URLs and command lines masked.
+#[must_use]
+pub fn mask_inline(text: &str) -> String {
+    with_masks(text, inline_passwords(text))
+}
+
+fn with_masks(text: &str, spans: impl IntoIterator<Item = Span>) -> String {
+    let (mut masked, mut at) = (String::new(), 0);
+    for span in spans {
+        masked.extend([&text[at..span.start], MASK]);
+        at = span.end;
+    }
+    masked + &text[at..]
 }
 
 /// Every secret of a text in either form, in its order. A file's path or nothing is none.
@@ -206,35 +262,66 @@ fn secrets(text: &str) -> Vec<Secret<'_>> {
     found.extend(parts);
     found.retain(|secret| {
         let bare = secret.bare();
-        is_secret(secret.name) && !bare.is_empty() && !is_path(bare)
+        (secret.kind.is_some() || is_secret(secret.name)) && !bare.is_empty() && !is_path(bare)
     });
     found.sort_by_key(|secret| secret.span);
     found.dedup_by_key(|secret| secret.span);
     found
 }
 
-/// The pairs of the statements in `read`, which stands at this place of `text`.
+/// The values of the statements in `read`, which stands at this place of `text`.
 fn in_statements<'a>(text: &'a str, read: &str, at: usize, is_comment: bool) -> Vec<Secret<'a>> {
     let (document, _) = super::parse(read);
     let pair = |(id, whole, value): (&str, Span, Span)| {
         let span = Span::new(at + value.start, at + value.end);
         let name = text.get(at + whole.start..span.start)?.strip_suffix('=')?;
-        let form = match name.starts_with(['"', '\'']) {
-            true => Form::Quoted,
-            false => Form::Word,
+        let form = match name.chars().next() {
+            Some(quote @ ('"' | '\'')) => Form::Quoted(quote),
+            _ => Form::Word,
         };
         // `$id:name=value` names its id, too.
         let name = name.rsplit([':', '$', '"', '\'']).next()?;
-        Some(Secret {
-            id: id.to_owned(),
-            name,
-            value: text.get(span.start..span.end)?,
-            span,
-            form,
-            is_comment,
-        })
+        text.get(span.start..span.end)?;
+        Some(Secret::at(text, span, (id.to_owned(), name), form))
     };
-    document.spans().pairs().filter_map(pair).collect()
+    let mut found: Vec<Secret<'a>> = document.spans().pairs().filter_map(pair).collect();
+    if !is_comment {
+        found.extend(in_other_words(text, &found));
+    }
+    for secret in &mut found {
+        secret.is_comment = is_comment;
+    }
+    found
+}
+
+/// Secrets in words that are no pairs of the configuration, such as the recipient of an alert or the options of a bundle.
+fn in_other_words<'a>(text: &'a str, pairs: &[Secret<'_>]) -> Vec<Secret<'a>> {
+    let known: BTreeSet<usize> = pairs.iter().map(|pair| pair.span.end).collect();
+    let mut found = Vec::new();
+    for line in super::lexer::lex(text, &mut Vec::new()) {
+        let [keyword, owner, words @ ..] = &line.words[..] else {
+            continue;
+        };
+        for word in words {
+            // The value of a pair that is quoted as a whole ends before the closing quote.
+            if known.range(word.span.start + 1..=word.span.end).count() > 0 {
+                continue;
+            }
+            let id = format!("{}-instance_attributes-{}", owner.text, keyword.text);
+            let value = Secret::at(text, word.span, (id, "value"), Form::Word);
+            let pair = word.pair().filter(|(name, _, span)| {
+                name.chars().all(inline::is_name) && span.start == word.span.start + name.len() + 1
+            });
+            found.extend(parts(&match pair {
+                Some((_, _, span)) => {
+                    let name = &text[word.span.start..span.start - 1];
+                    Secret::at(text, span, (value.id, name), Form::Word)
+                }
+                None => value,
+            }));
+        }
+    }
+    found
 }
 
 /// The pairs in comments. Each statement is read by itself: several may have one id. What is no statement may name a password all the same.
@@ -247,16 +334,31 @@ fn in_comments(text: &str) -> Vec<Secret<'_>> {
         if line.words.iter().any(|word| word.equals.is_some()) {
             found.extend(in_statements(text, &comments[from..end], from, true));
         }
-        let mut prose = in_prose(text, line.span);
-        prose.retain(|secret| {
-            let is_apart = |pair: &Secret<'_>| {
-                pair.span.end <= secret.span.start || secret.span.end <= pair.span.start
-            };
-            found[known..].iter().all(is_apart)
-        });
-        found.extend(prose);
+        let mut taken: Vec<Span> = found[known..].iter().map(|it| it.span).collect();
+        let prose = in_prose(text, line.span).into_iter();
+        for secret in prose.chain(inline_in_prose(text, &comments, line.span)) {
+            let is_apart = |it: &Span| it.end <= secret.span.start || secret.span.end <= it.start;
+            if taken.iter().all(is_apart) {
+                taken.push(secret.span);
+                found.push(secret);
+            }
+        }
     }
     found
+}
+
+/// URLs and command lines in a sentence. `comments` is the text with everything else blanked.
+fn inline_in_prose<'a>(text: &'a str, comments: &str, within: Span) -> Vec<Secret<'a>> {
+    let spans = inline_passwords(&comments[within.start..within.end]).into_iter();
+    let secret = |span: Span| {
+        let span = Span::new(within.start + span.start, within.start + span.end);
+        Secret {
+            is_comment: true,
+            kind: Some(String::new()),
+            ..Secret::at(text, span, ("#password".to_owned(), "password"), Form::Word)
+        }
+    };
+    spans.map(secret).collect()
 }
 
 /// What looks like `name=value` in a sentence, whose quotes mean nothing here.
@@ -284,13 +386,10 @@ fn in_prose(text: &str, within: Span) -> Vec<Secret<'_>> {
                 }
             }
         };
+        let span = Span::new(at, at + length);
         found.push(Secret {
-            id: format!("#{name}"),
-            name,
-            value: &text[at..at + length],
-            span: Span::new(at, at + length),
-            form: Form::Word,
             is_comment: true,
+            ..Secret::at(text, span, (format!("#{name}"), name), Form::Word)
         });
         at += length;
     }
@@ -319,49 +418,48 @@ fn uncommented(text: &str) -> String {
 
 /// What is secret in the value of a pair that is not secret itself.
 fn parts<'a>(pair: &Secret<'a>) -> Vec<Secret<'a>> {
-    if is_secret(pair.name) {
+    if is_secret(pair.name) || pair.kind.is_some() {
         return Vec::new();
     }
-    let part = |(name, span): (&'a str, Span)| Secret {
-        id: format!("{}={name}", pair.id),
-        name: "password",
-        value: &pair.value[span.start..span.end],
-        span: Span::new(pair.span.start + span.start, pair.span.start + span.end),
-        form: pair.form,
-        is_comment: pair.is_comment,
-    };
-    within(pair.value).into_iter().map(part).collect()
+    let found = within_written(pair.value, pair.form).into_iter();
+    found.map(|part| pair.part(part)).collect()
 }
 
-/// The pairs of elements `nvpair`, which an `xml` statement has as well.
+/// The pairs of elements `nvpair`, and the secrets in the attributes of other elements. An `xml` statement has them as well.
 fn in_xml(text: &str) -> Vec<Secret<'_>> {
     let mut found = Vec::new();
-    let (mut line, mut looked_at) = (0, 0);
-    for (at, tag) in text.match_indices("<nvpair") {
+    let (mut line, mut looked_at, mut latest_id) = (0, 0, "");
+    for (at, _) in text.match_indices('<') {
         if let Some(end) = text[looked_at..at].rfind('\n') {
             line = looked_at + end + 1;
         }
         looked_at = at;
-        let is_comment = text[line..].trim_start().starts_with('#');
-        let mut from = at + tag.len();
-        let (mut id, mut name, mut value) = ("", "", None);
+        let begin = text[line..].trim_start();
+        let tag = text[at + 1..].split(|c| !inline::is_name(c)).next();
+        let tag = tag.unwrap_or_default();
+        let mut from = at + 1 + tag.len();
+        let mut attributes = BTreeMap::new();
         while let Some((attribute, span)) = xml_attribute(text, from) {
-            match attribute {
-                "id" => id = &text[span.start..span.end],
-                "name" => name = &text[span.start..span.end],
-                "value" => value = Some(span),
-                _ => {}
-            }
+            attributes.insert(attribute, span);
             from = span.end + 1;
         }
-        found.extend(value.map(|span| Secret {
-            id: id.to_owned(),
-            name,
-            value: &text[span.start..span.end],
-            span,
-            form: Form::Element,
-            is_comment,
-        }));
+        let value_of = |name| attributes.get(name).map(|it| &text[it.start..it.end]);
+        let secret = |span: &Span, id: String, name| Secret {
+            is_comment: begin.starts_with('#'),
+            ..Secret::at(text, *span, (id, name), Form::Element)
+        };
+        if tag == "nvpair" {
+            let [id, name] = ["id", "name"].map(|it| value_of(it).unwrap_or_default());
+            let value = attributes.get("value");
+            found.extend(value.map(|span| secret(span, id.to_owned(), name)));
+            continue;
+        }
+        latest_id = value_of("id").unwrap_or(latest_id);
+        for name in ["value", "options", "run-command", "description"] {
+            let id = || format!("{latest_id}-instance_attributes-{tag}-{name}");
+            let value = attributes.get(name);
+            found.extend(value.map(|span| secret(span, id(), name)));
+        }
     }
     found
 }
@@ -447,6 +545,12 @@ pub fn is_masked(text: &str) -> bool {
 
 /// A sentence about a text, without the secret where it quotes one (`` `passwd=tiger` is not expected here ``).
 pub fn mask_quoted(sentence: &str) -> String {
+    let pieces = sentence.split('`').enumerate();
+    let pieces = pieces.map(|(number, piece)| match number % 2 {
+        0 => piece.to_owned(),
+        _ => mask_inline(piece),
+    });
+    let sentence = &Vec::from_iter(pieces).join("`");
     let name_of = |(at, _): (usize, &str)| {
         let (name, _) = sentence[at + 1..].split_once('=')?;
         (!name.contains(['`', ' ']) && is_secret(name)).then_some((at, name))

@@ -441,6 +441,7 @@ fn masked(value: &str) -> Option<&str> {
             (word.len() >= 3 && (all('*') || all('x') || all('X')))
                 || (word.starts_with("XX") && word.ends_with("..."))
         })
+        .or_else(|| value.contains(MASK).then_some(MASK))
 }
 
 /// The part of a value that documentation put there to be replaced, or that looks so.

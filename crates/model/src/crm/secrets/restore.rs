@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Form, MASK, Secret, mask, replaced, secrets};
+use super::{Form, Login, MASK, Secret, behind_marks, mask, replaced, secrets};
 
 /// Why a masked text cannot be taken.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -109,8 +109,8 @@ struct Behind<'a, 'b> {
     /// Places in both by id and whether it is a comment, by owner and name, by line.
     new_ids: BTreeMap<(&'a str, bool), Vec<usize>>,
     old_ids: BTreeMap<(&'b str, bool), Vec<usize>>,
-    new_families: BTreeMap<(&'a str, &'a str, bool), Vec<usize>>,
-    old_families: BTreeMap<(&'b str, &'b str, bool), Vec<usize>>,
+    new_families: BTreeMap<Family<'a>, Vec<usize>>,
+    old_families: BTreeMap<Family<'b>, Vec<usize>>,
     new_lines: BTreeMap<&'a str, Vec<usize>>,
     old_lines: BTreeMap<&'b str, Vec<usize>>,
 }
@@ -123,10 +123,14 @@ fn id_of<'p>(places: &'p Places<'_>, place: usize) -> Option<(&'p str, bool)> {
     Some((&secret.id, secret.is_comment))
 }
 
-fn family_of<'p>(places: &'p Places<'_>, place: usize) -> Option<(&'p str, &'p str, bool)> {
+/// Owner, name, kind and account of a secret, and whether it is in a comment.
+type Family<'p> = (&'p str, &'p str, Option<&'p str>, &'p str, bool);
+
+fn family_of<'p>(places: &'p Places<'_>, place: usize) -> Family<'p> {
     let secret = &places.secrets[place];
     let (owner, name) = secret.family();
-    Some((owner, name, secret.is_comment))
+    let (kind, account) = (secret.kind.as_deref(), &secret.login.account);
+    (owner, name, kind, account, secret.is_comment)
 }
 
 impl<'a, 'b> Behind<'a, 'b> {
@@ -136,8 +140,8 @@ impl<'a, 'b> Behind<'a, 'b> {
             old,
             new_ids: new.by(|place| id_of(new, place)),
             old_ids: old.by(|place| id_of(old, place)),
-            new_families: new.by(|place| family_of(new, place)),
-            old_families: old.by(|place| family_of(old, place)),
+            new_families: new.by(|place| Some(family_of(new, place))),
+            old_families: old.by(|place| Some(family_of(old, place))),
             new_lines: new.by(|place| new.line(place)),
             old_lines: old.by(|place| old.line(place)),
         }
@@ -159,6 +163,23 @@ impl<'a, 'b> Behind<'a, 'b> {
         }
     }
 
+    /// The same for a value with several passwords. Each stays with its user and host, so the URLs may be reordered.
+    fn by_login(&self, place: usize, now: &[usize], before: &[usize]) -> Result<usize, Unclear> {
+        let login = &self.new.secrets[place].login;
+        let those = |places: &Places<'_>, of: &[usize], is_it: &dyn Fn(&Login) -> bool| {
+            let of = of.iter().copied();
+            Vec::from_iter(of.filter(|it| is_it(&places.secrets[*it].login)))
+        };
+        let same = those(self.old, before, &|other| other == login);
+        if !same.is_empty() {
+            let now = those(self.new, now, &|other| other == login);
+            return self.in_order(place, &now, &same);
+        }
+        let of_account = those(self.old, before, &|other| other.account == login.account);
+        let found = self.old.one(&of_account).or_else(|| self.old.one(before));
+        found.ok_or(Unclear)
+    }
+
     /// What is in force keeps its value, whatever is changed around it.
     fn in_force(&self, place: usize) -> Result<Option<usize>, Unclear> {
         let secret = &self.new.secrets[place];
@@ -175,9 +196,8 @@ impl<'a, 'b> Behind<'a, 'b> {
             let known = if same.is_empty() { commented } else { &same };
             return self.old.one(known).map(Some).ok_or(Unclear);
         };
-        let found = self.in_order(place, &self.new_ids[&(id, false)], before)?;
-        let (owner, name) = secret.family();
-        let family = (owner, name, false);
+        let found = self.by_login(place, &self.new_ids[&(id, false)], before)?;
+        let family = family_of(self.new, place);
         let now = &self.new_families[&family];
         let then = self.old_families.get(&family);
         let is_moved =
@@ -261,7 +281,9 @@ pub fn unmask(text: &str, present: &str) -> Result<String, MaskError> {
     // Nothing is lost by them.
     let is_lost = |star: &Secret<'_>| {
         let mut known = old.secrets.iter();
-        known.any(|old| old.name == star.name && !kept.contains(old.bare()))
+        let is_like =
+            |old: &Secret<'_>| old.name == star.name || old.kind.is_some() && star.kind.is_some();
+        known.any(|old| is_like(old) && !kept.contains(old.bare()))
     };
     if let Some(star) = stars.iter().find(|star| is_lost(star)) {
         return Err(MaskError::Ambiguous {
@@ -269,7 +291,7 @@ pub fn unmask(text: &str, present: &str) -> Result<String, MaskError> {
             owner: star.family().0.to_owned(),
         });
     }
-    if masks(&text) > masks(present) + stars.len() {
+    if masks(&text) > masks(present) + stars.len() || live_masks(&text) > live_masks(present) {
         return Err(MaskError::Elsewhere);
     }
     Ok(text)
@@ -279,6 +301,12 @@ pub fn unmask(text: &str, present: &str) -> Result<String, MaskError> {
 fn masks(text: &str) -> usize {
     let values = ["", "\"", "'"].map(|quote| text.matches(&format!("={quote}{MASK}")).count());
     values.iter().sum()
+}
+
+/// How many masks stand outside comments. An edit can put one where no password is recognized, and it would replace the password.
+fn live_masks(text: &str) -> usize {
+    let live = text.lines().filter(|line| behind_marks(line).is_none());
+    live.map(|line| line.matches(MASK).count()).sum()
 }
 
 #[cfg(test)]

@@ -131,9 +131,9 @@ fn what_a_program_says_has_none_of_its_secrets() {
         "root: -p ********, ********; ******** abc"
     );
     let spans = |value: &str| -> Vec<String> {
-        let found = within(value).into_iter();
+        let found = within_written(value, Form::Word).into_iter();
         found
-            .map(|(_, span)| value[span.start..span.end].to_owned())
+            .map(|it| value[it.span.start..it.span.end].to_owned())
             .collect()
     };
     assert_eq!(spans("user=u,password=pu;ma,uid=7"), ["pu;ma"]);
@@ -257,4 +257,151 @@ fn the_usual_short_forms_name_a_secret_too() {
     for name in ["passphrase_file", "auth", "key", "pwm"] {
         assert!(!is_secret(name), "{name}");
     }
+}
+
+/// Values with each password in `«»`.
+const INLINE: [&str; 38] = [
+    "--broker amqp://app:«one»@192.0.2.7/ -p«two»",
+    "mysql+pymysql://nova:«p%40ss»@db/nova?charset=utf8",
+    "redis://:«tiger»@h:6379/0",
+    "rabbit://a:«one»@h1:5672,b:«two»@h2:5672/v",
+    "rabbit://h0:5672,b:«two»@h2:5672/v",
+    "http://a:«one»@h1,http://b:«two»@h2",
+    "amqp://u:«p@s:s/w#r?d»@[2001:db8::1]:5672/",
+    "amqp://u:«1234»@h",
+    "amqp://u:«12,ab»@h",
+    "amqp://u:«a;pwd=b»@h/x",
+    "amqp://u:«a&b<c»@h/x",
+    "smtp://ann@example.org:«tiger»@mail",
+    "--url=https://u:«tiger»@h/?mail=a@b",
+    "jdbc:postgresql://h/db?password=«tiger»&ssl=true",
+    "postgresql://h/db?user=u&password=«ti?ger»",
+    "--dsn app:«tiger»@tcp(h:3306)/db",
+    "-p«secret»",
+    "-p«password» -h db",
+    "-uroot -p«1234» db",
+    "-p«dGlnZQ==» db",
+    "-p«tig\u{e9}r!$»",
+    "-u root -p'«ti ger»' db",
+    "-u root -p\"«ti ger»\" db",
+    "-c 'mysql -p«tiger»' x 'y'",
+    "-p «tiger» ssh h",
+    "--password «tiger» --verbose",
+    "--db-password '«ti ger»' db",
+    "--password=«tiger» --verbose",
+    "-password «tiger»",
+    "--requirepass «tiger»",
+    "--env=PGPASSWORD=«tiger»",
+    "OPTIONS=-p«tiger»",
+    "curl -u ann:«tiger» http://h/",
+    "--user=ann:«tiger»",
+    "-U ann%«tiger»",
+    "-H h -U admin -P «tiger» power status",
+    "redis-cli -a «tiger» ping",
+    "-H 'Authorization: Bearer «tiger»' http://h/",
+];
+
+/// A value of `INLINE`, and the same with masks.
+fn plain_and_masked(marked: &str) -> (String, String) {
+    let pieces = marked.split(['«', '»']).enumerate();
+    let masked = pieces.map(|(number, piece)| if number % 2 == 1 { MASK } else { piece });
+    (marked.replace(['«', '»'], ""), masked.collect())
+}
+
+fn statement(value: &str) -> String {
+    let value = value.replace('"', "\\\"");
+    format!("primitive app anything params cmdline_options=\"{value}\" user=u\n")
+}
+
+#[test]
+fn passwords_in_urls_and_options_are_masked_in_every_form_and_come_back() {
+    let as_xml =
+        |text: &str| crate::xml::write::configuration(super::super::parse(text).0.configuration());
+    for marked in INLINE {
+        let (plain, masked) = plain_and_masked(marked);
+        assert_eq!(mask_parameter("options", &plain), masked);
+        let (plain, masked) = (statement(&plain), statement(&masked));
+        for (plain, masked) in [
+            (as_xml(&plain), as_xml(&masked)),
+            (format!("# {plain}"), format!("# {masked}")),
+            (plain, masked),
+        ] {
+            assert_eq!(mask(&plain), masked);
+            assert_eq!(unmask(&masked, &plain), Ok(plain));
+        }
+    }
+}
+
+#[test]
+fn ports_paths_and_addresses_are_not_taken_for_passwords() {
+    for value in [
+        "http://h:8080/users/a@b",
+        "ssh://git@h:22/x",
+        "http://[2001:db8::1]:80/a@b",
+        "gcomm://n1:4567,n2:4567",
+        "-p 3306 -P3306 -p8080:80 -p 192.0.2.1:53:53/udp -p tcp",
+        "-p /run/x.pid -pidfile /run/x.pid -port=80 --port 80 -p -v",
+        "--password-file /etc/x --no-password db --password /etc/x",
+        "--user 27:27 -u mysql:mysql",
+        "nginx:1.27@sha256:abc rabbit@n1 systemd:getty@tty1 mailto:a@b h:/srv/a@b",
+        "db-primary x-pool",
+    ] {
+        assert_eq!(mask_parameter("options", value), value);
+    }
+}
+
+#[test]
+fn passwords_are_masked_outside_parameters_too() {
+    for marked in [
+        "alert a \"/usr/bin/x\" to \"https://u:«tiger»@h/?a=b\"\n",
+        "primitive a systemd:getty@tty1 description=\"see http://u:«tiger»@h\"\n",
+        "node n1 attributes backup=ftp://u:«tiger»@h\n",
+        "# test it with mysql -uroot -p«tiger» or at http://u:«lion»@h\n",
+    ] {
+        let (plain, masked) = plain_and_masked(marked);
+        assert_eq!(mask(&plain), masked);
+        assert_eq!(unmask(&masked, &plain).as_ref(), Ok(&plain));
+        let xml = crate::xml::write::configuration(super::super::parse(&plain).0.configuration());
+        assert!(!mask(&xml).contains("tiger"), "{}", mask(&xml));
+        assert_eq!(unmask(&mask(&xml), &xml), Ok(xml));
+    }
+    let text = "primitive a Dummy params fake=-u root -ptiger http://u:tiger@h\n";
+    let (_, found) = crate::lint::check(text, &crate::lint::Facts::default());
+    let source = crate::diag::Source {
+        name: "x",
+        text: &mask_in_place(text, &found),
+    };
+    let shown = crate::diag::render_all(&found, source, false);
+    assert!(!shown.contains("tiger"), "{shown}");
+}
+
+#[test]
+fn an_edit_around_a_masked_password_keeps_it_or_is_refused() {
+    let present = statement("amqp://a:one@h1 mysql://b:two@h2 -pthree");
+    let back = |value: &str| unmask(&statement(&value.replace('#', MASK)), &present);
+    for (edited, meant) in [
+        (
+            "-p# mysql://b:#@h2 amqp://a:#@h1",
+            "-pthree mysql://b:two@h2 amqp://a:one@h1",
+        ),
+        ("mysql://b:#@other -v", "mysql://b:two@other -v"),
+        ("amqp://a:new@h1 -p#", "amqp://a:new@h1 -pthree"),
+    ] {
+        assert_eq!(back(edited), Ok(statement(meant)));
+    }
+    for edited in ["ftp://c:#@h3", "-x#", "amqp://a:#", "-p#x", "--password #"] {
+        assert!(back(edited).is_err(), "{edited}");
+    }
+    // Between other quotes the stored password would read differently.
+    let present = "primitive app anything params cmdline_options='-pa\"b'\n";
+    assert!(unmask(&statement(&format!("-p{MASK}")), present).is_err());
+}
+
+#[test]
+fn a_program_does_not_show_the_password_of_its_url() {
+    let parameters = [("url".to_owned(), "amqp://u:p%40ss@h -ptiger".to_owned())];
+    assert_eq!(
+        mask_said("p%40ss, p@ss and tiger", &parameters),
+        "********, ******** and ********"
+    );
 }
