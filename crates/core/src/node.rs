@@ -275,6 +275,9 @@ impl Node {
             }
             Event::AgentDone { run, result } => {
                 self.executor.done(run, result, now, &mut out);
+                if self.is_cut_off() {
+                    self.show_soon();
+                }
             }
             Event::Inventory(found) => {
                 self.executor.found(&found, now);

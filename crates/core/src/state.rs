@@ -4,7 +4,7 @@
 //! elsewhere and relied upon.
 
 pub mod apply;
-pub(crate) mod cut_off;
+pub mod cut_off;
 pub mod dampening;
 pub mod devices;
 pub mod document;

@@ -521,6 +521,10 @@ pub struct LocalView {
     /// When its certificate expires, in Unix seconds. The daemon adds this.
     #[n(15)]
     pub certificate_ends_s: Option<i64>,
+    /// Without quorum or a lease: the results of its operations that the log does not have, oldest first.
+    #[n(16)]
+    #[cbor(default)]
+    pub unrecorded: Vec<crate::api::report::Report>,
 }
 
 /// A peer as one node sees it.

@@ -528,14 +528,14 @@ impl Controller {
                 runner.hold(id, hold.until);
                 continue;
             }
+            let target = || orders::node_of(world.state, action);
             let held = match action.kind {
-                ActionKind::Fence => &self.fence_after,
-                ActionKind::Unfence => &self.unfence_after,
-                _ => continue,
+                ActionKind::Fence => target().and_then(|it| self.fence_hold(it, world)),
+                ActionKind::Unfence => target().and_then(|it| self.unfence_after.get(it).copied()),
+                _ => None,
             };
-            let target = orders::node_of(world.state, action);
-            if let Some(until) = target.and_then(|target| held.get(target)) {
-                runner.hold(id, *until);
+            if let Some(until) = held {
+                runner.hold(id, until);
             }
         }
         self.runner = Some(runner);

@@ -20,7 +20,7 @@ pub use preview::preview;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use quorate_model::cib::SetKind;
-use quorate_model::crm::{MASK, is_secret};
+use quorate_model::crm::mask_parameter;
 use quorate_model::diag::{self, Source};
 
 use crate::api::admin::{Access, FenceAction, Lifetime, OnErrors, Request, Response, Switch};
@@ -311,14 +311,10 @@ impl Requests {
                     maintenance::lasts(&node, (&name, value), lifetime)?;
                     room::for_attribute(world.state, &node, &name, value)?;
                 }
-                let shown = match &value {
-                    Some(_) if is_secret(&name) => MASK,
-                    Some(value) => value,
-                    None => "-",
-                };
+                let shown = value.as_ref().map(|value| mask_parameter(&name, value));
                 let event = ChangeEvent::Attribute {
                     name: name.clone(),
-                    value: shown.to_owned(),
+                    value: shown.unwrap_or_else(|| "-".to_owned()),
                     node: node.clone(),
                 };
                 // What agents and hosts note for themselves is no operator's change.

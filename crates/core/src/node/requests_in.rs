@@ -151,7 +151,16 @@ impl Node {
                     .unwrap_or_default(),
             },
             certificate_ends_s: None,
+            unrecorded: match self.is_cut_off() {
+                true => self.executor.pending_results().cloned().collect(),
+                false => Vec::new(),
+            },
         }
+    }
+
+    /// Whether this node's results cannot reach the log.
+    pub(super) fn is_cut_off(&self) -> bool {
+        self.leader.is_none() || self.lease() != Lease::Valid
     }
 
     /// Whether this node knows by itself if a member answers: remote members and the leader probe each other, and

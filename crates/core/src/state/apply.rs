@@ -16,8 +16,8 @@ pub(crate) mod unheard;
 
 pub use members::apply_members;
 pub(crate) use members::{is_repeated, token_problem};
-pub use results::{add_score, rc_and_status};
-pub(crate) use results::{is_failure, record_history, results, undegraded};
+pub use results::{add_score, rc_and_status, record_history};
+pub(crate) use results::{is_failure, results, undegraded};
 
 use std::collections::BTreeSet;
 

@@ -12,7 +12,7 @@ use crate::base::lease::{PATIENCE, on_any_clock};
 use crate::base::seeded::{self, Bug};
 use crate::state::facts::{self, Quorum};
 use crate::state::{ClusterState, Presence, ResourceRecord};
-use crate::state::{instances, probes};
+use crate::state::{devices, instances, probes};
 
 /// The state as that node must act on it: the others are gone, and it runs what the log says that it may hold.
 #[must_use]
@@ -85,6 +85,21 @@ pub fn stop_ms(state: &ClusterState, node: &NodeName, wall_ms: i64) -> u64 {
 #[must_use]
 pub fn stopped_after_ms(detection_ms: u64, stop_ms: u64) -> u64 {
     on_any_clock(stop_ms.saturating_add((1 + PATIENCE) * detection_ms))
+}
+
+/// The time from the loss of a node until its watchdog has reset it. `None` unless the node is lost and recovery relies on its watchdog.
+#[must_use]
+pub fn reset_after_ms(state: &ClusterState, node: &NodeName, detection_ms: u64) -> Option<u64> {
+    let status = state.node(node)?;
+    let watchdog_ms = status.watchdog_ms?;
+    let is_awaited = status.presence == Presence::Lost
+        && !status.runs_on
+        && facts::is_fencing_enabled(state)
+        // The node may not know that the device is gone: then it feeds its watchdog for ever.
+        && !status.had_device
+        && devices::levels(state, node).is_empty();
+    // Its lease may have been extended up to the moment of the loss.
+    is_awaited.then(|| on_any_clock(2 * detection_ms.max(status.detection_ms) + watchdog_ms))
 }
 
 /// All that a node may have to do until it has stopped what it may be running, each with its resource. What is under way there ends first.

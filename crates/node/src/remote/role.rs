@@ -158,7 +158,7 @@ impl Operator {
             return response;
         }
         match response {
-            Response::State { state, local } => match ClusterState::decode(&state) {
+            Response::State { state, mut local } => match ClusterState::decode(&state) {
                 Ok(mut decoded) => {
                     decoded.document.text = crm::mask(&decoded.document.text);
                     // Hashes of tokens open nothing, and are nobody's business.
@@ -170,16 +170,24 @@ impl Operator {
                             &mut status.transient,
                             &mut status.private,
                         ] {
-                            let secrets = noted
-                                .iter_mut()
-                                .filter(|(name, _)| crm::is_secret_note(name));
-                            secrets.for_each(|(_, value)| crm::MASK.clone_into(value));
+                            for (name, value) in noted {
+                                *value = crm::mask_attribute(name, value);
+                            }
                         }
                         for record in status.resources.values_mut() {
                             for operation in record.operations.values_mut() {
                                 operation.digests = None;
+                                // An earlier release may have stored these without masks.
+                                operation.output = crm::mask_inline(&operation.output);
+                                operation.exit_reason = crm::mask_inline(&operation.exit_reason);
                             }
                         }
+                    }
+                    for change in &mut decoded.changes {
+                        change.what = crm::mask_inline(&change.what);
+                    }
+                    for report in &mut local.unrecorded {
+                        report.result.digests = None;
                     }
                     for holder in decoded
                         .holders
@@ -208,6 +216,9 @@ impl Operator {
                 text: crm::mask(&text),
                 who,
             },
+            Response::Value(value) => {
+                Response::Value(value.map(|value| crm::mask_parameter("", &value)))
+            }
             other => other,
         }
     }

@@ -9,7 +9,7 @@ use quorate_core::manager::orders;
 use quorate_core::state::document;
 use quorate_core::state::facts::{self, Quorum};
 use quorate_model::cib::Cib;
-use quorate_model::crm::{MASK, is_secret, mask_said};
+use quorate_model::crm::{MASK, is_secret, mask_parameter, mask_said};
 
 use super::directories::Directories;
 use crate::cli::context::Context;
@@ -242,7 +242,7 @@ fn describe(call: &AgentCall, programs: &[quorate_agents::execute::Invocation]) 
             let value = if is_secret(name) {
                 MASK.to_owned()
             } else {
-                quoted(value)
+                quoted(&mask_parameter(name, value))
             };
             lines.push(format!("{name}={value}"));
         }
@@ -257,8 +257,8 @@ fn describe(call: &AgentCall, programs: &[quorate_agents::execute::Invocation]) 
                 .input
                 .lines()
                 .map(|line| match line.split_once('=') {
-                    Some((name, _)) if is_secret(name) => format!("{name}={MASK}"),
-                    _ => line.to_owned(),
+                    Some((name, value)) => format!("{name}={}", mask_parameter(name, value)),
+                    None => line.to_owned(),
                 });
             lines.push(format!(
                 "<<END\n{}\nEND",

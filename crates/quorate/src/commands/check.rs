@@ -452,7 +452,7 @@ fn starred(text: &str, found: &[Diagnostic]) -> String {
         }
         at += line.len();
     }
-    secrets.extend(url_passwords(text));
+    secrets.extend(url_passwords(text).chain(crm::inline_passwords(text)));
     let passwords = found.iter().filter(|d| d.code == Code::PasswordInClear);
     for span in passwords.filter_map(|d| d.span).chain(secrets) {
         // What begins within a line is the password alone, which may have any character.

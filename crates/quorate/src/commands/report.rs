@@ -99,8 +99,11 @@ pub fn run(args: Args, context: &Context) -> Result {
         entries.push(("MISSING.txt".to_owned(), missing.join("\n") + "\n"));
     }
     let secrets = crm::secret_values(&current.text);
-    for (_, text) in &mut entries {
-        *text = without_secrets(text, &secrets);
+    for (path, text) in &mut entries {
+        *text = crm::mask_values(text, secrets.clone());
+        // In JSON a mask must end with its string.
+        let end = if path.ends_with(".json") { '"' } else { '\n' };
+        *text = text.split_inclusive(end).map(without_secrets).collect();
     }
     write_archive(&path, &name, &entries, to_ms / 1000).map_err(|error| {
         Error::new(
@@ -193,39 +196,30 @@ fn collect(
     (entries, None)
 }
 
-/// Masks the configuration's secrets, and in any text the value of `password=…` and the like, and the password in a URL.
-fn without_secrets(text: &str, known: &[&str]) -> String {
+/// Masks the value of `password=…` and the like, and the passwords in URLs and command lines.
+fn without_secrets(text: &str) -> String {
     let mut clean = String::with_capacity(text.len());
-    let text = crm::mask_values(text, known.to_vec());
+    let text = crm::mask_inline(text);
     let mut rest = text.as_str();
-    while let Some(at) = rest.find(['=', ':']) {
+    while let Some(at) = rest.find('=') {
         let (before, after) = rest.split_at(at + 1);
         clean += before;
-        let name = before[..at]
-            .rsplit(|c: char| !c.is_alphanumeric() && !"_-".contains(c))
-            .next()
-            .unwrap_or_default();
-        let word_end = after.find(char::is_whitespace).unwrap_or(after.len());
-        let secret = match before.ends_with('=') {
-            true if !crm::is_secret(name) => None,
-            true => Some(
-                match after.chars().next().filter(|first| "\"'".contains(*first)) {
-                    Some(quote) => {
-                        1..after[1..]
-                            .find([quote, '\n'])
-                            .map_or(after.len(), |end| end + 1)
-                    }
-                    None => 0..word_end,
-                },
-            ),
-            false => after
-                .starts_with("//")
-                .then(|| after[..word_end].rfind('@'))
-                .flatten()
-                .and_then(|end| Some(after[..end].find(':')? + 1..end)),
-        };
         rest = after;
-        if let Some(secret) = secret.filter(|range| !range.is_empty()) {
+        let mut names = before[..at].rsplit(|c: char| !c.is_alphanumeric() && !"_-".contains(c));
+        if !names.next().is_some_and(crm::is_secret) {
+            continue;
+        }
+        let secret = match after.chars().next().filter(|first| "\"'".contains(*first)) {
+            Some(quote) => {
+                let end = after[1..].find([quote, '\n']);
+                1..end.map_or(after.len(), |end| end + 1)
+            }
+            None => {
+                let word = after.split(char::is_whitespace).next().unwrap_or(after);
+                0..word.trim_end_matches(['"', '\\']).len()
+            }
+        };
+        if !secret.is_empty() {
             clean += &after[..secret.start];
             clean += MASK;
             rest = &after[secret.end..];
@@ -263,19 +257,20 @@ mod tests {
     #[test]
     fn secrets_are_masked_in_free_text() {
         for (text, masked) in [
-            ("login with tiger9 failed", "login with # failed"),
+            (
+                "COMMAND=/bin/mysql -ps3 db\n",
+                "COMMAND=/bin/mysql -p# db\n",
+            ),
+            ("mkdir -p logs", "mkdir -p logs"),
             ("mysql --password=s3 -e x=1", "mysql --password=# -e x=1"),
             ("passwd=\"two words\" user=ann", "passwd=\"#\" user=ann"),
             (
                 "to rabbit://a:pw@h1,a:pw@h2/v at 10:00",
-                "to rabbit://a:#@h2/v at 10:00",
+                "to rabbit://a:#@h1,a:#@h2/v at 10:00",
             ),
             ("http://host:80/é passwd=", "http://host:80/é passwd="),
         ] {
-            assert_eq!(
-                without_secrets(text, &["tiger9"]),
-                masked.replace('#', MASK)
-            );
+            assert_eq!(without_secrets(text), masked.replace('#', MASK));
         }
     }
 }

@@ -461,8 +461,10 @@ fn query(ask: &Ask, cluster: &mut dyn Cluster) -> Result<Report, Said> {
     let mut report = Report::default();
     for (name, value) in &found {
         // A password is printed only when it is requested by name.
-        let is_masked = ask.name.is_empty() && crm::is_secret_note(name);
-        let value = if is_masked { crm::MASK } else { value };
+        let value = &match ask.name.is_empty() {
+            true => crm::mask_attribute(name, value),
+            false => value.clone(),
+        };
         report.text += &match ask.quiet {
             true => format!("{value}\n"),
             false => format!("scope={scope}  name={name} value={value}\n"),

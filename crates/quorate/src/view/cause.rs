@@ -44,6 +44,12 @@ pub enum Cause<'a> {
         lost_ms: i64,
         held: Vec<&'a str>,
     },
+    /// No device can fence a lost node, and the time until its watchdog resets it is running.
+    WatchdogAwaited {
+        lost_ms: u64,
+        wait_ms: u64,
+        held: Vec<&'a str>,
+    },
     /// A lost node could not be fenced.
     FencingFailed {
         node: &'a str,
@@ -105,6 +111,7 @@ impl Cause<'_> {
             Self::NoFenceDevice { code, .. } => code,
             Self::FenceDeviceFailed { .. } => "fence-device-failed",
             Self::FencingSlow { .. } => "fencing-slow",
+            Self::WatchdogAwaited { .. } => super::watchdog::CODE,
             Self::FencingFailed { .. } => "fencing-failed",
             Self::UnfencingFailed { .. } => "unfencing-failed",
         }
@@ -144,6 +151,25 @@ impl Cause<'_> {
                 lost_ms / 1_000,
                 still_held(held)
             ),
+            Self::WatchdogAwaited {
+                lost_ms,
+                wait_ms,
+                held,
+            } => {
+                let left = match wait_ms.saturating_sub(*lost_ms).div_ceil(1_000) {
+                    0 => "a new leader starts this wait again".to_owned(),
+                    left_s => format!("about {left_s} s left"),
+                };
+                let then = match held.as_slice() {
+                    [] => String::new(),
+                    held => format!("; recovery of {} follows", held.join(", ")),
+                };
+                format!(
+                    "lost {} s ago; waiting {} s for its watchdog to reset it ({left}){then}",
+                    lost_ms / 1_000,
+                    wait_ms.div_ceil(1_000)
+                )
+            }
             Self::FencingFailed { attempts, held, .. } => {
                 format!("lost, and fencing failed {attempts}{}", still_held(held))
             }
@@ -180,6 +206,9 @@ impl Cause<'_> {
                 "`quorate history {node}` shows each fencing attempt; if you have verified that the node is off, run \
                  `quorate fence confirm {node}`"
             ),
+            Self::WatchdogAwaited { .. } => {
+                "no action is needed: the cluster continues when the wait ends".to_owned()
+            }
             Self::FencingFailed { node, .. } => format!(
                 "fix the fence device and run `quorate fence {node}`; or power the node off manually, verify that it \
                  is off, and run `quorate fence confirm {node}`"

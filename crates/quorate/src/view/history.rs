@@ -2,9 +2,11 @@
 
 use quorate_core::api::evidence::{Evidence, FenceOutcome};
 use quorate_core::api::reason::{ChangeEvent, FenceCause, IncidentEvent, TransitionEnd, Trigger};
+use quorate_core::state::facts::is_fencing_enabled;
 use quorate_core::state::{
-    ChangeRecord, ClusterState, FenceRecord, Incident, OpRecord, TransitionRecord,
+    ChangeRecord, ClusterState, FenceRecord, Incident, OpRecord, Presence, TransitionRecord,
 };
+use quorate_model::crm::mask_inline;
 use serde::Serialize;
 
 use super::when;
@@ -59,6 +61,7 @@ pub fn all(state: &ClusterState) -> Vec<Happening> {
     list.extend(changes.filter_map(change));
     list.extend(state.incidents.iter().map(incident));
     list.extend(state.fencing.iter().map(fencing));
+    list.extend(watchdogs(state));
     let last = state.ledger.back().map(|record| record.number);
     let transitions = state.ledger.iter();
     list.extend(transitions.map(|record| transition(record, Some(record.number) == last)));
@@ -76,8 +79,35 @@ fn change(record: &ChangeRecord) -> Option<Happening> {
         at_ms: record.wall_ms,
         kind: "change",
         code,
-        text,
+        // An earlier release may have stored an attribute's value without masks.
+        text: mask_inline(&text),
         ..Happening::default()
+    })
+}
+
+/// The waits for the watchdogs of nodes that are still away. No fence device acts for them, so there is no record of a fencing.
+fn watchdogs(state: &ClusterState) -> impl Iterator<Item = Happening> {
+    state.nodes.iter().filter_map(|(name, node)| {
+        let (code, text) = match node.presence {
+            Presence::Lost => {
+                let wait_s = super::watchdog::wait_ms(state, name)?.div_ceil(1_000);
+                let text = format!("waiting {wait_s} s for the watchdog of {name} to reset it");
+                (super::watchdog::CODE, text)
+            }
+            Presence::Expired if is_fencing_enabled(state) => (
+                FenceOutcome::Confirmed(Evidence::Watchdog).code(),
+                format!("{name} counts as fenced: its lease and watchdog timeout have expired"),
+            ),
+            _ => return None,
+        };
+        Some(Happening {
+            at_ms: node.since_wall_ms,
+            kind: "fencing",
+            code,
+            text,
+            about: vec![name.0.clone()],
+            ..Happening::default()
+        })
     })
 }
 
@@ -265,10 +295,7 @@ pub fn operations(state: &ClusterState) -> Vec<Happening> {
 fn last_words(one: &OpRecord) -> Vec<String> {
     let lines: Vec<&str> = one.output.lines().filter(|_| one.rc != 0).collect();
     let last = lines.len().saturating_sub(LAST_WORDS_MAX);
-    lines[last..]
-        .iter()
-        .map(|line| (*line).to_owned())
-        .collect()
+    lines[last..].iter().map(|line| mask_inline(line)).collect()
 }
 
 /// As text.

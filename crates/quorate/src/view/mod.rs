@@ -22,6 +22,8 @@ pub mod resources;
 pub mod text;
 pub mod top;
 pub mod treatment;
+mod unrecorded;
+mod watchdog;
 pub mod web;
 pub mod when;
 pub mod xml;
@@ -90,11 +92,11 @@ pub fn wait_for(
     }
 }
 
-/// Unpacks a `State` response.
+/// Unpacks a `State` response. Without quorum, the state is completed with what the answering node knows about itself.
 pub fn decode(response: Response) -> Result<(ClusterState, LocalView)> {
     match response {
         Response::State { state, local } => ClusterState::decode(&state)
-            .map(|state| (state, local))
+            .map(|state| (unrecorded::added(state, &local), local))
             .map_err(|e| Error::new(ErrorCode::Protocol, e.to_string(), "").exit(Exit::Failed)),
         other => Err(unexpected(&other)),
     }

@@ -6,6 +6,7 @@ use quorate_core::api::reason::{FenceCause, NodeEvent, WaitCode};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::facts::{self, Quorum};
 use quorate_core::state::{ClusterState, MemberRole, NodeStatus, Presence};
+use quorate_model::crm::mask_inline;
 use quorate_scheduler::standing::{self, Standing};
 use serde::Serialize;
 
@@ -164,6 +165,9 @@ pub struct Active {
     pub is_failed: bool,
     /// The node is unclean: it may or may not run there.
     pub is_uncertain: bool,
+    /// This node has no quorum, and knows only what the other node reported before that.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_stale: bool,
     /// What it is being made.
     pub pending: Option<String>,
 }
@@ -226,7 +230,7 @@ impl Picture {
         let nodes: Vec<NodeLine> = names(state)
             .map(|name| node_line(state, local, name, Modes::of(state, &standing, name)))
             .collect();
-        let lines = |lines| resource_lines(state, &nodes, &standing, lines);
+        let lines = |lines| resource_lines(state, local, &nodes, &standing, lines);
         let resources = lines(resources::lines(&state.configuration));
         let orphans = lines(treatment::orphans(state, &standing));
         let failures = failures(state);
@@ -359,6 +363,7 @@ fn node_line(state: &ClusterState, local: &LocalView, name: &NodeName, modes: Mo
 
 fn resource_lines(
     state: &ClusterState,
+    local: &LocalView,
     nodes: &[NodeLine],
     standing: &Standing,
     lines: Vec<resources::Line>,
@@ -368,7 +373,7 @@ fn resource_lines(
         .into_iter()
         .map(|line| ResourceLine {
             active: match line.kind {
-                Kind::Primitive => active(state, nodes, &line),
+                Kind::Primitive => active(state, local, nodes, &line),
                 _ => Vec::new(),
             },
             kind: match line.kind {
@@ -390,7 +395,12 @@ fn resource_lines(
         .collect()
 }
 
-fn active(state: &ClusterState, nodes: &[NodeLine], line: &resources::Line) -> Vec<Active> {
+fn active(
+    state: &ClusterState,
+    local: &LocalView,
+    nodes: &[NodeLine],
+    line: &resources::Line,
+) -> Vec<Active> {
     let mut found = Vec::new();
     for (name, status) in &state.nodes {
         let Some(node) = nodes.iter().find(|n| n.name == name.0) else {
@@ -416,6 +426,7 @@ fn active(state: &ClusterState, nodes: &[NodeLine], line: &resources::Line) -> V
                 management: Management::default(),
                 is_failed: activity.is_failed,
                 is_uncertain: node.is_unclean,
+                is_stale: !local.has_quorum && name.0 != local.name,
                 pending: activity.pending.map(str::to_owned),
             });
         }
@@ -447,11 +458,11 @@ fn failures(state: &ClusterState) -> Vec<Failure> {
                     result: quorate_scheduler::pacemaker::exit_word(op.rc).to_owned(),
                     status: quorate_scheduler::pacemaker::status_word(op.status).to_owned(),
                     call_id: op.call_id,
-                    exit_reason: op.exit_reason.clone(),
+                    exit_reason: mask_inline(&op.exit_reason),
                     code: quorate_core::api::reason::ExitReason::read(&op.exit_reason).code(),
                     at_ms: op.changed_wall_ms,
                     took_ms: op.took_ms,
-                    output: op.output.clone(),
+                    output: mask_inline(&op.output),
                 })
         })
         .collect();
@@ -502,7 +513,21 @@ fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
         if node.presence != Presence::Lost {
             continue;
         }
-        if node.fence_failures > 0 {
+        if let Some(wait_ms) = super::watchdog::wait_ms(state, name) {
+            let lost_ms = u64::try_from(local.wall_ms - node.since_wall_ms).unwrap_or(0);
+            let held = state.held_by(name);
+            let cause = Cause::WatchdogAwaited {
+                lost_ms,
+                wait_ms,
+                held: held.filter(|id| !node.left_alone.contains(*id)).collect(),
+            };
+            // Only a leader counts the time.
+            all.extend(
+                local
+                    .has_quorum
+                    .then(|| cause.blocks(format!("node {name}"))),
+            );
+        } else if node.fence_failures > 0 {
             all.push(unfenced(state, name, node.fence_failures));
         } else if local.wall_ms - node.since_wall_ms >= FENCING_IS_SLOW_MS {
             all.extend(not_yet_off(state, name, local.wall_ms - node.since_wall_ms));

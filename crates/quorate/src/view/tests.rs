@@ -113,6 +113,7 @@ pub(crate) fn bad_day() -> (ClusterState, LocalView) {
         presence: Presence::Lost,
         reason: "no answer on any link".into(),
         fence_failures: 3,
+        had_device: true,
         ..n1.clone()
     };
     let failed = OpRecord {
@@ -384,6 +385,27 @@ fn a_fence_device_that_hangs_is_no_reason_to_say_nothing() {
     assert_eq!(blocked.code, "fencing-slow");
     assert!(blocked.why.starts_with("lost 21 s ago"), "{}", blocked.why);
     assert!(blocked.way_out.contains("quorate fence confirm n1"));
+}
+
+#[test]
+fn the_wait_for_a_watchdog_is_shown_with_its_length_and_needs_no_operator() {
+    let (mut state, local) = bad_day();
+    let n1 = state.nodes.get_mut(&NodeName::from("n1")).unwrap();
+    (n1.had_device, n1.fence_failures, n1.detection_ms) = (false, 0, 1_000);
+    n1.since_wall_ms = NOW - 5_000;
+    let blocked = Picture::new(&state, &local).blocked;
+    let wait = blocked.iter().find(|it| it.what == "node n1").unwrap();
+    assert_eq!(wait.code, "waiting-for-watchdog");
+    assert_eq!(
+        wait.why,
+        "lost 5 s ago; waiting 13 s for its watchdog to reset it (about 8 s left)"
+    );
+    assert!(!wait.way_out.contains("fence"));
+    let has_event =
+        |state: &ClusterState, code| history::all(state).iter().any(|it| it.code == code);
+    assert!(has_event(&state, "waiting-for-watchdog"));
+    state.nodes.get_mut(&NodeName::from("n1")).unwrap().presence = Presence::Expired;
+    assert!(has_event(&state, "fencing-confirmed-watchdog"));
 }
 
 #[test]

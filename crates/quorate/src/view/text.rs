@@ -206,6 +206,8 @@ fn instance(active: &Active) -> String {
     }
     if active.is_uncertain {
         text.push_str("  (node is unclean: may still be running)");
+    } else if active.is_stale {
+        text.push_str("  (last known state: no quorum)");
     }
     text
 }

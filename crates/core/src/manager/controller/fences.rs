@@ -5,18 +5,18 @@ use quorate_scheduler::plan::ActionKind;
 use crate::api::admin::FenceAction;
 use crate::api::event::LogLevel;
 use crate::api::reason::{FenceCause, NodeEvent, Trigger};
-use crate::base::ids::NodeName;
+use crate::base::ids::{Millis, NodeName};
 use crate::base::seeded::{self, Bug};
 use crate::manager::fencing::{FenceRequest, Finished, Waiter};
 use crate::manager::orders;
 use crate::manager::outbox::{Outbox, Purpose};
 use crate::manager::runner::Step;
 use crate::manager::world::World;
-use crate::state::devices;
 use crate::state::entry::Entry;
 use crate::state::facts::{self, Quorum};
 use crate::state::power::{was_ordered_off, was_to_stay_off};
 use crate::state::{FenceRecord, Presence};
+use crate::state::{cut_off, devices};
 use quorate_scheduler::plan::Action;
 
 use super::Controller;
@@ -136,6 +136,14 @@ impl Controller {
             && self.fence_after.get(node).is_none_or(|at| *at <= now)
     }
 
+    /// Until when a planned fencing is held back: after a failure, or while the node's watchdog is awaited. No device can fence such a
+    /// node, so an attempt would only be recorded as a failure. The plan is replaced when the watchdog's time has passed.
+    pub(super) fn fence_hold(&self, node: &NodeName, world: &World<'_>) -> Option<Millis> {
+        let wait_ms = cut_off::reset_after_ms(world.state, node, world.detection_ms);
+        let reset = wait_ms.map(|wait_ms| world.now.mono.plus(wait_ms.saturating_mul(2)));
+        reset.max(self.fence_after.get(node).copied())
+    }
+
     /// Fencing does not wait for a transition to end, nor for older leases.
     pub(super) fn fence_ahead(&mut self, world: &World<'_>, out: &mut Outbox) {
         // Who answers this leader was lost to an earlier one: it is taken back in, not fenced along with another one.
@@ -148,6 +156,7 @@ impl Controller {
                         || seeded::has(Bug::AnsweringFenced))
             }) && !controller.fencing.contains(name)
                 && controller.may_fence(name, world)
+                && cut_off::reset_after_ms(world.state, name, world.detection_ms).is_none()
         };
         let mut nodes = world.state.nodes.iter();
         let is_fencing_due =

@@ -6,7 +6,6 @@ use crate::api::event::LogLevel;
 use crate::api::message::{Message, NodeInventory};
 use crate::api::reason::{IncidentEvent, LogLine, NodeEvent, Trigger, Wait};
 use crate::base::ids::{Incarnation, Millis, NodeName};
-use crate::base::lease::on_any_clock;
 use crate::base::seeded::{self, Bug};
 use crate::manager::outbox::{Outbox, Purpose, To};
 use crate::manager::world::World;
@@ -371,16 +370,11 @@ fn gone_after(world: &World<'_>, name: &NodeName, loss: &mut Loss) -> Option<u64
         }
         return Some(cut_off::stopped_after_ms(detection_ms, loss.stop_ms));
     }
-    let watchdog_ms = status.watchdog_ms?;
-    // The node may not know that the device is gone: then it feeds its watchdog for ever.
-    if status.had_device || !crate::state::devices::levels(world.state, name).is_empty() {
-        return None;
-    }
+    let wait_ms = cut_off::reset_after_ms(world.state, name, detection_ms)?;
     if seeded::has(Bug::WatchdogNotAwaited) {
         return Some(0);
     }
-    // Its lease may have been extended up to the moment of the loss.
-    Some(on_any_clock(2 * detection_ms + watchdog_ms))
+    Some(wait_ms)
 }
 
 /// What runs on there when that time is over. A watchdog or a device makes an end of all that is not to be left alone.

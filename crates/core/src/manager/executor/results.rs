@@ -209,6 +209,11 @@ impl Executor {
             .filter(|report| report.class != "stonith")
     }
 
+    /// The same, with those of fence devices.
+    pub fn pending_results(&self) -> impl Iterator<Item = &Report> {
+        self.pending.iter()
+    }
+
     /// Sends what the log does not have.
     pub fn send_pending(&mut self, now: Now, out: &mut Outbox) {
         self.running.save(out);

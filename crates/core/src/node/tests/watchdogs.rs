@@ -12,6 +12,29 @@ fn with(more: &str) -> Cluster {
     cluster
 }
 
+#[test]
+fn no_fencing_is_attempted_while_a_watchdog_is_awaited() {
+    let mut cluster = with("");
+    cluster.elect_node("n2");
+    cluster.cut("n1");
+    let n1 = NodeName::from("n1");
+    let mut has_waited = false;
+    for _ in 0..120 {
+        cluster.run(1_000);
+        has_waited |= crate::state::cut_off::reset_after_ms(cluster.state(), &n1, 0).is_some();
+    }
+    assert!(has_waited);
+    assert_eq!(
+        cluster.active_on("n2").len() + cluster.active_on("n3").len(),
+        1
+    );
+    assert!(
+        cluster.state().fencing.is_empty(),
+        "{:?}",
+        cluster.state().fencing
+    );
+}
+
 /// Until when n1 is fed, and the time, after so long without a lease.
 fn fed_without_a_lease(cluster: &mut Cluster) -> (u64, u64) {
     cluster

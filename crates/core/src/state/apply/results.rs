@@ -120,7 +120,8 @@ pub(crate) fn undegraded(rc: i32) -> i32 {
     }
 }
 
-pub(crate) fn record_history(status: &mut NodeStatus, report: &Report) {
+/// Adds the result of an operation to a node's history and fail counts.
+pub fn record_history(status: &mut NodeStatus, report: &Report) {
     if matches!(
         report.operation.as_str(),
         "notify" | "meta-data" | "validate-all"

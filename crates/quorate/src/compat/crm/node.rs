@@ -3,7 +3,7 @@
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
 use quorate_model::cib::SetKind;
-use quorate_model::crm::{MASK, is_secret};
+use quorate_model::crm::mask_parameter;
 
 use super::table::{Command, change, query};
 use super::{Settings, each};
@@ -71,7 +71,7 @@ fn show(settings: &Settings, names: &[&str]) -> Result {
         println!("{node}({}): {kind}", member.raft_id);
         let attributes = node_attributes(&state, &node, Scope::Nodes);
         for (name, value) in attributes.iter().filter(|(name, _)| !name.starts_with('#')) {
-            println!("\t{name}={}", if is_secret(name) { MASK } else { value });
+            println!("\t{name}={}", mask_parameter(name, value));
         }
     }
     Ok(Exit::Done)

@@ -297,6 +297,7 @@ fn resource(picture: &Picture, line: &ResourceLine) -> Resource {
         let note = match (active.is_uncertain, active.shows_as_failed()) {
             (true, _) => " (UNCLEAN)",
             (false, true) => " (FAILED)",
+            (false, false) if active.is_stale => " (last known state)",
             (false, false) => "",
         };
         format!(

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_core::state::Presence;
 use quorate_model::cib::{Constraint, SetKind};
-use quorate_model::crm::{MASK, is_secret_note};
+use quorate_model::crm::mask_attribute;
 
 use super::Page;
 use crate::view::instances::{self, Item};
@@ -132,7 +132,7 @@ fn attributes(page: &mut Page, report: &Report<'_>) {
         let status = report.state.nodes.get(line.name.as_str()).into_iter();
         all.extend(status.flat_map(|status| status.permanent.iter().chain(&status.transient)));
         for (name, value) in all.into_iter().filter(|(name, _)| !is_internal(name)) {
-            let value = if is_secret_note(name) { MASK } else { value };
+            let value = &mask_attribute(name, value);
             page.add(&[("name", name), ("node", &line.name), ("value", value)], 1);
         }
     }
