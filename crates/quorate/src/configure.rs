@@ -6,6 +6,7 @@ mod impact;
 pub mod inherited;
 pub mod kept;
 mod merge;
+mod question;
 mod running;
 
 use std::collections::BTreeSet;
@@ -26,6 +27,7 @@ use quorate_node::files;
 use serde_json::json;
 
 pub use impact::Impact;
+pub use question::{EFFECT_CHANGED, confirm_effect, confirm_shown};
 pub use running::{Wait, restart, switch};
 
 use crate::cli::context::Context;
@@ -231,7 +233,10 @@ pub fn vet(context: &Context, current: &Current, change: &Change) -> Result<Impa
         )
         .exit(Exit::Configuration));
     }
-    let impact = Impact::of(current, &change.text);
+    refuse_abandoning(Impact::of(current, &change.text), change)
+}
+
+fn refuse_abandoning(impact: Impact, change: &Change) -> Result<Impact> {
     if let (Some(first), false) = (impact.abandoned.first(), change.force) {
         return Err(Error::new(
             ErrorCode::StillRunning,
@@ -273,14 +278,22 @@ pub fn apply(context: &Context, current: &Current, change: &Change) -> Result {
         return Ok(Exit::Done);
     }
     let impact = vet(context, current, change)?;
+    let effect = impact.text();
     if !context.json {
         if !context.yes || std::io::stdout().is_terminal() {
             print!("{}", masked_diff(&current.text, &change.text));
         }
         change.notes.iter().for_each(|note| println!("{note}"));
-        print!("{}", impact.text());
+        print!("{effect}");
     }
-    context.confirm("The configuration will be changed as shown above.")?;
+    let question = "The configuration will be changed as shown above.";
+    confirm_shown(context, effect.clone(), question, |now| {
+        // The cluster refuses the change if its configuration is another one by now.
+        if now.state.document.revision != current.state.document.revision {
+            return Ok(effect.clone());
+        }
+        Ok(refuse_abandoning(Impact::of(now, &change.text), change)?.text())
+    })?;
     if let Err(reason) = backups::keep(current) {
         context.note(&format!(
             "warning: cannot back up the configuration: {reason}"

@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 use quorate_core::api::admin::{FenceAction, LocalView, Request};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::facts::member_named;
-use quorate_core::state::{ClusterState, MemberRole};
+use quorate_core::state::{ClusterState, MemberRole, devices};
 
 use crate::cli::context::Context;
 use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{self, Client, who};
+use crate::configure::{Current, Impact, confirm_effect};
 use crate::view;
 
 use super::power;
@@ -106,15 +107,24 @@ pub fn run(args: Args, context: &Context) -> Result {
             };
             let node = client::must_be_member(context, &args.what)?;
             if action != FenceAction::On {
-                context.confirm(&format!(
-                    "Node `{node}` will be {words}. Its resources will fail over."
-                ))?;
+                let question = format!("Node `{node}` will be {words}.");
+                confirm_effect(context, &question, |now| Ok(effect(now, &node)))?;
                 let own = view::fetch(context)?.1.name;
                 hand_over_lead(context, &node.0, &own, HANDOVER)?;
             }
             client::change(context, &Request::fence(node, action, who()))
         }
     }
+}
+
+/// What fencing a node would do, as lines for the operator.
+pub fn effect(current: &Current, node: &NodeName) -> String {
+    let effect = Impact::of_fencing(current, node).text();
+    if !devices::levels(&current.state, node).is_empty() {
+        return effect;
+    }
+    let why = devices::why_none(&current.state, node);
+    format!("This is expected to fail: {why}. If {node} were powered off:\n{effect}")
 }
 
 fn confirm(context: &Context, node: String, is_forced: bool) -> Result {
@@ -138,12 +148,15 @@ fn confirm(context: &Context, node: String, is_forced: bool) -> Result {
         // Said also where nobody is asked.
         eprintln!("{}", power::heard(&state, &target, readings, &way_out)?);
     }
-    context.confirm(&format!(
+    let question = format!(
         "You are confirming that node `{node}` is powered off (unplugged, or shown as off in its \
          management console), not just unreachable.\n\
          If it is still running, its services will be active on two nodes and data on shared \
          disks will be destroyed."
-    ))?;
+    );
+    confirm_effect(context, &question, |now| {
+        Ok(Impact::of_fencing(now, &target).text())
+    })?;
     client::change(
         context,
         &Request::ConfirmFenced {

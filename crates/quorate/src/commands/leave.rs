@@ -13,6 +13,7 @@ use super::directories::Directories;
 use crate::cli::context::{Context, SOCKET};
 use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{Client, who};
+use crate::configure::{Impact, confirm_effect};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -31,11 +32,14 @@ pub fn run(args: Args, context: &Context) -> Result {
     if !args.wipe {
         let config = NodeConfig::load(&paths)
             .map_err(|e| Error::new(ErrorCode::CannotLeave, e.to_string(), ""))?;
-        context.confirm(&format!(
+        let question = format!(
             "Node `{}` will leave cluster `{}`. Its daemon will be stopped and its state deleted.",
             config.name, config.cluster
-        ))?;
+        );
         let node = NodeName(config.name);
+        confirm_effect(context, &question, |now| {
+            Ok(Impact::removal_text(now, &node))
+        })?;
         let mut client = Client::connect(context)?;
         client.timeout(Some(Duration::from_secs(config.drain_s + 30)));
         client.ask(&Request::remove(node, who()))?;

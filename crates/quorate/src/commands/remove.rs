@@ -5,6 +5,7 @@ use quorate_core::api::admin::Request;
 use crate::cli::context::Context;
 use crate::cli::error::Result;
 use crate::client::{self, who};
+use crate::configure::{Impact, confirm_effect};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -16,8 +17,11 @@ pub struct Args {
 /// Removes it.
 pub fn run(args: Args, context: &Context) -> Result {
     let node = client::must_be_member(context, &args.node)?;
-    context.confirm(&format!(
+    let question = format!(
         "Node `{node}` will be removed from the cluster. To return, it must join again with a new token."
-    ))?;
+    );
+    confirm_effect(context, &question, |now| {
+        Ok(Impact::removal_text(now, &node))
+    })?;
     client::change(context, &Request::remove(node, who()))
 }

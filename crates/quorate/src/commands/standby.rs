@@ -10,7 +10,7 @@ use quorate_core::state::facts::member_named;
 use crate::cli::context::Context;
 use crate::cli::error::Result;
 use crate::client::{self, who};
-use crate::configure::{Current, Impact};
+use crate::configure::{Current, Impact, confirm_shown};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -45,28 +45,39 @@ pub fn run(args: Args, context: &Context) -> Result {
 /// Standby is meant to have services elsewhere. Where they would run nowhere the operator is asked; a script is told, and goes on.
 fn warn(context: &Context, node: &NodeName) -> Result<()> {
     let current = Current::fetch(context)?;
-    let mut state = current.state.clone();
-    let Some(member) = member_named(&state, &node.0).cloned() else {
+    let Some(member) = member_named(&current.state, &node.0) else {
         return Ok(());
     };
-    if let Some(status) = state.nodes.get_mut(&member) {
+    let (effect, is_harmful) = effect_of(&current, member);
+    if !is_harmful {
+        return Ok(());
+    }
+    eprint!("{effect}");
+    if !std::io::stdin().is_terminal() {
+        return Ok(());
+    }
+    let question = format!("{member} will be put in standby.");
+    confirm_shown(context, effect, &question, |now| {
+        Ok(effect_of(now, member).0)
+    })
+}
+
+/// The effect as lines for the operator, and whether a service is left without a node.
+fn effect_of(current: &Current, member: &NodeName) -> (String, bool) {
+    let mut state = current.state.clone();
+    if let Some(status) = state.nodes.get_mut(member) {
         let standby = ("standby".to_owned(), "on".to_owned());
         status.permanent.extend([standby]);
     }
-    let mut ended = Impact::after(&current, state).ended;
+    let impact = Impact::after(current, state);
+    let mut ended = impact.ended.clone();
     // That of two servers one cannot be fenced by the other's device meanwhile is what standby is like.
     let devices = devices::all(&current.state.configuration);
     ended.retain(|name| devices.iter().all(|device| device.id != *name));
-    if ended.is_empty() {
-        return Ok(());
+    let mut text = impact.text();
+    if !ended.is_empty() {
+        let names = ended.join(", ");
+        text += &format!("With {member} in standby, no node can run {names}.\n");
     }
-    let warning = format!(
-        "With {member} in standby, no node can run {}.",
-        ended.join(", ")
-    );
-    if std::io::stdin().is_terminal() {
-        return context.confirm(&warning);
-    }
-    eprintln!("{warning}");
-    Ok(())
+    (text, !ended.is_empty())
 }

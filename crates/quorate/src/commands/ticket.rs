@@ -10,6 +10,7 @@ use quorate_model::diag::nearest;
 use crate::cli::context::Context;
 use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::client::{self, who};
+use crate::configure::{Impact, confirm_effect};
 use crate::view;
 
 /// Arguments.
@@ -86,9 +87,12 @@ pub fn run(args: Args, context: &Context) -> Result {
                     true => " Nodes that run a resource with loss-policy=fence will be fenced.",
                     false => "",
                 };
-                context.confirm(&format!(
-                    "Revoking ticket `{ticket}` affects {dependents}.{warning}"
-                ))?;
+                let question = format!("Revoking ticket `{ticket}` affects {dependents}.{warning}");
+                confirm_effect(context, &question, |now| {
+                    let mut state = now.state.clone();
+                    state.tickets.entry(ticket.clone()).or_default().granted = false;
+                    Ok(Impact::after(now, state).text())
+                })?;
             }
             (ticket, Switch::Off)
         }

@@ -9,7 +9,7 @@ use quorate_core::state::facts::{left_running, member_named};
 use quorate_core::state::running::{ask_for_restart, switched, to_restart};
 use quorate_scheduler::plan::Plan;
 
-use super::{Current, Impact, backups};
+use super::{Current, Impact, backups, confirm_shown};
 use crate::cli::context::Context;
 use crate::cli::error::{Error, ErrorCode, Exit, Result};
 use crate::cli::progress;
@@ -42,7 +42,10 @@ pub fn switch(context: &Context, resource: &str, switch: Switch, wait: Wait) -> 
         Switch::Off => Goal::Stopped,
     };
     if let Some(text) = &told.text {
-        ask(context, resource, &Impact::of(&current, text))?;
+        ask(context, resource, &Impact::of(&current, text), |now| {
+            let text = switched(&now.text, resource, switch)?.text;
+            Ok(Impact::of(now, text.as_ref().unwrap_or(&now.text)))
+        })?;
         // Who is elsewhere has no place for it, and masks where the passwords are.
         if context.remote.is_none()
             && let Err(reason) = backups::keep(&current)
@@ -71,9 +74,13 @@ pub fn restart(context: &Context, resource: &str, node: Option<&str>, wait: Wait
         member.cloned().unwrap_or_else(|| NodeName::from(node))
     });
     let what = to_restart(&current.state, resource, node.as_ref())?;
-    let mut state = current.state.clone();
-    ask_for_restart(&mut state, &what, &who());
-    let impact = Impact::after(&current, state);
+    let impact_in = |current: &Current| -> Result<Impact> {
+        let what = to_restart(&current.state, resource, node.as_ref())?;
+        let mut state = current.state.clone();
+        ask_for_restart(&mut state, &what, &who());
+        Ok(Impact::after(current, state))
+    };
+    let impact = impact_in(&current)?;
     if !what.iter().all(|(node, id)| impact.stops(node, id)) {
         return Err(Error::new(
             ErrorCode::Unmanaged,
@@ -85,8 +92,10 @@ pub fn restart(context: &Context, resource: &str, node: Option<&str>, wait: Wait
             ),
         ));
     }
-    ask(context, resource, &impact)?;
-    let goal = Goal::Anew(calls(&current.state, &what));
+    ask(context, resource, &impact, impact_in)?;
+    // It may have moved while the question was open.
+    let state = crate::view::fetch(context)?.0;
+    let goal = Goal::Anew(calls(&state, &to_restart(&state, resource, node.as_ref())?));
     let request = Request::Restart {
         resource: resource.to_owned(),
         node,
@@ -97,16 +106,21 @@ pub fn restart(context: &Context, resource: &str, node: Option<&str>, wait: Wait
 }
 
 /// Says what happens to the services; where one that runs is interrupted, the operator has to agree.
-fn ask(context: &Context, resource: &str, impact: &Impact) -> Result<()> {
+fn ask(
+    context: &Context,
+    resource: &str,
+    impact: &Impact,
+    impact_in: impl Fn(&Current) -> Result<Impact>,
+) -> Result<()> {
+    let shown = impact.text();
     if !context.json {
-        print!("{}", impact.text());
+        print!("{shown}");
     }
     if !impact.interrupts() {
         return Ok(());
     }
-    context.confirm(&format!(
-        "This change to {resource} interrupts the services shown above."
-    ))
+    let question = format!("This change to {resource} interrupts the services shown above.");
+    confirm_shown(context, shown, &question, |now| Ok(impact_in(now)?.text()))
 }
 
 fn send(context: &Context, request: &Request) -> Result<(String, u64)> {

@@ -171,7 +171,12 @@ pub fn run(args: Args, context: &Context) -> Result {
     if context.yes && !context.json {
         println!("{text}");
     }
-    context.confirm(&text)?;
+    match deed.victim.as_deref() {
+        Some(victim) => crate::configure::confirm_effect(context, &text, |now| {
+            Ok(crate::configure::Impact::of_fencing(now, &victim.into()).text())
+        })?,
+        None => context.confirm(&text)?,
+    }
     let watch = Watch {
         context,
         drill: args.name,

@@ -16,6 +16,7 @@ use crate::client::{Client, who};
 use crate::commands::drill::wait_whole;
 use crate::commands::power::{self, Reading};
 use crate::commands::ready;
+use crate::configure::confirm_effect;
 use crate::view::{self, picture::Picture};
 
 /// What the devices say about one node.
@@ -308,14 +309,19 @@ fn reset_all(context: &Context, all: &mut [Checked], own: &str, patience: Durati
     }
     let mut text = format!(
         "These nodes will be reset without warning, one at a time, each by another node: {}. \
-         Their resources will fail over. Each reset waits until the cluster has recovered from \
-         the previous one.",
+         Each reset waits until the cluster has recovered from the previous one.",
         names.join(", ")
     );
     if names.contains(&own) {
         text += &format!("\nThis node, `{own}`, is reset last, which ends this command.");
     }
-    context.confirm(&text)?;
+    confirm_effect(context, &text, |now| {
+        let each = names.iter().map(|node| {
+            let effect = super::effect(now, &NodeName::from(*node));
+            format!("If {node} were reset now:\n{effect}\n")
+        });
+        Ok(each.collect())
+    })?;
     for one in all.iter_mut() {
         must_be_ready(context, &one.node)?;
         hand_over_lead(context, &one.node, own, patience)?;

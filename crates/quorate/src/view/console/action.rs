@@ -3,13 +3,13 @@
 use quorate_core::api::admin::{FenceAction, Lifetime, Request, Response, Switch};
 use quorate_core::base::ids::NodeName;
 use quorate_core::manager::requests::preview;
-use quorate_core::state::Presence;
+use quorate_core::state::facts::member_named;
 use serde::{Deserialize, Serialize};
 
 use crate::cli::context::Context;
 use crate::cli::error::{Error, ErrorCode, Result};
 use crate::client::{Client, accepted, unexpected};
-use crate::commands::fence::{HANDOVER, hand_over_lead};
+use crate::commands::fence::{self, HANDOVER, hand_over_lead};
 use crate::configure::{Current, Impact, backups};
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -127,14 +127,10 @@ impl Action {
         let state = &current.state;
         let after = match self {
             Self::Fence { node } => {
-                let mut after = state.clone();
-                let status = after.nodes.get_mut(node.as_str());
-                status
-                    .ok_or_else(|| {
-                        Error::new(ErrorCode::UnknownNode, format!("unknown node `{node}`"), "")
-                    })?
-                    .presence = Presence::Lost;
-                after
+                let node = member_named(state, node).ok_or_else(|| {
+                    Error::new(ErrorCode::UnknownNode, format!("unknown node `{node}`"), "")
+                })?;
+                return Ok(self.described(&fence::effect(current, node), true));
             }
             // Forgetting a failure also forgets that the resource runs, until the probe.
             Self::Cleanup { resource } => {
@@ -149,12 +145,17 @@ impl Action {
             _ => preview(state, &current.local, self.request(""))
                 .or_else(|response| accepted(*response).map(|_| state.clone()))?,
         };
-        let (impact, (question, consequence)) = (Impact::after(current, after), self.wording());
-        Ok(Preview {
+        let impact = Impact::after(current, after);
+        Ok(self.described(&impact.text(), impact.interrupts()))
+    }
+
+    fn described(&self, effect: &str, interrupts: bool) -> Preview {
+        let (question, consequence) = self.wording();
+        Preview {
             question,
-            effect: format!("{consequence}{}", impact.text()),
-            interrupts: impact.interrupts() || matches!(self, Self::Fence { .. }),
-        })
+            effect: format!("{consequence}{effect}"),
+            interrupts,
+        }
     }
 
     /// Carries it out in the name of `who`, and returns the cluster's answer.

@@ -243,7 +243,7 @@ fn table(
 fn keys(screen: &Screen) -> String {
     match screen.dialog.as_ref().map(|dialog| &dialog.choice) {
         _ if screen.is_typing => return format!(" Filter: {}_", plain(&screen.filter)),
-        Some(Choice::Confirm(_)) => " y yes, do it   any other key: cancel",
+        Some(Choice::Confirm(..)) => " y yes, do it   any other key: cancel",
         Some(Choice::OneOf(_)) => " Press the key before a line   Esc cancel",
         Some(Choice::None) => " Up, Down scroll   any other key: close",
         None if screen.is_on_nodes => {

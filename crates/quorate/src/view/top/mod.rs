@@ -12,6 +12,7 @@ use crate::cli::context::Context;
 use crate::cli::error::Result;
 use crate::client::who;
 use crate::commands::explain;
+use crate::configure::EFFECT_CHANGED;
 use crate::view::console;
 use crate::view::history;
 use screen::{Dialog, Input, Job, Screen};
@@ -88,7 +89,15 @@ fn carry_out(job: Job, context: &Context) -> Result<Dialog> {
             let preview = action.preview(&console::fetch(context)?)?;
             Dialog::confirm(preview, action)
         }
-        Job::Perform(action) => Dialog::text("Done", action.perform(context, &who())?),
+        Job::Perform(action, agreed) => {
+            let preview = action.preview(&console::fetch(context)?)?;
+            if preview.effect == agreed {
+                return Ok(Dialog::text("Done", action.perform(context, &who())?));
+            }
+            let mut dialog = Dialog::confirm(preview, action);
+            dialog.text.insert_str(0, &format!("{EFFECT_CHANGED}\n\n"));
+            dialog
+        }
         Job::Quit => Dialog::default(),
     })
 }

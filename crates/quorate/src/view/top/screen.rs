@@ -40,7 +40,8 @@ pub enum Job {
     Explain(String),
     Operations(String),
     Preview(Action),
-    Perform(Action),
+    /// With the effect that the operator has agreed to.
+    Perform(Action, String),
     Quit,
 }
 
@@ -48,8 +49,8 @@ pub enum Job {
 pub enum Choice {
     #[default]
     None,
-    /// `y` performs it.
-    Confirm(Action),
+    /// `y` performs it, if it still has this effect.
+    Confirm(Action, String),
     /// A digit previews one.
     OneOf(Vec<Action>),
 }
@@ -74,7 +75,7 @@ impl Dialog {
 
     pub fn confirm(preview: Preview, action: Action) -> Self {
         Self {
-            choice: Choice::Confirm(action),
+            choice: Choice::Confirm(action, preview.effect.clone()),
             ..Self::text(preview.question, preview.effect)
         }
     }
@@ -175,7 +176,9 @@ impl Screen {
     fn answer(&mut self, key: KeyCode) -> Option<Job> {
         self.job_number += 1;
         match (self.dialog.take()?.choice, key) {
-            (Choice::Confirm(action), KeyCode::Char('y')) => Some(Job::Perform(action)),
+            (Choice::Confirm(action, effect), KeyCode::Char('y')) => {
+                Some(Job::Perform(action, effect))
+            }
             (Choice::OneOf(actions), KeyCode::Char(digit)) => actions
                 .into_iter()
                 .nth(digit.to_digit(36)? as usize)
@@ -311,14 +314,14 @@ mod tests {
             screen.handle(Input::Answer(
                 number,
                 Dialog {
-                    choice: Choice::Confirm(action),
+                    choice: Choice::Confirm(action, String::new()),
                     ..Dialog::default()
                 },
             ));
         }
         assert_eq!(
             screen.handle(Input::Key(KeyCode::Char('y').into())),
-            Some(Job::Perform(standby))
+            Some(Job::Perform(standby, String::new()))
         );
     }
 }

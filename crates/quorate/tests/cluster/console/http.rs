@@ -12,7 +12,7 @@ use crate::daemons::{Node, alone, state_of};
 const JSON: &str = "Content-Type: application/json";
 const NOBODY: u32 = 65534;
 
-fn call(url: &str, body: &Value, options: &[&str]) -> (u16, Value) {
+pub(super) fn call(url: &str, body: &Value, options: &[&str]) -> (u16, Value) {
     let (status, text) = curl(
         &format!("{url}api"),
         &[&["-H", JSON, "-d", &body.to_string()], options].concat(),

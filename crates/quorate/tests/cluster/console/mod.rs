@@ -1,7 +1,9 @@
 //! `quorate web`, `top`, `metrics` and `completions`, against real daemons.
 
 mod http;
+mod previews;
 mod slow;
+mod truth;
 
 use std::fmt::Debug;
 use std::fs;
@@ -26,9 +28,12 @@ case $1 in
 meta-data) echo '<resource-agent name="Service"><parameters><parameter name="directory"/><parameter name="password"/></parameters>
 <actions><action name="start" timeout="20s"/><action name="stop" timeout="20s"/><action name="monitor" timeout="20s"/></actions></resource-agent>' ;;
 start) [ $OCF_RESOURCE_INSTANCE != mysql ] || sleep 2; touch "$state" ;;
-stop) rm -f "$state" ;;
+stop) rm -f "$state" "$state.promoted" ;;
+promote) touch "$state.promoted" ;;
+demote) rm -f "$state.promoted" ;;
 monitor) [ -e "$state" ] || exit 7
-    if rm "$base.fail" 2>/dev/null; then printf 'ocf-exit-reason:%s\n\033[2Jlogin %s\n' 'MARKUP' "$OCF_RESKEY_password" >&2; exit 1; fi ;;
+    [ ! -e "$state.promoted" ] || exit 8
+    if rm "$base.fail" 2>/dev/null; then printf 'ocf-exit-reason:%s\n\033[2Jlogin %s\n' 'MARKUP' "$OCF_RESKEY_password$OCF_RESKEY_options" >&2; exit 1; fi ;;
 esac
 "#;
 
@@ -129,6 +134,20 @@ fn cluster(root: &Path, names: &[&str]) -> Vec<Node> {
     });
     nodes
 }
+
+/// Adds statements to the configuration. `SERVICE` stands for the test's agent and its directory.
+fn add(root: &Path, node: &Node, statements: &str) {
+    let agent = format!("ocf:example:Service params directory={}", root.display());
+    let file = root.join("more.crm");
+    fs::write(&file, statements.replace("SERVICE", &agent)).unwrap();
+    let file = file.to_str().unwrap();
+    node.good(&["apply", "--update", file, "--yes", "--wait", "--no-host"]);
+}
+
+/// A promotable clone that is promoted on n3, and otherwise on n1.
+const REPLICAS: &str = "primitive replica SERVICE\nclone replicas replica meta promotable=true\n\
+    location first replicas rule role=Promoted 200: #uname eq n3\n\
+    location second replicas rule role=Promoted 100: #uname eq n1\n";
 
 /// Waits until `look` returns something that `is_wanted`.
 #[track_caller]

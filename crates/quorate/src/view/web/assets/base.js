@@ -86,18 +86,29 @@ export async function openDialog(title, content) {
 
 let toastTimer;
 
-/** The button that carries out what a dialog has previewed. */
-export function confirmButton(label, interrupts, body, after = () => {}) {
-  const perform = () =>
-    openDialog($("#dialog-title").textContent, async () => {
-      const { done } = await call(body);
-      $("dialog").close();
-      $("#toast").textContent = done;
-      clearTimeout(toastTimer);
-      toastTimer = setTimeout(() => $("#toast").replaceChildren(), 8000);
-      after();
-      return [];
-    });
-  const confirm = Object.assign(button(label, perform, interrupts ? ".danger" : ".primary"), { id: "confirm" });
-  return h("div.actions", confirm, button("Cancel", () => $("dialog").close()));
+function showDone(done) {
+  $("dialog").close();
+  $("#toast").textContent = done;
+  clearTimeout(toastTimer);
+  toastTimer = setTimeout(() => $("#toast").replaceChildren(), 8000);
+}
+
+/**
+ * Shows the answer to the call `preview` with `render`, and a button that makes the call `perform`. The preview is requested again on
+ * confirmation: if its effect has changed, the new one is shown and has to be confirmed.
+ */
+export function confirmDialog({ title, label, preview, perform, render, after = () => {} }) {
+  const show = (shown) => {
+    const confirm = () =>
+      openDialog(title, async () => {
+        const now = await call(preview);
+        if (now.effect !== shown.effect) return [notice("warning", "Nothing was done: the effect has changed since it was shown."), ...show(now)];
+        showDone((await call(perform)).done);
+        after();
+        return [];
+      });
+    const yes = Object.assign(button(label, confirm, shown.interrupts ? ".danger" : ".primary"), { id: "confirm" });
+    return [...render(shown), shown.can_apply !== false && h("div.actions", yes, button("Cancel", () => $("dialog").close()))];
+  };
+  openDialog(title, async () => show(await call(preview)));
 }

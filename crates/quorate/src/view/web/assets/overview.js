@@ -1,15 +1,13 @@
 // What needs attention, the running transition, nodes and resources, and the actions on them.
 
-import { $, button, call, confirmButton, h, keyed, notice, openDialog, showList } from "./base.js";
+import { $, button, call, confirmDialog, h, keyed, notice, openDialog, showList } from "./base.js";
 import { eventRow } from "./history.js";
 
 let latest;
 
 function preview(label, action) {
-  openDialog(label, async () => {
-    const { question, effect, interrupts } = await call({ preview: action });
-    return [h("h3", question), h("pre", effect), confirmButton(label, interrupts, { perform: action })];
-  });
+  const render = ({ question, effect }) => [h("h3", question), h("pre", effect)];
+  confirmDialog({ title: label, label, preview: { preview: action }, perform: { perform: action }, render });
 }
 
 function actionButton(label, action) {

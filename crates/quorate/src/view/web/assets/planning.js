@@ -1,6 +1,6 @@
 // The matrix of faults, and the configuration with its plan.
 
-import { $, call, confirmButton, h, notice, openDialog, problem, seconds, time } from "./base.js";
+import { $, call, confirmDialog, h, notice, openDialog, problem, seconds, time } from "./base.js";
 
 /** With more services than this, each fault lists only those that it affects. */
 const COLUMNS_MAX = 12;
@@ -73,17 +73,16 @@ export function showRevision(current) {
 
 function plan() {
   const draft = { text: $("#editor").value, revision: loaded.revision };
-  openDialog("Plan", async () => {
-    const { diff, effect, interrupts, findings, can_apply } = await call({ plan: draft });
+  const render = ({ diff, effect, findings }) => {
     const finding = ({ severity, line, message, help }) => notice(severity === "error" ? "bad" : "warning", (line ? `Line ${line}: ` : "") + message, help);
     const diffLine = (line) => h(`span${{ "+": ".good", "-": ".bad" }[line[0]] ?? ""}`, `${line}\n`);
     return [
       ...findings.map(finding),
       h("pre", diff ? diff.trimEnd().split("\n").map(diffLine) : "No changes."),
       diff && h("pre", effect),
-      can_apply && confirmButton("Apply", interrupts, { apply: draft }, load),
     ];
-  });
+  };
+  confirmDialog({ title: "Plan", label: "Apply", preview: { plan: draft }, perform: { apply: draft }, render, after: load });
 }
 
 $("#simulate").onclick = showFaults;

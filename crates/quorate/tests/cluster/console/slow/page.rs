@@ -58,7 +58,12 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
     browser.activate("#close");
     browser.activate("[data-key='fence n1']");
     browser.sees("#dialog-body", "mysql moves from n1");
+    nodes[2].good(&["maintenance", "on"]);
+    browser.activate("#confirm");
+    browser.sees("#dialog-body", "the effect has changed");
+    browser.sees("#dialog-body", "mysql stops on n1");
     browser.activate("#close");
+    nodes[2].good(&["maintenance", "off"]);
     assert_eq!(
         where_is(&nodes[2].status().unwrap(), "mysql").unwrap(),
         "n1"

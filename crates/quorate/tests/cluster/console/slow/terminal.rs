@@ -6,7 +6,7 @@ use std::process::Command;
 
 use crate::console::can_run;
 use crate::console::{MARKUP, SECRET, cluster, eventually};
-use crate::daemons::{Node, alone, where_is};
+use crate::daemons::{Node, alone, state_of, where_is};
 
 const TMUX: &str = "/usr/bin/tmux";
 
@@ -116,6 +116,43 @@ fn top_explains_acts_and_follows_a_failover_without_colour() {
     terminal.press(&["q"]);
     terminal.sees("exit=0");
     nodes[2].signal("-CONT");
+}
+
+#[test]
+fn top_and_the_command_line_ask_again_if_the_effect_has_changed() {
+    if !can_run(&[TMUX]) {
+        return;
+    }
+    let _alone = alone();
+    let root = tempfile::tempdir().unwrap();
+    let nodes = cluster(root.path(), &["n1", "n2", "n3"]);
+    let top = Terminal::open(&nodes[2], "top", "quorate top");
+    top.sees("Started on n1");
+    top.press(&["Tab", "s"]);
+    top.sees("mysql moves from n1");
+    let shells = ["fence n1", "stop mysql"].map(|command| {
+        let line = format!("quorate {command}; echo exit=$?; read line");
+        let shell = Terminal::open(&nodes[2], &command[..4], &line);
+        shell.sees("(yes/no)");
+        shell
+    });
+    nodes[2].good(&["move", "database", "n2"]);
+    nodes[2].until("the move", |status| {
+        where_is(status, "address").as_deref() == Some("n2")
+    });
+    top.press(&["y"]);
+    top.sees("the effect has changed");
+    for shell in shells {
+        shell.press(&["yes", "Enter"]);
+        shell.sees("the effect has changed");
+        shell.press(&["no", "Enter"]);
+        shell.sees("nothing was done");
+    }
+    let status = nodes[2].status().unwrap();
+    assert_eq!(state_of(&status, "n1"), "online");
+    assert_eq!(where_is(&status, "mysql").as_deref(), Some("n2"));
+    top.press(&["y"]);
+    nodes[2].until("standby", |status| state_of(status, "n1") == "standby");
 }
 
 #[test]
