@@ -134,7 +134,7 @@ verbs! {
     Agent => agent;
     /// Check a configuration for errors, or simulate faults against it.
     Check => check;
-    /// Preview a configuration change and its effect on services.
+    /// Preview the effect of a configuration change, or of an upgrade, on services.
     Plan => plan;
     /// Load a configuration into the cluster.
     Apply => apply;

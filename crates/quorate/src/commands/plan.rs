@@ -1,4 +1,6 @@
-//! `quorate plan FILE`: what a configuration would change, without changing it.
+//! `quorate plan [FILE]`: what a configuration, or an upgrade to this program, would change.
+
+mod pending;
 
 use std::path::PathBuf;
 
@@ -16,10 +18,11 @@ use crate::configure::{
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Configuration in crm syntax or CIB XML (`-` for standard input).
-    file: PathBuf,
+    /// Configuration in crm syntax or CIB XML (`-` for standard input). Without it, show what this
+    /// version would do in the cluster as it is. Run that with the new program before an upgrade.
+    file: Option<PathBuf>,
     /// Keep objects that the file does not mention.
-    #[arg(long)]
+    #[arg(long, requires = "file")]
     update: bool,
     /// Check only the text: do not query agents or inspect this host.
     #[arg(long)]
@@ -29,14 +32,18 @@ pub struct Args {
 /// Shows it.
 pub fn run(args: Args, context: &Context) -> Result {
     let current = Current::fetch(context)?;
-    let text = read_file(&args.file, &current.text, false)?;
-    let name = args.file.display().to_string();
+    let Some(file) = args.file else {
+        pending::show(&current, context);
+        return Ok(Exit::Done);
+    };
+    let text = read_file(&file, &current.text, false)?;
+    let name = file.display().to_string();
     let mut change = if args.update {
         update(&current, &unmasked(&text, &current)?, &name, context)?
     } else {
-        let merged = kept::on_top(&args.file, text, &current)?;
+        let merged = kept::on_top(&file, text, &current)?;
         if merged.conflicts > 0 {
-            return Err(kept::conflict(&args.file, &merged, &current, false));
+            return Err(kept::conflict(&file, &merged, &current, false));
         }
         Change::new(unmasked(&merged.text, &current)?, &name)
     };
@@ -45,6 +52,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let found = new_findings(&current, &change);
     let impact = Impact::of(&current, &change.text);
     let diff = masked_diff(&current.text, &change.text);
+    let pending = pending::find(&current);
     let errors = found
         .iter()
         .filter(|d| d.severity == Severity::Error)
@@ -56,12 +64,13 @@ pub fn run(args: Args, context: &Context) -> Result {
             .collect();
         println!(
             "{:#}",
-            json!({"diff": diff, "impact": impact.json(), "diagnostics": diagnostics, "notes": change.notes})
+            json!({"diff": diff, "impact": impact.json(), "diagnostics": diagnostics, "notes": change.notes, "pending": pending})
         );
     } else {
         print!("{diff}");
         change.notes.iter().for_each(|note| println!("{note}"));
         print!("{}", impact.text());
+        print!("{}", pending::text("Even without this change", &pending));
         for finding in without_repeats(&found) {
             println!("{}: {}", finding.severity.as_str(), finding.message);
         }
