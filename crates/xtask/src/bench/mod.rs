@@ -50,7 +50,7 @@ enum What {
     Members(members::Members),
     /// What many resources cost three daemons.
     Resources(resources::Resources),
-    /// The engine's speed and memory, beside the peer's.
+    /// Time and memory of `quorate simulate`, beside those of `crm_simulate`.
     Policy(policy::Policy),
 }
 

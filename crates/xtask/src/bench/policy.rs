@@ -1,13 +1,15 @@
-//! `cargo xtask bench policy`: our engine and the peer's `crm_simulate` on the same inputs, in one run.
+//! `cargo xtask bench policy`: `quorate simulate` and Pacemaker's `crm_simulate` on the same inputs, whole process against whole process.
 //!
-//! Both decide only; neither carries out what it decided. Ours runs in a process of its own that reads all inputs
-//! one after the other; the peer does the small cases in one process, too (`--profile`), and one process a
-//! generated cluster. Times are those on a processor (user and system), so that a busy machine does not matter.
+//! Both get the same options: each reads the input, plans, prints the summary and writes the graph. Times are CPU times (user and system).
+//! Quorate's reading and planning are also timed by themselves, in the scheduler's example `plan`. Nothing of Pacemaker's compares with those.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::{Value, json};
+
+use super::median;
+use crate::demo::{self, Profile};
 
 /// Where the public cases and the generator are, if they are there.
 const DATA: &str = "../shared/conformance";
@@ -80,7 +82,7 @@ const SIZES: [Size; 14] = [
     },
 ];
 
-/// Engine against engine.
+/// `quorate simulate` against `crm_simulate`.
 #[derive(Debug, clap::Args)]
 pub struct Policy {
     /// Print JSON; progress goes to standard error.
@@ -89,6 +91,12 @@ pub struct Policy {
     /// Also the sizes for which the peer takes minutes.
     #[arg(long)]
     full: bool,
+    /// Runs of each program on each input, in turns. The median counts.
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
+    runs: u32,
+    /// Measure this `quorate` instead of building a release. Leaves out the times of reading and planning.
+    #[arg(long, value_name = "FILE")]
+    program: Option<PathBuf>,
 }
 
 /// Seconds on a processor, and peak memory.
@@ -98,15 +106,33 @@ struct Cost {
     peak_mib: f64,
 }
 
+/// A cost, or why there is none.
+type Measured = Result<Cost, &'static str>;
+
+/// What Quorate spends inside one process.
+#[derive(Debug, Clone, Copy)]
+struct Parts {
+    reading_s: f64,
+    planning_s: f64,
+    peak_mib: f64,
+}
+
 /// One line of the table.
 struct Row {
     name: String,
-    /// Reading the input, seconds.
-    reading: f64,
-    /// Deciding, seconds.
-    planning: f64,
-    peak_mib: f64,
-    peer: Result<Cost, &'static str>,
+    /// The whole of `quorate simulate`.
+    whole: Measured,
+    /// The whole of `crm_simulate`.
+    peer: Measured,
+    parts: Option<Parts>,
+}
+
+/// The programs that are measured.
+struct Programs {
+    quorate: PathBuf,
+    /// The scheduler's example `plan`.
+    example: Option<PathBuf>,
+    has_peer: bool,
 }
 
 impl Policy {
@@ -120,11 +146,18 @@ impl Policy {
             println!("SKIPPED: the recorded cases and the generator are not there ({DATA})");
             return Ok(());
         }
-        let program = build()?;
+        let programs = Programs {
+            quorate: match &self.program {
+                Some(program) => program.clone(),
+                None => demo::build(Profile::Release)?,
+            },
+            example: self.program.is_none().then(build).transpose()?,
+            has_peer: Command::new(PEER).arg("--version").output().is_ok(),
+        };
         let scratch = std::env::temp_dir().join(format!("quorate-bench-{}", std::process::id()));
         let made =
             std::fs::create_dir_all(&scratch).map_err(|e| format!("{}: {e}", scratch.display()));
-        let rows = made.and_then(|()| self.rows(data, &program, &scratch));
+        let rows = made.and_then(|()| self.rows(data, &programs, &scratch));
         let _ = std::fs::remove_dir_all(&scratch);
         let rows = rows?;
         match self.json {
@@ -137,29 +170,94 @@ impl Policy {
         Ok(())
     }
 
-    fn rows(&self, data: &Path, program: &Path, scratch: &Path) -> Result<Vec<Row>, String> {
-        let peer = Command::new(PEER).arg("--version").output().is_ok();
-        if !peer {
-            eprintln!("SKIPPED: the peer is not installed ({PEER}); only our own figures follow");
+    fn rows(&self, data: &Path, programs: &Programs, scratch: &Path) -> Result<Vec<Row>, String> {
+        if !programs.has_peer {
+            eprintln!(
+                "SKIPPED: Pacemaker is not installed ({PEER}); only Quorate's figures follow"
+            );
         }
-        let mut rows = vec![small_cases(data, program, scratch, peer)?];
+        let mut rows = vec![self.small_cases(data, programs, scratch)?];
+        let graph = text(&scratch.join("graph.xml"));
         for size in &SIZES {
             let file = generate(data, size, scratch)?;
-            eprintln!("{}", size.name());
-            let theirs = match (peer, size.slow_peer && !self.full) {
-                (false, _) => Err("not installed"),
-                (true, true) => Err("minutes: --full"),
-                (true, false) => measure(
-                    &[PEER, "-R", "-x", &text(&respelled(&file)?)],
-                    PEER_SECONDS_MAX,
-                ),
-            };
-            rows.push(ours(program, &size.name(), &[text(&file)], &[], theirs)?);
+            let input = text(&file);
+            let name = size.name();
+            eprintln!("{name}");
+            let skipped = (size.slow_peer && !self.full).then_some("minutes: --full");
+            let options = ["-R", "-G", &graph, "-x", &input];
+            rows.push(Row {
+                parts: parts(programs, &name, std::slice::from_ref(&input), &[])?,
+                ..self.compare(name, programs, &options, skipped)?
+            });
             let _ = std::fs::remove_file(&file);
         }
-        rows.extend(running(data, program, scratch)?);
+        if programs.example.is_some() {
+            rows.extend(running(data, programs, scratch)?);
+        }
         Ok(rows)
     }
+
+    /// Runs both programs in turns with these options. `skipped` is a reason to leave Pacemaker out.
+    fn compare(
+        &self,
+        name: String,
+        programs: &Programs,
+        options: &[&str],
+        skipped: Option<&'static str>,
+    ) -> Result<Row, String> {
+        let quorate = text(&programs.quorate);
+        let ours = [&[&quorate, "simulate"], options].concat();
+        let theirs = [&[PEER], options].concat();
+        let mut missing = if programs.has_peer {
+            skipped
+        } else {
+            Some("not installed")
+        };
+        let (mut whole, mut peer) = (Vec::new(), Vec::new());
+        for _ in 0..self.runs {
+            let cost = measure(&ours, PEER_SECONDS_MAX);
+            whole.push(cost.map_err(|why| format!("{name}: `{}`: {why}", ours.join(" ")))?);
+            match missing.map_or_else(|| measure(&theirs, PEER_SECONDS_MAX), Err) {
+                Ok(cost) => peer.push(cost),
+                Err(why) => missing = Some(why),
+            }
+        }
+        Ok(Row {
+            name,
+            whole: typical(&whole),
+            peer: missing.map_or_else(|| typical(&peer), Err),
+            parts: None,
+        })
+    }
+
+    /// All public cases in one process, which writes no graph.
+    fn small_cases(&self, data: &Path, programs: &Programs, scratch: &Path) -> Result<Row, String> {
+        let from = data.join("cases/xml");
+        let files = std::fs::read_dir(&from).map_err(|e| format!("{}: {e}", from.display()))?;
+        let cases = scratch.join("cases");
+        std::fs::create_dir_all(&cases).map_err(|e| format!("{}: {e}", cases.display()))?;
+        let mut names = Vec::new();
+        for file in files.flatten() {
+            let to = cases.join(file.file_name());
+            respell(&file.path(), &to)?;
+            names.push(text(&to));
+        }
+        names.sort();
+        let name = format!("{} small cases, --profile", names.len());
+        Ok(Row {
+            parts: parts(programs, &name, &names, &[])?,
+            ..self.compare(name, programs, &["--profile", &text(&cases)], None)?
+        })
+    }
+}
+
+/// The medians of several runs.
+fn typical(costs: &[Cost]) -> Measured {
+    let of = |part: fn(&Cost) -> f64| median(costs.iter().map(part).collect()).ok_or("no runs");
+    Ok(Cost {
+        seconds: of(|cost| cost.seconds)?,
+        peak_mib: of(|cost| cost.peak_mib)?,
+    })
 }
 
 impl Size {
@@ -175,51 +273,45 @@ impl Size {
 }
 
 impl Row {
+    /// How many times as long Pacemaker's process takes as Quorate's.
     fn ratio(&self) -> Option<f64> {
-        self.peer.ok().map(|peer| peer.seconds / self.planning)
+        let ratio = self.peer.ok()?.seconds / self.whole.ok()?.seconds;
+        ratio.is_finite().then_some(ratio)
     }
 
     fn json(&self) -> Value {
         json!({
             "input": self.name,
-            "reading_s": self.reading,
-            "planning_s": self.planning,
-            "peak_mib": self.peak_mib,
-            "peer_s": self.peer.ok().map(|p| p.seconds),
-            "peer_peak_mib": self.peer.ok().map(|p| p.peak_mib),
+            "whole_s": self.whole.ok().map(|it| it.seconds),
+            "whole_peak_mib": self.whole.ok().map(|it| it.peak_mib),
+            "peer_s": self.peer.ok().map(|it| it.seconds),
+            "peer_peak_mib": self.peer.ok().map(|it| it.peak_mib),
             "peer_missing": self.peer.err(),
-            "ratio_planning": self.ratio(),
-            "ratio_with_reading": self.peer.ok().map(|p| p.seconds / (self.planning + self.reading)),
+            "ratio": self.ratio(),
+            "reading_s": self.parts.map(|it| it.reading_s),
+            "planning_s": self.parts.map(|it| it.planning_s),
+            "peak_mib": self.parts.map(|it| it.peak_mib),
         })
     }
 }
 
 fn print(rows: &[Row]) {
+    println!("CPU seconds of whole processes, then of two parts of Quorate's work");
     println!(
-        "CPU seconds; the peer's include its reading of the input, the ratio in brackets ours, too"
-    );
-    println!(
-        "{:<40} {:>8} {:>9} {:>6}   {:>8} {:>6}   ratio",
-        "input", "reading", "planning", "MiB", "peer", "MiB"
+        "{:<42} {:>8} {:>6}   {:>15} {:>6}   {:>8} {:>9}",
+        "input", "quorate", "MiB", "Pacemaker   MiB", "ratio", "reading", "planning"
     );
     for row in rows {
-        let (peer, ratio) = match row.peer {
-            Ok(peer) => {
-                let whole = peer.seconds / (row.planning + row.reading);
-                // Below the clock's resolution there is nothing to divide by.
-                let ratio = row.ratio().filter(|ratio| ratio.is_finite());
-                let ratio = ratio.map_or_else(|| "-".to_owned(), |ratio| format!("{ratio:.0}x"));
-                (
-                    format!("{:>8.3} {:>6.0}", peer.seconds, peer.peak_mib),
-                    format!("{ratio} ({whole:.0}x)"),
-                )
-            }
-            Err(why) => (format!("{why:>15}"), String::new()),
-        };
-        println!(
-            "{:<40} {:>8.3} {:>9.4} {:>6.0}   {peer}   {ratio}",
-            row.name, row.reading, row.planning, row.peak_mib
-        );
+        let [whole, peer] = [row.whole, row.peer].map(|cost| match cost {
+            Ok(cost) => format!("{:>8.3} {:>6.0}", cost.seconds, cost.peak_mib),
+            Err(why) => format!("{why:>15}"),
+        });
+        let ratio = row.ratio().map_or("-".to_owned(), |it| format!("{it:.0}x"));
+        let parts = row
+            .parts
+            .map(|it| format!("{:>8.3} {:>9.4}", it.reading_s, it.planning_s));
+        let parts = parts.unwrap_or_default();
+        println!("{:<42} {whole}   {peer} {ratio:>6}   {parts}", row.name);
     }
 }
 
@@ -247,14 +339,16 @@ fn build() -> Result<PathBuf, String> {
     Ok(Path::new(&target).join("release/examples/plan"))
 }
 
-/// Runs our program over files; its last line has the sums.
-fn ours(
-    program: &Path,
+/// Runs the example over files; its last line has the sums.
+fn parts(
+    programs: &Programs,
     name: &str,
     files: &[String],
     options: &[&str],
-    peer: Result<Cost, &'static str>,
-) -> Result<Row, String> {
+) -> Result<Option<Parts>, String> {
+    let Some(program) = &programs.example else {
+        return Ok(None);
+    };
     let output = Command::new(program)
         .args(options)
         .args(files)
@@ -268,21 +362,19 @@ fn ours(
         .split_whitespace()
         .map_while(|word| word.parse().ok())
         .collect();
-    let [reading, planning, peak_kib] = numbers[..] else {
+    let [reading_s, planning_s, peak_kib] = numbers[..] else {
         let why = String::from_utf8_lossy(&output.stderr);
         return Err(format!("{name}: the engine failed: {why}"));
     };
-    Ok(Row {
-        name: name.to_owned(),
-        reading,
-        planning,
+    Ok(Some(Parts {
+        reading_s,
+        planning_s,
         peak_mib: peak_kib / 1024.0,
-        peer,
-    })
+    }))
 }
 
 /// Cost of a command; its children's resource usage as the system counts it.
-fn measure(command: &[&str], seconds_max: u64) -> Result<Cost, &'static str> {
+fn measure(command: &[&str], seconds_max: u64) -> Measured {
     let script = "import resource, subprocess, sys\n\
         null = subprocess.DEVNULL\n\
         try: p = subprocess.run(sys.argv[2:], stdin=null, stdout=null, stderr=null, timeout=int(sys.argv[1]))\n\
@@ -312,45 +404,11 @@ fn measure(command: &[&str], seconds_max: u64) -> Result<Cost, &'static str> {
     }
 }
 
-/// All public cases, in one process each.
-fn small_cases(data: &Path, program: &Path, scratch: &Path, peer: bool) -> Result<Row, String> {
-    let from = data.join("cases/xml");
-    let mut files: Vec<PathBuf> = std::fs::read_dir(&from)
-        .map_err(|e| format!("{}: {e}", from.display()))?
-        .filter_map(|entry| Some(entry.ok()?.path()))
-        .collect();
-    files.sort();
-    let old = scratch.join("cases");
-    std::fs::create_dir_all(&old).map_err(|e| format!("{}: {e}", old.display()))?;
-    for file in &files {
-        let text = std::fs::read_to_string(file).map_err(|e| format!("{}: {e}", file.display()))?;
-        let to = old.join(file.file_name().unwrap_or_default());
-        std::fs::write(&to, older_names(&text)).map_err(|e| format!("{}: {e}", to.display()))?;
-    }
-    let theirs = match peer {
-        true => measure(&[PEER, "--profile", &text(&old)], PEER_SECONDS_MAX),
-        false => Err("not installed"),
-    };
-    let names: Vec<String> = files.iter().map(|f| text(f)).collect();
-    ours(
-        program,
-        &format!("{} small cases", names.len()),
-        &names,
-        &[],
-        theirs,
-    )
-}
-
-/// The peer's installed version may know the options by their older names only.
-fn older_names(text: &str) -> String {
-    text.replace("name=\"fencing-", "name=\"stonith-")
-}
-
-fn respelled(file: &Path) -> Result<PathBuf, String> {
-    let text = std::fs::read_to_string(file).map_err(|e| format!("{}: {e}", file.display()))?;
-    let to = file.with_extension("old.xml");
-    std::fs::write(&to, older_names(&text)).map_err(|e| format!("{}: {e}", to.display()))?;
-    Ok(to)
+/// Writes a CIB with the older names of options, which every installed Pacemaker knows. Both programs read that.
+fn respell(from: &Path, to: &Path) -> Result<(), String> {
+    let text = std::fs::read_to_string(from).map_err(|e| format!("{}: {e}", from.display()))?;
+    let text = text.replace("name=\"fencing-", "name=\"stonith-");
+    std::fs::write(to, text).map_err(|e| format!("{}: {e}", to.display()))
 }
 
 fn generate(data: &Path, size: &Size, scratch: &Path) -> Result<PathBuf, String> {
@@ -366,13 +424,13 @@ fn generate(data: &Path, size: &Size, scratch: &Path) -> Result<PathBuf, String>
         command.arg("--no-probes");
     }
     match command.status() {
-        Ok(status) if status.success() => Ok(file),
+        Ok(status) if status.success() => respell(&file, &file).map(|()| file),
         _ => Err(format!("{}: gen_big.py failed", size.name())),
     }
 }
 
 /// What is asked of running clusters. Only the decision counts, because a leader already has the state in memory.
-fn running(data: &Path, program: &Path, scratch: &Path) -> Result<Vec<Row>, String> {
+fn running(data: &Path, programs: &Programs, scratch: &Path) -> Result<Vec<Row>, String> {
     let large = Size {
         bare: true,
         ..size(1_000, 10_000, "fail")
@@ -389,13 +447,12 @@ fn running(data: &Path, program: &Path, scratch: &Path) -> Result<Vec<Row>, Stri
         make_healthy(&file).map_err(|e| format!("{}: {e}", file.display()))?;
         for (what, mode) in modes {
             let name = format!("{} x {} {what}", size.nodes, size.primitives);
-            rows.push(ours(
-                program,
-                &name,
-                &[text(&file)],
-                &[mode],
-                Err("not comparable"),
-            )?);
+            rows.push(Row {
+                parts: parts(programs, &name, &[text(&file)], &[mode])?,
+                name,
+                whole: Err("-"),
+                peer: Err("not comparable"),
+            });
         }
     }
     Ok(rows)
