@@ -2,13 +2,19 @@
 //!
 //! Safety before availability: Pacemaker leaves maintenance only after Quorate has stopped on every host.
 
+use std::time::Duration;
+
 use quorate_model::truth::is_true;
 use quorate_model::{crm, drbd};
 
 use super::{BEFORE, Expected, IS_ACTIVE, MAINTENANCE, UNITS, forget};
-use crate::up::configuration::{OWN_MAINTENANCE, SETTLE};
-use crate::up::step::{CONTINUES, Change, Run, STATE, Step, require};
+use crate::up::configuration::OWN_MAINTENANCE;
+use crate::up::members::status;
+use crate::up::step::{CONTINUES, Change, Run, STATE, Step, items, poll, require};
 use crate::{Problem, Result};
+
+/// How long the operations that Quorate has begun may take.
+const OPERATIONS_TIMEOUT: Duration = Duration::from_secs(300);
 
 const GUIDE: &str = "see \"If the adoption fails\" in docs/guides/migrating.md";
 
@@ -172,7 +178,11 @@ fn freeze_quorate(
         let step = Step::new(host, "undo: Quorate's maintenance").journal("quorate");
         run.ensure(&step, check, || {
             may_change()?;
-            run.execute(host, &format!("quorate --yes maintenance on\n{SETTLE}"))
+            run.execute(host, "quorate --yes maintenance on")?;
+            run.each(hosts, |host| {
+                poll(OPERATIONS_TIMEOUT, || is_quiet(run, host))
+            })
+            .map(drop)
         })?;
         let live = show()?;
         let mut new =
@@ -180,6 +190,28 @@ fn freeze_quorate(
         new_barrier = new_barrier.or(new.next().map(|it| it.id.clone()));
     }
     Ok(new_barrier)
+}
+
+/// Fails while the host's daemon reports an operation that changes a resource.
+///
+/// `crm_resource --wait` would also wait for a first monitor that the maintenance has held back.
+fn is_quiet(run: &Run<'_>, host: &str) -> Result<()> {
+    if !run.holds(host, "systemctl -q is-active quorate")? {
+        return Ok(());
+    }
+    let status = status(run, host)?;
+    let mut instances = items(&status["resources"])
+        .iter()
+        .flat_map(|it| items(&it["active"]));
+    let mut actions = items(&status["running"])
+        .iter()
+        .filter_map(serde_json::Value::as_str);
+    require(
+        status["is_maintenance"] == true
+            && instances.all(|it| it["pending"].is_null())
+            && actions.all(|it| it.contains("_monitor_")),
+        "a resource is still being started or stopped",
+    )
 }
 
 /// Pacemaker would fence a node that has not rejoined by then.
