@@ -145,7 +145,7 @@ impl Impact {
             match (old.get(name), new.get(name)) {
                 (_, None) => self.abandoned.push(name.clone()),
                 (Some(old), Some(new)) if old != new && !is_corrected => {
-                    self.stale.push(name.clone())
+                    self.stale.push(name.clone());
                 }
                 _ => {}
             }
