@@ -8,6 +8,7 @@ use quorate_scheduler::standing::Standing;
 use serde::Serialize;
 
 use super::picture::Blocked;
+use super::resources::is_instance;
 use crate::ocf::galera::log::{Roster, TIMEOUT_DEFAULT};
 
 /// One Galera cluster.
@@ -78,7 +79,14 @@ impl Galera {
     pub fn new(roster: &Roster, state: &ClusterState, cluster: &Cluster) -> Self {
         let (election, history) = (cluster.election(), cluster.history());
         let line = |(index, member): (usize, &Member)| {
-            let (phase, recovered) = (member.phase(), member.health.recovered.as_ref());
+            // Without quorum a member cannot record that it has stopped.
+            let node = member.name.as_str().into();
+            let is_held = state.held_by(&node).any(|id| is_instance(id, &roster.id));
+            let phase = match cluster.has_quorum || is_held {
+                true => member.phase(),
+                false => Phase::Stopped,
+            };
+            let recovered = member.health.recovered.as_ref();
             let position = recovered.or(member.record.position.as_ref());
             MemberLine {
                 node: member.name.clone(),

@@ -15,6 +15,9 @@ pub fn status(picture: &Picture) -> String {
     resources(&mut out, picture);
     for galera in &picture.galera {
         out += &format!("\n{}", galera.summary());
+        if !picture.has_quorum {
+            out += "  Without quorum, the other nodes' lines are their last known state.\n";
+        }
     }
     failures(&mut out, picture);
     moves(&mut out, picture);

@@ -246,6 +246,16 @@ impl Site {
     }
 
     fn validate_control_plane(&self, source: &Source<'_>) -> Result<()> {
+        let timeouts = [
+            self.galera.commit_timeout_s,
+            self.galera.flow_control_timeout_s,
+        ];
+        source.require(
+            timeouts == [None; 2] || !self.controllers().is_empty(),
+            &["galera"],
+            "the site has no controllers, so it does not run Galera",
+            "remove the [galera] table",
+        )?;
         if self.storage.is_some() || self.brokers().is_empty() && self.services.is_empty() {
             return Ok(());
         }
