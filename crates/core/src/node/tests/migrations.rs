@@ -124,7 +124,18 @@ fn nor_does_one_that_has_failed() {
 /// The look at the source waits for `migrate_to`, and that for a target that is dead.
 #[test]
 fn a_fencing_does_not_wait_for_the_look_at_the_source() {
-    let mut cluster = with_silent_source();
+    // The target's device fails, so the fencing is still due when the source is back.
+    let mut cluster = at_home();
+    let device = "primitive st stonith:external/ipmi params hostname=n1\n";
+    let text = |node| placed(node).replace(NO_DEVICES, device);
+    applies(&mut cluster, &text("n3"));
+    cluster.run(2_000);
+    for by in ["n2", "n3"] {
+        (cluster.scripted).insert(format!("st off {by}"), [1; 99].into());
+    }
+    applies(&mut cluster, &text("n1"));
+    silent(&mut cluster, "n3");
+    cluster.run(1_000);
     cluster.cut("n1");
     silent(&mut cluster, "n1");
     cluster.run(200);
