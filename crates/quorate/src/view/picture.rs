@@ -546,7 +546,14 @@ fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
             all.push(Cause::PlanBlocked { why, next_step }.blocks(what));
         }
     }
-    for (name, gap) in quorate_core::state::devices::gaps(state) {
+    // The record of a node's watchdog ends when the watchdog has reset it, and begins again when it rejoins.
+    let was_reset = |name| {
+        state
+            .node(name)
+            .is_some_and(|it| it.presence == Presence::Expired)
+    };
+    let gaps = quorate_core::state::devices::gaps(state).into_iter();
+    for (name, gap) in gaps.filter(|(name, _)| !was_reset(name)) {
         let (why, next_step) = (&gap.why, &gap.help);
         all.push(
             Cause::NoFenceDevice {

@@ -406,6 +406,15 @@ fn the_wait_for_a_watchdog_is_shown_with_its_length_and_needs_no_operator() {
     assert!(has_event(&state, "waiting-for-watchdog"));
     state.nodes.get_mut(&NodeName::from("n1")).unwrap().presence = Presence::Expired;
     assert!(has_event(&state, "fencing-confirmed-watchdog"));
+    state
+        .nodes
+        .get_mut(&NodeName::from("n1"))
+        .unwrap()
+        .watchdog_ms = None;
+    let n1 = NodeName::from("n1");
+    assert!(quorate_core::state::devices::gap(&state, &n1).is_some());
+    let blocked = Picture::new(&state, &local).blocked;
+    assert!(blocked.iter().all(|it| it.what != "node n1"), "{blocked:?}");
 }
 
 #[test]
