@@ -93,7 +93,13 @@ fn the_writer_moves_when_it_must_and_no_server_is_killed() {
     let mut pooled = through_proxy(other, "DO SLEEP(600)");
     running(writer, "DO SLEEP(600)");
     for host in [writer, other] {
-        host.shell("systemctl reload haproxy; sleep 1").unwrap();
+        let worker =
+            || host.shell("echo 'show info' | socat - /run/haproxy/admin.sock | grep ^Pid:");
+        let former = worker().unwrap();
+        host.run(["systemctl", "reload", "haproxy"]).unwrap();
+        until(host, "the reload", |_| {
+            worker().is_ok_and(|it| it != former)
+        });
     }
     writer.run(["quorate", "galera", "switchover"]).unwrap();
     let remote = "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'demo'";
@@ -231,7 +237,8 @@ fn a_server_is_left_to_its_operator_and_keeps_its_rows() {
         quorate("maintenance on");
         quorate(&format!("online {}", other.name()));
         writer.run(["pkill", "-KILL", "-x", "mariadbd"]).unwrap();
-        (writer.shell(&format!("sleep 1; {damage} >/var/lib/mysql/grastate.dat"))).unwrap();
+        until(writer, "the exit", |_| writer.process("mariadbd").is_none());
+        (writer.shell(&format!("{damage} >/var/lib/mysql/grastate.dat"))).unwrap();
         quorate("maintenance off");
         if damage == zero {
             let offered = format!("galera bootstrap {} --accept-loss", writer.name());
