@@ -89,7 +89,7 @@ fn unchanged(live: &Configuration, expected: &Expected<'_>) -> Result<()> {
     ))
 }
 
-/// A configuration without what can differ although nobody has changed it.
+/// A configuration without the parts that can differ between two readings of an unchanged cluster.
 fn comparable(text: &str) -> Configuration {
     let mut configuration = crm::parse(text).0.into_configuration();
     for set in &mut configuration.options {
