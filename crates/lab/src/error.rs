@@ -142,7 +142,7 @@ impl LabError {
 }
 
 /// Names the file in an I/O error.
-pub(crate) trait IoContext<T> {
+pub trait IoContext<T> {
     /// Adds what was tried and with which path.
     fn io(self, what: &'static str, path: impl Into<PathBuf>) -> Result<T, LabError>;
 }

@@ -294,7 +294,7 @@ impl Host {
     }
 
     /// Where the machine finds a file of the host, during this boot.
-    pub(crate) fn path(&self, inside: &str) -> Result<PathBuf, LabError> {
+    pub fn path(&self, inside: &str) -> Result<PathBuf, LabError> {
         let init = self.init().ok_or_else(|| LabError::PoweredOff {
             host: self.name.clone(),
         })?;
@@ -430,13 +430,13 @@ impl Host {
     }
 
     /// Whether a process of one of these names (divided by blanks) is there, seen from outside.
-    pub(crate) fn runs(&self, names: &str) -> bool {
+    pub fn runs(&self, names: &str) -> bool {
         self.cgroup()
             .is_ok_and(|cgroup| cgroup::runs(&cgroup, names))
     }
 
     /// Whether its system still has a view of its own; it loses that when it dies.
-    pub(crate) fn is_alive(&self) -> bool {
+    pub fn is_alive(&self) -> bool {
         self.init()
             .is_some_and(|init| fs::read_to_string(format!("/proc/{init}/mountinfo")).is_ok())
     }

@@ -19,41 +19,31 @@ macro_rules! report {
     }};
 }
 
-pub mod agents;
 mod bmc;
 mod cable;
 mod cgroup;
-mod client;
-pub mod database;
-pub mod demo;
 mod disk;
 mod disk_trouble;
 pub mod drill;
 mod error;
 pub mod example;
-pub mod galera;
 mod host;
 mod interrupt;
 mod lab;
 mod layout;
 mod net;
-pub mod openstack;
-pub mod publisher;
-pub mod rabbitmq;
-mod run;
+pub mod run;
 pub mod vm;
-mod workstation;
 
 pub use bmc::BmcMode;
 pub use cable::Wear;
-pub use client::{Client, Outage, Target};
 pub use disk_trouble::Stalls;
-pub use error::LabError;
+pub use error::{IoContext, LabError};
 pub use host::Host;
 pub use interrupt::{down_after, down_on_interrupt, park_if_interrupted};
 pub use lab::{HostStatus, Lab, LabOptions, state_dir};
 pub use layout::{
-    BMC_PASSWORD, BMC_USER, HOSTS_MAX, LAB_ADDRESS, Link, STATE_DEFAULT, VIRTUAL_ADDRESS,
+    BMC_PASSWORD, BMC_USER, HOSTS_MAX, LAB_ADDRESS, Link, STATE_DEFAULT, VIRTUAL_ADDRESS, address,
+    bmc_address,
 };
 pub use net::inside;
-pub use workstation::Workstation;

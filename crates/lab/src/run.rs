@@ -7,7 +7,7 @@ use std::process::{Command, Output, Stdio};
 use crate::error::{IoContext, LabError};
 
 /// Runs a command to its end and returns its standard output; anything but exit code 0 is an error.
-pub(crate) fn run(command: &mut Command) -> Result<String, LabError> {
+pub fn run(command: &mut Command) -> Result<String, LabError> {
     let output = output(command)?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
@@ -16,7 +16,7 @@ pub(crate) fn run(command: &mut Command) -> Result<String, LabError> {
 }
 
 /// Runs a command to its end, whatever its exit code.
-pub(crate) fn output(command: &mut Command) -> Result<Output, LabError> {
+pub fn output(command: &mut Command) -> Result<Output, LabError> {
     command.stdin(Stdio::null());
     let program = command.get_program().to_owned();
     command.output().io("cannot run", program)
@@ -43,7 +43,7 @@ pub(crate) fn run_with_input(command: &mut Command, input: &str) -> Result<Strin
 }
 
 /// A command from its words.
-pub(crate) fn command<S: AsRef<OsStr>>(words: impl IntoIterator<Item = S>) -> Command {
+pub fn command<S: AsRef<OsStr>>(words: impl IntoIterator<Item = S>) -> Command {
     let mut words = words.into_iter();
     let program = words.next().expect("a command has at least its program");
     let mut command = Command::new(program);

@@ -3,8 +3,9 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use quorate_lab::demo::{Cluster, Fencing, Quorate, SERVERS, Scenario, WITNESS, configuration};
-use quorate_lab::{Host, Lab, LabOptions, VIRTUAL_ADDRESS, database};
+use quorate_e2e::database;
+use quorate_e2e::demo::{Cluster, Fencing, Quorate, SERVERS, Scenario, WITNESS, configuration};
+use quorate_lab::{Host, Lab, LabOptions, VIRTUAL_ADDRESS};
 use serde_json::Value;
 
 const NAME: &str = "test-drills";

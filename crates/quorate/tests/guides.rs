@@ -4,8 +4,9 @@ mod slow {
     use std::path::Path;
     use std::process::Command;
 
-    use quorate_lab::demo::{Fencing, Peer, SERVERS, Scenario, configuration};
-    use quorate_lab::{Host, Lab, LabOptions, Link, database};
+    use quorate_e2e::database;
+    use quorate_e2e::demo::{Fencing, Peer, SERVERS, Scenario, configuration};
+    use quorate_lab::{Host, Lab, LabOptions, Link};
 
     const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
 

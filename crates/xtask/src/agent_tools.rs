@@ -110,7 +110,7 @@ const ANSWERS: [(&str, &str, &str); 17] = [
     ),
 ];
 
-/// Agents that a test runs against the real tools, in `crates/lab/tests/`: agent, file, test.
+/// Agents that a test runs against the real tools, in `crates/e2e/tests/`: agent, file, test.
 const RUNS: [(&str, &str, &str); 4] = [
     ("heartbeat/galera", "galera.rs", "galera_survives_a_host"),
     (
@@ -461,7 +461,7 @@ fn page(versions: &[String], calls: &Calls) -> String {
          Quorate answers all of these names. An option that a tool does not know ends the call with a usage error: an \
          agent must not get an answer to another question. `tools::agent_options` in `crates/quorate` tests that every tool \
          and option below is known. The last column names the tests of the tool's answers (`crates/quorate/src/`) and, where \
-         there is one, the test that runs the agent itself under load (`crates/lab/tests/`).\n\n\
+         there is one, the test that runs the agent itself under load (`crates/e2e/tests/`).\n\n\
          | agent | tool | options | tests |\n|---|---|---|---|\n",
         versions.join(", ")
     );
@@ -548,7 +548,7 @@ mod tests {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let in_folder = |folder: &'static str| move |(_, file, test)| (folder, file, test);
         let answers = ANSWERS.into_iter().map(in_folder("crates/quorate/src"));
-        let runs = RUNS.into_iter().map(in_folder("crates/lab/tests"));
+        let runs = RUNS.into_iter().map(in_folder("crates/e2e/tests"));
         for (folder, file, test) in answers.chain(runs) {
             let source = std::fs::read_to_string(root.join(folder).join(file));
             let is_there = source.is_ok_and(|text| text.contains(&format!("fn {test}(")));

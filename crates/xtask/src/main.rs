@@ -1,40 +1,30 @@
 //! What the README's commands call: `cargo xtask demo`, `cargo xtask test`, ...
 
 mod agent_tools;
-mod agents;
-mod bench;
 mod compare;
 mod conformance;
-mod demo;
-mod demo_galera;
-mod demo_openstack;
-mod demo_rabbitmq;
-mod demo_storage;
-mod demo_web;
-mod diagnosis;
-mod dice;
 mod fuzz;
 mod install;
 mod package;
 mod runner;
 mod sim;
-mod soak;
 mod verify;
 
 use std::process::ExitCode;
 
 use clap::Parser;
+use quorate_e2e::{Bench, Demo, Soak, dice};
 
 /// The project's own tasks.
 #[derive(Debug, Parser)]
 #[command(name = "xtask", bin_name = "cargo xtask")]
 enum Task {
     /// A database that survives its machine: ten faults, one after the other.
-    Demo(demo::Demo),
+    Demo(Demo),
     /// Random faults from the demo's list, for as long as it is told.
-    Soak(soak::Soak),
+    Soak(Soak),
     /// Measurements; no tests.
-    Bench(bench::Bench),
+    Bench(Bench),
     /// Compare the scheduler with recorded decisions of Pacemaker.
     Conformance(conformance::Conformance),
     /// The scheduler against the installed peer, on random clusters.

@@ -94,7 +94,7 @@ pub fn test(arguments: &Test) -> ExitCode {
         "--cache-dir=target/mypy",
     ]);
     mypy.args([
-        "crates/lab/assets/openstack_client.py",
+        "crates/e2e/assets/openstack_client.py",
         "contrib/salt/_states/quorate.py",
     ]);
     before.count(step("Python types", mypy));

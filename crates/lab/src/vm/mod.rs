@@ -31,7 +31,7 @@ pub const PROGRAMS: [(&str, &str); 5] = [
 pub const LOCAL_DISK: &str = "/dev/disk/by-id/virtio-local";
 
 /// That disk's image, in the host's directory.
-pub(crate) const LOCAL_IMAGE: &str = "local.img";
+pub const LOCAL_IMAGE: &str = "local.img";
 
 /// So many of the first hosts are servers, with access to the shared disks.
 const SERVERS: usize = 2;

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use quorate_lab::demo::{Fencing, Peer, SERVERS, Scenario, configuration};
-use quorate_lab::{Host, Workstation, database};
+use quorate_e2e::demo::{Fencing, Peer, SERVERS, Scenario, configuration};
+use quorate_e2e::{Workstation, database};
+use quorate_lab::Host;
 
 use serde_json::Value;
 

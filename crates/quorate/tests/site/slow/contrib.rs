@@ -4,7 +4,8 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::process::Command;
 
-use quorate_lab::{Host, Lab, Link, Workstation};
+use quorate_e2e::Workstation;
+use quorate_lab::{Host, Lab, Link};
 use serde_json::{Value, json};
 
 use super::{has, lab};

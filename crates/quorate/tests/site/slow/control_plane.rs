@@ -7,7 +7,8 @@ use std::process::Stdio;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
-use quorate_lab::{Host, Lab, Link, VIRTUAL_ADDRESS, Workstation};
+use quorate_e2e::Workstation;
+use quorate_lab::{Host, Lab, Link, VIRTUAL_ADDRESS};
 use serde_json::Value;
 
 use super::{has, lab};

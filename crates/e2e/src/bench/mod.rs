@@ -1,0 +1,328 @@
+//! `cargo xtask bench failover`: how long the database is away, in numbers that can be compared.
+
+mod daemons;
+mod footprint;
+mod galera;
+mod latency;
+mod members;
+mod policy;
+mod quiet;
+mod rabbitmq;
+mod resources;
+mod results;
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use clap::{Args, Subcommand};
+use quorate_lab::{
+    Host, Lab, LabError, LabOptions, down_after, down_on_interrupt, park_if_interrupted, state_dir,
+};
+use serde_json::Value;
+
+use self::footprint::footprint;
+use self::results::{Results, Sample};
+use crate::database;
+use crate::demo::{self, Cluster, Fault, Fencing, Peer, Quorate, SERVERS, Scenario, WITNESS};
+use crate::packages as install;
+use crate::tasks::agents::AgentsChoice;
+use crate::tasks::demo::{Profile, build, describe};
+
+/// Measurements; no tests.
+#[derive(Debug, Args)]
+pub struct Bench {
+    #[command(subcommand)]
+    what: What,
+}
+
+#[derive(Debug, Subcommand)]
+enum What {
+    /// Outages of the demo's database under five faults.
+    Failover(Failover),
+    /// Outages of Galera's clients under faults and a switchover.
+    Galera(galera::Galera),
+    /// Outages of a message publisher, and how long until the brokers are whole again.
+    Rabbitmq(rabbitmq::Rabbitmq),
+    /// What many members cost their leader.
+    Members(members::Members),
+    /// What many resources cost three daemons.
+    Resources(resources::Resources),
+    /// Time and memory of `quorate simulate`, beside those of `crm_simulate`.
+    Policy(policy::Policy),
+}
+
+/// Outages of the demo's database.
+#[derive(Debug, Args)]
+struct Failover {
+    /// In turns with Pacemaker and Corosync on the same hosts, with the same agents and detection time.
+    #[arg(long)]
+    peer: bool,
+    /// Print JSON; progress goes to standard error.
+    #[arg(long)]
+    json: bool,
+    /// How often each fault is measured.
+    #[arg(long, default_value_t = 10)]
+    runs: usize,
+    /// Milliseconds without an answer after which a node counts as lost, for both.
+    #[arg(long, default_value_t = 1000)]
+    detection_ms: u64,
+    /// Two servers without a third voter, for both.
+    #[arg(long)]
+    two_node: bool,
+    /// Whose database agent Quorate runs.
+    #[arg(long, value_enum, default_value_t = AgentsChoice::Stock)]
+    agents: AgentsChoice,
+    /// Only these scenarios.
+    #[arg(long = "scenario", value_name = "NAME", value_parser = SCENARIOS)]
+    scenarios: Vec<String>,
+    /// Instead: whether a healthy node is ever taken for lost, at 300 ms and with two busy loops per core.
+    #[arg(long, conflicts_with_all = ["peer", "runs", "scenarios"])]
+    false_detection: bool,
+    /// For how long.
+    #[arg(long, default_value_t = 10.0, requires = "false_detection")]
+    minutes: f64,
+    /// Where to keep the result, renewed after each turn.
+    #[arg(
+        long,
+        value_name = "FILE",
+        default_value = "target/bench-failover.json"
+    )]
+    output: PathBuf,
+    /// The lab's name: two at a time need two.
+    #[arg(long, default_value = "bench")]
+    name: String,
+    /// Put this program onto the hosts instead of building a release.
+    #[arg(long, value_name = "FILE")]
+    program: Option<PathBuf>,
+}
+
+/// The two take turns of so many runs, so that a lab and a cluster are not made anew for each.
+const RUNS_A_TURN: usize = 2;
+
+/// What is measured, in order.
+const SCENARIOS: [&str; 5] = [
+    "power-loss",
+    "frozen-host",
+    "process-death",
+    "standby",
+    "cold-start",
+];
+
+/// Who is measured.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Who {
+    Quorate,
+    Peer,
+}
+
+impl Bench {
+    /// Runs it.
+    pub fn run(&self) -> ExitCode {
+        let done = match &self.what {
+            What::Failover(failover) => failover.measure(),
+            What::Galera(galera) => galera.measure(),
+            What::Rabbitmq(rabbitmq) => rabbitmq.measure(),
+            What::Members(members) => members.measure(),
+            What::Resources(resources) => resources.measure(),
+            What::Policy(policy) => policy.measure(),
+        };
+        match done {
+            Ok(()) => ExitCode::SUCCESS,
+            Err(error) => {
+                eprintln!("error: {error}");
+                ExitCode::FAILURE
+            }
+        }
+    }
+}
+
+impl Failover {
+    fn measure(&self) -> Result<(), String> {
+        let mut packages = install::PACKAGES.to_vec();
+        if self.peer {
+            packages.extend(install::PEER_PACKAGES);
+        }
+        install::ensure(&packages)?;
+        let program = match &self.program {
+            Some(program) => program.clone(),
+            None => build(Profile::Release)?,
+        };
+        if self.false_detection {
+            down_on_interrupt(state_dir(), self.name.clone());
+            let result = quiet::measure(&self.name, &program, self.minutes).map_err(describe)?;
+            return self.tell(&result.json(), &result.text());
+        }
+        let results = Arc::new(Mutex::new(Results::default()));
+        // Ended early, it was not for nothing.
+        let (known, is_json) = (Arc::clone(&results), self.json);
+        down_after(state_dir(), self.name.clone(), move || {
+            say(&lock(&known), is_json);
+        });
+        let who: &[Who] = if self.peer {
+            &[Who::Quorate, Who::Peer]
+        } else {
+            &[Who::Quorate]
+        };
+        for first in (1..=self.runs).step_by(RUNS_A_TURN) {
+            let last = self.runs.min(first + RUNS_A_TURN - 1);
+            for &who in who {
+                eprintln!("runs {first} to {last} of {}: {}", self.runs, name(who));
+                let begun = Instant::now();
+                // One lab that does not come up must not cost the turns before it.
+                match self.turn(who, &program, last + 1 - first, &results) {
+                    Ok(()) => eprintln!("  they took {:.0} s", begun.elapsed().as_secs_f64()),
+                    Err(error) => eprintln!("  the rest of the turn is lost: {}", describe(error)),
+                }
+            }
+            self.save(&lock(&results).json_with_parts())?;
+        }
+        park_if_interrupted();
+        say(&lock(&results), self.json);
+        Ok(())
+    }
+
+    /// What is known so far, with the parts of each outage.
+    fn save(&self, json: &Value) -> Result<(), String> {
+        let file = &self.output;
+        let text = format!("{json:#}\n");
+        std::fs::write(file, text)
+            .map_err(|error| format!("cannot write {}: {error}", file.display()))
+    }
+
+    fn tell(&self, json: &Value, text: &str) -> Result<(), String> {
+        if self.json {
+            println!("{json}");
+        } else {
+            println!("{text}");
+        }
+        Ok(())
+    }
+
+    fn is_wanted(&self, scenario: &str) -> bool {
+        self.scenarios.is_empty() || self.scenarios.iter().any(|name| name == scenario)
+    }
+
+    /// A fresh lab, a cluster, every fault so many times.
+    fn turn(
+        &self,
+        who: Who,
+        program: &Path,
+        runs: usize,
+        results: &Mutex<Results>,
+    ) -> Result<(), LabError> {
+        let mut hosts = SERVERS.to_vec();
+        if !self.two_node {
+            hosts.push(WITNESS);
+        }
+        let mut options = LabOptions::new(&self.name, &hosts);
+        options.install = vec![("/usr/sbin/quorate".into(), program.to_owned())];
+        let lab = Lab::up(&options)?;
+        let servers: Vec<&Host> = SERVERS
+            .iter()
+            .map(|name| lab.host(name))
+            .collect::<Result<_, _>>()?;
+        database::prepare(&servers)?;
+        let mut configuration = demo::configuration(&servers, Fencing::FenceIpmilan);
+        if who == Who::Quorate && self.agents == AgentsChoice::Native {
+            configuration = configuration.replace("ocf:heartbeat:mysql", "ocf:quorate:mariadb");
+        }
+        match who {
+            Who::Quorate => {
+                let cluster = Quorate::form(&lab, &SERVERS, self.detection_ms, &configuration)?;
+                self.run_scenarios(&lab, &cluster, (who, runs), results)?;
+                let latency = latency::measure(&cluster)?;
+                lock(results).set_latency(latency);
+            }
+            Who::Peer => {
+                let cluster = Peer::form(&lab, &SERVERS, self.detection_ms, &configuration)?;
+                self.run_scenarios(&lab, &cluster, (who, runs), results)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn run_scenarios(
+        &self,
+        lab: &Lab,
+        cluster: &dyn Cluster,
+        (who, runs): (Who, usize),
+        results: &Mutex<Results>,
+    ) -> Result<(), LabError> {
+        let scenario = Scenario::start(lab, cluster)?;
+        // It takes half a minute at rest, and hardly differs from lab to lab.
+        if lock(results).footprint(who).is_none() {
+            scenario.settle()?;
+            let footprint = footprint(cluster);
+            lock(results).set_footprint(who, footprint);
+        }
+        let scenarios = SCENARIOS.iter().enumerate();
+        let wanted = scenarios.filter(|(_, name)| self.is_wanted(name));
+        for (n, name) in (0..runs).flat_map(|_| wanted.clone()) {
+            let sample = match Fault::parse(name) {
+                Some(fault) => {
+                    let result = scenario.run(fault, &mut |_| ())?;
+                    for problem in &result.problems {
+                        eprintln!("  {name}: PROBLEM: {problem}");
+                    }
+                    Sample::of(&result)
+                }
+                None => {
+                    let start = scenario.cold_start()?;
+                    Sample {
+                        outage: start.outage_s,
+                        detection: start.phases.detected_s,
+                        fencing: None,
+                        agents: start.agents_s,
+                        own: start.own_s,
+                    }
+                }
+            };
+            eprintln!("  {name}: {}", sample.line());
+            lock(results).add(who, n, sample);
+        }
+        Ok(())
+    }
+}
+
+fn lock(results: &Mutex<Results>) -> MutexGuard<'_, Results> {
+    results.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn say(results: &Results, is_json: bool) {
+    if is_json {
+        println!("{}", results.json());
+    } else {
+        print!("{}", results.text());
+    }
+}
+
+fn name(who: Who) -> &'static str {
+    match who {
+        Who::Quorate => "quorate",
+        Who::Peer => "peer",
+    }
+}
+
+pub fn median(mut numbers: Vec<f64>) -> Option<f64> {
+    numbers.sort_by(f64::total_cmp);
+    let middle = numbers.len() / 2;
+    match numbers.len() {
+        0 => None,
+        n if n % 2 == 1 => Some(numbers[middle]),
+        _ => Some(f64::midpoint(numbers[middle - 1], numbers[middle])),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_median_lies_in_the_middle() {
+        assert_eq!(median(vec![]), None);
+        assert_eq!(median(vec![3.0, 1.0, 2.0]), Some(2.0));
+        assert_eq!(median(vec![4.0, 1.0, 2.0, 3.0]), Some(2.5));
+    }
+}

@@ -1,0 +1,195 @@
+//! An operator's machine in the lab's network, with ssh access to the hosts.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use quorate_lab::run::{command, run};
+use quorate_lab::{BMC_PASSWORD, BMC_USER, Host, IoContext, Lab, LabError, Link, VIRTUAL_ADDRESS};
+use serde_json::Value;
+
+/// A directory for site files, and commands that run in it.
+#[derive(Debug)]
+pub struct Workstation {
+    directory: PathBuf,
+    namespace: PathBuf,
+    program: PathBuf,
+    /// The option by which `up` reaches the hosts.
+    access: [String; 2],
+}
+
+impl Workstation {
+    /// The ssh configuration, in the directory.
+    pub const SSH_CONFIG: &str = "ssh_config";
+
+    /// Starts sshd on every host that is not a virtual machine. `program` is the `quorate` that the operator has.
+    pub fn open(lab: &Lab, program: &Path) -> Result<Self, LabError> {
+        let directory = lab.dir().join("workstation");
+        fs::create_dir_all(&directory).io("cannot create", &directory)?;
+        let mut workstation = Self {
+            access: ["--ssh-config", Self::SSH_CONFIG].map(String::from),
+            namespace: lab.namespace_file(),
+            program: program.canonicalize().io("cannot find", program)?,
+            directory,
+        };
+        if lab.array().is_some() {
+            let (program, dir) = (workstation.program.display(), lab.dir());
+            let state = dir.parent().unwrap_or(&dir).display();
+            let via = format!(
+                "{program} lab --name {} --state {state} exec {{node}} --",
+                lab.name()
+            );
+            workstation.access = ["--via".to_owned(), via];
+            return Ok(workstation);
+        }
+        for key in ["key", "host_key"] {
+            let generate = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key];
+            run(&mut workstation.command(generate))?;
+        }
+        let mut config = String::new();
+        for host in lab.hosts() {
+            workstation.admit(host)?;
+            config += &format!(
+                "Host {}\n  HostName {}\n",
+                host.name(),
+                host.address(Link::Service)
+            );
+        }
+        let here = workstation.directory.display();
+        config += &format!(
+            "Host *\n  User root\n  IdentityFile {here}/key\n  UserKnownHostsFile {here}/known_hosts\n"
+        );
+        workstation.write(Self::SSH_CONFIG, &config)?;
+        workstation.write(
+            "known_hosts",
+            &format!("* {}", workstation.read("host_key.pub")?),
+        )?;
+        Ok(workstation)
+    }
+
+    fn admit(&self, host: &Host) -> Result<(), LabError> {
+        host.shell("install -d -m 700 /root/.ssh; install -m 600 /dev/null /etc/ssh/lab_key")?;
+        host.write("/root/.ssh/authorized_keys", &self.read("key.pub")?)?;
+        host.write("/etc/ssh/lab_key", &self.read("host_key")?)?;
+        host.write(
+            "/etc/ssh/sshd_config",
+            "HostKey /etc/ssh/lab_key\nUsePAM yes\nSubsystem sftp internal-sftp\n",
+        )?;
+        host.shell("systemctl -q enable --now ssh && sync -f /root")
+            .map(drop)
+    }
+
+    /// A file of the directory.
+    #[must_use]
+    pub fn path(&self, name: &str) -> PathBuf {
+        self.directory.join(name)
+    }
+
+    /// Reads a file of the directory.
+    pub fn read(&self, name: &str) -> Result<String, LabError> {
+        fs::read_to_string(self.path(name)).io("cannot read", self.path(name))
+    }
+
+    /// Writes a file of the directory.
+    pub fn write(&self, name: &str, text: &str) -> Result<(), LabError> {
+        fs::write(self.path(name), text).io("cannot write", self.path(name))
+    }
+
+    /// Replaces text in a file of the directory; the text must be there.
+    pub fn edit(&self, name: &str, old: &str, new: &str) -> Result<(), LabError> {
+        let text = self.read(name)?;
+        if !text.contains(old) {
+            let what = format!("{name} does not contain `{old}`");
+            return Err(LabError::Client { what });
+        }
+        self.write(name, &text.replace(old, new))
+    }
+
+    /// A command that runs in the directory and in the lab's network.
+    pub fn command<S: AsRef<std::ffi::OsStr>>(
+        &self,
+        words: impl IntoIterator<Item = S>,
+    ) -> Command {
+        let mut command = command(["nsenter"]);
+        command.arg(format!("--net={}", self.namespace.display()));
+        command.args(words).current_dir(&self.directory);
+        command
+    }
+
+    /// The operator's `quorate`.
+    #[must_use]
+    pub fn quorate(&self, arguments: &[&str]) -> Command {
+        let mut command = self.command([&self.program]);
+        command.args(arguments);
+        command
+    }
+
+    /// `quorate up site.toml`.
+    #[must_use]
+    pub fn up(&self, options: &[&str]) -> Command {
+        let mut command = self.quorate(&["up", "site.toml"]);
+        command.args(&self.access).args(options);
+        command
+    }
+
+    /// The changes that `quorate up` reports.
+    pub fn changes(&self, options: &[&str]) -> Result<Vec<Value>, LabError> {
+        let output = quorate_lab::run::output(self.up(options).arg("--json"))?;
+        let text = String::from_utf8_lossy(&output.stdout);
+        let mut report: Value = serde_json::from_str(&text).unwrap_or_default();
+        match report["changes"].take() {
+            Value::Array(changes) => Ok(changes),
+            _ => Err(LabError::Client {
+                what: format!("`quorate up` failed: {}", text.replace("\\n", "\n")),
+            }),
+        }
+    }
+
+    /// Writes `site.toml` with `quorate blueprint`, and adapts it to the lab's BMCs.
+    pub fn blueprint(
+        &self,
+        controllers: &[&Host],
+        tiebreaker: Option<&Host>,
+    ) -> Result<(), LabError> {
+        let named = |host: &&Host| format!("{}={}", host.name(), host.address(Link::Service));
+        let networks = [Link::Link1, Link::Link2].map(|link| format!("{}.0/24", link.network()));
+        self.write("bmc-password", BMC_PASSWORD)?;
+        let mut command = self.quorate(&["blueprint", "openstack", "--vip", VIRTUAL_ADDRESS]);
+        command.args([
+            "--controllers",
+            &Vec::from_iter(controllers.iter().map(named)).join(","),
+        ]);
+        command.args(
+            tiebreaker
+                .iter()
+                .map(|host| format!("--tiebreaker={}", named(host))),
+        );
+        command.args(["--heartbeat", &networks.join(",")]);
+        run(command.args([
+            "--bmc-user",
+            BMC_USER,
+            "--bmc-password-file",
+            "bmc-password",
+        ]))?;
+        self.edit(
+            "site.toml",
+            "lanplus = true",
+            "lanplus = true, cipher = 3, power_wait = 0",
+        )
+    }
+
+    /// Adapts `site.toml` to a machine with few cores.
+    pub fn fit_to_lab(&self, detection_ms: u64) -> Result<(), LabError> {
+        let detection = format!("detection_ms = {detection_ms}");
+        self.edit("site.toml", "detection_ms = 1000", &detection)?;
+        self.edit("site.toml", "\nrun = true", "\nrun = true\nworkers = 1")
+    }
+
+    /// A value from the site's secrets file, as `quorate` generated it.
+    pub fn secret(&self, name: &str) -> Result<String, LabError> {
+        let text = self.read("site.secrets.toml")?;
+        let start = format!("\"{name}\" = ");
+        let value = text.lines().find_map(|line| line.strip_prefix(&start));
+        Ok(value.unwrap_or_default().trim_matches('"').to_owned())
+    }
+}
