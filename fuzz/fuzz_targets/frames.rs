@@ -32,7 +32,7 @@ fuzz_target!(|bytes: &[u8]| {
             assert!(message.len() <= 4096);
         }
         let _ = quorate_node::link::hello::receive(&mut &bytes[..]).await;
-        let head = quorate_proxy::server::read_request(&mut &bytes[..]).await;
+        let head = quorate_ocf::clustercheck::server::read_request(&mut &bytes[..]).await;
         head.expect("memory can be read");
     });
 });

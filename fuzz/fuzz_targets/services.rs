@@ -27,5 +27,5 @@ fuzz_target!(|text: &str| {
         let _ = check(file, &surroundings);
     }
     let _ = joins(text);
-    let _ = quorate_proxy::my_cnf::parse(text);
+    let _ = quorate_ocf::my_cnf::parse(text);
 });

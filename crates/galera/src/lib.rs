@@ -16,6 +16,7 @@ mod session;
 mod supervision;
 #[cfg(test)]
 mod tests;
+pub mod verdict;
 mod writer;
 
 pub use cluster::{Cluster, Host, LastWriter, Member};

@@ -2,46 +2,40 @@
 //! the tool of that name.
 #![forbid(unsafe_code)]
 
-// First, so that its macros replace the standard ones in all other modules.
+// Its `eprint!` and `eprintln!` replace the standard ones.
+#[cfg(not(test))]
 #[macro_use]
-mod cli;
+extern crate quorate_client;
 
-mod client;
+mod cli;
 mod commands;
-mod compat;
-mod configure;
-#[cfg(test)]
-mod fake_daemon;
 mod host;
-mod inputs;
 #[cfg(test)]
 mod manual;
-mod ocf;
-mod promotion_scores;
 mod site_check;
 mod site_files;
-mod view;
 
 use std::process::ExitCode;
 
 use clap::Parser;
-
-use crate::cli::context::Context;
+use quorate_client::context::Context;
+use quorate_client::error::{EXIT_CODES, Error, ErrorCode, Exit, Result};
+use quorate_client::output;
 
 /// High-availability cluster manager: keeps services running when a machine fails.
 #[derive(Debug, Parser)]
-#[command(name = "quorate", version, max_term_width = 110, after_help = cli::error::EXIT_CODES)]
+#[command(name = "quorate", version, max_term_width = 110, after_help = EXIT_CODES)]
 struct Cli {
     #[command(flatten)]
-    global: cli::context::Global,
+    global: cli::global::Global,
     #[command(subcommand)]
     command: commands::Command,
 }
 
 fn main() -> ExitCode {
-    cli::output::watch();
+    output::watch();
     let code = run();
-    cli::output::flush();
+    output::flush();
     code
 }
 
@@ -52,8 +46,8 @@ fn run() -> ExitCode {
     let name = arguments
         .first()
         .map_or("quorate", |path| path.rsplit('/').next().unwrap_or(path));
-    if let Some(tool) = compat::by_name(name) {
-        return tool(&arguments[1..]);
+    if let Some(tool) = quorate_compat::by_name(name) {
+        return tool.run(&arguments[1..], run_verb);
     }
     // Between the daemon and an agent: started by the daemon only.
     if arguments.get(1).is_some_and(|a| a == "agent-supervise") {
@@ -62,18 +56,29 @@ fn run() -> ExitCode {
         return ExitCode::from(u8::try_from(code).unwrap_or(1));
     }
     if arguments.get(1).is_some_and(|a| a == "ocf-agent") {
-        return ocf::run(&arguments[2..]);
+        return quorate_ocf::run(&arguments[2..]);
     }
     if arguments.get(1).is_some_and(|a| a == "tool")
-        && let Some(tool) = arguments.get(2).and_then(|name| compat::by_name(name))
+        && let Some(tool) = arguments
+            .get(2)
+            .and_then(|name| quorate_compat::by_name(name))
     {
-        return tool(&arguments[3..]);
+        return tool.run(&arguments[3..], run_verb);
     }
     cli::completion::answer_shell();
     let cli = Cli::parse_from(arguments);
-    let context = Context::new(cli.global);
+    let context = Context::from(cli.global);
     match cli.command.run(&context) {
         Ok(exit) => ExitCode::from(exit as u8),
         Err(error) => error.report(&context),
     }
+}
+
+/// Runs a verb for the `crm` shell.
+fn run_verb(words: &[&str], context: &Context) -> Result {
+    let arguments = std::iter::once("quorate").chain(words.iter().copied());
+    let cli = Cli::try_parse_from(arguments).map_err(|e| {
+        Error::new(ErrorCode::Usage, e.to_string().trim().to_owned(), "").exit(Exit::Usage)
+    })?;
+    cli.command.run(context)
 }

@@ -2,6 +2,10 @@
 
 use std::io::IsTerminal;
 
+use quorate_client::configure::inherited::may_be_inherited;
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::host::facts;
 use quorate_core::api::admin::Switch;
 use quorate_core::base::bounds::TEXT_BYTES_MAX;
 use quorate_core::state::running::in_maintenance;
@@ -10,10 +14,6 @@ use quorate_model::diag::{Code, Diagnostic, Severity, Source, Span, render, with
 use quorate_model::lint::{self, AgentFact, Facts};
 use quorate_site::render::parts;
 
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::configure::inherited::may_be_inherited;
-use crate::host::facts;
 use crate::site_files::SiteFiles;
 
 /// The findings of a text. With `adopts`, also what would be lost by adopting it from Pacemaker.

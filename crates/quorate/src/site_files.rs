@@ -3,6 +3,9 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use quorate_client::configure::{read_file, replace, write_new_private};
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::reader::Source;
 use quorate_model::crm;
 use quorate_model::diag::{Code, Severity};
 use quorate_site::secrets::{Entry, Secrets};
@@ -10,19 +13,14 @@ use quorate_site::site::Site;
 use quorate_site::up::Access;
 use quorate_site::{Problem, ProblemKind};
 
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::cli::reader::Source;
-use crate::configure::{read_file, replace, write_new_private};
-
-impl From<Problem> for Error {
-    fn from(problem: Problem) -> Self {
-        let (code, exit) = match problem.kind {
-            ProblemKind::Input => (ErrorCode::InvalidFile, Exit::Configuration),
-            ProblemKind::Failed => (ErrorCode::SetUpFailed, Exit::Failed),
-            ProblemKind::NotConfirmed => (ErrorCode::NotConfirmed, Exit::NotConfirmed),
-        };
-        Self::new(code, problem.message, problem.help).exit(exit)
-    }
+/// A site's problem as a verb's error.
+pub fn site_error(problem: Problem) -> Error {
+    let (code, exit) = match problem.kind {
+        ProblemKind::Input => (ErrorCode::InvalidFile, Exit::Configuration),
+        ProblemKind::Failed => (ErrorCode::SetUpFailed, Exit::Failed),
+        ProblemKind::NotConfirmed => (ErrorCode::NotConfirmed, Exit::NotConfirmed),
+    };
+    Error::new(code, problem.message, problem.help).exit(exit)
 }
 
 /// How to reach other hosts.
@@ -74,7 +72,7 @@ impl SiteFiles {
     /// Reads and validates all files.
     pub fn read(path: &Path, new_secrets: NewSecrets) -> Result<Self> {
         let source = Source::read(path)?;
-        let site = Site::parse(&source.name, source.exact_text()?)?;
+        let site = Site::parse(&source.name, source.exact_text()?).map_err(site_error)?;
         for warning in site.warning().into_iter().chain(site.address_warning()) {
             eprintln!("warning: {warning}");
         }
@@ -201,8 +199,11 @@ fn secrets(site: &Site, path: &Path, new_secrets: NewSecrets) -> Result<Secrets>
         Entry::Environment { env } => {
             std::env::var(&env).map_err(|_| format!("the environment variable {env} is not set"))
         }
-    })?;
-    secrets.require_given(site, &source.name)?;
+    })
+    .map_err(site_error)?;
+    secrets
+        .require_given(site, &source.name)
+        .map_err(site_error)?;
     let added = secrets.generate_missing(site);
     if !added.is_empty() && new_secrets == NewSecrets::Save {
         replace(path, &format!("{}\n{added}", text.trim_end()))

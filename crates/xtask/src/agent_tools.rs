@@ -33,79 +33,71 @@ const TOOLS: [&str; 14] = [
 /// The page.
 pub const PAGE: &str = "docs/reference/agent-tools.md";
 
-/// Tests of a tool's answers, in `crates/quorate/src/`: tool, file, test.
+/// Tests of a tool's answers, in `crates/compat/src/`: tool, file, test.
 const ANSWERS: [(&str, &str, &str); 17] = [
-    (
-        "attrd_updater",
-        "compat/tests.rs",
-        "attrd_updater_reads_any_node",
-    ),
+    ("attrd_updater", "tests.rs", "attrd_updater_reads_any_node"),
     (
         "cibadmin",
-        "compat/tests.rs",
+        "tests.rs",
         "cibadmin_shows_what_agents_look_for",
     ),
     (
         "crm_attribute",
-        "compat/tests.rs",
+        "tests.rs",
         "rabbitmq_reads_and_sets_its_attributes",
     ),
-    ("crm_attribute", "compat/tests.rs", "options_of_the_cluster"),
+    ("crm_attribute", "tests.rs", "options_of_the_cluster"),
     (
         "crm_attribute",
-        "compat/tests.rs",
+        "tests.rs",
         "capacities_and_needs_decide_where_a_resource_runs",
     ),
     (
         "crm_master",
-        "compat/tests.rs",
+        "tests.rs",
         "crm_master_scores_the_resource_that_it_is_called_for",
     ),
-    ("crm_mon", "compat/crm_mon.rs", "what_cluster_mon_starts"),
+    ("crm_mon", "crm_mon.rs", "what_cluster_mon_starts"),
     (
         "crm_mon",
-        "view/tests.rs",
+        "tests/crm_mon.rs",
         "crm_mon_as_xml_keeps_to_the_schema",
     ),
     (
         "crm_mon_no_validation",
-        "view/tests.rs",
+        "tests/crm_mon.rs",
         "copies_that_are_alike_go_by_one_name_in_xml",
     ),
     (
         "crm_mon_no_validation",
-        "view/tests.rs",
+        "tests/crm_mon.rs",
         "galera_counts_the_members_of_a_pair",
     ),
-    ("crm_node", "compat/tests.rs", "crm_node_tells_who_is_there"),
+    ("crm_node", "tests.rs", "crm_node_tells_who_is_there"),
+    ("crm_resource", "tests.rs", "crm_resource_locates_and_reads"),
     (
         "crm_resource",
-        "compat/tests.rs",
-        "crm_resource_locates_and_reads",
-    ),
-    (
-        "crm_resource",
-        "compat/tests.rs",
+        "tests.rs",
         "crm_resource_sets_parameters_and_takes_them_out",
     ),
     (
         "crm_resource",
-        "compat/tests.rs",
+        "tests.rs",
         "capacities_and_needs_decide_where_a_resource_runs",
     ),
     (
         "crm_simulate",
-        "commands/simulate.rs",
+        "simulate.rs",
         "the_options_that_scripts_use_are_understood",
     ),
     (
         "ocf_promotion_score",
-        "compat/tests.rs",
+        "tests.rs",
         "galera_reads_bare_values_and_sets_its_score",
     ),
     (
         "pacemakerd",
-        "compat/tests.rs",
+        "tests.rs",
         "pacemakerd_has_a_version_and_no_daemon",
     ),
 ];
@@ -459,8 +451,8 @@ fn page(versions: &[String], calls: &Calls) -> String {
          that agents share) with the options that it gives a tool. `ocf_promotion_score` becomes `crm_attribute -p` or \
          `crm_master -l reboot`, `crm_mon_no_validation` becomes `cibadmin -Q` and `crm_mon`, each with the options given.\n\n\
          Quorate answers all of these names. An option that a tool does not know ends the call with a usage error: an \
-         agent must not get an answer to another question. `tools::agent_options` in `crates/quorate` tests that every tool \
-         and option below is known. The last column names the tests of the tool's answers (`crates/quorate/src/`) and, where \
+         agent must not get an answer to another question. `agent_options` in `crates/compat` tests that every tool \
+         and option below is known. The last column names the tests of the tool's answers (`crates/compat/src/`) and, where \
          there is one, the test that runs the agent itself under load (`crates/e2e/tests/`).\n\n\
          | agent | tool | options | tests |\n|---|---|---|---|\n",
         versions.join(", ")
@@ -547,7 +539,7 @@ mod tests {
     fn every_call_has_a_test() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let in_folder = |folder: &'static str| move |(_, file, test)| (folder, file, test);
-        let answers = ANSWERS.into_iter().map(in_folder("crates/quorate/src"));
+        let answers = ANSWERS.into_iter().map(in_folder("crates/compat/src"));
         let runs = RUNS.into_iter().map(in_folder("crates/e2e/tests"));
         for (folder, file, test) in answers.chain(runs) {
             let source = std::fs::read_to_string(root.join(folder).join(file));

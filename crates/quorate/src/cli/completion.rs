@@ -2,9 +2,10 @@
 
 use clap::{CommandFactory, FromArgMatches};
 use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate};
+use quorate_client::context::Context;
 use quorate_core::state::view::resource_ids;
 
-use crate::cli::context::{Context, Global};
+use crate::cli::global::Global;
 
 /// The variable with which a shell asks for completions.
 pub const VARIABLE: &str = "QUORATE_COMPLETE";
@@ -41,7 +42,7 @@ fn with_names(command: clap::Command) -> clap::Command {
 fn names(nodes: bool, resources: bool) -> Option<Vec<String>> {
     let options = <Global as clap::Args>::augment_args(clap::Command::new("quorate"));
     let global = Global::from_arg_matches(&options.try_get_matches_from(["quorate"]).ok()?).ok()?;
-    let state = crate::view::console::fetch(&Context::new(global))
+    let state = quorate_client::configure::Current::fetch_or_time_out(&Context::from(global))
         .ok()?
         .state;
     let mut names = Vec::from_iter(

@@ -1,11 +1,5 @@
-//! What all verbs share: global options, input files, errors and exit codes, output and progress.
-
-#[macro_use]
-pub mod output;
+//! What all verbs share: global options, shell completion and progress.
 
 pub mod completion;
-pub mod context;
-pub mod error;
-pub mod progress;
-pub mod reader;
+pub mod global;
 pub mod ticker;

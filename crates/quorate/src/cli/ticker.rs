@@ -37,11 +37,6 @@ impl Ticker {
         Self(stages)
     }
 
-    /// One that prints nothing.
-    pub fn silent() -> Self {
-        Self(mpsc::channel().0)
-    }
-
     /// Changes what is printed from now on.
     pub fn stage(&self, stage: impl Into<String>) {
         let _ = self.0.send(stage.into());

@@ -2,20 +2,21 @@
 
 use std::path::{Path, PathBuf};
 
-use quorate_agents::{Runner, Surroundings};
+use quorate_agents::Surroundings;
+use quorate_client::agent::{execute, read_trace, set, trace_into};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::reader::Source;
+use quorate_client::{clock, connection};
 use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
-use quorate_core::base::ids::RunId;
 use quorate_core::manager::orders;
 use quorate_core::state::document;
 use quorate_core::state::facts::{self, Quorum};
 use quorate_model::cib::Cib;
 use quorate_model::crm::{MASK, is_secret, mask_parameter, mask_said};
+use quorate_status::inputs;
 
 use super::directories::Directories;
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::cli::reader::Source;
-use crate::{inputs, view};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -50,9 +51,9 @@ pub struct Args {
 /// Runs it.
 pub fn run(args: Args, context: &Context) -> Result {
     let mut call = match &args.file {
-        Some(path) => call(&read(path)?, inputs::clock(), None, &args)?,
+        Some(path) => call(&read(path)?, clock::now(), None, &args)?,
         None => {
-            let (state, local) = view::fetch(context)?;
+            let (state, local) = connection::fetch(context)?;
             let cib = facts::cib(&state, Quorum::Has, local.wall_ms);
             call(&cib, local.wall_ms / 1000, Some(&local.name), &args)?
         }
@@ -102,52 +103,12 @@ pub fn run(args: Args, context: &Context) -> Result {
     show(&call, &result?, &trace, context)
 }
 
-/// Runs a call on this host for a compatibility tool. Returns the result and, if requested, the agent's trace.
-pub fn run_here(mut call: AgentCall, is_traced: bool) -> Result<(AgentResult, String)> {
-    let scratch = std::env::temp_dir().join(format!("quorate-agent-{}", std::process::id()));
-    if is_traced {
-        trace_into(&mut call, &scratch);
-    }
-    // The daemon keeps the helper tools next to its socket.
-    let socket = Context::of_tool().socket;
-    let tools = socket.with_file_name("tools");
-    let surroundings = Surroundings {
-        tools: tools.is_dir().then_some(tools),
-        socket: Some(socket),
-        runs: scratch.join("runs"),
-        watched: scratch.join("watched"),
-        ..Surroundings::default()
-    };
-    let result = execute(surroundings, call);
-    let trace = read_trace(&scratch.join("trace"));
-    let _ = std::fs::remove_dir_all(&scratch);
-    Ok((result?, trace))
-}
-
-fn trace_into(call: &mut AgentCall, scratch: &Path) {
-    let place = scratch.join("trace").to_string_lossy().into_owned();
-    set(&mut call.parameters, "trace_ra", "1".to_owned());
-    set(&mut call.parameters, "trace_dir", place);
-}
-
 fn read(path: &Path) -> Result<Cib> {
     let source = Source::read(path)?.configuration()?;
     source.refuse_damage()?;
     Ok(Cib {
         configuration: document::derive(&source.text),
         ..Cib::default()
-    })
-}
-
-fn execute(surroundings: Surroundings, call: AgentCall) -> Result<AgentResult> {
-    let failed = |what: String| Error::new(ErrorCode::System, what, "run the command as root");
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(|e| failed(format!("cannot start the event loop: {e}")))?;
-    runtime.block_on(async {
-        let runner = Runner::open(surroundings).map_err(|e| failed(e.to_string()))?;
-        Ok(runner.run(RunId(1), call).await)
     })
 }
 
@@ -163,14 +124,6 @@ fn changes_something(call: &AgentCall) -> bool {
         "metadata",
     ];
     !looks.contains(&call.action.as_str())
-}
-
-/// In place of what the configuration says, or beside it.
-pub fn set(pairs: &mut Vec<(String, String)>, name: &str, value: String) {
-    match pairs.iter_mut().find(|(known, _)| known == name) {
-        Some((_, known)) => *known = value,
-        None => pairs.push((name.to_owned(), value)),
-    }
 }
 
 /// The call as the cluster makes it, but for what was asked to be different.
@@ -275,24 +228,6 @@ fn describe(call: &AgentCall, programs: &[quorate_agents::execute::Invocation]) 
     }
     // Some stand among the options of a parameter that is none.
     mask_said(&text, &call.parameters)
-}
-
-fn read_trace(directory: &Path) -> String {
-    let mut text = String::new();
-    let Ok(kinds) = std::fs::read_dir(directory) else {
-        return text;
-    };
-    for file in kinds
-        .flatten()
-        .filter_map(|kind| std::fs::read_dir(kind.path()).ok())
-        .flatten()
-        .flatten()
-    {
-        text.push_str(&String::from_utf8_lossy(
-            &std::fs::read(file.path()).unwrap_or_default(),
-        ));
-    }
-    text
 }
 
 fn show(call: &AgentCall, result: &AgentResult, trace: &str, context: &Context) -> Result {

@@ -2,11 +2,10 @@
 
 use std::path::PathBuf;
 
+use quorate_client::configure::{Change, Current, apply, barriers, kept, read_file, unreadable};
+use quorate_client::context::Context;
+use quorate_client::error::Result;
 use quorate_model::crm::OnExisting;
-
-use crate::cli::context::Context;
-use crate::cli::error::Result;
-use crate::configure::{Change, Current, apply, barriers, kept, read_file, unreadable};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

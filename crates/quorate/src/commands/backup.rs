@@ -4,14 +4,13 @@ use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use quorate_client::clock;
+use quorate_client::configure::{Current, backups, write_private};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_core::state::ClusterState;
 use quorate_model::crm;
 use serde_json::json;
-
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::configure::{Current, backups, write_private};
-use crate::view::when;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -109,7 +108,7 @@ fn not_onto_a_screen(is_terminal: bool) -> Result<()> {
 /// When the configuration in a backup was replaced by the next one.
 fn date(replaced: SystemTime) -> String {
     let since = replaced.duration_since(UNIX_EPOCH).unwrap_or_default();
-    when::date(i64::try_from(since.as_millis()).unwrap_or(0))
+    clock::date(i64::try_from(since.as_millis()).unwrap_or(0))
 }
 
 #[cfg(test)]

@@ -1,12 +1,11 @@
 //! `quorate ban RESOURCE [NODE]`.
 
+use quorate_client::connection::{self, who};
+use quorate_client::context::Context;
+use quorate_client::error::Result;
 use quorate_core::api::admin::Request;
 use quorate_core::base::ids::NodeName;
-
-use super::duration;
-use crate::cli::context::Context;
-use crate::cli::error::Result;
-use crate::client::{self, who};
+use quorate_status::duration;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -28,5 +27,5 @@ pub fn run(args: Args, context: &Context) -> Result {
         expires_ms: args.expires_ms,
         who: who(),
     };
-    client::change(context, &request)
+    connection::change(context, &request)
 }

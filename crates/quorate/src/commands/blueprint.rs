@@ -3,14 +3,14 @@
 use std::net::{IpAddr, Ipv4Addr, ToSocketAddrs};
 use std::path::PathBuf;
 
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::reader::Source;
 use quorate_site::blueprint::{Blueprint, Host};
 use quorate_site::secrets::{self, Secrets};
 use quorate_site::site::Site;
 
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::cli::reader::Source;
-use crate::site_files::create_all;
+use crate::site_files::{create_all, site_error};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -111,7 +111,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         Kind::SharedDiskMysql => blueprint.shared_disk_mysql(&args.disks),
     };
     let site =
-        Site::parse(&name, &text).map_err(|problem| Error::from(problem).exit(Exit::Usage))?;
+        Site::parse(&name, &text).map_err(|problem| site_error(problem).exit(Exit::Usage))?;
     let mut steps = Vec::new();
     if unresolved.is_empty() {
         if let Some(warning) = site.address_warning() {

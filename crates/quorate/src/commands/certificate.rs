@@ -1,6 +1,9 @@
 //! `quorate certificate`: whose this host's certificate is, and until when.
 
 use jiff::Timestamp;
+use quorate_client::connection::{self, Client};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_core::api::admin::{Access, Lifetime, LocalView, Request, Response};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::{ClusterState, Member, NodeStatus, Presence};
@@ -12,10 +15,6 @@ use quorate_node::renewal;
 use quorate_node::rotation::client::{self as rotation, Participant, Plan, RotationError};
 
 use super::directories::Directories;
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::client::{self, Client};
-use crate::view;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -105,7 +104,7 @@ pub fn run(args: Args, context: &Context) -> Result {
 
 /// Leads all members to a new authority.
 fn rotate(paths: &Paths, without: &[String], context: &Context) -> Result {
-    let (state, local) = view::fetch(context)?;
+    let (state, local) = connection::fetch(context)?;
     if !without.is_empty() && !local.has_quorum {
         return Err(Error::new(
             ErrorCode::NoQuorum,
@@ -113,7 +112,7 @@ fn rotate(paths: &Paths, without: &[String], context: &Context) -> Result {
             "start a majority of the voting nodes, then retry",
         ));
     }
-    let named = |name: &String| client::must_be_member(context, name).map(|name| name.0);
+    let named = |name: &String| connection::must_be_member(context, name).map(|name| name.0);
     let plan = Plan {
         cluster: state.cluster.clone(),
         without: without.iter().map(named).collect::<Result<_>>()?,
@@ -170,15 +169,15 @@ fn members(context: &Context, own: &NodeName) -> Result<Vec<Participant>> {
         name: "#members-asked".to_owned(),
         access: Access::Add(1),
         lifetime: Lifetime::Private,
-        who: client::who(),
+        who: connection::who(),
     };
     let answer = Client::connect(context)?.ask(&note)?;
     match answer {
         Response::Done { index, .. } => {
-            let (state, local) = view::fetch_applied(context, index)?;
+            let (state, local) = connection::fetch_applied(context, index)?;
             Ok(participants(&state, &local))
         }
-        other => Err(client::unexpected(&other)),
+        other => Err(connection::unexpected(&other)),
     }
 }
 
@@ -229,10 +228,9 @@ fn way_on(error: &RotationError, plan: &Plan) -> String {
 #[cfg(test)]
 mod tests {
     use quorate_core::base::ids::LogIndex;
+    use quorate_fixtures::{FakeDaemon, cluster, shows};
 
     use super::*;
-    use crate::fake_daemon::{FakeDaemon, shows};
-    use crate::view::tests::cluster;
 
     /// It would have kept a certificate of an authority that nobody trusts any more.
     #[test]
@@ -254,7 +252,12 @@ mod tests {
                 _ => vec![before],
             }
         });
-        let all = members(&daemon.context, &"n1".into()).unwrap();
+        let context = Context {
+            socket: daemon.socket.clone(),
+            yes: true,
+            ..Context::of_tool()
+        };
+        let all = members(&context, &"n1".into()).unwrap();
         let names: Vec<&str> = all.iter().map(|member| member.name.as_str()).collect();
         assert_eq!(names, ["n1", "n2", "n3", "w"]);
     }

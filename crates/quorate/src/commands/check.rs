@@ -4,6 +4,11 @@ use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
+use quorate_client::configure::replace;
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::host::facts;
+use quorate_client::{connection, inputs, reader};
 use quorate_model::crm::Document;
 use quorate_model::diag::{
     Code, Diagnostic, Example, Severity, Source, Span, apply_fixes, render_brief, unified_diff,
@@ -12,19 +17,13 @@ use quorate_model::input::{Format, LineEnds};
 use quorate_model::lint::{self, Facts};
 use quorate_model::{crm, services, xml};
 use quorate_node::config::NodeConfig;
+use quorate_scheduler::faults::{Depth, matrix_with_progress};
 use quorate_site::site::Site;
 use serde_json::{Value, json};
 
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::cli::reader;
 use crate::cli::ticker::Ticker;
-use crate::configure::replace;
-use crate::host::{facts, option_files};
-use crate::inputs::Inputs;
+use crate::host::option_files;
 use crate::site_files::{NewSecrets, SiteFiles};
-use crate::view;
-use quorate_scheduler::faults::{Depth, matrix_with_progress};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -120,11 +119,11 @@ pub fn run(args: Args, context: &Context) -> Result {
         if checked
             .found
             .iter()
-            .any(crate::configure::inherited::may_be_inherited)
-            && let Ok(current) = crate::configure::Current::fetch(context)
+            .any(quorate_client::configure::inherited::may_be_inherited)
+            && let Ok(current) = quorate_client::configure::Current::fetch(context)
         {
             let running = lint::check(&current.text, &facts).1;
-            crate::configure::inherited::excuse(&mut checked.found, &running);
+            quorate_client::configure::inherited::excuse(&mut checked.found, &running);
         }
         if !args.force {
             crm::keep_root_cause(&mut checked.found);
@@ -212,9 +211,9 @@ fn faults(args: &Args, context: &Context) -> Result {
     let path = &args.files[0];
     let ticker = Ticker::start("reading the configuration and placing its resources");
     let mut inputs = if path.as_os_str() == "live" {
-        Inputs::live(context)?
+        inputs::live(context)?
     } else {
-        Inputs::file(path)?
+        inputs::file(path)?
     };
     let surroundings = &mut inputs.surroundings;
     surroundings
@@ -239,7 +238,7 @@ fn faults(args: &Args, context: &Context) -> Result {
     );
     ticker.stage("writing the report");
     if context.json {
-        let mut report = view::matrix::json(&matrix);
+        let mut report = quorate_status::matrix::json(&matrix);
         report["assumptions"] = serde_json::json!(inputs.notes);
         drop(ticker);
         println!("{report:#}");
@@ -252,7 +251,7 @@ fn faults(args: &Args, context: &Context) -> Result {
                 inputs.surroundings.links
             );
         }
-        print!("{}", view::matrix::text(&matrix));
+        print!("{}", quorate_status::matrix::text(&matrix));
     }
     Ok(
         if matrix.single_points().is_empty() && matrix.idle.is_empty() {
@@ -269,7 +268,7 @@ fn gather(args: &Args, checked: &Checked, context: &Context) -> Result<Facts> {
     if !args.no_host {
         facts = facts::gather(&lint::questions(checked.configuration()));
         // In a running cluster the other members told theirs.
-        if let Ok((state, local)) = view::fetch(context) {
+        if let Ok((state, local)) = connection::fetch(context) {
             facts.hosts.extend(facts::of_peers(&state, &local.name));
             facts.members = facts::members(&state);
         }
@@ -362,7 +361,7 @@ impl Checked {
         let Some(state) = self
             .text
             .contains(crm::MASK)
-            .then(|| view::fetch(context).ok())
+            .then(|| connection::fetch(context).ok())
             .flatten()
             .map(|(state, _)| state)
         else {
@@ -383,7 +382,7 @@ impl Checked {
 
     /// Adds the constraints under which the cluster would never settle.
     fn find_conflict(&mut self) {
-        let options = crate::inputs::options(crate::inputs::clock());
+        let options = quorate_status::inputs::options(quorate_client::clock::now());
         let Some(conflict) = quorate_scheduler::conflict::find(&self.configuration, &options)
         else {
             return;
@@ -490,7 +489,7 @@ fn service_files(
 ) -> Result<(Vec<Checked>, Vec<String>)> {
     let mut texts = Vec::new();
     let nodes = &configuration.configuration.nodes;
-    let own = super::directories::host_name();
+    let own = quorate_client::host::host_name();
     let is_member = |node: &quorate_model::cib::Node| node.uname.eq_ignore_ascii_case(&own);
     let is_named = |path: &Path| {
         let mut named = args
@@ -555,7 +554,7 @@ fn service_files(
     // A service's file alone is compared with the cluster that runs here.
     let is_client = |file: &services::File<'_>| file.kind == services::Kind::OpenStack;
     let is_alone = configuration.text.is_empty() && !args.no_host && files.iter().any(is_client);
-    let live = is_alone.then(|| view::fetch(context).ok()).flatten();
+    let live = is_alone.then(|| connection::fetch(context).ok()).flatten();
     let mut surroundings = match &live {
         Some((state, _)) => services::Surroundings::gather(&state.configuration, &files),
         None => services::Surroundings::gather(&configuration.configuration, &files),

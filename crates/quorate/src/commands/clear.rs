@@ -1,11 +1,10 @@
 //! `quorate clear RESOURCE [NODE]`: take back moves and bans.
 
+use quorate_client::connection::{self, who};
+use quorate_client::context::Context;
+use quorate_client::error::Result;
 use quorate_core::api::admin::Request;
 use quorate_core::base::ids::NodeName;
-
-use crate::cli::context::Context;
-use crate::cli::error::Result;
-use crate::client::{self, who};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -23,5 +22,5 @@ pub fn run(args: Args, context: &Context) -> Result {
         node: args.node.map(NodeName),
         who: who(),
     };
-    client::change(context, &request)
+    connection::change(context, &request)
 }

@@ -2,6 +2,10 @@
 
 use std::path::PathBuf;
 
+use quorate_client::configure::write_new_private;
+use quorate_client::connection::{self, change, who};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_core::api::admin::{Request, Switch};
 use quorate_node::clock;
 use quorate_node::files;
@@ -9,11 +13,6 @@ use quorate_node::pki::authority::Authority;
 use quorate_node::remote::role::Role;
 
 use super::directories::Directories;
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::client::{change, who};
-use crate::configure::write_new_private;
-use crate::view;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -99,7 +98,7 @@ fn add(
 ) -> Result {
     check_name(name)?;
     // Without a daemon nobody knows; then it is he who is told.
-    if view::fetch(context).is_ok_and(|(state, _)| state.revoked.contains(name)) {
+    if connection::fetch(context).is_ok_and(|(state, _)| state.revoked.contains(name)) {
         return Err(Error::new(
             ErrorCode::OperatorRevoked,
             format!(

@@ -5,15 +5,15 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proxy::check::{Check, Settings};
-use quorate_proxy::my_cnf;
-use quorate_proxy::server;
-use quorate_proxy::verdict::Policy;
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::reader::Source;
+use quorate_galera::verdict::Policy;
+use quorate_ocf::clustercheck::check::{Check, Settings};
+use quorate_ocf::clustercheck::server;
+use quorate_ocf::my_cnf;
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::cli::reader::Source;
 use crate::host::option_files;
 
 /// Serve a load balancer's health check: 200 if the local Galera server is available, otherwise 503

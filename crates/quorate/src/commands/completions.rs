@@ -1,10 +1,10 @@
 //! `quorate completions SHELL`.
 
 use clap_complete::env::{Bash, EnvCompleter, Fish, Zsh};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 
 use crate::cli::completion::VARIABLE;
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

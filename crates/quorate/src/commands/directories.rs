@@ -2,10 +2,9 @@
 
 use std::path::PathBuf;
 
+use quorate_client::error::{Error, ErrorCode};
 use quorate_node::config;
 use quorate_node::files::Paths;
-
-use crate::cli::error::{Error, ErrorCode};
 
 /// The three directories.
 #[derive(Debug, Clone, clap::Args)]
@@ -51,12 +50,6 @@ impl Directories {
             runtime: self.runtime.clone(),
         }
     }
-}
-
-/// The host's name.
-pub fn host_name() -> String {
-    std::fs::read_to_string("/proc/sys/kernel/hostname")
-        .map_or_else(|_| "node".to_owned(), |name| name.trim().to_owned())
 }
 
 /// Addresses with their ports.

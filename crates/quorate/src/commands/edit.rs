@@ -2,12 +2,12 @@
 
 use std::io::IsTerminal;
 use std::path::Path;
-use std::process::Command;
 
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::cli::reader::Source;
-use crate::configure::{Change, Current, apply, kept};
+use quorate_client::configure::editor::run_editor;
+use quorate_client::configure::{Change, Current, apply, kept};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::reader::Source;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -75,30 +75,4 @@ fn advice(path: &Path) -> String {
         "your edits are saved in {0}; `quorate apply {0}` merges them with any changes made since and retries",
         path.display()
     )
-}
-
-/// Runs the operator's editor on a file, to its end.
-pub(super) fn run_editor(path: &Path) -> Result<()> {
-    let editor = std::env::var("VISUAL")
-        .or_else(|_| std::env::var("EDITOR"))
-        .unwrap_or_else(|_| "vi".to_owned());
-    let mut words = editor.split_whitespace();
-    let program = words.next().unwrap_or("vi").to_owned();
-    let ended = Command::new(&program).args(words).arg(path).status();
-    let kept = || format!("your edits are saved in {}", path.display());
-    let ended = ended.map_err(|e| {
-        Error::new(
-            ErrorCode::System,
-            format!("cannot run the editor {program}: {e}"),
-            format!("set EDITOR; {}", kept()),
-        )
-    })?;
-    if ended.success() {
-        return Ok(());
-    }
-    Err(Error::new(
-        ErrorCode::ProgramFailed,
-        format!("the editor failed ({ended}); nothing was changed"),
-        kept(),
-    ))
 }

@@ -4,15 +4,14 @@ mod switchover;
 
 use std::time::Duration;
 
+use quorate_client::connection::{self, Client, who};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_core::api::admin::{Access, Lifetime, LocalView, Request};
 use quorate_core::state::ClusterState;
 use quorate_galera::{Cluster, Member, Outcome, Phase};
-
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::client::{Client, who};
-use crate::ocf::galera::log::{Roster, standing};
-use crate::view::{self, galera::Galera};
+use quorate_status::galera::Galera;
+use quorate_status::galera::roster::{Roster, standing};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -49,7 +48,7 @@ enum Action {
 fn parse_wait(text: &str) -> std::result::Result<Duration, String> {
     match text {
         "0" | "0s" => Ok(Duration::ZERO),
-        text => super::duration::parse(text).map(Duration::from_millis),
+        text => quorate_status::duration::parse(text).map(Duration::from_millis),
     }
 }
 
@@ -59,7 +58,7 @@ fn cluster_of(roster: &Roster, state: &ClusterState, local: &LocalView) -> Clust
 
 /// Runs it.
 pub fn run(args: Args, context: &Context) -> Result {
-    let (state, local) = view::fetch(context)?;
+    let (state, local) = connection::fetch(context)?;
     let roster = choose(&state, args.resource.as_deref())?;
     let cluster = cluster_of(&roster, &state, &local);
     let report = Galera::new(&roster, &state, &cluster);

@@ -1,11 +1,10 @@
 //! `quorate history`: what happened, and why.
 
+use quorate_client::context::Context;
+use quorate_client::error::{Exit, Result};
+use quorate_client::{clock, connection};
 use quorate_core::state::view::leaves;
-
-use super::duration;
-use crate::cli::context::Context;
-use crate::cli::error::{Exit, Result};
-use crate::view::{self, history};
+use quorate_status::{duration, history};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -25,7 +24,7 @@ pub struct Args {
 
 /// Shows it.
 pub fn run(args: Args, context: &Context) -> Result {
-    let (state, local) = view::fetch(context)?;
+    let (state, local) = connection::fetch(context)?;
     let from_ms = args.since.map_or(0, |ms| {
         local.wall_ms - i64::try_from(ms).unwrap_or(i64::MAX)
     });
@@ -47,7 +46,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     } else if list.is_empty() {
         println!("No matching events are recorded.");
     } else {
-        print!("{}", history::text(&list));
+        print!("{}", history::text(&list, &clock::zone()));
     }
     Ok(Exit::Done)
 }

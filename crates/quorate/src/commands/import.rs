@@ -2,6 +2,10 @@
 
 use std::path::PathBuf;
 
+use quorate_client::configure::{read_file, to_crm};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::reader::Source;
 use quorate_model::diag::{Code, Diagnostic, Severity};
 use quorate_model::lint::Facts;
 use quorate_model::{crm, drbd};
@@ -10,12 +14,8 @@ use quorate_site::site::Site;
 use quorate_site::up::Remote;
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::cli::reader::Source;
-use crate::configure::{read_file, to_crm};
 use crate::site_check;
-use crate::site_files::{AccessArgs, create_all, imported_path};
+use crate::site_files::{AccessArgs, create_all, imported_path, site_error};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -40,7 +40,7 @@ pub struct Args {
 pub fn run(args: Args, context: &Context) -> Result {
     let (corosync, configuration) = match (&args.from, &args.cib) {
         (Some(host), _) => {
-            let remote = Remote::new(args.access.into())?;
+            let remote = Remote::new(args.access.into()).map_err(site_error)?;
             let read = |command: &str| {
                 remote.run(host, host, command).map_err(|problem| {
                     let help = if problem.help.is_empty() {
@@ -71,9 +71,10 @@ pub fn run(args: Args, context: &Context) -> Result {
     let path = args.output.with_extension("crm");
     let file_name = path.file_name().unwrap_or_default().display().to_string();
     let source = args.corosync.display().to_string();
-    let mut imported = import::site(&source, &corosync, &configuration, &file_name)?;
+    let mut imported =
+        import::site(&source, &corosync, &configuration, &file_name).map_err(site_error)?;
     let name = args.output.display().to_string();
-    let site = Site::parse(&name, &imported.site)?;
+    let site = Site::parse(&name, &imported.site).map_err(site_error)?;
     let text = &imported.configuration;
     create_all(&[
         (&args.output, &imported.site),

@@ -2,15 +2,15 @@
 
 use std::path::PathBuf;
 
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::host::facts;
+use quorate_client::reader::Source;
 use quorate_core::base::bounds::TEXT_BYTES_MAX;
 use quorate_node::config::{self, NodeConfig, Timing};
 use quorate_node::join::{InitPlan, init};
 
 use super::directories::Directories;
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::cli::reader::Source;
-use crate::host::facts;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -41,7 +41,7 @@ pub struct Args {
 
 /// Makes it.
 pub fn run(args: Args, context: &Context) -> Result {
-    let name = args.name.unwrap_or_else(super::directories::host_name);
+    let name = args.name.unwrap_or_else(quorate_client::host::host_name);
     let links = super::directories::complete(&args.addresses)?;
     let configuration = match &args.configuration {
         Some(file) => {

@@ -2,12 +2,13 @@
 
 use std::net::{SocketAddr, UdpSocket};
 
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::host::host_name;
 use quorate_node::join::{JoinError, JoinPlan, join};
 use quorate_node::pki::token::Token;
 
-use super::directories::{Directories, complete, host_name};
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use super::directories::{Directories, complete};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

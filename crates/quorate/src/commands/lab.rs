@@ -5,11 +5,10 @@ mod openstack;
 use std::path::PathBuf;
 
 use clap::Subcommand;
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_lab::vm::{DATA_DISK, SBD_DISK};
 use quorate_lab::{BmcMode, Lab, LabError, LabOptions, Link, example};
-
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -4,16 +4,16 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use quorate_client::configure::{Impact, confirm_effect};
+use quorate_client::connection::{Client, who};
+use quorate_client::context::{Context, SOCKET};
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_core::api::admin::Request;
 use quorate_core::base::ids::NodeName;
 use quorate_node::boot;
 use quorate_node::config::NodeConfig;
 
 use super::directories::Directories;
-use crate::cli::context::{Context, SOCKET};
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::client::{Client, who};
-use crate::configure::{Impact, confirm_effect};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

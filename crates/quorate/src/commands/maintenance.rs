@@ -1,12 +1,11 @@
 //! `quorate maintenance on|off [NODE]`: leave resources alone. That of the whole cluster is its option `maintenance-mode`.
 
+use quorate_client::configure::{Current, backups};
+use quorate_client::connection::{self, who};
+use quorate_client::context::Context;
+use quorate_client::error::Result;
 use quorate_core::api::admin::{Request, Switch};
 use quorate_core::base::ids::NodeName;
-
-use crate::cli::context::Context;
-use crate::cli::error::Result;
-use crate::client::{self, who};
-use crate::configure::{Current, backups};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -43,7 +42,7 @@ pub fn run(args: Args, context: &Context) -> Result {
             "warning: cannot back up the configuration: {reason}"
         ));
     }
-    client::change(
+    connection::change(
         context,
         &Request::Maintenance {
             node: args.node.map(NodeName),

@@ -1,8 +1,9 @@
 //! `quorate metrics`.
 
-use crate::cli::context::Context;
-use crate::cli::error::{Exit, Result};
-use crate::view::{console, metrics};
+use quorate_client::configure::Current;
+use quorate_client::context::Context;
+use quorate_client::error::{Exit, Result};
+use quorate_status::metrics;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -10,8 +11,9 @@ pub struct Args {}
 
 /// Prints what `quorate web` serves at `/metrics`.
 pub fn run(Args {}: Args, context: &Context) -> Result {
-    let current = console::fetch(context);
-    print!("{}", metrics::text(current.as_ref().ok()));
+    let current = Current::fetch_or_time_out(context);
+    let answer = current.as_ref().ok().map(|it| (&it.state, &it.local));
+    print!("{}", metrics::text(answer));
     Ok(match current {
         Ok(_) => Exit::Done,
         Err(error) => {

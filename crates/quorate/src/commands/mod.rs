@@ -22,7 +22,6 @@ pub mod completions;
 pub mod configure;
 pub mod directories;
 pub mod drill;
-pub mod duration;
 pub mod edit;
 pub mod explain;
 pub mod fence;
@@ -39,7 +38,6 @@ pub mod metrics;
 pub mod move_;
 pub mod online;
 pub mod plan;
-pub mod power;
 pub mod property;
 mod ready;
 pub mod recover;
@@ -64,8 +62,8 @@ pub mod up;
 pub mod version;
 pub mod web;
 
-use crate::cli::context::Context;
-use crate::cli::error::Result;
+use quorate_client::context::Context;
+use quorate_client::error::Result;
 
 macro_rules! verbs {
     ($($(#[$meta:meta])* $variant:ident => $module:ident;)*) => {

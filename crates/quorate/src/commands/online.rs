@@ -1,10 +1,9 @@
 //! `quorate online [NODE]`: let a node run resources again.
 
+use quorate_client::connection::{self, who};
+use quorate_client::context::Context;
+use quorate_client::error::Result;
 use quorate_core::api::admin::{Lifetime, Request, Switch};
-
-use crate::cli::context::Context;
-use crate::cli::error::Result;
-use crate::client::{self, who};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -15,9 +14,9 @@ pub struct Args {
 
 /// Asks for it.
 pub fn run(args: Args, context: &Context) -> Result {
-    let node = client::node_or_own(context, args.node)?;
+    let node = connection::node_or_own(context, args.node)?;
     let lifetime = Lifetime::Forever;
-    client::change(
+    connection::change(
         context,
         &Request::Standby {
             node,

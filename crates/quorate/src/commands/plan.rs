@@ -4,16 +4,16 @@ mod pending;
 
 use std::path::PathBuf;
 
+use quorate_client::configure::{
+    Change, Current, Impact, barriers, kept, masked_diff, new_findings, read_file, unmasked,
+};
+use quorate_client::context::Context;
+use quorate_client::error::{Exit, Result};
 use quorate_model::diag::{Severity, without_repeats};
 use serde_json::json;
 
 use super::apply::update;
 use super::check::diagnostic_json;
-use crate::cli::context::Context;
-use crate::cli::error::{Exit, Result};
-use crate::configure::{
-    Change, Current, Impact, barriers, kept, masked_diff, new_findings, read_file, unmasked,
-};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

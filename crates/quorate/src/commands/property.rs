@@ -1,12 +1,9 @@
 //! `quorate property [NAME[=VALUE] ...]`: cluster options.
 
-use quorate_model::crm::{Document, OnExisting};
-use quorate_model::options::{self, CLUSTER};
-use serde_json::{Map, Value, json};
-
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::configure::{Change, Current, apply};
+use quorate_client::configure::{Change, Current, apply, show};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_model::crm::OnExisting;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -48,54 +45,5 @@ pub fn run(args: Args, context: &Context) -> Result {
         };
         return apply(context, &current, &change);
     }
-    show(&document, &asked, context)
-}
-
-/// Shows those that were asked for, with the defaults of what is not set; without names all that are set.
-pub fn show<S: AsRef<str>>(document: &Document, asked: &[S], context: &Context) -> Result {
-    let asked: Vec<&str> = asked.iter().map(AsRef::as_ref).collect();
-    let pairs: Vec<(&str, &str)> = document
-        .configuration()
-        .options
-        .iter()
-        .flat_map(|set| &set.pairs)
-        .map(|pair| (pair.name.as_str(), pair.value.as_deref().unwrap_or("")))
-        .filter(|(name, _)| asked.is_empty() || asked.iter().any(|asked| asked == name))
-        .collect();
-    let mut json_out: Map<String, Value> = pairs
-        .iter()
-        .map(|(name, value)| ((*name).to_owned(), json!(value)))
-        .collect();
-    let mut lines: Vec<String> = pairs
-        .iter()
-        .map(|(name, value)| format!("{name}={value}"))
-        .collect();
-    for name in asked
-        .iter()
-        .filter(|name| !pairs.iter().any(|(known, _)| known == *name))
-    {
-        let Some(option) = options::find(CLUSTER, name) else {
-            let near = quorate_model::diag::nearest(name, CLUSTER.iter().map(|option| option.name));
-            let help = near
-                .map(|near| format!("did you mean `{near}`?"))
-                .unwrap_or_default();
-            return Err(Error::new(
-                ErrorCode::UnknownName,
-                format!("unknown cluster option `{name}`"),
-                help,
-            )
-            .exit(Exit::Usage));
-        };
-        json_out.insert((*name).to_owned(), json!(option.default));
-        lines.push(format!(
-            "{name}={} (default; {})",
-            option.default, option.about
-        ));
-    }
-    if context.json {
-        println!("{}", Value::Object(json_out));
-    } else {
-        lines.iter().for_each(|line| println!("{line}"));
-    }
-    Ok(Exit::Done)
+    show::properties(&document, &asked, context)
 }

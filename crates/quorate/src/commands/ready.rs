@@ -1,14 +1,13 @@
 //! Whether a cluster is well enough to be broken on purpose, by a drill or by `fence check --reset`.
 
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_core::api::admin::LocalView;
 use quorate_core::state::devices;
 use quorate_core::state::facts::{self, Quorum};
 use quorate_core::state::{ClusterState, MemberRole};
 use quorate_model::crm::MASK;
 use quorate_scheduler::plan::{Action, ActionKind};
-
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::view::picture::{NodeLine, Picture};
+use quorate_status::picture::{NodeLine, Picture};
 
 /// Refuses while anything is not as it should be: what breaks then may have nowhere to go.
 pub(super) fn must_be_well(
@@ -72,7 +71,10 @@ fn left_to_do(state: &ClusterState, local: &LocalView) -> Option<String> {
         return None;
     }
     let cib = facts::cib(state, Quorum::Has, local.wall_ms);
-    let plan = quorate_scheduler::schedule(&cib, &crate::inputs::options(local.wall_ms / 1_000));
+    let plan = quorate_scheduler::schedule(
+        &cib,
+        &quorate_status::inputs::options(local.wall_ms / 1_000),
+    );
     let changes_something = |action: &&Action| {
         matches!(
             action.kind,
@@ -170,9 +172,10 @@ fn refuse(why: &str, way_out: &str) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::view::tests::{bad_day, cluster};
     use quorate_core::base::ids::NodeName;
+    use quorate_fixtures::{bad_day, cluster};
+
+    use super::*;
 
     fn refusal((state, local): &(ClusterState, LocalView)) -> String {
         let refused = must_be_well(state, local, &Picture::new(state, local));

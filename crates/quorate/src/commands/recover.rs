@@ -2,17 +2,14 @@
 
 use std::io::IsTerminal;
 
+use quorate_client::connection::{self, who};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::power;
 use quorate_core::api::admin::{LocalView, Request};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
 use quorate_core::state::facts::member_named;
-
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::client::{self, who};
-use crate::view;
-
-use super::power;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -28,7 +25,7 @@ pub struct Args {
 
 /// Recovers.
 pub fn run(args: Args, context: &Context) -> Result {
-    let (state, local) = view::fetch(context)?;
+    let (state, local) = connection::fetch(context)?;
     if let Some(leader) = &local.leader {
         return Err(Error::new(
             ErrorCode::HasQuorum,
@@ -59,7 +56,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         confirm(&warning, &lost)?;
     }
     let request = Request::Recover { lost, who: who() };
-    let exit = client::change(context, &request)?;
+    let exit = connection::change(context, &request)?;
     context.note(
         "Next: check `quorate status`, then replace the lost nodes with `quorate token create` \
          here and `echo TOKEN | quorate join -` on each new machine. A lost node that returns \
@@ -166,9 +163,10 @@ fn confirm(warning: &str, lost: &[NodeName]) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use clap::Parser;
     use quorate_core::base::ids::{LogIndex, Term};
+
+    use super::*;
 
     #[derive(Parser)]
     struct Agent {

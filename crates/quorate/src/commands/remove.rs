@@ -1,11 +1,10 @@
 //! `quorate remove NODE`: take a member out of the cluster.
 
+use quorate_client::configure::{Impact, confirm_effect};
+use quorate_client::connection::{self, who};
+use quorate_client::context::Context;
+use quorate_client::error::Result;
 use quorate_core::api::admin::Request;
-
-use crate::cli::context::Context;
-use crate::cli::error::Result;
-use crate::client::{self, who};
-use crate::configure::{Impact, confirm_effect};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -16,12 +15,12 @@ pub struct Args {
 
 /// Removes it.
 pub fn run(args: Args, context: &Context) -> Result {
-    let node = client::must_be_member(context, &args.node)?;
+    let node = connection::must_be_member(context, &args.node)?;
     let question = format!(
         "Node `{node}` will be removed from the cluster. To return, it must join again with a new token."
     );
     confirm_effect(context, &question, |now| {
         Ok(Impact::removal_text(now, &node))
     })?;
-    client::change(context, &Request::remove(node, who()))
+    connection::change(context, &Request::remove(node, who()))
 }

@@ -7,16 +7,16 @@ use std::process::Command;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use quorate_client::clock;
+use quorate_client::configure::Current;
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_model::crm::{self, MASK};
 use quorate_site::up::Remote;
+use quorate_status::{duration, history};
 use serde_json::json;
 
-use super::duration;
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::configure::Current;
-use crate::site_files::AccessArgs;
-use crate::view::{history, when};
+use crate::site_files::{AccessArgs, site_error};
 
 /// The most lines that are taken from one journal; the newest are kept.
 const JOURNAL_LINES_MAX: usize = 200_000;
@@ -55,12 +55,12 @@ pub fn run(args: Args, context: &Context) -> Result {
             "--since must be longer ago than --until",
         );
     }
-    let current = crate::view::console::fetch(context)?;
+    let current = quorate_client::configure::Current::fetch_or_time_out(context)?;
     let ago = |ms: u64| current.local.wall_ms.saturating_sub_unsigned(ms).max(0);
     let (from_ms, to_ms) = (ago(args.since), ago(args.until.unwrap_or(0)));
     let name = format!(
         "quorate-report-{}",
-        when::date(current.local.wall_ms)
+        clock::date(current.local.wall_ms)
             .replace(' ', "-")
             .replace(':', "")
     );
@@ -72,12 +72,15 @@ pub fn run(args: Args, context: &Context) -> Result {
             "choose another file with --out",
         ));
     }
-    let remote = Remote::new(args.access.into())?;
+    let remote = Remote::new(args.access.into()).map_err(site_error)?;
     let mut events = history::all(&current.state);
     events.retain(|event| (from_ms..=to_ms).contains(&event.at_ms));
     let mut entries = vec![
         ("configuration.crm".to_owned(), crm::mask(&current.text)),
-        ("history.txt".to_owned(), history::text(&events)),
+        (
+            "history.txt".to_owned(),
+            history::text(&events, &clock::zone()),
+        ),
         (
             "history.json".to_owned(),
             format!("{:#}\n", json!({ "history": events })),

@@ -1,11 +1,10 @@
 //! `quorate reprobe [NODE]`: find out anew what runs where.
 
+use quorate_client::connection::{self, who};
+use quorate_client::context::Context;
+use quorate_client::error::Result;
 use quorate_core::api::admin::Request;
 use quorate_core::base::ids::NodeName;
-
-use crate::cli::context::Context;
-use crate::cli::error::Result;
-use crate::client::{self, who};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -16,7 +15,7 @@ pub struct Args {
 
 /// Asks for it.
 pub fn run(args: Args, context: &Context) -> Result {
-    client::change(
+    connection::change(
         context,
         &Request::Reprobe {
             node: args.node.map(NodeName),

@@ -1,8 +1,8 @@
 //! `quorate restart RESOURCE`: stop and start, both done by the cluster.
 
-use crate::cli::context::Context;
-use crate::cli::error::Result;
-use crate::configure::{Wait, restart};
+use quorate_client::configure::{Wait, restart};
+use quorate_client::context::Context;
+use quorate_client::error::Result;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -2,14 +2,15 @@
 
 use std::path::PathBuf;
 
+use quorate_client::configure::{
+    Change, Current, apply, backups, barriers, read_backup, read_file,
+};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Result};
 use quorate_core::api::admin::Switch;
 use quorate_core::state::document;
 use quorate_core::state::facts::is_in_maintenance;
 use quorate_core::state::running::in_maintenance;
-
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Result};
-use crate::configure::{Change, Current, apply, backups, barriers, read_backup, read_file};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -2,13 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::host::facts;
 use quorate_node::daemon::{self, DaemonOptions};
 
 use super::directories::Directories;
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::compat;
-use crate::host::facts;
 
 /// A daemon that ended so soon will do so again.
 const BRIEF: Duration = Duration::from_secs(5);
@@ -57,7 +56,7 @@ fn serve(args: Args) -> Result {
         device_events,
         paths: args.directories.paths(),
         supervisor: vec!["/proc/self/exe".into(), "agent-supervise".into()],
-        tools: compat::list().map(str::to_owned).collect(),
+        tools: quorate_compat::list().map(str::to_owned).collect(),
         program,
     };
     let others = facts::other_managers_here();

@@ -2,15 +2,14 @@
 
 use std::io::IsTerminal;
 
+use quorate_client::configure::{Current, Impact, confirm_shown};
+use quorate_client::connection::{self, who};
+use quorate_client::context::Context;
+use quorate_client::error::Result;
 use quorate_core::api::admin::{Lifetime, Request, Switch};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::devices;
 use quorate_core::state::facts::member_named;
-
-use crate::cli::context::Context;
-use crate::cli::error::Result;
-use crate::client::{self, who};
-use crate::configure::{Current, Impact, confirm_shown};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -24,14 +23,14 @@ pub struct Args {
 
 /// Asks for it.
 pub fn run(args: Args, context: &Context) -> Result {
-    let node = client::node_or_own(context, args.node)?;
+    let node = connection::node_or_own(context, args.node)?;
     let lifetime = if args.until_reboot {
         Lifetime::Reboot
     } else {
         Lifetime::Forever
     };
     warn(context, &node)?;
-    client::change(
+    connection::change(
         context,
         &Request::Standby {
             node,

@@ -1,10 +1,9 @@
 //! `quorate start RESOURCE`: what was stopped by hand may run again.
 
+use quorate_client::configure::{Wait, switch};
+use quorate_client::context::Context;
+use quorate_client::error::Result;
 use quorate_core::api::admin::Switch;
-
-use crate::cli::context::Context;
-use crate::cli::error::Result;
-use crate::configure::{Wait, switch};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -1,12 +1,12 @@
 //! `quorate status`.
 
+use quorate_client::clock;
+use quorate_client::connection::{self, Client};
+use quorate_client::context::Context;
+use quorate_client::error::{Exit, Result};
 use quorate_core::api::admin::Request;
-
-use crate::cli::context::Context;
-use crate::cli::error::{Exit, Result};
-use crate::client::Client;
-use crate::view::picture::Picture;
-use crate::view::{self, text};
+use quorate_status::picture::Picture;
+use quorate_status::text;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -19,7 +19,7 @@ pub struct Args {
 /// Shows it.
 pub fn run(args: Args, context: &Context) -> Result {
     if !args.watch {
-        let (state, local) = view::fetch(context)?;
+        let (state, local) = connection::fetch(context)?;
         let picture = Picture::new(&state, &local);
         print(&picture, context);
         return Ok(if picture.needs_attention() {
@@ -31,7 +31,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let mut client = Client::connect(context)?;
     client.send(&Request::Watch)?;
     loop {
-        let (state, local) = view::decode(client.receive()?)?;
+        let (state, local) = connection::decode(client.receive()?)?;
         if !context.json {
             // Home, and clear to the end of the screen.
             print!("\x1b[H\x1b[J");
@@ -45,6 +45,6 @@ fn print(picture: &Picture, context: &Context) {
         let json = serde_json::to_string(picture).expect("a picture has a JSON form");
         println!("{json}");
     } else {
-        print!("{}", text::status(picture));
+        print!("{}", text::status(picture, &clock::zone()));
     }
 }

@@ -2,16 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_client::configure::{Impact, confirm_effect};
+use quorate_client::connection::{self, who};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_core::api::admin::{Request, Switch};
 use quorate_core::state::ClusterState;
 use quorate_model::cib::Constraint;
 use quorate_model::diag::nearest;
-
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::client::{self, who};
-use crate::configure::{Impact, confirm_effect};
-use crate::view;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -65,7 +63,7 @@ impl Ticket<'_> {
 
 /// Runs it.
 pub fn run(args: Args, context: &Context) -> Result {
-    let state = view::fetch(context)?.0;
+    let state = connection::fetch(context)?.0;
     let tickets = tickets(&state);
     let (ticket, switch) = match args.action {
         Action::List => {
@@ -102,7 +100,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         switch,
         who: who(),
     };
-    client::change(context, &request)
+    connection::change(context, &request)
 }
 
 /// The tickets that a constraint names or that were granted before.

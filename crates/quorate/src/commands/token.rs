@@ -1,5 +1,8 @@
 //! `quorate token create`: what a further node needs to join.
 
+use quorate_client::connection::{Client, who};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_core::api::admin::{Request, Response};
 use quorate_node::clock;
 use quorate_node::config::NodeConfig;
@@ -10,9 +13,6 @@ use quorate_node::pki::token::Token;
 use quorate_node::pki::{authority, random};
 
 use super::directories::Directories;
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::client::{Client, who};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -82,7 +82,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     };
     match Client::connect(context)?.ask(&request)? {
         Response::Done { .. } => {}
-        other => return Err(crate::client::unexpected(&other)),
+        other => return Err(quorate_client::connection::unexpected(&other)),
     }
     if context.json {
         println!(

@@ -2,8 +2,8 @@
 
 use std::io::IsTerminal;
 
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -18,8 +18,8 @@ pub fn run(Args {}: Args, context: &Context) -> Result {
             Error::new(ErrorCode::Usage, "`quorate top` needs a terminal", help).exit(Exit::Usage),
         );
     }
-    crate::view::console::fetch(context)?;
-    crate::view::top::run(context).map_err(|error| {
+    quorate_client::configure::Current::fetch_or_time_out(context)?;
+    quorate_console::top::run(context).map_err(|error| {
         Error::new(
             ErrorCode::Io,
             format!("cannot use the terminal: {error}"),

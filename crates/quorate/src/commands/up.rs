@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Instant;
 
+use quorate_client::configure::read_backup;
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_site::up::{Change, Operator, Options, Progress, up};
 use serde_json::json;
 
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::configure::read_backup;
 use crate::site_check;
-use crate::site_files::{AccessArgs, NewSecrets, SiteFiles};
+use crate::site_files::{AccessArgs, NewSecrets, SiteFiles, site_error};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -70,7 +70,8 @@ pub fn run(args: Args, context: &Context) -> Result {
         files.configuration.as_deref(),
         &options,
         &terminal,
-    )?;
+    )
+    .map_err(site_error)?;
     let seconds = terminal.begun.elapsed().as_secs_f64();
     if context.json {
         println!(

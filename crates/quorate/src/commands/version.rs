@@ -1,13 +1,11 @@
 //! `quorate version`.
 
+use quorate_client::connection::{self, Client, unexpected, who};
+use quorate_client::context::Context;
+use quorate_client::error::{Exit, Result};
 use quorate_core::api::admin::{LocalView, Request, Response};
 use quorate_core::base::level::Level;
 use quorate_core::state::{ClusterState, Member};
-
-use crate::cli::context::Context;
-use crate::cli::error::{Exit, Result};
-use crate::client::{Client, unexpected, who};
-use crate::view;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -26,7 +24,7 @@ pub struct Args {
 pub fn run(args: Args, context: &Context) -> Result {
     let seen = match args.hold.is_some() || args.release {
         true => Some(hold(context, args.hold.map(Level))?),
-        false => view::fetch(context).ok(),
+        false => connection::fetch(context).ok(),
     };
     let version = env!("CARGO_PKG_VERSION");
     if context.json {
@@ -54,7 +52,7 @@ pub fn run(args: Args, context: &Context) -> Result {
 fn hold(context: &Context, hold: Option<Level>) -> Result<(ClusterState, LocalView)> {
     let answer = Client::connect(context)?.ask(&Request::Level { hold, who: who() })?;
     match answer {
-        Response::Done { index, .. } => view::fetch_applied(context, index),
+        Response::Done { index, .. } => connection::fetch_applied(context, index),
         other => Err(unexpected(&other)),
     }
 }
@@ -125,9 +123,9 @@ fn json(version: &str, seen: Option<&(ClusterState, LocalView)>) -> serde_json::
 #[cfg(test)]
 mod tests {
     use quorate_core::base::ids::LogIndex;
+    use quorate_fixtures::{FakeDaemon, shows};
 
     use super::*;
-    use crate::fake_daemon::{FakeDaemon, shows};
 
     /// The leader had answered, and this node had not applied it yet.
     #[test]
@@ -145,7 +143,12 @@ mod tests {
             Request::Watch => vec![shows(&state(8), &local), shows(&state(9), &local)],
             _ => vec![shows(&state(8), &local)],
         });
-        let (seen, _) = hold(&daemon.context, Some(Level(1))).unwrap();
+        let context = Context {
+            socket: daemon.socket.clone(),
+            yes: true,
+            ..Context::of_tool()
+        };
+        let (seen, _) = hold(&context, Some(Level(1))).unwrap();
         assert_eq!(seen.applied, LogIndex(9));
     }
 

@@ -4,12 +4,11 @@ use std::io::IsTerminal;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_console::web::{self, users};
 use quorate_node::remote::role::Role;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
-
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::view::web::{self, users};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -123,7 +122,7 @@ fn read_password() -> Result<String> {
             "",
         )
     })?;
-    Ok(crate::inputs::unmarked(&line)
+    Ok(quorate_client::reader::unmarked(&line)
         .trim_end_matches(['\r', '\n'])
         .to_owned())
 }

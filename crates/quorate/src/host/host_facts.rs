@@ -5,16 +5,17 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
+use quorate_client::connection::Client;
+use quorate_client::context::Context;
+use quorate_client::host::facts;
 use quorate_core::api::admin::{Access, Lifetime, Request, Response};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::facts::{HOST_FACTS, MISSED_AFTER_MS};
 use quorate_model::services;
 use quorate_node::daemon::DeviceEvent;
 
-use crate::cli::context::Context;
-use crate::client::Client;
 use crate::host::fence_reports::Reporter;
-use crate::host::{facts, option_files};
+use crate::host::option_files;
 
 /// Between two looks at the host.
 const LOOK: Duration = Duration::from_secs(60);

@@ -1,8 +1,6 @@
 //! Facts about this machine, for `check` and for the daemon to publish.
 
-pub mod facts;
 pub mod fence_reports;
 pub mod host_facts;
 pub mod option_files;
 mod sbd;
-mod storage;

@@ -5,11 +5,10 @@ use std::io::{BufRead, BufReader, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use quorate_client::reader::Source;
 use quorate_model::cib::Configuration;
 use quorate_model::services::option_file::{Entry, entries};
 use quorate_model::services::{self, FILE_BYTES_MAX, Kind, Readers};
-
-use crate::cli::reader::Source;
 
 /// Where Debian's servers begin to read.
 const FIRST: &str = "/etc/mysql/my.cnf";

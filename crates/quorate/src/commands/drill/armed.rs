@@ -3,8 +3,8 @@
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, Command, Stdio};
 
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Result};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Result};
 
 /// It says that it stands ready. The end of its input is the sign to go, and comes when the drill dies, too.
 const SCRIPT: &str = "echo ready; exec >/dev/null; read -r nothing; exec \"$@\"";

@@ -107,7 +107,7 @@ impl<'a> Forecast<'a> {
                 node: Some(node.to_owned()),
             },
         };
-        let options = crate::inputs::options(wall_ms / 1000);
+        let options = quorate_status::inputs::options(wall_ms / 1000);
         let mut cib = facts::cib(before, Quorum::Has, wall_ms);
         event::apply(&mut cib, &event, options.now).ok()?;
         let steps = settle(&cib, &options).steps;

@@ -3,19 +3,19 @@
 use std::io::Read;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
+use quorate_client::connection::who;
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::power;
 use quorate_core::api::admin::{Lifetime, Request, Switch};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
 use quorate_model::cib::{Primitive, SetKind};
+use quorate_status::picture::Picture;
 
 use super::fault::Drill;
 use super::outlets;
 use super::resource::{self, Place};
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::client::who;
-use crate::commands::power;
-use crate::view::picture::Picture;
 
 /// How the shell on another host is reached where nothing was said.
 const VIA: &str = "ssh -o BatchMode=yes {node}";

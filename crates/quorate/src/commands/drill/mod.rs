@@ -13,7 +13,11 @@ mod watch;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use quorate_client::connection::{self, Client};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_core::state::ClusterState;
+use quorate_status::picture::Picture;
 
 use self::armed::Armed;
 use self::budget::{Budget, Forecast};
@@ -21,14 +25,9 @@ use self::deed::{Deed, Facts, Via};
 use self::fault::Drill;
 use self::probe::Probe;
 use self::problem::Problem;
-use self::watch::{Seen, Watch};
-
 pub(super) use self::watch::wait_whole;
+use self::watch::{Seen, Watch};
 use super::ready;
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::client::Client;
-use crate::view::{self, picture::Picture};
 
 /// A drill gives up after a day, whatever the timeouts allow.
 const WATCH_MAX: Duration = Duration::from_secs(24 * 60 * 60);
@@ -107,7 +106,7 @@ impl Limit {
 
 /// Runs one.
 pub fn run(args: Args, context: &Context) -> Result {
-    let (state, local) = view::fetch(context)?;
+    let (state, local) = connection::fetch(context)?;
     let picture = Picture::new(&state, &local);
     ready::must_be_well(&state, &local, &picture)?;
     let resource = match &args.resource {
@@ -172,8 +171,8 @@ pub fn run(args: Args, context: &Context) -> Result {
         println!("{text}");
     }
     match deed.victim.as_deref() {
-        Some(victim) => crate::configure::confirm_effect(context, &text, |now| {
-            Ok(crate::configure::Impact::of_fencing(now, &victim.into()).text())
+        Some(victim) => quorate_client::configure::confirm_effect(context, &text, |now| {
+            Ok(quorate_client::configure::Impact::of_fencing(now, &victim.into()).text())
         })?,
         None => context.confirm(&text)?,
     }

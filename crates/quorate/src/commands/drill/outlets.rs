@@ -1,10 +1,9 @@
 //! How a machine loses its power: through every outlet that it has.
 
+use quorate_client::power::Reading;
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
 use quorate_core::state::devices;
-
-use crate::commands::power::Reading;
 
 /// The devices of the node's first fencing level that all read its power as on. A machine with two power supplies lives on
 /// one of them.

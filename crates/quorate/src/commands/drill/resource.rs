@@ -4,8 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use quorate_core::state::ClusterState;
 use quorate_model::cib::{Configuration, Primitive, Resource, SetKind};
-
-use crate::view::picture::Picture;
+use quorate_status::picture::Picture;
 
 /// Where a resource is started.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,15 +2,16 @@
 
 use std::time::{Duration, Instant};
 
+use quorate_client::connection;
+use quorate_client::context::Context;
 use quorate_core::api::evidence::FenceOutcome;
 use quorate_core::state::ClusterState;
+use quorate_status::picture::Picture;
 
 use super::fault::{self, Drill, Expectation};
 use super::probe::{Client, Gaps, Probe};
 use super::problem::Problem;
 use super::resource::{self, Place};
-use crate::cli::context::Context;
-use crate::view::{self, picture::Picture};
 
 /// How long a drill waits for its effect to begin.
 const BEGIN_MAX: Duration = Duration::from_secs(30);
@@ -74,7 +75,7 @@ impl Watch<'_> {
         let mut last_state = None;
         let has_ended = loop {
             // A daemon that does not answer says nothing about the service.
-            let fetched = view::fetch(self.context).ok();
+            let fetched = connection::fetch(self.context).ok();
             let place = fetched.as_ref().and_then(|(state, local)| {
                 resource::place(&Picture::new(state, local), self.resource)
             });
@@ -250,7 +251,7 @@ pub(in crate::commands) fn wait_whole(
 ) -> Result<Duration, String> {
     let begun = Instant::now();
     loop {
-        let problem = match view::fetch(context) {
+        let problem = match connection::fetch(context) {
             Ok((state, local)) => {
                 let picture = Picture::new(&state, &local);
                 let absent = picture

@@ -2,22 +2,21 @@
 
 use std::time::{Duration, Instant};
 
+use quorate_client::configure::confirm_effect;
+use quorate_client::connection::{self, Client, who};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::fence::hand_over_lead;
+use quorate_client::power::{self, Reading};
 use quorate_core::api::admin::{FenceAction, Request};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::facts::member_named;
 use quorate_core::state::{ClusterState, devices};
-
-use super::hand_over_lead;
 use quorate_model::fence_agents::SBD_AGENT;
+use quorate_status::picture::Picture;
 
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::client::{Client, who};
 use crate::commands::drill::wait_whole;
-use crate::commands::power::{self, Reading};
 use crate::commands::ready;
-use crate::configure::confirm_effect;
-use crate::view::{self, picture::Picture};
 
 /// What the devices say about one node.
 struct Checked {
@@ -208,7 +207,7 @@ pub(super) fn run(
     reset: bool,
     patience: Duration,
 ) -> Result {
-    let (state, local) = view::fetch(context)?;
+    let (state, local) = connection::fetch(context)?;
     if reset {
         // Before the devices take their time.
         ready::must_be_well(&state, &local, &Picture::new(&state, &local))?;
@@ -278,7 +277,7 @@ pub(super) fn run(
 }
 
 fn is_there(context: &Context, node: &str) -> Result<bool> {
-    let (state, local) = view::fetch(context)?;
+    let (state, local) = connection::fetch(context)?;
     let nodes = Picture::new(&state, &local).nodes;
     let found = nodes
         .iter()
@@ -288,7 +287,7 @@ fn is_there(context: &Context, node: &str) -> Result<bool> {
 
 /// Refuses to reset a node while anything is not well, or where the others could not go on without it.
 fn must_be_ready(context: &Context, node: &str) -> Result<()> {
-    let (state, local) = view::fetch(context)?;
+    let (state, local) = connection::fetch(context)?;
     let picture = Picture::new(&state, &local);
     ready::must_be_well(&state, &local, &picture)?;
     ready::must_be_spared(&state, &picture, node)
@@ -328,7 +327,7 @@ fn reset_all(context: &Context, all: &mut [Checked], own: &str, patience: Durati
         let begun = Instant::now();
         let node = NodeName(one.node.clone());
         let boot = |state: &ClusterState| state.node(&node).map(|it| it.incarnation.boot);
-        let before = boot(&view::fetch(context)?.0);
+        let before = boot(&connection::fetch(context)?.0);
         let request = Request::fence(node.clone(), FenceAction::Reboot, who());
         let mut client = Client::connect(context)?;
         client.timeout(Some(patience));
@@ -361,8 +360,9 @@ fn reset_all(context: &Context, all: &mut [Checked], own: &str, patience: Durati
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use quorate_core::api::admin::Reader;
+
+    use super::*;
 
     fn reading(device: &str, state: &str, readers: &[&str]) -> Reading {
         let mut readers = readers.iter().map(|name| NodeName::from(*name));

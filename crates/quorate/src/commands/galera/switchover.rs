@@ -2,16 +2,15 @@
 
 use std::time::{Duration, Instant};
 
+use quorate_client::connection::{self, Client, who};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_core::api::admin::{Access, Lifetime, LocalView, Request};
 use quorate_core::state::ClusterState;
 use quorate_galera::{Cluster, Kind, Member, Phase};
+use quorate_status::galera::roster::Roster;
 
 use super::{cluster_of, refused, server};
-use crate::cli::context::Context;
-use crate::cli::error::{Error, ErrorCode, Exit, Result};
-use crate::client::{Client, who};
-use crate::ocf::galera::log::Roster;
-use crate::view;
 
 /// How long the move may take. Its preference for the new node ends by itself after this.
 const MOVE_LIMIT: Duration = Duration::from_secs(120);
@@ -20,7 +19,7 @@ const INSPECTION_LIMIT: Duration = Duration::from_secs(3);
 const RETRY_EVERY: Duration = Duration::from_secs(1);
 
 pub fn run(context: &Context, roster: &Roster, node: Option<&str>, wait: Duration) -> Result {
-    let (state, local) = view::fetch(context)?;
+    let (state, local) = connection::fetch(context)?;
     let cluster = cluster_of(roster, &state, &local);
     let Some(resource) = roster.writer_resource(&state) else {
         return Err(Error::new(
@@ -79,9 +78,9 @@ fn inspect(context: &Context, roster: &Roster, target: &str) -> Result<(Cluster,
             let mut asked = roster.writer(state).into_iter().chain([target.to_owned()]);
             asked.all(|node| roster.member(state, &node).health.answer_to(&id).is_some())
         };
-        view::wait_for(context, INSPECTION_LIMIT, &has_answered)?;
+        connection::wait_for(context, INSPECTION_LIMIT, &has_answered)?;
     }
-    let (state, local) = view::fetch(context)?;
+    let (state, local) = connection::fetch(context)?;
     let is_candidate = roster.is_candidate(&state, target);
     Ok((cluster_of(roster, &state, &local), id, is_candidate))
 }
@@ -132,7 +131,7 @@ fn move_writer(context: &Context, roster: &Roster, resource: &str, name: &str) -
         let is_busy = holders.any(|holder| holder.is_open);
         roster.writer(state).as_deref() == Some(name) && !is_busy && local.transition.is_none()
     };
-    let done = view::wait_for(context, MOVE_LIMIT, &is_done)?;
+    let done = connection::wait_for(context, MOVE_LIMIT, &is_done)?;
     let cleared = Client::connect(context)?.ask(&Request::Clear {
         resource: resource.to_owned(),
         node: Some(name.into()),

@@ -1,13 +1,12 @@
 //! What this program's scheduler would do in the cluster as it is. A daemon of another version may have decided otherwise.
 
+use quorate_client::configure::Current;
+use quorate_client::context::Context;
 use quorate_core::state::facts::{Histories, cib_for_plan, is_in_maintenance};
 use quorate_scheduler::plan::{Action, ActionKind};
+use quorate_status::inputs::options;
 use serde::Serialize;
 use serde_json::json;
-
-use crate::cli::context::Context;
-use crate::configure::Current;
-use crate::inputs::options;
 
 /// One change to a resource or a node.
 #[derive(Debug, Serialize)]
@@ -136,9 +135,9 @@ pub fn show(current: &Current, context: &Context) {
 mod tests {
     use quorate_core::base::ids::NodeName;
     use quorate_core::state::{ClusterState, Presence};
+    use quorate_fixtures::{cluster, started};
 
     use super::*;
-    use crate::view::tests::{cluster, started};
 
     /// A cluster whose daemons have left `app` on n1, whatever these statements say.
     fn left_on_n1(statements: &str) -> Current {

@@ -1,0 +1,128 @@
+//! What this member publishes in the cluster's log, and the latest state of the cluster.
+
+use quorate_core::api::admin::Lifetime;
+use quorate_galera::{Cluster, Health, Record};
+use quorate_status::galera::roster::{Roster, WriterMark, standing};
+
+use super::log;
+use crate::call::{Failure, Outcome};
+use crate::daemon::{self, Snapshot};
+
+pub(super) struct OwnRecord {
+    pub roster: Roster,
+    pub name: String,
+    /// What the log should say.
+    pub record: Record,
+    pub health: Health,
+    /// It may be the writer while it serves.
+    pub offers_to_write: bool,
+    snapshot: Snapshot,
+    /// What follows from the snapshot.
+    cluster: Cluster,
+    /// A request has failed, and may still be applied.
+    is_in_doubt: bool,
+}
+
+impl OwnRecord {
+    pub fn load(roster: Roster) -> Outcome<Self> {
+        let snapshot = daemon::current_state()?;
+        let name = snapshot.1.name.clone();
+        let member = roster.member(&snapshot.0, &name);
+        let mut own = Self {
+            roster,
+            name,
+            record: Record {
+                boot: snapshot.1.incarnation.boot.0,
+                ..member.record
+            },
+            health: member.health,
+            offers_to_write: true,
+            snapshot,
+            cluster: Cluster::default(),
+            is_in_doubt: false,
+        };
+        own.derive();
+        Ok(own)
+    }
+
+    /// Takes a newer state, or notes that the daemon is unreachable.
+    pub fn update(&mut self, snapshot: Option<Snapshot>) {
+        match snapshot {
+            Some(snapshot) if snapshot.0.applied >= self.snapshot.0.applied => self.take(snapshot),
+            Some((_, local)) => self.snapshot.1 = local,
+            None => self.snapshot.1.has_quorum = false,
+        }
+    }
+
+    fn take(&mut self, snapshot: Snapshot) {
+        let is_new = snapshot.0.applied != self.snapshot.0.applied;
+        self.snapshot = snapshot;
+        if is_new {
+            self.derive();
+        }
+    }
+
+    fn derive(&mut self) {
+        let (state, local) = &self.snapshot;
+        self.roster.follow(state);
+        self.cluster = (self.roster).cluster(state, &standing(state, local), local.has_quorum);
+    }
+
+    pub fn cluster(&self) -> Cluster {
+        Cluster {
+            has_quorum: self.snapshot.1.has_quorum,
+            ..self.cluster.clone()
+        }
+    }
+
+    /// The name of the `galera-writer` resource.
+    pub fn writer_resource(&self) -> Option<&str> {
+        self.roster.writer_resource(&self.snapshot.0)
+    }
+
+    /// Records the last transaction of this server's time as the writer.
+    pub fn end_writing(&self, seqno: i64) -> Outcome {
+        let mark = self.roster.writer_mark(&self.snapshot.0, &self.name);
+        mark.map_or(Ok(()), |mark| {
+            log::set_writer_mark(
+                &self.roster,
+                &self.name,
+                &WriterMark {
+                    stopped_at: Some(seqno),
+                    ..mark
+                },
+            )
+        })
+    }
+
+    /// Makes the log agree with `record`. Afterwards the state includes the change.
+    pub fn publish(&mut self) -> Outcome {
+        if self.is_in_doubt {
+            self.take(daemon::current_state()?);
+        }
+        self.is_in_doubt = true;
+        let record = serde_json::to_string(&self.record).map_err(Failure::error)?;
+        let health = serde_json::to_string(&self.health).map_err(Failure::error)?;
+        let synced = u8::from(self.record.phase.is_serving() && self.offers_to_write).to_string();
+        // In this order: a server may become the writer only after its term is recorded.
+        for (name, value, lifetime) in [
+            (self.roster.record_attribute(), record, Lifetime::Forever),
+            (self.roster.synced_attribute(), synced, Lifetime::Reboot),
+            (self.roster.health_attribute(), health, Lifetime::Private),
+        ] {
+            let node = self.snapshot.0.node(&self.name.as_str().into());
+            let known = node.and_then(|node| {
+                node.permanent
+                    .get(&name)
+                    .or_else(|| node.transient.get(&name))
+                    .or_else(|| node.private.get(&name))
+            });
+            if known != Some(&value) {
+                let index = daemon::set(&self.name, &name, &value, lifetime)?;
+                self.take(daemon::state_when(|(state, _)| state.applied >= index)?);
+            }
+        }
+        self.is_in_doubt = false;
+        Ok(())
+    }
+}

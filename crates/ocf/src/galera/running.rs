@@ -1,0 +1,244 @@
+//! One run of the server: observes it, carries out each step, and keeps its record up to date.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use quorate_core::api::admin::Lifetime;
+use quorate_galera::{Candidacy, Cluster, History, Kind, Offer, SET_READ_ONLY, Step, Symptom};
+use quorate_status::galera::notice::Notice;
+
+use super::observer::{Observer, QUERY_LIMIT, WORKER_LIMIT};
+use super::supervisor::Supervisor;
+use super::worker::{Pending, Worker, millis};
+use super::{RunFiles, access, arbitrator, files};
+use crate::call::{Failure, Outcome, write_file};
+use crate::sql::Database;
+use crate::{daemon, sessions};
+
+/// How often a changing seqno is reported.
+const REPORT_EVERY: Duration = Duration::from_secs(5);
+/// How long after an attempt to make the server read-only the next one begins. A new sample has shown its effect by then.
+const READ_ONLY_EVERY: Duration = Duration::from_secs(3);
+
+pub struct Running<'s, 'c> {
+    supervisor: &'s mut Supervisor<'c>,
+    observer: Observer,
+    /// A second connection, for a statement that can wait for a client's lock.
+    control: Worker<Database>,
+    read_only: Option<Pending<bool>>,
+    read_only_at: Option<Instant>,
+    candidacy: Candidacy,
+    closed_sessions: BTreeSet<u64>,
+    /// What a bootstrapping server records when it first serves.
+    new_history: Option<History>,
+    has_served: bool,
+    /// When the eviction list last had an entry.
+    evicted_at: Option<Instant>,
+    reported: Option<(i64, Instant)>,
+    socket_filter: Option<String>,
+}
+
+impl<'s, 'c> Running<'s, 'c> {
+    pub fn new(supervisor: &'s mut Supervisor<'c>, new_history: Option<History>) -> Outcome<Self> {
+        let (call, phase) = (supervisor.call, supervisor.own.record.phase);
+        Ok(Self {
+            supervisor,
+            observer: Observer::new(access(call).open()?, phase, call.path("datadir")),
+            control: Worker::new(access(call).open()?),
+            read_only: None,
+            read_only_at: None,
+            candidacy: Candidacy::default(),
+            closed_sessions: BTreeSet::new(),
+            new_history,
+            has_served: false,
+            evicted_at: None,
+            reported: None,
+            socket_filter: None,
+        })
+    }
+
+    /// Returns when the server must be restarted, with the reason.
+    pub fn attend(&mut self) -> Outcome<&'static str> {
+        let transfer_timeout = self.supervisor.call.duration("transfer_timeout")?;
+        loop {
+            self.supervisor.wait()?;
+            let cluster = self.supervisor.own.cluster();
+            self.observe(&cluster);
+            let own = &self.supervisor.own;
+            let limits = own.roster.limits(millis(transfer_timeout));
+            match cluster.step(&own.name, &self.observer.seen, limits) {
+                Step::Continue => {}
+                Step::Evict(uuids) => uuids.iter().for_each(|uuid| self.evict(uuid)),
+                Step::ForgetEvictions => self.set_option("evs.evict="),
+                Step::BecomePrimary => self.set_option("pc.bootstrap=YES"),
+                Step::MakeReadOnly => self.make_read_only(),
+                Step::CloseSessions(holders) => self.close_sessions(holders),
+                Step::Restart => return Ok("The server is outside the primary component"),
+                Step::TakeOut => {
+                    let reason = "it held the cluster in flow control without committing";
+                    self.supervisor.announce(Notice::TakenOut, reason);
+                    return Ok("The server holds the cluster in flow control");
+                }
+                Step::Fail(trouble) => return Err(Failure::error(trouble)),
+            }
+            self.record(&cluster)?;
+            let (now_ms, findings) = (self.observer.now_ms(), &self.observer.seen.findings);
+            let name = self.supervisor.own.name.clone();
+            let offer = (self.candidacy).decide(now_ms, (&cluster, &name), findings, limits);
+            self.supervisor.own.offers_to_write = offer == Offer::Made;
+            if cluster.has_quorum && self.supervisor.own.publish().is_ok() {
+                self.report_seqno();
+            }
+            if let Offer::GivenUp(symptom) = offer {
+                (self.supervisor).announce(Notice::WriterMoved, &symptom.explained(&name).1);
+            }
+            self.announce_read_only();
+        }
+    }
+
+    fn observe(&mut self, cluster: &Cluster) {
+        let disk = (self.supervisor.disk).poll(self.observer.seen.phase.is_serving());
+        let own = &self.supervisor.own;
+        let closed = (cluster.closed_routes.iter())
+            .find(|(node, _)| *node == own.name && cluster.writer.as_ref() == Some(node));
+        let closed = closed.map(|(_, status)| status.as_str());
+        (self.observer).observe(cluster, own.writer_resource(), &disk, closed);
+        if let Some(filter) = &self.observer.socket_filter
+            && self.socket_filter.as_ref() != Some(filter)
+        {
+            let file = RunFiles::of(&self.supervisor.call.resource).socket_filter;
+            self.socket_filter = write_file(&file, filter).ok().map(|()| filter.clone());
+        }
+    }
+
+    fn evict(&mut self, uuid: &str) {
+        if uuid.chars().all(|it| it.is_ascii_hexdigit() || it == '-') {
+            self.set_option(&format!("evs.evict={uuid}"));
+        }
+    }
+
+    /// After a failure, the next step decides again.
+    fn set_option(&mut self, option: &str) {
+        if self.observer.is_busy() {
+            return;
+        }
+        let statement = format!("SET GLOBAL wsrep_provider_options = '{option}'");
+        let done = (self.observer.database).submit(move |it| it.query(&statement, WORKER_LIMIT));
+        self.supervisor.note(&match done.wait(QUERY_LIMIT) {
+            Some(Ok(_)) => format!("Set {option}."),
+            Some(Err(error)) => format!("Cannot set {option}: {error}."),
+            None => format!("Setting {option}; the server has not answered yet."),
+        });
+    }
+
+    /// The statement waits for as long as a client's write or lock is in its way.
+    fn make_read_only(&mut self) {
+        let is_due = (self.read_only_at).is_none_or(|at| at.elapsed() >= READ_ONLY_EVERY);
+        if is_due && self.read_only.is_none() {
+            let set = |database: &mut Database| database.query(SET_READ_ONLY, WORKER_LIMIT).is_ok();
+            self.read_only = Some(self.control.submit(set));
+        }
+    }
+
+    fn announce_read_only(&mut self) {
+        let Some(is_set) = (self.read_only.as_ref()).and_then(|it| it.wait(Duration::ZERO)) else {
+            return;
+        };
+        (self.read_only, self.read_only_at) = (None, Some(Instant::now()));
+        if is_set {
+            let reason = "it was writable, and is not the writer";
+            self.supervisor.announce(Notice::MadeReadOnly, reason);
+        }
+    }
+
+    fn close_sessions(&mut self, mut holders: Vec<(u64, String)>) {
+        holders.retain(|(id, _)| self.closed_sessions.insert(*id));
+        let Some((_, first)) = holders.first() else {
+            return;
+        };
+        let ids = Vec::from_iter(holders.iter().map(|(id, _)| *id));
+        (self.observer.database).submit(|database| sessions::close(database, ids, WORKER_LIMIT));
+        let reason = match holders.len() {
+            1 => format!("the locks of {first} held the cluster in flow control"),
+            count => format!(
+                "the locks of {count} sessions held the cluster in flow control, among them {first}"
+            ),
+        };
+        self.supervisor.announce(Notice::SessionsClosed, &reason);
+    }
+
+    fn report_health(&mut self) {
+        let (seen, restarting) = (&self.observer.seen, self.supervisor.restarting());
+        let health = &mut self.supervisor.own.health;
+        let symptoms = seen.findings.symptoms.iter().map(|(it, _)| it.clone());
+        // A server that is made read-only at once needs no operator.
+        let is_shown = |it: &Symptom| {
+            it.kind != Kind::Writable || seen.findings.lasted_ms(it.kind) >= Some(2_000)
+        };
+        health.symptoms = symptoms.filter(is_shown).chain(restarting).collect();
+        health.inspection.clone_from(&seen.findings.inspection);
+        let by_hand = (seen.view.iter()).filter(|(_, uuid)| seen.unsupervised.contains(uuid));
+        health.unsupervised = by_hand.map(|(name, _)| name.clone()).collect();
+    }
+
+    fn record(&mut self, cluster: &Cluster) -> Outcome {
+        let is_serving = self.observer.seen.phase.is_serving() && self.observer.position.is_some();
+        if is_serving && !std::mem::replace(&mut self.has_served, true) {
+            files::flush(self.supervisor.call)?;
+            self.supervisor.own.record.term += 1;
+            self.supervisor.begin_serving();
+            // It takes its place now, while `max_connections` leaves one.
+            let keep_open = "SET wait_timeout = 31536000";
+            self.control.submit(|it| it.query(keep_open, WORKER_LIMIT));
+        }
+        self.report_health();
+        let (seen, record) = (&self.observer.seen, &mut self.supervisor.own.record);
+        record.phase = seen.phase;
+        record.problem.clone_from(&self.observer.refusal);
+        let Some((uuid, seqno)) = self.observer.position.as_ref().filter(|_| is_serving) else {
+            return Ok(());
+        };
+        let view = Vec::from_iter(seen.view.iter().map(|(name, _)| name.clone()));
+        if !seen.evicted.is_empty() {
+            self.evicted_at = Some(Instant::now());
+        }
+        // An evicted member joins again when it is no longer in the recorded view.
+        if self
+            .evicted_at
+            .is_none_or(|at| at.elapsed() >= arbitrator::FORGETS_WITHIN)
+        {
+            record.view.clone_from(&view);
+        }
+        if let Some(history) = self.new_history.take() {
+            record.history = History {
+                uuid: uuid.clone(),
+                ..history
+            };
+        }
+        // Until its own new epoch is in the log, the log's history is out of date.
+        let history = cluster.history_in_view(&view, *seqno);
+        if history.epoch >= record.history.epoch {
+            record.history = history;
+        }
+        Ok(())
+    }
+
+    fn report_seqno(&mut self) {
+        let Some((_, seqno)) = self.observer.position else {
+            return;
+        };
+        if self
+            .reported
+            .is_none_or(|(known, at)| known != seqno && at.elapsed() >= REPORT_EVERY)
+        {
+            let own = &self.supervisor.own;
+            let _ = daemon::set(
+                &own.name,
+                &own.roster.seqno_attribute(),
+                &seqno.to_string(),
+                Lifetime::Private,
+            );
+            self.reported = Some((seqno, Instant::now()));
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! `ocf:quorate:galera-route`: points the local HAProxy at the writer.
+//!
+//! It is cloned and ordered after the writer. So when the writer moves, every HAProxy closes the old sessions before the new writer starts.
+
+use std::io;
+use std::time::{Duration, Instant};
+
+use quorate_core::api::admin::{Access, Lifetime};
+use quorate_status::galera::roster::{is_managed_on, standing};
+
+use super::call::{Agent, Call, Failure, Outcome, Parameter, remove_file, run_file, write_file};
+use super::daemon;
+use super::galera::log::roster_named;
+use super::haproxy::{Section, Server};
+
+/// HAProxy does not report that a session has ended.
+const POLL_EVERY: Duration = Duration::from_millis(2);
+
+pub const AGENT: Agent = Agent {
+    name: "galera-route",
+    summary: "Sends the clients of the local HAProxy to a Galera cluster's writer",
+    parameters: &[&[
+        super::writer::GALERA,
+        Parameter(
+            "socket",
+            Some("/run/haproxy/admin.sock"),
+            "HAProxy's stats socket, with level admin.",
+        ),
+        Parameter(
+            "section",
+            Some("galera"),
+            "The listen section. Its servers must be named like the nodes.",
+        ),
+        Parameter(
+            "state_file",
+            Some(""),
+            "HAProxy's server-state-file, which keeps the route across a reload.",
+        ),
+        Parameter(
+            "drain",
+            Some("1s"),
+            "How long sessions get to end before a planned change of the writer.",
+        ),
+    ]],
+    reloadable: &[],
+    timeout_s: 20,
+    act: |call, action| match action {
+        "start" => Some(start(call)),
+        "stop" => Some(stop(call)),
+        "monitor" | "status" => Some(monitor(call)),
+        "validate-all" => Some(call.duration("drain").map(drop)),
+        _ => None,
+    },
+};
+
+fn section(call: &Call) -> Section {
+    Section {
+        socket: call.path("socket"),
+        name: call.get("section"),
+    }
+}
+
+fn failure(call: &Call) -> impl Fn(io::Error) -> Failure {
+    move |error| {
+        Failure::error(format!(
+            "cannot control HAProxy through {}: {error}",
+            call.get("socket")
+        ))
+    }
+}
+
+/// The node that this HAProxy must send its clients to.
+fn target(call: &Call) -> Option<String> {
+    std::fs::read_to_string(run_file(&call.resource, "target")).ok()
+}
+
+fn save_state(call: &Call, section: &Section) -> Outcome {
+    match call.get("state_file").as_str() {
+        "" => Ok(()),
+        path => write_file(
+            path.as_ref(),
+            section.ask("show servers state").map_err(failure(call))?,
+        ),
+    }
+}
+
+fn servers(call: &Call) -> Outcome<Vec<Server>> {
+    section(call).servers().map_err(failure(call))
+}
+
+/// Changes whatever differs from the route to `writer`, if `may_change` permits it.
+fn apply(call: &Call, writer: &str, servers: &[Server], may_change: impl Fn() -> bool) -> Outcome {
+    let section = section(call);
+    let Some(target) = servers.iter().find(|it| it.name == writer) else {
+        return Err(Failure::error(format!(
+            "HAProxy's section `{}` has no server named {writer}",
+            section.name
+        )));
+    };
+    let others = Vec::from_iter(
+        servers
+            .iter()
+            .filter(|it| it.name != writer && !it.is_closed),
+    );
+    if others.is_empty() && !target.is_closed && !target.is_draining || !may_change() {
+        return Ok(());
+    }
+    others
+        .iter()
+        .try_for_each(|it| section.close(&it.name))
+        .map_err(failure(call))?;
+    section.open(writer).map_err(failure(call))?;
+    save_state(call, &section)
+}
+
+fn start(call: &Call) -> Outcome {
+    call.duration("drain")?;
+    let (state, _) = daemon::state_at_start(&call.resource)?;
+    let roster = roster_named(&state, &call.get("galera"))?;
+    let none = || {
+        Failure::error("no writer is running; order this resource after the galera-writer resource")
+    };
+    let writer = roster.writer(&state).ok_or_else(none)?;
+    write_file(&run_file(&call.resource, "target"), &writer)?;
+    apply(call, &writer, &servers(call)?, || true)
+}
+
+/// Sessions can end by themselves only while their server works.
+fn is_serving(call: &Call, node: &str) -> bool {
+    daemon::state().is_ok_and(|(state, _)| {
+        let roster = roster_named(&state, &call.get("galera"));
+        roster.is_ok_and(|roster| roster.member(&state, node).is_serving())
+    })
+}
+
+/// Keeps the cluster informed of whether HAProxy's own check has closed the writer. Only a change causes a request.
+fn report(call: &Call, down: Option<&str>) -> Outcome {
+    let reported = run_file(&call.resource, "reported");
+    let (state, local) = match (down, reported.exists()) {
+        (None, false) => return Ok(()),
+        _ => daemon::state()?,
+    };
+    let name = roster_named(&state, &call.get("galera"))?.route_attribute();
+    let access = down.map_or(Access::Delete, |it| Access::Set(it.to_owned()));
+    write_file(&reported, "")?;
+    daemon::change(&local.name, &name, access, Lifetime::Private)?;
+    down.map_or_else(|| remove_file(&reported), |_| Ok(()))
+}
+
+fn close(call: &Call, writer: &str) -> Outcome {
+    let section = section(call);
+    let has_sessions = || {
+        section
+            .servers()
+            .map(|all| all.iter().any(|it| it.sessions > 0))
+    };
+    if is_serving(call, writer) {
+        section.drain(writer).map_err(failure(call))?;
+        let deadline = Instant::now() + call.duration("drain")?;
+        while has_sessions().map_err(failure(call))? && Instant::now() < deadline {
+            std::thread::sleep(POLL_EVERY);
+        }
+    }
+    section.close(writer).map_err(failure(call))?;
+    save_state(call, &section)
+}
+
+fn stop(call: &Call) -> Outcome {
+    // A dead or hung HAProxy is no reason to fence: the former writer becomes read-only in any case.
+    if let Some(Err(failure)) = target(call).map(|writer| close(call, &writer)) {
+        eprintln!("{}", failure.reason);
+        let _ = remove_file(&call.path("state_file"));
+    }
+    let _ = report(call, None);
+    remove_file(&run_file(&call.resource, "target"))
+}
+
+/// Also restores the route after HAProxy was restarted by hand, unless the resource is unmanaged.
+fn monitor(call: &Call) -> Outcome {
+    let writer = target(call).ok_or_else(Failure::not_running)?;
+    let is_managed = || match daemon::state() {
+        Ok((state, local)) => is_managed_on(&standing(&state, &local), &call.resource, &local.name),
+        Err(_) => true,
+    };
+    let servers = servers(call)?;
+    apply(call, &writer, &servers, is_managed)?;
+    let target = servers.iter().find(|it| it.name == writer);
+    let _ = report(call, target.and_then(|it| it.down.as_deref()));
+    Ok(())
+}

@@ -1,0 +1,229 @@
+//! The state of each `ocf:quorate:galera` cluster, for `status` and `galera report`.
+
+pub mod notice;
+pub mod roster;
+
+use std::fmt::Write as _;
+
+use quorate_core::state::ClusterState;
+use quorate_galera::{Cluster, Data, Member, Outcome, Phase, Problem};
+use quorate_scheduler::standing::Standing;
+use serde::Serialize;
+
+use super::picture::Blocked;
+use super::resources::is_instance;
+use crate::galera::roster::{Roster, TIMEOUT_DEFAULT};
+
+/// One Galera cluster.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Galera {
+    /// The id of its `galera` resource.
+    pub resource: String,
+    /// The node on which the writer has started.
+    pub writer: Option<String>,
+    /// The cluster's state UUID.
+    pub uuid: Option<String>,
+    /// The servers, then the arbitrator.
+    pub members: Vec<MemberLine>,
+    /// The server that bootstraps now.
+    pub bootstraps: Option<String>,
+    /// What needs an operator.
+    pub blocked: Vec<Blocked>,
+    /// The same, with the node and the effect of each.
+    #[serde(skip)]
+    pub problems: Vec<Problem>,
+}
+
+/// A server or the arbitrator.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct MemberLine {
+    /// Its node.
+    pub node: String,
+    /// What it is doing.
+    pub state: Phase,
+    /// Its last transaction.
+    pub seqno: Option<i64>,
+    /// The state UUID of its data.
+    pub uuid: Option<String>,
+    /// What its files are worth, if it is a server that does not run.
+    pub data: Option<&'static str>,
+    /// The members of its last primary view.
+    pub last_view: Vec<String>,
+}
+
+fn state_name(phase: Phase) -> String {
+    serde_json::json!(phase)
+        .as_str()
+        .unwrap_or_default()
+        .to_owned()
+}
+
+fn data_name(data: Data) -> &'static str {
+    match data {
+        Data::At(_) => "usable",
+        Data::Unknown => "unknown",
+        Data::Zero => "zero-uuid",
+        Data::Foreign => "foreign-uuid",
+        Data::Diverged => "diverged",
+    }
+}
+
+fn invalid_timeout((name, value): (&str, &String)) -> Problem {
+    Problem {
+        code: "galera-invalid-timeout",
+        node: None,
+        stops_writes: false,
+        why: format!(
+            "`{name}` must be a time such as 30s, found `{value}`; {TIMEOUT_DEFAULT} applies"
+        ),
+        fix: "correct the parameter with `quorate edit`".to_owned(),
+    }
+}
+
+impl Galera {
+    pub(crate) fn all(state: &ClusterState, standing: &Standing, has_quorum: bool) -> Vec<Self> {
+        let galera = |it: &Roster| Self::new(it, state, &it.cluster(state, standing, has_quorum));
+        Roster::all(state).iter().map(galera).collect()
+    }
+
+    /// The state of the cluster that a roster describes.
+    pub fn new(roster: &Roster, state: &ClusterState, cluster: &Cluster) -> Self {
+        let (election, history) = (cluster.election(), cluster.history());
+        let line = |(index, member): (usize, &Member)| {
+            // Without quorum a member cannot record that it has stopped.
+            let node = member.name.as_str().into();
+            let is_held = state.held_by(&node).any(|id| is_instance(id, &roster.id));
+            let phase = match cluster.has_quorum || is_held {
+                true => member.phase(),
+                false => Phase::Stopped,
+            };
+            let recovered = member.health.recovered.as_ref();
+            let position = recovered.or(member.record.position.as_ref());
+            MemberLine {
+                node: member.name.clone(),
+                state: phase,
+                seqno: if phase.is_serving() {
+                    roster.seqno(state, &member.name)
+                } else {
+                    position.map(|it| it.seqno)
+                }
+                .filter(|_| index < cluster.servers.len()),
+                uuid: if phase.is_serving() {
+                    Some(history.uuid.clone())
+                } else {
+                    position.map(|it| it.uuid.clone())
+                }
+                .filter(|_| index < cluster.servers.len()),
+                data: election
+                    .data
+                    .get(index)
+                    .filter(|_| !phase.is_running())
+                    .map(|data| data_name(*data)),
+                last_view: member.record.view.clone(),
+            }
+        };
+        let mut problems = cluster.problems(&roster.id);
+        problems.extend(roster.invalid_timeouts().map(invalid_timeout));
+        let blocked = |problem: &Problem| Blocked {
+            what: roster.id.clone(),
+            code: problem.code,
+            why: problem.why.clone(),
+            way_out: problem.fix.clone(),
+        };
+        Self {
+            resource: roster.id.clone(),
+            writer: roster.writer(state),
+            members: cluster.members().enumerate().map(line).collect(),
+            uuid: Some(history.uuid.clone()).filter(|it| !it.is_empty()),
+            bootstraps: match &election.outcome {
+                Outcome::Winner(name) => Some(name.clone()),
+                _ => None,
+            },
+            blocked: problems.iter().map(blocked).collect(),
+            problems,
+        }
+    }
+
+    fn name_width(&self) -> usize {
+        self.members
+            .iter()
+            .map(|member| member.node.len())
+            .max()
+            .unwrap_or(0)
+            .max(4)
+    }
+
+    /// The section of `status`.
+    pub fn summary(&self) -> String {
+        let writer = self
+            .writer
+            .as_ref()
+            .map_or_else(|| "no writer".to_owned(), |name| format!("writer {name}"));
+        let (mut text, width) = (
+            format!("Galera {}: {writer}\n", self.resource),
+            self.name_width(),
+        );
+        for member in &self.members {
+            let seqno = member
+                .seqno
+                .map(|seqno| format!("seqno {seqno}"))
+                .unwrap_or_default();
+            let _ = writeln!(
+                text,
+                "{}",
+                format!(
+                    "  {:width$}  {:13}  {seqno}",
+                    member.node,
+                    state_name(member.state)
+                )
+                .trim_end()
+            );
+        }
+        text
+    }
+
+    /// The table of `galera report`.
+    pub fn table(&self) -> String {
+        let width = self.name_width();
+        let row = |cells: [&str; 6]| {
+            let [node, state, data, uuid, seqno, view] = cells;
+            format!("  {node:width$}  {state:13}  {data:12}  {uuid:36}  {seqno:>10}  {view}")
+                .trim_end()
+                .to_owned()
+                + "\n"
+        };
+        let or_dash = |text: Option<&str>| text.unwrap_or("-").to_owned();
+        let mut text = format!(
+            "Galera {}: state UUID {}, writer {}\n",
+            self.resource,
+            or_dash(self.uuid.as_deref()),
+            or_dash(self.writer.as_deref())
+        );
+        text += &row([
+            "node",
+            "state",
+            "data",
+            "UUID",
+            "seqno",
+            "last primary view",
+        ]);
+        for member in &self.members {
+            let seqno = member.seqno.map(|it| it.to_string());
+            text += &row([
+                &member.node,
+                &state_name(member.state),
+                &or_dash(member.data),
+                &or_dash(member.uuid.as_deref()),
+                &or_dash(seqno.as_deref()),
+                &member.last_view.join(" "),
+            ]);
+        }
+        if let Some(winner) = &self.bootstraps {
+            let _ = writeln!(text, "{winner} bootstraps the cluster.");
+        }
+        for item in &self.blocked {
+            let _ = writeln!(text, "BLOCKED: {}\n  -> {}", item.why, item.way_out);
+        }
+        text
+    }
+}

@@ -1,0 +1,316 @@
+//! A Galera cluster's data in the replicated log. All of it is node attributes, named after the `galera` resource:
+//!
+//! | attribute | lifetime | value |
+//! |---|---|---|
+//! | `#ID-member` | permanent | the member's [`Record`](quorate_galera::Record) |
+//! | `#ID-writer` | permanent | a [`WriterMark`] |
+//! | `ID-accept-loss` | permanent | the epoch in which an operator has chosen this server |
+//! | `ID-synced` | until a reboot | 1 while the server can be the writer |
+//! | `ID-seqno` | private | its last transaction, for display |
+//! | `#ID-health` | private | the member's [`Health`] |
+//! | `#ID-inspect` | private | on the next writer: a switchover's request for an inspection |
+//! | `#ID-route` | private | the result of HAProxy's check, while it takes the writer for dead |
+
+use quorate_core::api::admin::LocalView;
+use quorate_core::api::evidence::Evidence;
+use quorate_core::state::facts::{self, Quorum};
+use quorate_core::state::{ClusterState, NodeStatus, Presence};
+use quorate_galera::{Cluster, Health, Host, LastWriter, Limits, Member};
+use quorate_model::cib::{Primitive, SetKind};
+use quorate_scheduler::standing::{self, Standing};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+/// The agent of the servers and the arbitrator.
+pub const MEMBER_AGENT: &str = "galera";
+/// The agent of the writer.
+pub const WRITER_AGENT: &str = "galera-writer";
+
+/// The parameters that a running supervisor reads from the configuration. An invalid one must not stop every server, so the default
+/// applies and `status` shows it.
+const TIMEOUTS: [&str; 2] = ["commit_timeout", "flow_control_timeout"];
+/// The default of `commit_timeout` and `flow_control_timeout`.
+pub const TIMEOUT_DEFAULT: &str = "15s";
+
+/// That a server is or was the writer.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct WriterMark {
+    /// An index of the log when it began. The greatest one is the most recent writer's.
+    pub since: u64,
+    /// Its last transaction, if it has stopped being the writer.
+    pub stopped_at: Option<i64>,
+}
+
+/// A `galera` resource and its nodes.
+#[derive(Debug, Clone)]
+pub struct Roster {
+    /// The id of the resource.
+    pub id: String,
+    /// The nodes with a database server.
+    pub servers: Vec<String>,
+    /// The node with the arbitrator.
+    pub arbitrator: Option<String>,
+    /// The values of [`TIMEOUTS`], as they are written.
+    timeouts: [String; 2],
+}
+
+/// The configuration with its defaults and rules applied.
+pub fn standing(state: &ClusterState, local: &LocalView) -> Standing {
+    let cib = facts::cib(state, Quorum::Has, local.wall_ms);
+    standing::of(&cib, &crate::inputs::options(local.wall_ms / 1_000))
+}
+
+/// Whether the cluster may act on a resource on a node. It may stop one that is no longer configured.
+pub fn is_managed_on(standing: &Standing, resource: &str, node: &str) -> bool {
+    let instances = standing.resources.get(resource).map_or(&[][..], |it| it);
+    let own = (instances.iter()).find(|it| it.nodes.iter().any(|name| name == node));
+    let may_be_placed = || instances.is_empty() || instances.iter().any(|it| it.is_managed);
+    !standing.settings.is_maintenance
+        && !standing.nodes.get(node).is_some_and(|it| it.is_maintenance)
+        && own.map_or_else(may_be_placed, |it| it.is_managed)
+}
+
+fn is_disabled(standing: &Standing, resource: &str) -> bool {
+    let mut instances = standing.resources.get(resource).into_iter().flatten();
+    standing.settings.stops_all || instances.all(|it| it.target_role == Some("Stopped"))
+}
+
+/// The primitives that use one of Quorate's agents.
+fn primitives<'s>(state: &'s ClusterState, agent: &str) -> Vec<&'s Primitive> {
+    let mut found = Vec::new();
+    quorate_scheduler::source::each_primitive(&state.configuration, &mut |primitive| {
+        if primitive.provider.as_deref() == Some("quorate")
+            && primitive.agent.as_deref() == Some(agent)
+        {
+            found.push(primitive);
+        }
+    });
+    found
+}
+
+fn parameter<'p>(primitive: &'p Primitive, name: &str) -> &'p str {
+    let sets = primitive
+        .sets
+        .iter()
+        .filter(|set| set.kind == SetKind::Instance);
+    let pair = sets
+        .flat_map(|set| &set.pairs)
+        .find(|pair| pair.name == name);
+    pair.and_then(|pair| pair.value.as_deref())
+        .unwrap_or_default()
+}
+
+fn permanent<T: DeserializeOwned>(node: Option<&NodeStatus>, name: &str) -> Option<T> {
+    serde_json::from_str(node?.permanent.get(name)?).ok()
+}
+
+impl Roster {
+    /// From the values of the agent's parameters.
+    pub fn new(id: &str, servers: &str, arbitrator: &str) -> Self {
+        Self {
+            id: id.to_owned(),
+            servers: servers
+                .split([' ', ','])
+                .filter(|it| !it.is_empty())
+                .map(str::to_owned)
+                .collect(),
+            arbitrator: Some(arbitrator.to_owned()).filter(|it| !it.is_empty()),
+            timeouts: Default::default(),
+        }
+    }
+
+    /// The timeouts that are set, but are not times, each with its value.
+    pub(crate) fn invalid_timeouts(&self) -> impl Iterator<Item = (&'static str, &String)> {
+        let is_invalid =
+            |it: &str| !it.is_empty() && quorate_model::times::milliseconds(it).is_none();
+        (TIMEOUTS.into_iter().zip(&self.timeouts)).filter(move |(_, value)| is_invalid(value))
+    }
+
+    /// The time limits that a supervisor applies.
+    pub fn limits(&self, transfer_ms: u64) -> Limits {
+        let [commit_ms, flow_control_ms] = self.timeouts.each_ref().map(|value| {
+            let values = [value, TIMEOUT_DEFAULT].into_iter();
+            let ms = values.filter_map(quorate_model::times::milliseconds).next();
+            ms.filter(|ms| *ms > 0).unwrap_or(u64::MAX)
+        });
+        Limits {
+            transfer_ms,
+            commit_ms,
+            flow_control_ms,
+        }
+    }
+
+    /// Those that are configured.
+    pub fn all(state: &ClusterState) -> Vec<Self> {
+        let roster = |it: &Primitive| Self {
+            timeouts: TIMEOUTS.map(|name| parameter(it, name).to_owned()),
+            ..Self::new(
+                &it.id,
+                parameter(it, "servers"),
+                parameter(it, "arbitrator"),
+            )
+        };
+        primitives(state, MEMBER_AGENT)
+            .into_iter()
+            .map(roster)
+            .collect()
+    }
+
+    /// The configured one with this id.
+    pub fn named(state: &ClusterState, id: &str) -> Option<Self> {
+        Self::all(state).into_iter().find(|roster| roster.id == id)
+    }
+
+    /// Takes the list of servers from the configuration, so that all members decide on the same one. A deleted resource keeps its list.
+    pub fn follow(&mut self, state: &ClusterState) {
+        let configured = Self::named(state, &self.id);
+        if let Some(configured) = configured.filter(|it| !it.servers.is_empty()) {
+            (self.servers, self.timeouts) = (configured.servers, configured.timeouts);
+        }
+    }
+
+    /// The name of its `galera-writer` resource.
+    pub fn writer_resource<'s>(&self, state: &'s ClusterState) -> Option<&'s str> {
+        let mut all = primitives(state, WRITER_AGENT).into_iter();
+        all.find(|it| parameter(it, "galera") == self.id)
+            .map(|it| it.id.as_str())
+    }
+
+    /// The node on which the writer has started.
+    pub fn writer(&self, state: &ClusterState) -> Option<String> {
+        let mut holders = state.holders_of(self.writer_resource(state)?);
+        let (node, holder) = holders.next()?;
+        (!holder.is_open && holders.next().is_none()).then(|| node.0.clone())
+    }
+
+    /// The name of the attribute with which an operator chooses a server.
+    pub fn accept_loss_attribute(&self) -> String {
+        format!("{}-accept-loss", self.id)
+    }
+
+    /// The name of the attribute that holds a [`WriterMark`].
+    pub fn writer_attribute(&self) -> String {
+        format!("#{}-writer", self.id)
+    }
+
+    /// The mark of a node that is or was the writer.
+    pub fn writer_mark(&self, state: &ClusterState, node: &str) -> Option<WriterMark> {
+        permanent(state.node(&node.into()), &self.writer_attribute())
+    }
+
+    /// The name of the attribute that holds a member's record.
+    pub fn record_attribute(&self) -> String {
+        format!("#{}-member", self.id)
+    }
+
+    /// The name of the attribute that holds a member's health.
+    pub fn health_attribute(&self) -> String {
+        format!("#{}-health", self.id)
+    }
+
+    /// The name of the attribute that requests an inspection.
+    pub fn inspection_attribute(&self) -> String {
+        format!("#{}-inspect", self.id)
+    }
+
+    /// The name of the attribute that holds the result of HAProxy's check.
+    pub fn route_attribute(&self) -> String {
+        format!("#{}-route", self.id)
+    }
+
+    /// Whether the server on a node offers to be the writer.
+    pub fn is_candidate(&self, state: &ClusterState, node: &str) -> bool {
+        let node = state.node(&node.into());
+        let value = node.and_then(|it| it.transient.get(&self.synced_attribute()));
+        value.is_some_and(|it| it == "1")
+    }
+
+    /// The name of the attribute with which a server offers to be the writer.
+    pub fn synced_attribute(&self) -> String {
+        format!("{}-synced", self.id)
+    }
+
+    /// The name of the attribute that holds a server's last transaction.
+    pub fn seqno_attribute(&self) -> String {
+        format!("{}-seqno", self.id)
+    }
+
+    /// The last transaction that a running server has reported.
+    pub fn seqno(&self, state: &ClusterState, node: &str) -> Option<i64> {
+        state
+            .node(&node.into())?
+            .private
+            .get(&self.seqno_attribute())?
+            .parse()
+            .ok()
+    }
+
+    /// A member, apart from what the configuration says about its node.
+    pub fn member(&self, state: &ClusterState, name: &str) -> Member {
+        let node = state.node(&name.into());
+        let evidence = node
+            .and_then(|node| node.certificate.as_ref())
+            .map(|it| it.evidence);
+        Member {
+            name: name.to_owned(),
+            record: permanent(node, &self.record_attribute()).unwrap_or_default(),
+            host: match node.map(|node| node.presence) {
+                Some(Presence::Online) => Host::Online,
+                Some(Presence::Fenced) if evidence.is_some_and(|it| it != Evidence::Device) => {
+                    Host::Fenced
+                }
+                Some(Presence::Fenced) => Host::Isolated,
+                _ => Host::Offline,
+            },
+            boot: state.boot(&name.into()).0,
+            forced_in: permanent(node, &self.accept_loss_attribute()),
+            health: self.health(node).unwrap_or_default(),
+            is_managed: true,
+            is_standby: false,
+        }
+    }
+
+    fn health(&self, node: Option<&NodeStatus>) -> Option<Health> {
+        let node = node.filter(|it| it.presence == Presence::Online)?;
+        serde_json::from_str(node.private.get(&self.health_attribute())?).ok()
+    }
+
+    /// The input of the decisions in `quorate_galera`.
+    pub fn cluster(&self, state: &ClusterState, standing: &Standing, has_quorum: bool) -> Cluster {
+        let marks = self
+            .servers
+            .iter()
+            .filter_map(|name| Some((name, self.writer_mark(state, name)?)));
+        let last = marks.max_by_key(|(_, mark)| mark.since);
+        let member = |name: &String| Member {
+            is_managed: is_managed_on(standing, &self.id, name),
+            is_standby: standing.nodes.get(name).is_some_and(|it| it.is_standby),
+            ..self.member(state, name)
+        };
+        let (writer, writer_resource) = (self.writer(state), self.writer_resource(state));
+        let of_each_node = |attribute: String| {
+            let online = (state.nodes.iter()).filter(|(_, it)| it.presence == Presence::Online);
+            online.filter_map(move |(name, node)| {
+                Some((name.0.clone(), node.private.get(&attribute)?.clone()))
+            })
+        };
+        let closed_routes = of_each_node(self.route_attribute());
+        Cluster {
+            servers: self.servers.iter().map(member).collect(),
+            arbitrator: self.arbitrator.as_ref().map(member),
+            last_writer: last.map(|(name, mark)| LastWriter {
+                name: name.clone(),
+                stopped_at: mark.stopped_at,
+            }),
+            has_quorum,
+            is_disabled: is_disabled(standing, &self.id),
+            needs_writer: writer_resource.is_some_and(|id| !is_disabled(standing, id)),
+            is_writer_managed: writer_resource.is_some_and(|id| {
+                is_managed_on(standing, id, writer.as_deref().unwrap_or_default())
+            }),
+            closed_routes: closed_routes.filter(|_| writer.is_some()).collect(),
+            inspections: of_each_node(self.inspection_attribute()).collect(),
+            writer,
+        }
+    }
+}

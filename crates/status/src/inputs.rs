@@ -1,0 +1,165 @@
+//! What a decision is explained for: the running cluster, or a file.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_core::api::admin::LocalView;
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::facts::{self, Quorum};
+use quorate_core::state::{ClusterState, MemberRole};
+use quorate_core::state::{devices, document};
+use quorate_model::cib::{Cib, Primitive};
+use quorate_model::{crm, xml};
+use quorate_scheduler::converge;
+use quorate_scheduler::faults::Surroundings;
+use quorate_scheduler::pacemaker::decision_time;
+
+/// Links that a node is supposed to have where nothing says otherwise.
+const LINKS: usize = 2;
+
+/// Everything that a decision rests on.
+pub struct Inputs {
+    /// Configuration and status.
+    pub cib: Cib,
+    /// When it is decided.
+    pub options: quorate_scheduler::Options,
+    /// The configuration's text, as it was written.
+    pub text: String,
+    /// What the text is called.
+    pub name: String,
+    /// The running cluster, where it is one.
+    pub live: Option<(ClusterState, LocalView)>,
+    /// What the configuration does not say.
+    pub surroundings: Surroundings,
+    /// What was supposed.
+    pub notes: Vec<String>,
+}
+
+/// Why nothing can be decided from a text.
+#[derive(Debug)]
+pub struct Unusable {
+    /// What is wrong.
+    pub reason: String,
+    /// What to do.
+    pub help: &'static str,
+}
+
+impl Inputs {
+    /// The running cluster, as one daemon knows it.
+    pub fn of_state(state: ClusterState, local: LocalView) -> Self {
+        let quorum = if local.has_quorum {
+            Quorum::Has
+        } else {
+            Quorum::Lost
+        };
+        let mut links_of = BTreeMap::new();
+        let mut witnesses = Vec::new();
+        for (name, member) in &state.members {
+            if member.is_witness && member.role == MemberRole::Voter {
+                witnesses.push(name.0.clone());
+            } else if !member.is_witness {
+                links_of.insert(name.0.clone(), member.addresses.len().max(1));
+            }
+        }
+        let cib = facts::cib(&state, quorum, local.wall_ms);
+        let unfenced = unfenced(&state, &cib);
+        Self {
+            cib,
+            options: options(local.wall_ms / 1000),
+            // Explanations print its lines.
+            text: crm::mask(&state.document.text),
+            name: "configuration".to_owned(),
+            surroundings: Surroundings {
+                witnesses,
+                links_of,
+                links: LINKS,
+                unfenced,
+            },
+            live: Some((state, local)),
+            notes: Vec::new(),
+        }
+    }
+
+    /// The text of a file: an information base with its status, or a configuration alone (all its nodes are up then).
+    /// `clock` is the time in seconds since 1970.
+    pub fn of_text(name: String, text: String, clock: i64) -> Result<Self, Unusable> {
+        let mut cib = if text.trim_start().starts_with('<') {
+            xml::read::read(&text).map_err(|e| Unusable {
+                reason: format!("{name}: {e}"),
+                help: "check it with `xmllint --noout`",
+            })?
+        } else {
+            Cib {
+                configuration: crm::parse(&text).0.into_configuration(),
+                ..Cib::default()
+            }
+        };
+        let now = decision_time(&cib, None, clock).unwrap_or(clock);
+        let mut notes = Vec::new();
+        if cib.status.nodes.is_empty() {
+            if cib.configuration.nodes.is_empty() {
+                return Err(Unusable {
+                    reason: format!("{name} defines no nodes"),
+                    help: "add a `node NAME` statement for each node, so that resources can be placed",
+                });
+            }
+            cib = converge::all_up(cib);
+            let clones = crate::promotion_scores::assume(&mut cib, &options(now));
+            cib = converge::settle(&cib, &options(now)).cib;
+            notes.push(format!("{name} has no status section. Assuming that all nodes are online and the cluster has settled."));
+            if !clones.is_empty() {
+                notes.push(format!(
+                    "Every instance of {} is assumed to be promotable. In a running cluster the agent decides that with its promotion scores.",
+                    clones.join(", ")
+                ));
+            }
+        }
+        let state = ClusterState {
+            configuration: cib.configuration.clone(),
+            ..ClusterState::default()
+        };
+        let surroundings = Surroundings {
+            links: LINKS,
+            unfenced: unfenced(&state, &cib),
+            ..Surroundings::default()
+        };
+        let is_xml = text.trim_start().starts_with('<');
+        Ok(Self {
+            cib,
+            options: options(now),
+            text: if is_xml { text } else { crm::mask(&text) },
+            name,
+            live: None,
+            surroundings,
+            notes,
+        })
+    }
+}
+
+/// The nodes that no working device can fence. Where none is configured at all the policy knows that by itself, and what has a watchdog
+/// makes an end of itself.
+fn unfenced(state: &ClusterState, cib: &Cib) -> BTreeSet<String> {
+    let configuration = &cib.configuration;
+    let is_device = |primitive: &Primitive| primitive.class.as_deref() == Some("stonith");
+    let has_watchdogs =
+        document::option(configuration, "have-watchdog").is_some_and(document::is_true);
+    if !configuration.primitives().any(is_device)
+        || has_watchdogs
+        || !facts::is_fencing_enabled(state)
+    {
+        return BTreeSet::new();
+    }
+    let names = configuration.nodes.iter().map(|node| &node.uname);
+    let is_unfenced =
+        |name: &&String| devices::levels(state, &NodeName::from(name.as_str())).is_empty();
+    names.filter(is_unfenced).cloned().collect()
+}
+
+/// How the cluster decides, at this time.
+pub fn options(now: i64) -> quorate_scheduler::Options {
+    #[allow(clippy::needless_update, reason = "the options grow")]
+    quorate_scheduler::Options {
+        now,
+        own_rules: true,
+        ..Default::default()
+    }
+}

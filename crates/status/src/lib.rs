@@ -1,0 +1,30 @@
+//! What operators see of a cluster: the picture of one moment, explanations, history and metrics, as data and as text.
+//!
+//! Everything is a function of one `State` response or of a configuration's text. There is no clock, environment or I/O: the time
+//! and its zone are arguments.
+#![forbid(unsafe_code)]
+
+pub mod activity;
+mod cause;
+pub mod duration;
+pub mod explanation;
+pub mod failed;
+pub mod galera;
+pub mod history;
+pub mod inputs;
+pub mod instances;
+pub mod lines;
+pub mod links;
+pub mod matrix;
+pub mod metrics;
+pub mod picture;
+mod promotion_scores;
+pub mod report;
+pub mod resources;
+#[cfg(test)]
+mod tests;
+pub mod text;
+pub mod treatment;
+pub mod unrecorded;
+mod watchdog;
+pub mod when;
