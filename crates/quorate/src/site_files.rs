@@ -8,9 +8,9 @@ use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_client::reader::Source;
 use quorate_model::crm;
 use quorate_model::diag::{Code, Severity};
+use quorate_site::file::Site;
+use quorate_site::host::Access;
 use quorate_site::secrets::{Entry, Secrets};
-use quorate_site::site::Site;
-use quorate_site::up::Access;
 use quorate_site::{Problem, ProblemKind};
 
 /// A site's problem as a verb's error.

@@ -1,11 +1,12 @@
 //! The site file that `quorate blueprint` writes.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::net::Ipv4Addr;
 
-use crate::quote;
-use crate::site::Site;
+use serde_json::json;
+
+use crate::file::Site;
+use crate::template::template;
 
 /// The packages that `up` installs on the hosts of an OpenStack blueprint.
 #[must_use]
@@ -57,136 +58,30 @@ pub struct Blueprint {
 }
 
 impl Blueprint {
-    /// The keys that come before the first table.
-    fn cluster(&self, name: &str, clients_reach: &str) -> String {
-        format!(
-            r#"name = "{name}"
-distribution = "debian-12"
-secrets = {secrets}
-# The virtual address at which clients reach {clients_reach}.
-address = "{address}"
-# One or two networks for heartbeats, such as "10.0.1.0/24". Without any, the hosts' addresses below are used.
-heartbeat_networks = {networks}
-# A host that is silent for this long is fenced. Use 3000 on busy or virtual machines.
-detection_ms = 1000
-"#,
-            secrets = quote::toml(&self.secrets),
-            address = self.address,
-            networks = list(&self.networks),
-        )
-    }
-
-    /// The tables `[hosts]` and `[fencing]`.
-    fn hosts_and_fencing(&self, [role, third_role]: [&str; 2]) -> String {
-        let mut hosts = String::new();
-        for host in &self.hosts {
-            let role = if host.is_tiebreaker { third_role } else { role };
-            let (name, address, bmc) = (key(&host.name), host.address, quote::toml(&host.bmc));
-            // A witness runs nothing, so it need not be fenced.
-            let bmc = match role {
-                "witness" => String::new(),
-                _ => format!(", bmc = {bmc}"),
-            };
-            let _ = writeln!(
-                hosts,
-                "{name} = {{ role = \"{role}\", address = \"{address}\"{bmc} }}"
-            );
-        }
-        format!(
-            r#"[hosts]
-{hosts}
-# The BMCs' password is in the secrets file.
-[fencing]
-agent = "fence_ipmilan"
-user = {user}
-parameters = {{ lanplus = true }}
-"#,
-            user = quote::toml(&self.bmc_user),
-        )
-    }
-
     /// The commented site file of MariaDB on the shared disks with these WWIDs.
     pub fn shared_disk_mysql(&self, disks: &[String]) -> String {
-        format!(
-            r#"# MariaDB on shared disks. `quorate up --plan FILE` previews it, and `quorate up FILE` builds or updates it.
-{cluster}# A hardware watchdog on every server resets a host whose daemon hangs. SBD requires one.
-# watchdog = "/dev/watchdog"
-
-# A server can run the database. A witness votes, and needs no disks. Add ssh = "USER@HOST" if the name is not enough.
-{hosts}
-[storage]
-# The WWIDs of the shared disks. They must be empty. To get more space, add one.
-disks = {disks}
-volume_group = "db-vg"
-volume = "db-vol"
-# A share of the volume group, or a size such as "500G". Raising it grows the file system online.
-size = "80%"
-directory = "/dbmnt"
-# The user and group ID of `mysql`, which must be free on every server.
-mysql_id = 306
-# If the BMC fails, cut the server off from the disks with SCSI-3 persistent reservations.
-reservations = false
-# If the BMC fails, reset the server through a message on this small shared disk.
-# sbd = "WWID"
-
-# MariaDB's server options. A change restarts the database.
-[mariadb]
-innodb_buffer_pool_size = "256M"
-
-# Each service gets its databases and an account. Its password is in the secrets file.
-[services.nova]
-databases = ["nova"]
-"#,
-            cluster = self.cluster("mysql", "the database"),
-            hosts = self.hosts_and_fencing(["server", "witness"]),
-            disks = list(disks),
-        )
+        self.site(["server", "witness"], Some(disks))
     }
 
     /// The commented site file of an OpenStack control plane.
     pub fn openstack(&self) -> String {
-        format!(
-            r#"# An OpenStack control plane. `quorate up --plan FILE` previews it, and `quorate up FILE` builds or updates it.
-{cluster}
-# A controller runs everything. A tiebreaker votes and runs the third broker. Add ssh = "USER@HOST" if the name is not enough.
-{hosts}
-# MariaDB's server options. A change restarts one server at a time.
-[mariadb]
-innodb_buffer_pool_size = "256M"
-max_connections = 2048
-
-[rabbitmq]
-vhost = "openstack"
-queues = "quorum"
-
-# Each service gets its databases, an account and a settings file. With run = true, it is also installed and started.
-[services.keystone]
-databases = ["keystone"]
-run = true
-
-[services.nova]
-databases = ["nova", "nova_api", "nova_cell0"]
-run = true
-"#,
-            cluster = self.cluster("openstack", "the database and the APIs"),
-            hosts = self.hosts_and_fencing(["controller", "tiebreaker"]),
-        )
+        self.site(["controller", "tiebreaker"], None)
     }
-}
 
-/// A TOML key, quoted only if necessary.
-pub(crate) fn key(name: &str) -> String {
-    let is_bare = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
-    match !name.is_empty() && name.chars().all(is_bare) {
-        true => name.to_owned(),
-        false => quote::toml(name),
+    fn site(&self, [role, third_role]: [&str; 2], disks: Option<&[String]>) -> String {
+        let hosts = self.hosts.iter().map(|host| {
+            let role = if host.is_tiebreaker { third_role } else { role };
+            json!({"name": host.name, "role": role, "address": host.address, "bmc": host.bmc})
+        });
+        template!(Toml, "site.toml", {
+            "secrets": self.secrets,
+            "address": self.address,
+            "networks": self.networks,
+            "hosts": Vec::from_iter(hosts),
+            "bmc_user": self.bmc_user,
+            "disks": disks,
+        })
     }
-}
-
-/// A TOML array of strings.
-pub(crate) fn list(items: &[String]) -> String {
-    let items: Vec<String> = items.iter().map(|item| quote::toml(item)).collect();
-    format!("[{}]", items.join(", "))
 }
 
 #[cfg(test)]
@@ -201,6 +96,12 @@ pub(crate) mod tests {
     /// Two servers and a witness.
     pub fn shared_disk_example() -> String {
         blueprint(["s1", "s2", "w"]).shared_disk_mysql(&["3600a".into()])
+    }
+
+    #[test]
+    fn blueprints() {
+        insta::assert_snapshot!("openstack", example());
+        insta::assert_snapshot!("shared-disk-mysql", shared_disk_example());
     }
 
     fn blueprint([first, second, third]: [&str; 3]) -> Blueprint {

@@ -1,18 +1,22 @@
 //! From a short site file to a running cluster.
 //!
-//! [`site`] reads the file, and [`render`] turns it into the hosts' files and the cluster configuration; neither does I/O.
+//! [`mod@file`] reads the file, and [`render`] turns it into the hosts' files and the cluster configuration; neither does I/O.
 //! [`up`] compares those with the hosts and changes what differs. [`import`] writes a site file for a Pacemaker cluster.
+//! All of them ask the folders in `services` for what concerns one service.
 #![forbid(unsafe_code)]
 
 pub mod blueprint;
-mod catalog;
 mod distribution;
+pub mod file;
+pub mod host;
 pub mod import;
 mod merge;
-pub mod quote;
+mod quote;
 pub mod render;
 pub mod secrets;
-pub mod site;
+mod services;
+mod steps;
+mod template;
 pub mod up;
 
 /// Why something could not be done.

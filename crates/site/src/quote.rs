@@ -1,11 +1,6 @@
-//! Quoting, so that an operator's text stays text in every language that it is written into.
+//! The escaping rules of the templates' formats.
 
 use std::fmt::Write as _;
-
-/// One word for a POSIX shell.
-pub fn shell(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''"))
-}
 
 /// A part of a URL.
 pub fn url(text: &str) -> String {
@@ -35,28 +30,15 @@ pub fn toml(text: &str) -> String {
     toml::Value::from(text).to_string()
 }
 
+/// The name of systemd's unit for a device. The path has only letters, digits and the characters `-_./`.
+pub fn device_unit(path: &str) -> String {
+    let name = path.trim_start_matches('/').replace('-', r"\x2d");
+    name.replace('/', "-") + ".device"
+}
+
 #[cfg(test)]
 mod tests {
-    use std::process::Command;
-
     use super::*;
-
-    const AWKWARD: &str = r#"a'b"c\d $HOME `id` \$ %41 ;#é"#;
-
-    #[test]
-    fn a_shell_gets_the_text_back() {
-        let script = format!("printf %s {}", shell(AWKWARD));
-        let output = Command::new("sh").args(["-c", &script]).output().unwrap();
-        assert_eq!(String::from_utf8_lossy(&output.stdout), AWKWARD);
-    }
-
-    #[test]
-    fn the_crm_parser_gets_the_text_back() {
-        let text = format!("primitive p Dummy params v={}", double(AWKWARD));
-        let (document, _) = quorate_model::crm::parse(&text);
-        let primitive = document.configuration().primitives().next().unwrap();
-        assert_eq!(primitive.sets[0].pairs[0].value.as_deref(), Some(AWKWARD));
-    }
 
     #[test]
     fn a_url_has_no_reserved_characters() {

@@ -5,14 +5,12 @@ use std::collections::BTreeMap;
 use ring::rand::{SecureRandom, SystemRandom};
 use serde::Deserialize;
 
-use crate::site::Site;
+use crate::file::Site;
+use crate::services::{self, rabbitmq};
 use crate::{Problem, Result, line_number, quote};
 
 /// The password of the BMCs. `fencing.HOST` overrides it for one host.
 pub const FENCING: &str = "fencing";
-pub(crate) const DATABASE_ROOT: &str = "mariadb.root";
-pub(crate) const BROKER_COOKIE: &str = "rabbitmq.cookie";
-pub(crate) const BROKER_PASSWORD: &str = "rabbitmq.password";
 
 /// The first lines of a new secrets file.
 pub const HEADER: &str = "# Secrets of the site. Keep a copy in a safe place. To rotate one, change it or delete its line, and run `quorate up`.\n\
@@ -60,7 +58,7 @@ impl Secrets {
             let value = resolve(entry.into_inner()).map_err(|why| problem(offset, &why))?;
             // RabbitMQ's agent passes the cookie to a shell unquoted.
             let (is_valid, rule) = match key.as_str() {
-                BROKER_COOKIE => (
+                rabbitmq::COOKIE_SECRET => (
                     value.chars().all(|c| c.is_ascii_alphanumeric()),
                     "must consist of letters and digits",
                 ),
@@ -83,7 +81,7 @@ impl Secrets {
     /// Generates the secrets that the site needs and that are missing. Returns the lines to append to the file.
     pub fn generate_missing(&mut self, site: &Site) -> String {
         let mut lines = String::new();
-        for name in generated_names(site) {
+        for name in services::of(site).iter().flat_map(|it| it.secrets(site)) {
             self.0.entry(name).or_insert_with_key(|name| {
                 let value = data_encoding::HEXLOWER.encode(&random::<20>());
                 lines += &line(name, &value);
@@ -107,14 +105,6 @@ impl Secrets {
 
     pub(crate) fn get(&self, name: &str) -> &str {
         self.0.get(name).map_or("", String::as_str)
-    }
-
-    pub(crate) fn database(&self, service: &str) -> &str {
-        self.get(&format!("mariadb.{service}"))
-    }
-
-    pub(crate) fn identity(&self, user: &str) -> &str {
-        self.get(&format!("keystone.{user}"))
     }
 
     pub(crate) fn fencing(&self, host: &str) -> &str {
@@ -161,19 +151,6 @@ pub fn line(name: &str, value: &str) -> String {
     format!("{} = {}\n", quote::toml(name), quote::toml(value))
 }
 
-fn generated_names(site: &Site) -> Vec<String> {
-    let fixed: &[&str] = match site.storage {
-        Some(_) => &[DATABASE_ROOT],
-        None if site.controllers().is_empty() => return Vec::new(),
-        None => &[DATABASE_ROOT, BROKER_COOKIE, BROKER_PASSWORD],
-    };
-    let fixed = fixed.iter().map(|name| (*name).to_owned());
-    let databases = site.services.keys().map(|name| format!("mariadb.{name}"));
-    let users = site.running_services().into_iter();
-    let users = users.map(|recipe| format!("keystone.{}", crate::render::identity_user(recipe)));
-    fixed.chain(databases).chain(users).collect()
-}
-
 pub(crate) fn random<const N: usize>() -> [u8; N] {
     let mut bytes = [0; N];
     let filled = SystemRandom::new().fill(&mut bytes);
@@ -202,8 +179,8 @@ pub(crate) mod tests {
         let added = first.generate_missing(&site);
         let mut second = parse(&format!("{given}{added}")).unwrap();
         assert_eq!(second.generate_missing(&site), "");
-        assert_eq!(second.database("nova"), "ofX");
-        assert_eq!(second.database("keystone").len(), 40);
+        assert_eq!(second.get("mariadb.nova"), "ofX");
+        assert_eq!(second.get("mariadb.keystone").len(), 40);
         assert!(first.0 == second.0);
     }
 

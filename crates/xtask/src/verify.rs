@@ -63,7 +63,12 @@ pub struct Test {
 pub fn test(arguments: &Test) -> ExitCode {
     let started = Instant::now();
     let mut before = Told::default();
-    let mut packages = [&install::PACKAGES[..], &install::GALERA_PACKAGES, &["mypy"]].concat();
+    let mut packages = [
+        &install::PACKAGES[..],
+        &install::GALERA_PACKAGES,
+        &["mypy", "shellcheck"],
+    ]
+    .concat();
     if arguments.all {
         packages.extend(install::SITE_PACKAGES);
         packages.extend(install::OPENSTACK_PACKAGES);
@@ -98,6 +103,17 @@ pub fn test(arguments: &Test) -> ExitCode {
         "contrib/salt/_states/quorate.py",
     ]);
     before.count(step("Python types", mypy));
+    let mut shellcheck = Command::new("find");
+    shellcheck.args([
+        "crates/site",
+        "-name",
+        "*.sh",
+        "-exec",
+        "shellcheck",
+        "{}",
+        "+",
+    ]);
+    before.count(step("scripts of `up`", shellcheck));
     // This also builds the program that the lab's tests put onto hosts.
     let is_built = step("build", cargo(&["test", "--workspace", "--no-run"]));
     before.count(is_built);

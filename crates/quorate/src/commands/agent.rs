@@ -178,14 +178,6 @@ fn call(cib: &Cib, now: i64, node: Option<&str>, args: &Args) -> Result<AgentCal
     Ok(call)
 }
 
-fn quoted(value: &str) -> String {
-    let is_plain = |char: char| char.is_alphanumeric() || "-_./:,@%+".contains(char);
-    if !value.is_empty() && value.chars().all(is_plain) {
-        return value.to_owned();
-    }
-    format!("'{}'", value.replace('\'', "'\\''"))
-}
-
 /// The call as one can repeat it in a shell, without the passwords.
 fn describe(call: &AgentCall, programs: &[quorate_agents::execute::Invocation]) -> String {
     let mut text = String::new();
@@ -195,14 +187,14 @@ fn describe(call: &AgentCall, programs: &[quorate_agents::execute::Invocation]) 
             let value = if is_secret(name) {
                 MASK.to_owned()
             } else {
-                quoted(&mask_parameter(name, value))
+                quorate_shell::word(&mask_parameter(name, value))
             };
             lines.push(format!("{name}={value}"));
         }
         let arguments: Vec<String> = program
             .arguments
             .iter()
-            .map(|argument| quoted(argument))
+            .map(|argument| quorate_shell::word(argument))
             .collect();
         lines.push(format!("{} {}", program.program, arguments.join(" ")));
         if !program.input.is_empty() {

@@ -7,8 +7,8 @@ use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_client::reader::Source;
 use quorate_site::blueprint::{Blueprint, Host};
+use quorate_site::file::Site;
 use quorate_site::secrets::{self, Secrets};
-use quorate_site::site::Site;
 
 use crate::site_files::{create_all, site_error};
 

@@ -18,7 +18,7 @@ use quorate_model::lint::{self, Facts};
 use quorate_model::{crm, services, xml};
 use quorate_node::config::NodeConfig;
 use quorate_scheduler::faults::{Depth, matrix_with_progress};
-use quorate_site::site::Site;
+use quorate_site::file::Site;
 use serde_json::{Value, json};
 
 use crate::cli::ticker::Ticker;

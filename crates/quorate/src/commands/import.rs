@@ -9,9 +9,9 @@ use quorate_client::reader::Source;
 use quorate_model::diag::{Code, Diagnostic, Severity};
 use quorate_model::lint::Facts;
 use quorate_model::{crm, drbd};
+use quorate_site::file::Site;
+use quorate_site::host::Remote;
 use quorate_site::import::{self, COROSYNC_FILE, Omission};
-use quorate_site::site::Site;
-use quorate_site::up::Remote;
 use serde_json::json;
 
 use crate::site_check;

@@ -12,7 +12,7 @@ use quorate_client::configure::Current;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_model::crm::{self, MASK};
-use quorate_site::up::Remote;
+use quorate_site::host::Remote;
 use quorate_status::{duration, history};
 use serde_json::json;
 

@@ -3,15 +3,13 @@
 mod corosync;
 mod members;
 
-use std::fmt::Write as _;
-
 use quorate_model::cib::Configuration;
 use quorate_model::crm;
 use quorate_model::truth::parse_bool;
 use serde::Serialize;
 
-use crate::blueprint::{key, list};
-use crate::{Problem, Result, quote};
+use crate::template::template;
+use crate::{Problem, Result};
 use corosync::Setting;
 
 /// Where a node has Corosync's configuration.
@@ -141,31 +139,15 @@ pub fn site(name: &str, text: &str, pacemaker: &str, configuration: &str) -> Res
             "give a configuration with `node` statements, or a Corosync file with a `nodelist`";
         return Err(Problem::input("neither file names a node", help));
     }
-    let mut site = format!(
-        "# Imported from Corosync and Pacemaker. `quorate up --adopt FILE` takes the running cluster over.\n\
-         name = {}\nconfiguration = {}\n# Corosync's token timeout.\ndetection_ms = {detection_ms}\nheartbeat_networks = {}\n\n[hosts]\n",
-        quote::toml(find("totem.cluster_name").map_or("cluster", |s| &s.value)),
-        quote::toml(configuration),
-        list(&networks),
-    );
     let witness = find("quorum.device.net.host").map(|setting| &setting.value);
-    let servers = hosts
-        .iter()
-        .map(|(host, links)| (host.clone(), "server", links.clone()));
-    let witness_line = witness.map(|host| ("witness".to_owned(), "witness", vec![host.clone()]));
-    for (host, role, mut links) in servers.chain(witness_line) {
-        if links.is_empty() && networks.is_empty() {
-            links.push(host.clone());
-        }
-        let _ = write!(site, "{} = {{ role = \"{role}\"", key(&host));
-        if !links.is_empty() {
-            let _ = write!(site, ", heartbeat = {}", list(&links));
-        }
-        if let Some(destination) = witness.filter(|_| role == "witness") {
-            let _ = write!(site, ", ssh = {}", quote::toml(destination));
-        }
-        site += " }\n";
-    }
+    let site = template!(Toml, "site.toml", {
+        "name": find("totem.cluster_name").map_or("cluster", |s| &s.value),
+        "configuration": configuration,
+        "detection_ms": detection_ms,
+        "networks": networks,
+        "servers": Vec::from_iter(&hosts),
+        "witness": witness,
+    });
     let mut omissions = omissions(&settings);
     let mut kept = document.configuration().clone();
     for node in &retired {
@@ -232,7 +214,7 @@ fn omissions(settings: &[Setting]) -> Vec<Omission> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::site::{Role, Site};
+    use crate::file::{Role, Site};
 
     fn import(text: &str, nodes: &[&str]) -> (Site, Vec<String>) {
         let nodes = nodes

@@ -3,11 +3,17 @@
 use serde_json::Value;
 
 use super::hosts::Facts;
-use super::step::{Change, Run, Step, items, quietly, require};
-use crate::{Problem, Result, quote};
+use crate::host::{Script, cmd};
+use crate::steps::{Change, Run, Step, items, require};
+use crate::{Problem, Result};
 
-const START: &str = "systemctl -q enable --now quorate";
-const IS_STARTED: &str = "systemctl -q is-enabled quorate && systemctl -q is-active quorate";
+fn start() -> Script {
+    cmd!["systemctl", "-q", "enable", "--now", "quorate"]
+}
+
+fn remove(name: &str) -> Script {
+    cmd!["quorate", "--yes", "remove", name]
+}
 
 /// The server on which commands for the whole cluster run: a member, if there is one.
 pub fn lead<'a>(run: &Run<'_>, facts: &'a [Facts]) -> Result<&'a str> {
@@ -39,13 +45,8 @@ pub fn lead<'a>(run: &Run<'_>, facts: &'a [Facts]) -> Result<&'a str> {
     })
 }
 
-/// The output of `quorate status`, which exits with 6 when something needs attention.
-pub fn status(run: &Run<'_>, host: &str) -> Result<Value> {
-    run.json(host, "quorate --json status || [ $? = 6 ]")
-}
-
 fn node(run: &Run<'_>, lead: &str, name: &str) -> Result<Option<Value>> {
-    let status = status(run, lead)?;
+    let status = run.status(lead)?;
     Ok(items(&status["nodes"])
         .iter()
         .find(|node| node["name"] == name)
@@ -56,35 +57,43 @@ pub fn form(run: &Run<'_>, lead: &str, facts: &[Facts]) -> Result<()> {
     let site = run.site;
     let step = |host, name| {
         let hint = "check that TCP port 5407 is open between all hosts on each heartbeat network";
-        Step::new(host, name).journal("quorate").hint(hint)
+        Step::new(host, name).journal(&["quorate"]).hint(hint)
     };
     let identity = |host: &Facts| {
-        let links: String = host
-            .links
-            .iter()
-            .map(|link| format!(" --address {link}"))
-            .collect();
-        format!("--name {}{links}", host.name)
+        let mut options = vec!["--name".to_owned(), host.name.clone()];
+        for link in &host.links {
+            options.extend(["--address".to_owned(), link.to_string()]);
+        }
+        options
     };
-    let is_configured = "[ -e /etc/quorate/node.toml ]";
+    let is_configured = &cmd!["is_member"];
+    let is_started = &cmd!["is_enabled_and_active", "quorate"];
     for host in facts.iter().filter(|host| host.name == lead) {
-        let init = format!(
-            "quorate init {} --cluster {} --detection-ms {}",
+        let init = cmd![
+            "quorate",
+            "init",
             identity(host),
+            "--cluster",
             site.name,
+            "--detection-ms",
             site.detection_ms
-        );
+        ];
         run.ensure_that(&step(lead, "cluster"), is_configured, "create it", &init)?;
     }
     for host in facts
         .iter()
         .filter(|host| host.cluster.is_some() || host.name == lead)
     {
-        run.ensure_that(&step(&host.name, "daemon"), IS_STARTED, "start it", START)?;
+        run.ensure_that(
+            &step(&host.name, "daemon"),
+            is_started,
+            "start it",
+            &start(),
+        )?;
     }
     run.wait(&step(lead, "quorum"), || {
         require(
-            status(run, lead)?["has_quorum"] == true,
+            run.status(lead)?["has_quorum"] == true,
             "the cluster has no quorum",
         )
     })?;
@@ -111,18 +120,15 @@ pub fn form(run: &Run<'_>, lead: &str, facts: &[Facts]) -> Result<()> {
         };
         run.ensure(&step(name, "member"), check, || {
             if node(run, lead, name)?.is_some() {
-                run.execute(lead, &format!("quorate --yes remove {name}"))?;
+                run.execute(lead, &remove(name))?;
             }
-            let token = run.json(lead, "quorate --json token create --expires 10")?;
-            let token = quote::shell(token["token"].as_str().unwrap_or_default());
-            let witness = if site.hosts[name].role.is_witness() {
-                " --witness"
-            } else {
-                ""
-            };
+            let create = cmd!["quorate", "--json", "token", "create", "--expires", "10"];
+            let token = run.json(lead, &create)?;
+            let token = format!("{}\n", token["token"].as_str().unwrap_or_default());
+            let witness = site.hosts[name].role.is_witness().then_some("--witness");
+            let join = cmd!["quorate", "join", "-", identity(host), witness].with_input(&token);
             // One script: a member that has joined but does not run would be fenced.
-            let join = format!("echo {token} | quorate join - {}{witness}", identity(host));
-            run.execute(name, &format!("{}\n{START}", quietly(&join)))
+            run.execute(name, &join.quietly().then(start()))
         })?;
     }
     Ok(())
@@ -131,7 +137,7 @@ pub fn form(run: &Run<'_>, lead: &str, facts: &[Facts]) -> Result<()> {
 /// Removes the members that the site no longer lists.
 fn remove_departed(run: &Run<'_>, lead: &str) -> Result<()> {
     let departed = || -> Result<Vec<String>> {
-        let status = status(run, lead)?;
+        let status = run.status(lead)?;
         let names = items(&status["nodes"])
             .iter()
             .filter_map(|node| node["name"].as_str());
@@ -147,21 +153,18 @@ fn remove_departed(run: &Run<'_>, lead: &str) -> Result<()> {
             let question = format!("these members are not in the site file and will be removed from the cluster: {names}");
             Ok(Change::unless(names.is_empty(), &format!("remove {names}")).map(|c| c.asking(question)))
         },
-        || {
-            let remove = |name: &String| run.execute(lead, &format!("quorate --yes remove {}", quote::shell(name)));
-            departed()?.iter().try_for_each(remove)
-        },
+        || departed()?.iter().try_for_each(|name| run.execute(lead, &remove(name))),
     )
 }
 
 /// Waits until nothing needs attention.
 pub fn verify(run: &Run<'_>, lead: &str) -> Result<()> {
     let step = Step::new(lead, "status")
-        .log("quorate status")
+        .log(cmd!["quorate", "status"])
         .hint("follow the advice of `quorate status`")
         .patience_s(60);
     run.wait(&step, || {
-        let is_well = run.holds(lead, "quorate status")?;
+        let is_well = run.holds(lead, &cmd!["quorate", "status"])?;
         require(is_well, "the cluster needs attention")
     })
 }

@@ -3,34 +3,27 @@
 //! Every step derives what to do from the hosts, never from an earlier step of the same run. An interrupted run therefore needs no recovery.
 
 mod adopt;
-mod broker;
-mod configuration;
-mod database;
-mod files;
 mod hosts;
-mod identity;
 mod members;
 mod preflight;
-mod remote;
-mod restart;
-mod self_fencing;
-mod services;
-mod shared_disk;
-mod step;
 
 use std::path::PathBuf;
-use std::sync::Mutex;
 
+use quorate_model::crm;
+
+pub use crate::steps::{Change, Operator, Progress};
 pub(crate) use hosts::wanted_packages;
-pub use remote::{Access, Remote};
-pub use step::{Change, Operator, Progress};
 
-use crate::render::{self, names};
+use crate::file::Site;
+use crate::host::{Access, Connected, Remote, cmd};
+use crate::render::{self, Part};
 use crate::secrets::Secrets;
-use crate::site::Site;
-use crate::site::storage::Storage;
+use crate::services::shared_disk::Storage;
+use crate::services::{self, COMPONENTS, Service};
+use crate::steps::{Run, Step, configuration, restart};
 use crate::{Problem, Result};
-use step::{Run, Step};
+
+const SCRIPTS: &str = include_str!("scripts.sh");
 
 /// How to run.
 #[derive(Debug)]
@@ -65,22 +58,17 @@ pub fn up(
             "give a WWID from [storage] in the site file",
         ));
     }
-    if options.adopts && (!site.controllers().is_empty() || site.storage.is_some()) {
+    if options.adopts && site.kind().has_services() {
         let help = "create the site file with `quorate import`";
         return Err(Problem::input(
             "--adopt needs a site of servers, without controllers or [storage]",
             help,
         ));
     }
-    let run = Run {
-        site,
-        secrets,
-        remote: Remote::new(options.access.clone())?,
-        is_plan: options.is_plan,
-        operator,
-        changes: Mutex::default(),
-        planned_restarts: Mutex::default(),
-    };
+    let remote = Remote::new(options.access.clone())?;
+    let connected = Connected { site, remote };
+    let mut run = Run::new(site, secrets, &connected, operator);
+    (run.is_plan, run.erasable) = (options.is_plan, &options.format);
     let all = site.all_hosts();
     let parts = render::parts(site, secrets, own_configuration);
     let facts = run.each(&all, |host| hosts::inspect(&run, host, options.adopts))?;
@@ -96,18 +84,24 @@ pub fn up(
     };
     let can_undo = options.adopts && !options.is_plan && adopt::is_under_way(&run)?;
     prepare(&run, lead, &facts, options, &subject, &expected)
-        .and_then(|()| build(&run, lead, &facts, options, &parts))
+        .and_then(|()| build(&run, lead, &facts, &parts))
         .map_err(|problem| match can_undo {
             true => adopt::put_back(&run, &expected, problem),
             false => problem,
         })?;
     // A service may not have synchronized what it was just told: RabbitMQ's file for a new vhost is empty after a power cut.
+    let flush = adopt::forget().then(cmd!["sync", "-f", "/var/lib"]);
     run.each(&all, |host| {
         run.wait(&Step::new(host, "flush to disk"), || {
-            run.execute(host, &format!("{}; sync -f /var/lib", adopt::forget()))
+            run.execute(host, &flush)
         })
     })?;
-    Ok(run.changes.into_inner().unwrap_or_default())
+    Ok(run.into_changes())
+}
+
+/// Runs one step of every service.
+fn each_service(run: &Run<'_>, step: impl Fn(&dyn Service) -> Result<()>) -> Result<()> {
+    services::of(run.site).iter().try_for_each(|it| step(&**it))
 }
 
 /// Checks everything that can be checked, and only then makes the hosts ready for the cluster.
@@ -119,19 +113,17 @@ fn prepare(
     subject: &preflight::Subject<'_>,
     expected: &adopt::Expected<'_>,
 ) -> Result<()> {
-    hosts::distinct_bmcs(run, lead)?;
+    each_service(run, |service| service.inspect(run, lead))?;
     if options.adopts {
         adopt::inspect(run, lead, facts, expected)?;
     }
     let is_checked = preflight::check(run, lead, facts, subject)?;
-    if let Some(storage) = &run.site.storage {
-        shared_disk::inspect(run, storage, &options.format)?;
-    }
     run.each(&run.site.all_hosts(), |host| {
         hosts::packages(run, host)?;
+        hosts::users(run, host)?;
         hosts::program(run, host, &options.program)?;
         hosts::autostart(run, host)?;
-        files::write(run, host)
+        hosts::files(run, host)
     })?;
     if !is_checked && !run.is_plan {
         preflight::check(run, lead, facts, subject)?;
@@ -142,52 +134,31 @@ fn prepare(
     }
 }
 
-fn build(
-    run: &Run<'_>,
-    lead: &str,
-    facts: &[hosts::Facts],
-    options: &Options,
-    parts: &[render::Part],
-) -> Result<()> {
-    let site = run.site;
-    // Before a new host joins: the cluster starts services on it at once.
-    if !site.controllers().is_empty() {
-        database::prepare_data(run)?;
-        broker::prepare_data(run)?;
-        services::share_keys(run, lead)?;
-    }
-    if let Some(storage) = &site.storage {
-        shared_disk::prepare(run, storage, &options.format)?;
-    }
+fn build(run: &Run<'_>, lead: &str, facts: &[hosts::Facts], parts: &[Part]) -> Result<()> {
+    each_service(run, |service| service.prepare(run, lead))?;
     members::form(run, lead, facts)?;
-    if let Some(storage) = &site.storage {
-        shared_disk::start(run, storage, lead, &parts[0])?;
-    } else if site.controllers().is_empty() {
-        configuration::apply(run, lead, &parts[0])?;
-    } else {
-        control_plane(run, lead, parts)?;
+    each_service(run, |service| service.joined(run, lead))?;
+    configuration::apply(run, lead, &parts[0])?;
+    each_service(run, |service| service.refresh(run, lead))?;
+    // Before the waits: a changed file may be what a service needs in order to start.
+    if run.site.kind().has_services() {
+        restart::retry_failed(run, lead, &generated_resources(run))?;
     }
-    configuration::remove_unused(run, lead, parts)?;
+    each_service(run, |service| service.start(run, lead))?;
+    each_service(run, |service| service.finish(run, lead))?;
+    for name in COMPONENTS.map(|component| component.recipe().name) {
+        if parts.iter().all(|part| part.name != name) {
+            configuration::remove(run, lead, name)?;
+        }
+    }
     members::verify(run, lead)
 }
 
-fn control_plane(run: &Run<'_>, lead: &str, parts: &[render::Part]) -> Result<()> {
-    configuration::apply(run, lead, &parts[0])?;
-    for unit in [names::PROXY, names::HEALTH_CHECK, names::CACHE] {
-        restart::in_turn(run, lead, unit, &|_| Ok(()))?;
-    }
-    // Before the waits: a changed file may be what a service needs in order to start.
-    restart::retry_failed(run, lead)?;
-    database::wait_for_all(run)?;
-    database::accounts(run, lead, database::Passwords::AlsoOld)?;
-    restart::in_turn(run, lead, names::GALERA, &|_| database::wait_for_all(run))?;
-    database::wait_for_writer(run, lead)?;
-    broker::wait_for_all(run)?;
-    broker::definitions(run, lead)?;
-    restart::in_turn(run, lead, names::BROKER, &|_| broker::wait_for_all(run))?;
-    broker::replicate_queues(run, lead)?;
-    for (recipe, part) in run.site.running_services().into_iter().zip(&parts[1..]) {
-        services::set_up(run, lead, recipe, part)?;
-    }
-    database::accounts(run, lead, database::Passwords::OnlyCurrent)
+/// The IDs of the services' primitives, without fence devices.
+fn generated_resources(run: &Run<'_>) -> Vec<String> {
+    let parts = render::parts(run.site, run.secrets, None).into_iter();
+    let document = crm::parse(&String::from_iter(parts.map(|part| part.text))).0;
+    let primitives = document.configuration().primitives();
+    let services = primitives.filter(|it| it.class.as_deref() != Some("stonith"));
+    Vec::from_iter(services.map(|it| it.id.clone()))
 }

@@ -8,12 +8,13 @@ use quorate_model::crm;
 use quorate_model::diag::Code;
 use serde_json::Value;
 
-use super::configuration::{piped, recorded};
+use super::SCRIPTS;
 use super::hosts::{self, Facts, PROGRAM};
-use super::step::{Run, Step, items};
+use crate::host::{cmd, sh};
 use crate::merge::merge;
-use crate::render::Part;
-use crate::{Problem, Result, quote};
+use crate::steps::configuration::{Part, recorded, show};
+use crate::steps::{Run, Step, items};
+use crate::{Problem, Result};
 
 /// Where a host without Quorate has this executable during the check. /tmp and /run may forbid execution.
 const BORROWED: &str = "/var/lib/quorate-check";
@@ -51,16 +52,14 @@ pub fn check(run: &Run<'_>, lead: &str, facts: &[Facts], subject: &Subject<'_>) 
         let mut servers = run.site.names(|role| !role.is_witness());
         servers.retain(|host| *host == lead || subject.own.is_some());
         let missing = run.each(&servers, |host| hosts::missing_packages(run, host))?;
-        let has_packages = missing.iter().all(String::is_empty);
+        let has_packages = missing.iter().all(Vec::is_empty);
         let needs_agents = subject.own.is_some_and(|own| own.contains("ocf:quorate:"));
-        let has_agents = !needs_agents || run.holds(lead, &format!("[ -x {PROGRAM} ]"))?;
+        let has_agents = !needs_agents || run.holds(lead, &cmd!["test", "-x", PROGRAM])?;
         is_complete.set(has_packages && has_agents);
         let errors = run
             .each(&servers, |host| lend_program(run, host, subject))
             .and_then(|_| new_errors(run, lead, &servers, &live, &wanted));
-        run.each(&servers, |host| {
-            run.execute(host, &format!("rm -rf {BORROWED}"))
-        })?;
+        run.execute_on(&servers, &cmd!["rm", "-rf", BORROWED])?;
         let own = crm::parse(subject.own.unwrap_or_default()).0;
         let counts = |error: &Value| {
             let code = Code::from_name(error["code"].as_str().unwrap_or_default());
@@ -94,9 +93,7 @@ fn texts(run: &Run<'_>, lead: &str, is_formed: bool, parts: &[Part]) -> Result<(
     let records: Vec<String> = records.collect::<Result<_>>()?;
     let live = match is_formed {
         // A later step starts a daemon that is not running.
-        true => run
-            .sh(lead, "quorate show --secrets")
-            .unwrap_or_else(|_| records.concat()),
+        true => run.sh(lead, &show()).unwrap_or_else(|_| records.concat()),
         false => String::new(),
     };
     let apply =
@@ -106,15 +103,13 @@ fn texts(run: &Run<'_>, lead: &str, is_formed: bool, parts: &[Part]) -> Result<(
 }
 
 fn lend_program(run: &Run<'_>, host: &str, subject: &Subject<'_>) -> Result<()> {
-    let link = format!(
-        "rm -rf {BORROWED}; install -d -m 700 {BORROWED}\n[ ! -x {PROGRAM} ] || {{ ln -s {PROGRAM} {BORROWED}; echo linked; }}"
-    );
+    let link = sh!(link_program, PROGRAM, BORROWED);
     if !run.sh(host, &link)?.is_empty() {
         return Ok(());
     }
     let path = format!("{BORROWED}/quorate");
     hosts::upload_program(run, host, subject.program, &path)?;
-    run.execute(host, &format!("chmod 700 {path}"))
+    run.execute(host, &cmd!["chmod", "700", path])
 }
 
 /// The errors of `wanted` that `live` does not have, as `check --json` prints them.
@@ -125,21 +120,21 @@ fn new_errors(
     live: &str,
     wanted: &str,
 ) -> Result<Vec<Value>> {
-    let check = format!("{BORROWED}/quorate --json check -");
+    let check = [&format!("{BORROWED}/quorate"), "--json", "check", "-"];
     let peers = Vec::from_iter(servers.iter().copied().filter(|host| *host != lead));
-    let ask = piped(wanted, &format!("{check} --host-facts"));
-    let mut options = String::new();
+    let ask = cmd![check, "--host-facts"].with_input(wanted);
+    let mut options = Vec::new();
     for (peer, facts) in peers
         .iter()
         .zip(run.each(&peers, |host| run.sh(host, &ask))?)
     {
         let file = format!("{BORROWED}/{peer}.json");
-        run.execute(lead, &format!("printf %s {} >{file}", quote::shell(&facts)))?;
-        options += &format!(" --facts {file}");
+        run.execute(lead, &sh!(write_text, file, "600", facts))?;
+        options.extend(["--facts".to_owned(), file]);
     }
     let errors = |text: &str| -> Result<Vec<Value>> {
-        let command = format!("{check}{options} || [ $? = 3 ]");
-        let report = run.json(lead, &piped(&with_nodes(run, text), &command))?;
+        let command = cmd![check, options].allowing(3);
+        let report = run.json(lead, &command.with_input(&with_nodes(run, text)))?;
         let Some(findings) = report["files"][0]["diagnostics"].as_array() else {
             return Err(Problem::failed(format!("unexpected output: {report}"), ""));
         };
@@ -181,8 +176,8 @@ fn describe(error: &Value) -> String {
 
 /// Running resources that would be removed without being stopped.
 fn abandoned(run: &Run<'_>, lead: &str, wanted: &str) -> Vec<String> {
-    let plan = piped(wanted, "quorate --json plan --no-host - || [ $? = 3 ]");
-    let plan = run.json(lead, &plan).unwrap_or_default();
+    let plan = cmd!["quorate", "--json", "plan", "--no-host", "-"].allowing(3);
+    let plan = run.json(lead, &plan.with_input(wanted)).unwrap_or_default();
     let names = items(&plan["impact"]["abandoned"])
         .iter()
         .filter_map(Value::as_str);

@@ -11,6 +11,7 @@ use quorate_core::api::admin::{Lifetime, Request, Switch};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
 use quorate_model::cib::{Primitive, SetKind};
+use quorate_shell::Transport;
 use quorate_status::picture::Picture;
 
 use super::fault::Drill;
@@ -64,24 +65,19 @@ pub(super) struct Via<'a> {
 }
 
 impl Via<'_> {
-    /// Words of a command that runs a script on `node`.
-    fn words(&self, node: &str) -> Vec<String> {
-        let template = match self.template {
+    /// The words of the command that runs `command` on `node`.
+    fn words(&self, node: &str, command: &[&str]) -> Vec<String> {
+        let prefix = match self.template {
             Some(template) => template,
             None if node == self.own => "",
             None => VIA,
         };
-        let mut words: Vec<String> = template
-            .split_whitespace()
-            .map(|w| w.replace("{node}", node))
-            .collect();
-        words.extend(["sh", "-c"].map(str::to_owned));
-        words
+        Transport::Prefix(prefix.to_owned()).words(node, node, command)
     }
 
     /// As it is shown to the operator.
     pub fn show(&self, step: &Step) -> String {
-        let words = self.words(&step.node);
+        let words = self.words(&step.node, &["sh", "-c"]);
         format!("{} '{}'", words.join(" "), step.script)
     }
 
@@ -103,16 +99,9 @@ impl Via<'_> {
 
     /// Begins it.
     pub fn begin(&self, step: &Step) -> std::result::Result<Running, String> {
-        let words = self.words(&step.node);
-        // ssh joins its words again on the other side.
-        let script = if words[0].ends_with("ssh") {
-            quote(&step.script)
-        } else {
-            step.script.clone()
-        };
+        let words = self.words(&step.node, &["sh", "-c", &step.script]);
         let child = Command::new(&words[0])
             .args(&words[1..])
-            .arg(script)
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::piped())
@@ -120,7 +109,7 @@ impl Via<'_> {
             .map_err(|error| format!("cannot run `{}`: {error}", words[0]))?;
         Ok(Running {
             child,
-            what: words.join(" "),
+            what: words[..words.len() - 1].join(" "),
         })
     }
 
@@ -170,10 +159,6 @@ fn judge(what: &str, status: ExitStatus, said: &[u8]) -> std::result::Result<(),
         "`{what}` failed ({status}): {}",
         String::from_utf8_lossy(said).trim()
     ))
-}
-
-fn quote(script: &str) -> String {
-    format!("'{}'", script.replace('\'', "'\\''"))
 }
 
 /// Finds out what is to be done.

@@ -4,19 +4,13 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use quorate_lab::{BMC_PASSWORD, BMC_USER, Host, Lab, Link, STATE_DEFAULT, VIRTUAL_ADDRESS};
-use quorate_site::quote;
 
 /// Changes a blueprint for the lab: its BMCs need cipher suite 3, and its hosts share a few processors.
 const FIT_TO_LAB: &str = r"-e 's/lanplus = true/&, cipher = 3, power_wait = 0/' -e 's/^detection_ms = 1000/detection_ms = 3000/' -e 's/^run = true/workers = 1\n&/'";
 
 /// A word for the shell, in quotes only if it needs them.
 fn word(text: impl AsRef<Path>) -> String {
-    let text = text.as_ref().to_string_lossy();
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || "/._-".contains(it);
-    match text.chars().all(is_plain) {
-        true => text.into_owned(),
-        false => quote::shell(&text),
-    }
+    quorate_shell::word(&text.as_ref().to_string_lossy())
 }
 
 /// The name of this program if `PATH` finds it, or else its path.
@@ -78,7 +72,7 @@ pub fn instructions(lab: &Lab) -> String {
         named(first),
         named(second),
         named(third),
-        quote::shell(&format!("{own_lab} exec {{node}} --")),
+        quorate_shell::quote(&format!("{own_lab} exec {{node}} --")),
         third.name(),
     )
 }

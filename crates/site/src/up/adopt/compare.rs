@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use quorate_model::cib::Configuration;
 use quorate_model::{crm, xml};
 
-use crate::up::step::{Run, diff};
+use crate::host::{Script, cmd};
+use crate::steps::{Run, diff};
 use crate::{Problem, Result, import};
 
 /// Cluster options that Pacemaker writes itself, or that the adoption changes.
@@ -27,7 +28,7 @@ pub struct Expected<'a> {
 }
 
 /// `query` is the command that prints the CIB, or nothing if there is none.
-pub fn compare(run: &Run<'_>, host: &str, query: &str, expected: &Expected<'_>) -> Result<()> {
+pub fn compare(run: &Run<'_>, host: &str, query: &Script, expected: &Expected<'_>) -> Result<()> {
     let text = run.sh(host, query)?;
     if text.is_empty() {
         return Ok(());
@@ -35,7 +36,7 @@ pub fn compare(run: &Run<'_>, host: &str, query: &str, expected: &Expected<'_>) 
     let (cib, _) = xml::import(&text).map_err(|error| Problem::failed(error.to_string(), ""))?;
     unchanged(&cib.configuration, expected)?;
     let wanted = crm::parse(expected.wanted).0.into_configuration();
-    let corosync = run.sh(host, &format!("cat {} || true", import::COROSYNC_FILE))?;
+    let corosync = run.sh(host, &cmd!["read_if_present", import::COROSYNC_FILE])?;
     let mut unknown = import::member_names(&corosync, &cib.configuration)
         .unwrap_or_else(|_| wanted.nodes.iter().map(|node| node.uname.clone()).collect());
     unknown.retain(|name| {

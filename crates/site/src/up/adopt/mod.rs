@@ -6,10 +6,13 @@ mod undo;
 pub use compare::Expected;
 pub use undo::put_back;
 
-use super::configuration::OWN_MAINTENANCE;
 use super::hosts::Facts;
-use super::step::{Change, Run, STATE, Step, mark};
 use crate::Result;
+use crate::host::{Script, cmd, sh};
+use crate::steps::configuration::OWN_MAINTENANCE;
+use crate::steps::{Change, Run, Step, mark};
+
+const SCRIPTS: &str = include_str!("scripts.sh");
 
 /// In the order in which they are stopped. Pacemaker leaves everywhere before Corosync does anywhere, so that it never sees a node as
 /// lost. At boot, the quorum device's unit would start Corosync.
@@ -18,21 +21,19 @@ const UNITS: [&str; 3] = ["pacemaker", "corosync-qdevice", "corosync"];
 /// The file in which a host records its state before the adoption, one fact a line.
 const BEFORE: &str = "before-adoption";
 
-const IS_ACTIVE: &str = "systemctl -q is-active pacemaker";
-const MAINTENANCE: &str = "crm_attribute --type crm_config --name maintenance-mode";
+/// Waits until Pacemaker has nothing left to do.
+fn settle() -> Script {
+    cmd!["crm_resource", "--wait", "--timeout", "300s"]
+}
 
-fn is_in_maintenance() -> String {
-    format!("[ \"$({MAINTENANCE} --query --quiet)\" = true ]")
+fn query() -> Script {
+    cmd!["cibadmin", "--query"]
 }
 
 /// The first host on which Pacemaker runs.
 fn active_host<'a>(run: &Run<'a>) -> Result<Option<&'a str>> {
-    let all = run.site.all_hosts();
-    let active = run.each(&all, |host| run.holds(host, IS_ACTIVE))?;
-    Ok(active
-        .iter()
-        .position(|is_active| *is_active)
-        .map(|index| all[index]))
+    let is_active = cmd!["systemctl", "-q", "is-active", "pacemaker"];
+    run.first_where(&run.site.all_hosts(), &is_active)
 }
 
 /// Whether an adoption is about to begin, or was interrupted.
@@ -46,14 +47,14 @@ pub fn is_under_way(run: &Run<'_>) -> Result<bool> {
 /// Fails unless Pacemaker's configuration is the one that was imported.
 pub fn inspect(run: &Run<'_>, lead: &str, facts: &[Facts], expected: &Expected<'_>) -> Result<()> {
     let (host, query) = match active_host(run)? {
-        Some(host) => (host, "cibadmin --query"),
+        Some(host) => (host, query()),
         None if facts.iter().all(|host| host.cluster.is_none()) || is_under_way(run)? => (
             lead,
-            "cat /var/lib/pacemaker/cib/cib.xml 2>/dev/null || true",
+            cmd!["read_if_present", "/var/lib/pacemaker/cib/cib.xml"],
         ),
         None => return Ok(()),
     };
-    let check = || compare::compare(run, host, query, expected).map(|()| None);
+    let check = || compare::compare(run, host, &query, expected).map(|()| None);
     run.ensure(&Step::new(host, "Pacemaker's configuration"), check, || {
         Ok(())
     })
@@ -63,11 +64,11 @@ pub fn inspect(run: &Run<'_>, lead: &str, facts: &[Facts], expected: &Expected<'
 pub fn release_resources(run: &Run<'_>, expected: &Expected<'_>) -> Result<()> {
     let all = run.site.all_hosts();
     if let Some(host) = active_host(run)? {
-        let step = Step::new(host, "Pacemaker's maintenance mode").journal("pacemaker");
+        let step = Step::new(host, "Pacemaker's maintenance mode").journal(&["pacemaker"]);
         let check = || {
             // Also after the change: until then, operators and agents could change the configuration.
-            compare::compare(run, host, "cibadmin --query", expected)?;
-            let is_done = run.holds(host, &is_in_maintenance())?
+            compare::compare(run, host, &query(), expected)?;
+            let is_done = run.holds(host, &sh!(is_pacemaker_in_maintenance))?
                 && run.marked(&all, OWN_MAINTENANCE)?.is_some();
             let question = "Pacemaker will be put in maintenance mode and disabled on all hosts; \
                             resources keep running, but are not recovered until Quorate has taken them over";
@@ -76,50 +77,29 @@ pub fn release_resources(run: &Run<'_>, expected: &Expected<'_>) -> Result<()> {
         };
         run.ensure(&step.patience_s(0), check, || {
             // The records of an interrupted run are from before it changed anything.
-            let is_resumed = run.holds(host, &is_in_maintenance())?;
-            run.each(&all, |host| run.execute(host, &record(is_resumed)))?;
-            let script = format!(
-                "{MAINTENANCE} --update true\ncrm_resource --wait --timeout 300s\n{}",
-                mark(OWN_MAINTENANCE)
-            );
-            run.execute(host, &script)
+            let is_resumed = run.holds(host, &sh!(is_pacemaker_in_maintenance))?;
+            run.execute_on(
+                &all,
+                &sh!(record_before_adoption, BEFORE, is_resumed, UNITS),
+            )?;
+            let turn_on = sh!(pacemaker_maintenance, "--update", "true");
+            run.execute(host, &turn_on.then(settle()).then(mark(OWN_MAINTENANCE)))
         })?;
     }
     for unit in UNITS {
         run.each(&all, |host| {
             run.ensure_that(
-                &Step::new(host, unit).journal(unit),
-                &format!("! systemctl -q is-active {unit} && ! systemctl -q is-enabled {unit}"),
+                &Step::new(host, unit).journal(&[unit]),
+                &sh!(is_stopped_and_disabled, unit),
                 "stop and disable it",
-                &format!(
-                    "if {IS_ACTIVE}; then {}; fi\nsystemctl -q disable --now {unit}",
-                    is_in_maintenance()
-                ),
+                &sh!(stop_pacemaker_unit, unit),
             )
         })?;
     }
     Ok(())
 }
 
-/// Shell text that writes [`BEFORE`].
-fn record(keeps_existing: bool) -> String {
-    let (file, units) = (format!("{STATE}/{BEFORE}"), UNITS.join(" "));
-    format!(
-        r#"if {keeps_existing} && [ -e {file} ]; then exit; fi
-install -d -m 700 {STATE}
-{{
-    for unit in {units}; do
-        if systemctl -q is-active $unit; then echo active $unit; fi
-        if systemctl -q is-enabled $unit 2>/dev/null; then echo enabled $unit; fi
-    done
-    if {IS_ACTIVE}; then echo "maintenance $({MAINTENANCE} --query --quiet 2>/dev/null || true)"; fi
-    if [ -e /etc/quorate/node.toml ]; then echo member; fi
-}} >{file}.new
-sync {file}.new; mv {file}.new {file}; sync {STATE}"#
-    )
-}
-
-/// Shell text after which Pacemaker is no longer put back.
-pub fn forget() -> String {
-    format!("rm -f {STATE}/{BEFORE}")
+/// After this, Pacemaker is no longer put back.
+pub fn forget() -> Script {
+    cmd!["unmark", BEFORE]
 }

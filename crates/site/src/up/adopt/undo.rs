@@ -7,10 +7,10 @@ use std::time::Duration;
 use quorate_model::truth::is_true;
 use quorate_model::{crm, drbd};
 
-use super::{BEFORE, Expected, IS_ACTIVE, MAINTENANCE, UNITS, forget};
-use crate::up::configuration::OWN_MAINTENANCE;
-use crate::up::members::status;
-use crate::up::step::{CONTINUES, Change, Run, STATE, Step, items, poll, require};
+use super::{BEFORE, Expected, SCRIPTS, UNITS, forget, settle};
+use crate::host::{STATE, cmd, sh};
+use crate::steps::configuration::OWN_MAINTENANCE;
+use crate::steps::{CONTINUES, Change, Run, Step, items, poll, require};
 use crate::{Problem, Result};
 
 /// How long the operations that Quorate has begun may take.
@@ -36,7 +36,7 @@ impl Before<'_> {
 
 /// Undoes the adoption as far as that is safe, and adds the outcome to the problem that ended it.
 pub fn put_back(run: &Run<'_>, expected: &Expected<'_>, problem: Problem) -> Problem {
-    let read = format!("cat {STATE}/{BEFORE} 2>/dev/null || true");
+    let read = cmd!["read_state", BEFORE];
     let (mut reached, mut unreachable) = (Vec::new(), Vec::new());
     for host in run.site.all_hosts() {
         match run.sh(host, &read) {
@@ -91,10 +91,10 @@ fn restore(
     })?;
     run.each(&hosts, |host| {
         run.ensure_that(
-            &Step::new(host, "undo: quorate").journal("quorate"),
-            "case $(systemctl is-active quorate) in inactive|failed|unknown) ! systemctl -q is-enabled quorate;; *) false;; esac",
+            &Step::new(host, "undo: quorate").journal(&["quorate"]),
+            &sh!(has_quorate_stopped),
             "stop and disable it",
-            "systemctl -q disable --now quorate",
+            &cmd!["systemctl", "-q", "disable", "--now", "quorate"],
         )
     })?;
     for unit in UNITS.iter().rev() {
@@ -105,17 +105,13 @@ fn restore(
             if wanted.is_empty() {
                 return Ok(());
             }
-            let tests = wanted
-                .iter()
-                .map(|(state, _)| format!("systemctl -q is-{state} {unit}"));
-            let commands = wanted
-                .iter()
-                .map(|(_, verb)| format!("systemctl -q {verb} {unit}"));
+            let (states, verbs): (Vec<_>, Vec<_>) = wanted.into_iter().unzip();
+            let commands = verbs.iter().map(|verb| cmd!["systemctl", "-q", verb, unit]);
             run.ensure_that(
-                &Step::new(host, format!("undo: {unit}")).journal(unit),
-                &Vec::from_iter(tests).join(" && "),
+                &Step::new(host, format!("undo: {unit}")).journal(&[unit]),
+                &sh!(has_states, unit, states),
                 "start it again",
-                &Vec::from_iter(commands).join("\n"),
+                &commands.collect(),
             )
         })?;
     }
@@ -129,20 +125,14 @@ fn restore(
         return Err(Problem::failed(message, ""));
     }
     // Before Pacemaker takes over: a later `up` must not find a cluster with the same resources.
-    let wipe = format!(
-        "[ ! -e /etc/quorate/node.toml ] || quorate --yes leave --wipe\nrm -f {STATE}/cluster.crm"
-    );
     run.each(&hosts, |host| match had(host, "member") {
         true => Ok(()),
-        false => run.execute(host, &wipe),
+        false => run.execute(host, &sh!(wipe_membership)),
     })?;
     end_maintenance(run, reached)
         .map_err(|it| Problem::failed(format!("{}\n{stays}", it.message), ""))?;
-    let clean = format!(
-        "rm -f {STATE}/{OWN_MAINTENANCE}; {}; sync {STATE}",
-        forget()
-    );
-    run.each(&hosts, |host| run.execute(host, &clean)).map(drop)
+    let clean = cmd!["unmark", OWN_MAINTENANCE].then(forget());
+    run.execute_on(&hosts, &clean.then(cmd!["sync", STATE]))
 }
 
 /// Puts Quorate in maintenance if it manages resources and `may_change` agrees, so that stopping it stops none of them.
@@ -157,11 +147,11 @@ fn freeze_quorate(
     let wanted = crm::parse(expected.wanted).0.into_configuration();
     let mut new_barrier = None;
     for host in hosts {
-        if !run.holds(host, "systemctl -q is-active quorate")? {
+        if !run.holds(host, &cmd!["systemctl", "-q", "is-active", "quorate"])? {
             continue;
         }
         let show = || {
-            Ok(crm::parse(&run.sh(host, "quorate show")?)
+            Ok(crm::parse(&run.sh(host, &cmd!["quorate", "show"])?)
                 .0
                 .into_configuration())
         };
@@ -175,10 +165,10 @@ fn freeze_quorate(
                 "turn it on",
             ))
         };
-        let step = Step::new(host, "undo: Quorate's maintenance").journal("quorate");
+        let step = Step::new(host, "undo: Quorate's maintenance").journal(&["quorate"]);
         run.ensure(&step, check, || {
             may_change()?;
-            run.execute(host, "quorate --yes maintenance on")?;
+            run.execute(host, &cmd!["quorate", "--yes", "maintenance", "on"])?;
             run.each(hosts, |host| {
                 poll(OPERATIONS_TIMEOUT, || is_quiet(run, host))
             })
@@ -196,10 +186,10 @@ fn freeze_quorate(
 ///
 /// `crm_resource --wait` would also wait for a first monitor that the maintenance has held back.
 fn is_quiet(run: &Run<'_>, host: &str) -> Result<()> {
-    if !run.holds(host, "systemctl -q is-active quorate")? {
+    if !run.holds(host, &cmd!["systemctl", "-q", "is-active", "quorate"])? {
         return Ok(());
     }
-    let status = status(run, host)?;
+    let status = run.status(host)?;
     let mut instances = items(&status["resources"])
         .iter()
         .flat_map(|it| items(&it["active"]));
@@ -217,13 +207,9 @@ fn is_quiet(run: &Run<'_>, host: &str) -> Result<()> {
 /// Pacemaker would fence a node that has not rejoined by then.
 fn end_maintenance(run: &Run<'_>, all: &[Before<'_>]) -> Result<()> {
     let members = Vec::from_iter(all.iter().filter(|it| it.ran_pacemaker()));
-    let has_joined = format!(
-        "{IS_ACTIVE} && [ \"$(crm_node --quorum)\" = 1 ] && [ $(crm_node --partition | wc -w) -ge {} ] &&
-crmadmin --status \"$(crm_node --name)\" 2>&1 | grep -qE 'S_IDLE|S_NOT_DC'",
-        members.len()
-    );
+    let has_joined = sh!(has_pacemaker_joined, members.len());
     run.each(&Vec::from_iter(members.iter().map(|it| it.host)), |host| {
-        let step = Step::new(host, "undo: Pacemaker rejoined").journal("pacemaker");
+        let step = Step::new(host, "undo: Pacemaker rejoined").journal(&["pacemaker"]);
         run.wait(&step.patience_s(300), || {
             require(
                 run.holds(host, &has_joined)?,
@@ -245,17 +231,14 @@ crmadmin --status \"$(crm_node --name)\" 2>&1 | grep -qE 'S_IDLE|S_NOT_DC'",
         );
         return Err(Problem::failed(message, ""));
     }
-    let former_word = crate::quote::shell(former);
-    let change = match former {
-        "" => "--delete".to_owned(),
-        _ => format!("--update {former_word}"),
+    let restore = match former {
+        "" => sh!(pacemaker_maintenance, "--delete"),
+        _ => sh!(pacemaker_maintenance, "--update", former),
     };
     run.ensure_that(
-        &Step::new(first.host, "undo: Pacemaker's maintenance").journal("pacemaker"),
-        &format!(
-            "cibadmin --query && [ \"$({MAINTENANCE} --query --quiet || true)\" = {former_word} ]"
-        ),
+        &Step::new(first.host, "undo: Pacemaker's maintenance").journal(&["pacemaker"]),
+        &sh!(has_maintenance_value, former),
         "end it",
-        &format!("crm_resource --wait --timeout 300s\n{MAINTENANCE} {change}"),
+        &settle().then(restore),
     )
 }

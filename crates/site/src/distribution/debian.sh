@@ -1,0 +1,30 @@
+# shellcheck shell=dash
+
+is_installed() {
+    [ "$(dpkg-query -W -f '${Status}' "$1" 2>/dev/null)" = 'install ok installed' ]
+}
+
+# Installs packages without starting their services.
+install_packages() {
+    if [ ! -e /usr/sbin/policy-rc.d ] || grep -q 'quorate up' /usr/sbin/policy-rc.d; then
+        printf '#!/bin/sh\n# Temporary: written by quorate up.\nexit 101\n' >/usr/sbin/policy-rc.d
+        chmod 755 /usr/sbin/policy-rc.d
+        trap 'rm -f /usr/sbin/policy-rc.d' EXIT
+    fi
+    export DEBIAN_FRONTEND=noninteractive
+    dpkg --configure -a && apt-get update -q && apt-get install -q -y --no-install-recommends "$@"
+}
+
+# Whether a file is as its package installed it. Two packages copy theirs from /usr/share.
+is_pristine() {
+    dpkg-query -W -f '${Conffiles}\n' | grep -qF " $1 $(md5sum <"$1" | cut -c-32)" ||
+        cmp -s "$1" /usr/share/memcached/memcached.conf.default || cmp -s "$1" /usr/share/rabbitmq/rabbitmq-env.conf
+}
+
+initramfs_path() {
+    echo "/boot/initrd.img-$(uname -r)"
+}
+
+rebuild_initramfs() {
+    update-initramfs -u -k "$(uname -r)"
+}

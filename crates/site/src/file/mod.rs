@@ -1,0 +1,277 @@
+//! The site file: its keys and their defaults.
+
+mod addresses;
+mod source;
+mod validate;
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+use quorate_model::lint::Member;
+use serde::Deserialize;
+
+use crate::distribution::{self, Distribution};
+use crate::services::shared_disk::Storage;
+use crate::services::{fencing, galera, openstack, rabbitmq};
+pub(crate) use source::Source;
+
+/// A validated site file.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Site {
+    /// The cluster's name.
+    pub name: String,
+    #[serde(default = "default_distribution")]
+    distribution: String,
+    /// The virtual address of the database and the APIs.
+    pub address: Option<Ipv4Addr>,
+    /// Heartbeat networks, for hosts that do not list their own addresses.
+    #[serde(default)]
+    pub heartbeat_networks: Vec<Network>,
+    /// Milliseconds of silence after which a host is lost.
+    #[serde(default = "default_detection_ms")]
+    pub detection_ms: u64,
+    /// The secrets file, relative to the site file.
+    pub secrets: Option<String>,
+    /// A file with more cluster configuration, relative to the site file.
+    pub configuration: Option<String>,
+    /// The watchdog device of each server of a site with shared disks.
+    pub(crate) watchdog: Option<String>,
+    /// Whether others may rely on it, in place of the hosts' own judgment.
+    pub(crate) watchdog_counts: Option<bool>,
+    /// The hosts by name.
+    pub hosts: BTreeMap<String, Host>,
+    pub(crate) fencing: Option<fencing::Settings>,
+    pub(crate) storage: Option<Storage>,
+    #[serde(default)]
+    pub(crate) mariadb: BTreeMap<String, toml::Value>,
+    #[serde(default)]
+    pub(crate) galera: galera::Settings,
+    #[serde(default)]
+    pub(crate) rabbitmq: rabbitmq::Settings,
+    #[serde(default)]
+    pub(crate) services: BTreeMap<String, openstack::Settings>,
+}
+
+/// What `up` builds.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Kind<'a> {
+    /// Only the cluster, with what the `configuration` file places on it.
+    Cluster,
+    /// MariaDB on disks that the servers share.
+    SharedDisk(&'a Storage),
+    /// Galera, HAProxy, RabbitMQ, Memcached and OpenStack services, on controllers.
+    ControlPlane,
+}
+
+impl Kind<'_> {
+    /// Whether `up` installs and sets up services.
+    pub fn has_services(self) -> bool {
+        !matches!(self, Self::Cluster)
+    }
+}
+
+fn default_distribution() -> String {
+    distribution::ALL[0].name.to_owned()
+}
+
+fn default_detection_ms() -> u64 {
+    1000
+}
+
+/// One machine.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Host {
+    /// What it runs.
+    pub role: Role,
+    /// The address at which its services listen.
+    pub address: Option<Ipv4Addr>,
+    /// Its heartbeat addresses, in place of the site's networks.
+    #[serde(default)]
+    pub heartbeat: Vec<String>,
+    /// The address or name of its BMC.
+    pub bmc: Option<String>,
+    /// Where ssh connects, if not to the host's name.
+    pub ssh: Option<String>,
+}
+
+/// What a host runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Role {
+    /// Everything of the control plane.
+    Controller,
+    /// A vote, Galera's arbitrator and a broker.
+    Tiebreaker,
+    /// The database on shared disks, and what the `configuration` file places on it.
+    Server,
+    /// A vote.
+    Witness,
+}
+
+impl Role {
+    pub(crate) fn is_witness(self) -> bool {
+        matches!(self, Self::Tiebreaker | Self::Witness)
+    }
+
+    pub(crate) fn has_broker(self) -> bool {
+        matches!(self, Self::Controller | Self::Tiebreaker)
+    }
+}
+
+/// An IPv4 network, such as `10.0.1.0/24`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub struct Network {
+    address: Ipv4Addr,
+    prefix: Option<u32>,
+}
+
+impl TryFrom<String> for Network {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        let invalid = || format!("`{text}` is not a network such as 10.0.1.0/24");
+        let (address, prefix) = match text.split_once('/') {
+            Some((address, prefix)) => {
+                let prefix = prefix.parse().ok().filter(|bits| (1..=32).contains(bits));
+                (address, Some(prefix.ok_or_else(invalid)?))
+            }
+            None => (text.as_str(), None),
+        };
+        let address = address.parse().map_err(|_| invalid())?;
+        Ok(Self { address, prefix })
+    }
+}
+
+impl std::fmt::Display for Network {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.prefix {
+            Some(prefix) => write!(formatter, "{}/{prefix}", self.address),
+            None => self.address.fmt(formatter),
+        }
+    }
+}
+
+impl Network {
+    /// Whether an interface is on this network. Without a prefix length, the interface's own applies, as for Corosync's `bindnetaddr`.
+    pub(crate) fn contains(self, interface: Self) -> bool {
+        let host_bits = 32 - self.prefix.or(interface.prefix).unwrap_or(32);
+        (self.address.to_bits() ^ interface.address.to_bits()) >> host_bits == 0
+    }
+
+    pub(crate) fn address(self) -> Ipv4Addr {
+        self.address
+    }
+}
+
+impl Site {
+    /// Whether a text looks like a site file.
+    pub fn is_one(text: &str) -> bool {
+        text.lines()
+            .any(|line| line.trim_start().starts_with("[hosts"))
+    }
+
+    /// A warning if the distribution has not been tested.
+    pub fn warning(&self) -> Option<String> {
+        let table = self.distribution();
+        (!table.is_tested).then(|| {
+            format!(
+                "the package names and paths for {} are untested; try them on spare hosts first",
+                table.name
+            )
+        })
+    }
+
+    /// The hosts as the cluster's members.
+    pub fn members(&self) -> Vec<Member> {
+        let member = |(name, host): (&String, &Host)| Member {
+            name: name.clone(),
+            is_witness: host.role.is_witness(),
+        };
+        self.hosts.iter().map(member).collect()
+    }
+
+    pub(crate) fn kind(&self) -> Kind<'_> {
+        match &self.storage {
+            Some(storage) => Kind::SharedDisk(storage),
+            None if self.brokers().is_empty() && self.services.is_empty() => Kind::Cluster,
+            None => Kind::ControlPlane,
+        }
+    }
+
+    pub(crate) fn distribution(&self) -> &'static Distribution {
+        let mut tables = distribution::ALL.iter();
+        let table = tables.find(|table| table.name == self.distribution);
+        table.unwrap_or(&distribution::ALL[0])
+    }
+
+    pub(crate) fn names(&self, is_wanted: impl Fn(Role) -> bool) -> Vec<&str> {
+        let hosts = self.hosts.iter().filter(|(_, host)| is_wanted(host.role));
+        hosts.map(|(name, _)| name.as_str()).collect()
+    }
+
+    pub(crate) fn all_hosts(&self) -> Vec<&str> {
+        self.names(|_| true)
+    }
+
+    pub(crate) fn controllers(&self) -> Vec<&str> {
+        self.names(|role| role == Role::Controller)
+    }
+
+    pub(crate) fn servers(&self) -> Vec<&str> {
+        self.names(|role| role == Role::Server)
+    }
+
+    pub(crate) fn tiebreakers(&self) -> Vec<&str> {
+        self.names(|role| role == Role::Tiebreaker)
+    }
+
+    pub(crate) fn brokers(&self) -> Vec<&str> {
+        self.names(Role::has_broker)
+    }
+
+    /// The service address of a controller or tiebreaker; validation ensures that it has one.
+    pub(crate) fn address_of(&self, host: &str) -> Ipv4Addr {
+        self.hosts[host].address.unwrap_or(Ipv4Addr::UNSPECIFIED)
+    }
+
+    /// The virtual address; validation ensures that a site with a database has one.
+    pub(crate) fn virtual_address(&self) -> Ipv4Addr {
+        self.address.unwrap_or(Ipv4Addr::UNSPECIFIED)
+    }
+
+    pub(crate) fn databases_of<'a>(&'a self, service: &'a str) -> Vec<&'a str> {
+        let recipe = openstack::component(service).map(|it| it.recipe());
+        match (&self.services[service].databases, recipe) {
+            (Some(listed), _) => listed.iter().map(String::as_str).collect(),
+            (None, Some(recipe)) => recipe.databases.to_vec(),
+            (None, None) => vec![service],
+        }
+    }
+}
+
+/// A setting's value as the service reads it; `None` for a list, table or date.
+pub(crate) fn setting_text(value: &toml::Value) -> Option<String> {
+    match value {
+        toml::Value::String(text) => Some(text.clone()),
+        toml::Value::Integer(_) | toml::Value::Float(_) | toml::Value::Boolean(_) => {
+            Some(value.to_string())
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_network_without_a_prefix_takes_that_of_the_interface() {
+        let network = |text: &str| Network::try_from(text.to_owned()).unwrap();
+        assert!(network("10.1.0.0").contains(network("10.1.2.3/16")));
+        assert!(!network("10.1.0.0").contains(network("10.1.2.3/24")));
+        assert!(!network("10.1.0.0/24").contains(network("10.1.2.3/16")));
+    }
+}

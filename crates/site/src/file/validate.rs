@@ -1,0 +1,236 @@
+//! What makes a site file valid. Each service checks its own table.
+
+use std::net::IpAddr;
+
+use super::{Kind, Role, Site, Source};
+use crate::services::{self, galera};
+use crate::{Result, distribution};
+
+/// The most hosts that a site can have; every host votes.
+const HOSTS_MAX: usize = 32;
+
+impl Site {
+    /// Reads and validates the text of the file `name`.
+    pub fn parse(name: &str, text: &str) -> Result<Self> {
+        let source = Source { name, text };
+        let site: Self = toml::from_str(text).map_err(|error| {
+            let offset = error.span().map_or(0, |span| span.start);
+            let help = "the keys are described in docs/reference/site-file.md; `quorate blueprint` writes an example";
+            source.problem_at(offset, error.message(), help)
+        })?;
+        site.validate_cluster(&source)?;
+        site.validate_hosts(&source)?;
+        site.validate_kind(&source)?;
+        for service in services::of(&site) {
+            service.validate(&site, &source)?;
+        }
+        Ok(site)
+    }
+
+    fn validate_cluster(&self, source: &Source<'_>) -> Result<()> {
+        source.check_name(&["name"], &self.name, "-_.")?;
+        let known = distribution::ALL.each_ref().map(|table| table.name);
+        source.require(
+            known.contains(&self.distribution.as_str()),
+            &["distribution"],
+            &format!("unknown distribution `{}`", self.distribution),
+            &format!("use one of: {}", known.join(", ")),
+        )?;
+        source.require(
+            (100..=60_000).contains(&self.detection_ms),
+            &["detection_ms"],
+            "`detection_ms` must be between 100 and 60000",
+            "1000 suits dedicated machines, and 3000 busy or virtual ones",
+        )?;
+        source.require(
+            self.heartbeat_networks.len() <= 2,
+            &["heartbeat_networks"],
+            "a cluster has at most two heartbeat networks",
+            "list the two that are most independent of each other",
+        )?;
+        source.require(
+            self.hosts.len() <= HOSTS_MAX && !self.names(|role| !role.is_witness()).is_empty(),
+            &["hosts"],
+            &format!("a site needs a controller or server, and has at most {HOSTS_MAX} hosts"),
+            "add a host with role = \"controller\" or role = \"server\"",
+        )
+    }
+
+    fn validate_hosts(&self, source: &Source<'_>) -> Result<()> {
+        let mut addresses = Vec::from_iter(self.address);
+        for (name, host) in &self.hosts {
+            let at = |key| ["hosts", name.as_str(), key];
+            // RabbitMQ's short node names and the resources' IDs cannot contain a dot.
+            source.check_name(
+                &at(""),
+                name,
+                if host.role.has_broker() { "-" } else { "-_." },
+            )?;
+            let has_links = !host.heartbeat.is_empty() || !self.heartbeat_networks.is_empty();
+            source.require(
+                host.address.is_some() || has_links && !host.role.has_broker(),
+                &at("address"),
+                &format!("host `{name}` has no address"),
+                "add address = \"…\" with the host's own IPv4 address",
+            )?;
+            if let Some(address) = host.address {
+                source.require(
+                    !addresses.contains(&address),
+                    &at("address"),
+                    &format!("the address {address} is used twice"),
+                    "each host needs its own address, which differs from the virtual address",
+                )?;
+                addresses.push(address);
+            }
+            source.require(
+                host.heartbeat.len() <= 2,
+                &at("heartbeat"),
+                &format!("host `{name}` has more than two heartbeat addresses"),
+                "list one address for each heartbeat network",
+            )?;
+            for link in host
+                .heartbeat
+                .iter()
+                .filter(|l| l.parse::<IpAddr>().is_err())
+            {
+                source.check_name(&at("heartbeat"), link, "-_.")?;
+            }
+            if let Some(ssh) = &host.ssh {
+                source.check_name(&at("ssh"), ssh, "-_.@:/[]")?;
+            }
+            let needs_bmc = self.fencing.is_some() && host.role != Role::Witness;
+            source.require(
+                !needs_bmc || host.bmc.as_ref().is_some_and(|bmc| !bmc.is_empty()),
+                &at("bmc"),
+                &format!("host `{name}` has no BMC address, so it could not be fenced"),
+                "set bmc = \"…\" to the address or name of its management controller",
+            )?;
+            source.check_text(&at("bmc"), host.bmc.as_deref().unwrap_or("-"))?;
+        }
+        Ok(())
+    }
+
+    /// The roles and tables that go with the site's kind.
+    fn validate_kind(&self, source: &Source<'_>) -> Result<()> {
+        let kind = self.kind();
+        source.require(
+            self.watchdog.is_none() && self.watchdog_counts.is_none()
+                || matches!(kind, Kind::SharedDisk(_)),
+            &["watchdog"],
+            "`up` sets the watchdog only in a site with [storage]",
+            "set it in /etc/quorate/node.toml on each host",
+        )?;
+        source.require(
+            self.galera == galera::Settings::default() || matches!(kind, Kind::ControlPlane),
+            &["galera"],
+            "the site has no controllers, so it does not run Galera",
+            "remove the [galera] table",
+        )?;
+        match kind {
+            Kind::Cluster => return Ok(()),
+            Kind::SharedDisk(_) => {
+                source.require(
+            self.servers().len() >= 2 && self.brokers().is_empty(),
+            &["hosts"],
+            "a site with [storage] needs at least two servers, and has no controller or tiebreaker",
+            "use the roles `server` and `witness`",
+        )?;
+            }
+            Kind::ControlPlane => self.validate_control_plane(source)?,
+        }
+        source.require(
+            self.address.is_some(),
+            &["address"],
+            "the site has no virtual address",
+            "add address = \"…\" above the first table, with an unused address on the hosts' network",
+        )
+    }
+
+    fn validate_control_plane(&self, source: &Source<'_>) -> Result<()> {
+        let tiebreakers = self.tiebreakers().len();
+        source.require(
+            self.controllers().len() >= 2 && self.brokers().len() >= 3 && tiebreakers <= 1,
+            &["hosts"],
+            "a control plane needs at least three controllers, or two controllers and one tiebreaker",
+            "Galera and RabbitMQ need a majority after the loss of one host",
+        )?;
+        for host in self.servers() {
+            source.require(
+                false,
+                &["hosts", host, "role"],
+                "a site with controllers cannot have a host with the role `server`",
+                "make it a controller; a `configuration` file can add resources to controllers too",
+            )?;
+        }
+        source.require(
+            self.fencing.is_some() || self.configuration.is_some(),
+            &["fencing"],
+            "the site has no fencing",
+            "add a [fencing] table, or define fence devices in a `configuration` file",
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::blueprint::tests::example;
+    use crate::line_number;
+
+    #[test]
+    fn each_mistake_is_reported_at_its_line() {
+        let good = example();
+        for (right, wrong) in [
+            ("detection_ms = 1000", "detection_ms = 5"),
+            ("detection_ms = 1000", "detektion_ms = 1000"),
+            ("detection_ms = 1000", "detection_ms = \"fast\""),
+            ("\"debian-12\"", "\"plan9\""),
+            ("\"tiebreaker\"", "\"arbiter\""),
+            ("\"10.0.0.2\"", "\"10.0.0.1\""),
+            ("\"10.0.0.2\"", "\"10.0.0.256\""),
+            ("\"10.0.9.2\"", "\"\""),
+            ("c2 =", "\"c 2;\" ="),
+            ("10.0.2.0/24", "10.0.2.0/33"),
+            ("max_connections = 2048", "datadir = \"/srv\""),
+            ("max_connections = 2048", "max_connections = [1]"),
+            ("vhost = \"openstack\"", "vhost = \"a\\nb\""),
+            ("\"nova_api\"", "\"nova`api\""),
+            ("\"nova_api\"", "\"keystone\""),
+        ] {
+            let line = line_number(&good, good.find(right).expect(right));
+            let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
+            let place = format!("site.toml:{line}: ");
+            assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");
+        }
+    }
+
+    #[test]
+    fn each_mistake_in_a_site_with_shared_disks_is_reported_at_its_line() {
+        let good = crate::blueprint::tests::shared_disk_example();
+        for (right, wrong) in [
+            ("[\"3600a\"]", "[\"/dev/sdb\"]"),
+            ("[\"3600a\"]", "[\"3600a\", \"3600a\"]"),
+            ("[\"3600a\"]", "[\"$(reboot)\"]"),
+            ("[\"3600a\"]", "[]"),
+            ("\"db-vg\"", "\"db vg\""),
+            ("\"80%\"", "\"80\""),
+            ("\"/dbmnt\"", "\"/\""),
+            ("\"/dbmnt\"", "\"/a/../etc\""),
+            ("mysql_id = 306", "mysql_id = 0"),
+            ("# sbd = \"WWID\"", "sbd = \"3600b\""),
+            ("# sbd = \"WWID\"", "sbd = \"3600a\""),
+            ("[\"nova\"]", "[\"mysql\"]"),
+        ] {
+            let line = line_number(&good, good.find(right).expect(right));
+            let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
+            let place = format!("site.toml:{line}: ");
+            assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");
+        }
+    }
+
+    #[test]
+    fn two_hosts_are_too_few_for_a_control_plane() {
+        let text = example().replace("\"tiebreaker\"", "\"witness\"");
+        assert!(Site::parse("site.toml", &text).is_err());
+    }
+}

@@ -1,0 +1,126 @@
+//! Tells when two hosts have the same BMC.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use super::Settings;
+use crate::file::Site;
+
+/// The start of the names of agents that control the one machine at their address. Others, such as those for hypervisors and
+/// power distribution units, select the machine by the node's name.
+const BMC_AGENTS: [&str; 11] = [
+    "fence_alom",
+    "fence_amt",
+    "fence_drac",
+    "fence_idrac",
+    "fence_ilo",
+    "fence_imm",
+    "fence_ipmi",
+    "fence_irmc",
+    "fence_redfish",
+    "fence_rsa",
+    "fence_rsb",
+];
+
+/// Agents for blade enclosures whose names start like those.
+const ENCLOSURE_AGENTS: [&str; 2] = ["fence_drac5", "fence_ilo_moonshot"];
+
+impl Settings {
+    /// Whether two devices with one address would power off the same machine.
+    fn has_one_machine_per_address(&self) -> bool {
+        let agent = self.agent.as_str();
+        BMC_AGENTS.iter().any(|start| agent.starts_with(start))
+            && !ENCLOSURE_AGENTS.contains(&agent)
+            || ["plug", "port"]
+                .iter()
+                .any(|name| self.parameters.contains_key(*name))
+    }
+}
+
+/// A BMC's host and port, in one spelling. The port is `None` if it is a default.
+fn bmc_endpoint(text: &str) -> (String, Option<u16>) {
+    let text = text.trim().to_ascii_lowercase();
+    let text = text.split_once("://").map_or(&*text, |(_, rest)| rest);
+    let text = text.split('/').next().unwrap_or_default();
+    let (host, port) = match text.rsplit_once(':') {
+        Some((host, port)) if host.ends_with(']') || !host.contains(':') => {
+            (host, port.parse().ok())
+        }
+        _ => (text, None),
+    };
+    let host = host.trim_matches(['[', ']']).trim_end_matches('.');
+    let address = host
+        .parse::<IpAddr>()
+        .ok()
+        .or_else(|| ipv4(host).map(IpAddr::V4));
+    (
+        address.map_or_else(|| host.to_owned(), |it| it.to_canonical().to_string()),
+        port.filter(|port| ![22, 443, 623].contains(port)),
+    )
+}
+
+/// The other spellings of an IPv4 address: padded with zeros, hexadecimal, or with a last part that fills several bytes.
+fn ipv4(text: &str) -> Option<Ipv4Addr> {
+    if text == "localhost" {
+        return Some(Ipv4Addr::LOCALHOST);
+    }
+    let number = |part: &str| match part.strip_prefix("0x") {
+        Some(digits) => u32::from_str_radix(digits, 16).ok(),
+        None => part.parse().ok(),
+    };
+    let parts: Vec<u32> = text.split('.').map(number).collect::<Option<_>>()?;
+    let (last, leading) = parts.split_last().filter(|_| parts.len() <= 4)?;
+    let mut octets = last.to_be_bytes();
+    for (octet, part) in octets.iter_mut().zip(leading) {
+        *octet = u8::try_from(*part).ok().filter(|_| *octet == 0)?;
+    }
+    Some(octets.into())
+}
+
+/// Each host with its BMC's host and port, if no two hosts may share one.
+pub fn exclusive(site: &Site) -> Vec<(&str, (String, Option<u16>))> {
+    if !site
+        .fencing
+        .as_ref()
+        .is_some_and(Settings::has_one_machine_per_address)
+    {
+        return Vec::new();
+    }
+    let hosts = site.hosts.iter();
+    hosts
+        .filter_map(|(name, host)| Some((name.as_str(), bmc_endpoint(host.bmc.as_ref()?))))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::blueprint::tests::example;
+
+    #[test]
+    fn one_bmc_for_two_hosts_is_refused_however_it_is_written() {
+        let site = |agent: &str, first: &str, second: &str| {
+            let text = example()
+                .replace("10.0.9.1", "FIRST")
+                .replace("10.0.9.2", second);
+            let text = text.replace("FIRST", first).replace("fence_ipmilan", agent);
+            Site::parse("site.toml", &text)
+        };
+        for (first, second) in [
+            ("10.0.9.1", "10.0.9.1"),
+            ("10.0.9.1", " 010.000.009.001"),
+            ("10.0.9.1", "10.0.9.1:623"),
+            ("10.0.9.1", "10.2305"),
+            ("10.0.9.1", "0xa.0.9.1"),
+            ("10.0.9.1", "::ffff:10.0.9.1"),
+            ("fd00::1", "[FD00:0:0::0001]:623"),
+            ("bmc.example.org", "https://BMC.example.org./"),
+        ] {
+            let problem = site("fence_ipmilan", first, second).unwrap_err();
+            assert!(problem.message.contains("`c1` and `c2`"), "{problem:?}");
+        }
+        site("fence_ipmilan", "10.0.9.1", "10.0.9.10").unwrap();
+        site("fence_ipmilan", "10.0.9.1:6231", "10.0.9.1:6232").unwrap();
+        site("fence_ipmilan", "fd00::1", "fd00::2").unwrap();
+        site("fence_vmware_rest", "vcenter", "vcenter").unwrap();
+    }
+}

@@ -1,0 +1,218 @@
+//! Galera's steps: data directories, the first bootstrap, waits and restarts.
+
+use super::{BETWEEN_MEMBERS, DATA_DIRECTORY, RESOURCE, WRITER, member_count, server_unit};
+use crate::Result;
+use crate::host::{Script, cmd, sh};
+use crate::services::mariadb::{self, ERROR_LOG, sql};
+use crate::services::{Endpoint, haproxy};
+use crate::steps::{Change, Run, Step, mark, require};
+
+const SCRIPTS: &str = include_str!("scripts.sh");
+
+/// The mark of a controller whose data directory belongs to this site.
+const PREPARED: &str = "database";
+/// The mark of the controller from which the database is being bootstrapped.
+const BOOTSTRAPPING: &str = "database.bootstrap";
+
+fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
+    let ports = Endpoint::open_between_hosts(&BETWEEN_MEMBERS);
+    let hint = format!("check [mariadb] in the site file, and that {ports}");
+    Step::new(host, name).log(mariadb::log()).hint(hint)
+}
+
+/// The databases in a data directory, apart from MariaDB's own.
+fn own_databases(run: &Run<'_>, host: &str) -> Result<String> {
+    let script = sh!(own_databases, DATA_DIRECTORY);
+    Ok(run.sh(host, &script)?.trim().to_owned())
+}
+
+/// Bootstraps from one controller, once. The others get a directory that a state transfer can replace.
+pub fn prepare_data(run: &Run<'_>) -> Result<()> {
+    let controllers = run.site.controllers();
+    let mut source = run.marked(&controllers, PREPARED)?;
+    if source.is_none() {
+        let contents = run.each(&controllers, |host| own_databases(run, host))?;
+        let with_data = contents.iter().position(|databases| !databases.is_empty());
+        let host = run.marked(&controllers, BOOTSTRAPPING)?;
+        let host = host.unwrap_or(controllers[with_data.unwrap_or(0)]);
+        bootstrap(run, host)?;
+        source = Some(host);
+    }
+    let others = Vec::from_iter(controllers.into_iter().filter(|host| Some(*host) != source));
+    run.each(&others, |host| prepare_joiner(run, host))
+        .map(drop)
+}
+
+fn install_system_tables() -> Script {
+    sh!(install_system_tables, DATA_DIRECTORY, ERROR_LOG)
+}
+
+/// Starts the server alone and without a network, and stops it cleanly. That gives it a state UUID, so the agent bootstraps from it.
+fn bootstrap(run: &Run<'_>, host: &str) -> Result<()> {
+    let check = || {
+        if run.is_marked(host, PREPARED)? {
+            return Ok(None);
+        }
+        let databases = own_databases(run, host)?;
+        let question = (!databases.is_empty() && !run.is_marked(host, BOOTSTRAPPING)?)
+            .then(|| format!("the existing databases ({databases}) will become the cluster's data, and root's password will be set"));
+        Ok(Some(Change::to("bootstrap Galera").asking(question)))
+    };
+    let socket = mariadb::installation(run.site).socket;
+    let script = sh!(check_before_bootstrap, DATA_DIRECTORY)
+        .then(mark(BOOTSTRAPPING))
+        .then(install_system_tables())
+        .then(sh!(bootstrap_galera, DATA_DIRECTORY, ERROR_LOG, socket))
+        .then(mark(PREPARED));
+    run.ensure(&step(host, "database files"), check, || {
+        run.execute(host, &script)
+    })
+}
+
+fn prepare_joiner(run: &Run<'_>, host: &str) -> Result<()> {
+    let has_history = cmd!["test", "-e", format!("{DATA_DIRECTORY}/grastate.dat")];
+    let has_data = || Ok(!own_databases(run, host)?.is_empty() || run.holds(host, &has_history)?);
+    let check = || {
+        if run.is_marked(host, PREPARED)? {
+            return Ok(None);
+        }
+        let question = has_data()?.then(|| {
+            format!("{DATA_DIRECTORY} contains data that is not the cluster's; it will be moved to {DATA_DIRECTORY}.before-quorate.*")
+        });
+        Ok(Some(
+            Change::to("prepare for a state transfer").asking(question),
+        ))
+    };
+    run.ensure(&step(host, "database files"), check, || {
+        let aside = Script::from_iter(has_data()?.then(|| cmd!["set_aside", DATA_DIRECTORY]));
+        let script = aside.then(install_system_tables()).then(mark(PREPARED));
+        run.execute(host, &script)
+    })
+}
+
+/// The value of one of a server's status variables.
+fn variable(run: &Run<'_>, host: &str, name: &str) -> Result<String> {
+    let line = sql(run, host, &format!("SHOW STATUS LIKE '{name}'"))?;
+    Ok(line
+        .split_once('\t')
+        .map_or("", |(_, value)| value.trim())
+        .to_owned())
+}
+
+/// Waits until every server is synced, and the arbitrator is a member.
+pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
+    let controllers = run.site.controllers();
+    let size = member_count(run.site).to_string();
+    run.each(&controllers, |host| {
+        let step = step(host, "database ready").patience_s(180);
+        run.wait(&step.longer_while(mariadb::is_running()), || {
+            let state = variable(run, host, "wsrep_local_state_comment")?;
+            require(state == "Synced", format!("the server's state is {state}"))
+        })
+    })?;
+    let is_complete = || {
+        let found = variable(run, controllers[0], "wsrep_cluster_size")?;
+        require(
+            found == size,
+            format!("Galera has {found} members, not {size}"),
+        )
+    };
+    run.wait(
+        &step(controllers[0], "database members").patience_s(60),
+        is_complete,
+    )
+}
+
+/// Waits until every HAProxy sends clients to a server.
+pub fn wait_for_writer(run: &Run<'_>, lead: &str) -> Result<()> {
+    let step = Step::new(lead, "database writer")
+        .log(cmd!["quorate", "explain", WRITER])
+        .hint("`quorate galera report` shows each server's state");
+    run.wait(&step.patience_s(60), || {
+        haproxy::is_served(run, RESOURCE, "BACKEND")
+    })
+}
+
+/// Restarts the servers whose files have changed. The writer hands its role over first.
+pub fn restart_in_turn(run: &Run<'_>, lead: &str) -> Result<()> {
+    let unit = server_unit();
+    unit.in_turn(run, "restart", |host| {
+        let report = cmd!["quorate", "--json", "galera", "report"].allowing(6);
+        if run.holds(host, &unit.is_running)? && run.json(lead, &report)?["writer"] == host {
+            run.execute(lead, &cmd!["quorate", "galera", "switchover"])?;
+        }
+        unit.restart_on(run, lead, host)?;
+        wait_for_all(run)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ProblemKind;
+    use crate::blueprint::tests::example;
+    use crate::host::scripted::Scripted;
+    use crate::services::tests::inputs;
+
+    /// Only c2 has data.
+    fn new_hosts() -> Scripted {
+        Scripted::default()
+            .on("c2: own_databases", "shop ")
+            .after("c2: bootstrap_galera")
+            .on("c2: holds is_marked database", "yes")
+            .after("c1: mark database")
+            .on("c1: holds is_marked database", "yes")
+    }
+
+    #[test]
+    fn the_controller_with_data_is_the_source_if_the_operator_agrees() {
+        let (inputs, hosts) = (inputs(&example()), new_hosts());
+        prepare_data(&hosts.run(&inputs)).unwrap();
+        hosts.assert_order(&["c2: bootstrap_galera", "c1: install_system_tables"]);
+        assert_eq!(hosts.calls("bootstrap_galera").len(), 1);
+        assert!(hosts.calls("set_aside").is_empty());
+        assert!(hosts.questions.lock().unwrap().concat().contains("(shop)"));
+
+        let mut hosts = new_hosts();
+        hosts.refuses = true;
+        let problem = prepare_data(&hosts.run(&inputs)).unwrap_err();
+        assert_eq!(problem.kind, ProblemKind::NotConfirmed);
+        assert!(hosts.calls("install_system_tables").is_empty());
+    }
+
+    #[test]
+    fn a_new_controller_with_foreign_data_never_bootstraps_beside_a_prepared_one() {
+        let hosts = Scripted::default()
+            .on("c2: holds is_marked database", "yes")
+            .on("c1: own_databases", "other ")
+            .after("c1: mark database")
+            .on("c1: holds is_marked database", "yes");
+        prepare_data(&hosts.run(&inputs(&example()))).unwrap();
+        hosts.assert_order(&["c1: set_aside /var/lib/mysql", "c1: install_system_tables"]);
+        assert!(hosts.calls("bootstrap_galera").is_empty());
+    }
+
+    #[test]
+    fn servers_restart_one_at_a_time_and_the_writer_hands_over_first() {
+        let hosts = Scripted::default()
+            .on("holds pidof", "yes")
+            .on("galera report", r#"{"writer": "c2"}"#)
+            .on("wsrep_local_state_comment", "state\tSynced\n")
+            .on("wsrep_cluster_size", "size\t3\n")
+            .on("c1: holds is_marked restart.galera", "yes")
+            .on("c2: holds is_marked restart.galera", "yes")
+            .after("c1: unmark restart.galera")
+            .on("c1: holds is_marked restart.galera", "")
+            .after("c2: unmark restart.galera")
+            .on("c2: holds is_marked restart.galera", "");
+        restart_in_turn(&hosts.run(&inputs(&example())), "c1").unwrap();
+        hosts.assert_order(&[
+            "restart galera --node c1",
+            "wsrep_cluster_size",
+            "galera switchover",
+            "restart galera --node c2",
+            "wsrep_cluster_size",
+        ]);
+        assert_eq!(hosts.calls("switchover").len(), 1);
+    }
+}

@@ -1,0 +1,86 @@
+//! HAProxy and the virtual address. Its sections follow from the other services' endpoints.
+
+mod runtime;
+
+pub use runtime::{drained, is_served};
+
+use serde_json::json;
+
+use super::{Reach, Service, galera, unit_clone};
+use crate::Result;
+use crate::file::{Role, Site};
+use crate::host::sh;
+use crate::secrets::Secrets;
+use crate::steps::Run;
+use crate::steps::files::File;
+use crate::steps::restart::Unit;
+use crate::template::template;
+
+const SCRIPTS: &str = include_str!("scripts.sh");
+
+pub const UNIT: &str = "haproxy";
+
+/// HAProxy's runtime API.
+const ADMIN_SOCKET: &str = "/run/haproxy-admin.sock";
+
+/// Keeps the route to the writer across a reload.
+const STATE_FILE: &str = "/run/haproxy-galera.state";
+
+const HOLD_FILE: &str = "/etc/haproxy/haproxy-hold.lua";
+const HOLD: &str = include_str!("templates/haproxy-hold.lua");
+
+pub struct Haproxy;
+
+impl Service for Haproxy {
+    fn name(&self) -> &str {
+        "haproxy"
+    }
+
+    fn packages(&self, _: &Site, _: Role) -> Vec<&'static str> {
+        vec!["haproxy", "socat"]
+    }
+
+    fn units(&self, _: &Site, _: Role) -> Vec<String> {
+        vec![UNIT.to_owned()]
+    }
+
+    fn files(&self, site: &Site, _: &Secrets, _: &str) -> Vec<File> {
+        let endpoints = super::endpoints(site).into_iter();
+        let sections = endpoints.filter_map(|endpoint| match endpoint.reach {
+            Reach::Balanced(name, balancing) => {
+                Some(json!({"name": name, "port": endpoint.port, "balancing": balancing}))
+            }
+            _ => None,
+        });
+        let servers = site.controllers().into_iter();
+        let settings = template!(Haproxy, "haproxy.cfg", {
+            "socket": ADMIN_SOCKET,
+            "hold_file": HOLD_FILE,
+            "state_file": STATE_FILE,
+            "address": site.virtual_address(),
+            "sections": Vec::from_iter(sections),
+            "servers": Vec::from_iter(servers.map(|host| (host, site.address_of(host)))),
+        });
+        vec![
+            File::verbatim(HOLD_FILE, HOLD).restarting(Unit::systemd(UNIT)),
+            File::new("/etc/haproxy/haproxy.cfg", &settings).restarting(Unit::systemd(UNIT)),
+        ]
+    }
+
+    fn resources(&self, site: &Site, _: &Secrets) -> String {
+        unit_clone(site, UNIT)
+            + &template!(Crm, "resources.crm", {
+                "galera": galera::RESOURCE,
+                "writer": galera::WRITER,
+                "socket": ADMIN_SOCKET,
+                "state_file": STATE_FILE,
+                "copies": site.controllers().len(),
+                "address": site.virtual_address(),
+            })
+    }
+
+    fn refresh(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        let reload = |host: &str| run.execute(host, &sh!(reload_haproxy));
+        Unit::systemd(UNIT).in_turn(run, "reload", reload)
+    }
+}

@@ -1,0 +1,242 @@
+//! Keystone's users and catalog.
+
+use serde_json::{Value, json};
+
+use super::{ADMIN, RECIPE, REGION, SCRIPTS, SERVICE_PROJECT, secret_of};
+use crate::host::{cmd, sh};
+use crate::services::memcached;
+use crate::services::openstack::Recipe;
+use crate::steps::{Change, Run, Step, items, require};
+use crate::template::template;
+use crate::{Problem, Result};
+
+/// In the order in which they are created.
+const INTERFACES: [&str; 3] = ["admin", "internal", "public"];
+
+/// Keystone's answer to one request.
+struct Answer {
+    status: u16,
+    token: String,
+    body: Value,
+}
+
+/// curl reads the request from standard input, because it contains secrets.
+fn request(
+    run: &Run<'_>,
+    lead: &str,
+    (method, path): (&str, &str),
+    token: &str,
+    body: Option<Value>,
+) -> Result<Answer> {
+    let options = template!(Options, "request.curl", {
+        "method": method,
+        "url": format!("{}/{path}", RECIPE.url(run.site)),
+        "token": token,
+        "body": body.map(|body| body.to_string()),
+    });
+    let curl = cmd!["curl", "-sS", "--noproxy", "*", "-m", "60", "-i", "-K", "-"];
+    let output = run.sh(lead, &curl.with_input(&options))?;
+    let (head, body) = output.split_once("\r\n\r\n").unwrap_or((&output, ""));
+    let mut headers = head.lines().filter_map(|line| line.split_once(": "));
+    let token = headers.find(|(name, _)| name.eq_ignore_ascii_case("x-subject-token"));
+    let status = head
+        .split(' ')
+        .nth(1)
+        .and_then(|code| code.parse().ok())
+        .unwrap_or(0);
+    if !matches!(status, 200..=299 | 401) {
+        return Err(Problem::failed(
+            format!("Keystone answered with status {status}: {body}"),
+            "",
+        ));
+    }
+    Ok(Answer {
+        status,
+        token: token.map_or("", |(_, value)| value).to_owned(),
+        body: serde_json::from_str(body).unwrap_or_default(),
+    })
+}
+
+fn project_of(user: &str) -> &'static str {
+    if user == ADMIN {
+        ADMIN
+    } else {
+        SERVICE_PROJECT
+    }
+}
+
+fn log_in(run: &Run<'_>, lead: &str, user: &str) -> Result<Answer> {
+    let (domain, password) = (json!({"id": "default"}), run.secrets.get(&secret_of(user)));
+    let body = json!({"auth": {
+        "identity": {"methods": ["password"], "password": {"user": {"name": user, "domain": domain, "password": password}}},
+        "scope": {"project": {"name": project_of(user), "domain": domain}},
+    }});
+    request(run, lead, ("POST", "auth/tokens"), "", Some(body))
+}
+
+/// The administrator's session.
+struct Session<'a> {
+    run: &'a Run<'a>,
+    lead: &'a str,
+    token: String,
+}
+
+impl<'a> Session<'a> {
+    fn open(run: &'a Run<'a>, lead: &'a str) -> Result<Self> {
+        let token = log_in(run, lead, ADMIN)?.token;
+        Ok(Self { run, lead, token })
+    }
+
+    fn send(&self, method: &str, path: &str, body: Option<Value>) -> Result<Value> {
+        let answer = request(self.run, self.lead, (method, path), &self.token, body)?;
+        require(
+            answer.status != 401,
+            "Keystone rejects the administrator's token",
+        )?;
+        Ok(answer.body)
+    }
+
+    /// The ID of the first `kind` (`user`, `project` ...) that matches a query.
+    fn find(&self, kind: &str, query: &str) -> Result<Option<String>> {
+        let found = self.send("GET", &format!("{kind}s?{query}"), None)?;
+        Ok(found[format!("{kind}s")][0]["id"]
+            .as_str()
+            .map(str::to_owned))
+    }
+
+    fn find_or_create(&self, kind: &str, query: &str, fields: &Value) -> Result<String> {
+        if let Some(id) = self.find(kind, query)? {
+            return Ok(id);
+        }
+        let created = self.send("POST", &format!("{kind}s"), Some(json!({ kind: fields })))?;
+        let id = created[kind]["id"].as_str().map(str::to_owned);
+        id.ok_or_else(|| Problem::failed(format!("Keystone did not create the {kind}"), ""))
+    }
+}
+
+/// Each Keystone caches users and the catalog, and does not notice a change that was made through another.
+fn flush_caches(run: &Run<'_>) -> Result<()> {
+    memcached::flush(run)
+}
+
+/// Runs `change` unless the user can log in with its password.
+fn ensure_login(
+    run: &Run<'_>,
+    lead: &str,
+    user: &str,
+    change: impl FnOnce() -> Result<()>,
+) -> Result<()> {
+    run.ensure(
+        &Step::new(lead, format!("keystone user {user}")).journal(&[RECIPE.api_unit]),
+        || {
+            Ok(Change::unless(
+                log_in(run, lead, user)?.status != 401,
+                "create it or set its password",
+            ))
+        },
+        || change().and_then(|()| flush_caches(run)),
+    )
+}
+
+/// `keystone-manage bootstrap` creates the administrator, or resets its password. If it were given URLs, it would overwrite the endpoints.
+pub fn administrator(run: &Run<'_>, lead: &str) -> Result<()> {
+    let password = run.secrets.get(&secret_of(ADMIN));
+    let script = sh!(bootstrap_keystone, ADMIN, REGION, password);
+    ensure_login(run, lead, ADMIN, || run.execute(lead, &script))
+}
+
+/// A service's user has the role `admin` in the project `service`, as Placement and Neutron require, but not on the system.
+pub fn service_user(run: &Run<'_>, lead: &str, user: &str) -> Result<()> {
+    let named = |name: &str| format!("domain_id=default&name={name}");
+    ensure_login(run, lead, user, || {
+        let session = Session::open(run, lead)?;
+        let in_domain = |kind: &str, name: &str| {
+            session.find_or_create(
+                kind,
+                &named(name),
+                &json!({"name": name, "domain_id": "default"}),
+            )
+        };
+        let (project, id) = (
+            in_domain("project", SERVICE_PROJECT)?,
+            in_domain("user", user)?,
+        );
+        let role = session.find_or_create("role", "name=admin", &json!({"name": ADMIN}))?;
+        session.send(
+            "PUT",
+            &format!("projects/{project}/users/{id}/roles/{role}"),
+            None,
+        )?;
+        let update =
+            json!({"user": {"enabled": true, "password": run.secrets.get(&secret_of(user))}});
+        session
+            .send("PATCH", &format!("users/{id}"), Some(update))
+            .map(drop)
+    })?;
+    // Earlier versions created the user with `keystone-manage bootstrap`, which grants this.
+    let system_grant = |session: &Session<'_>| -> Result<Option<String>> {
+        let Some(id) = session.find("user", &named(user))? else {
+            return Ok(None);
+        };
+        let path = format!("system/users/{id}/roles");
+        let roles = session.send("GET", &path, None)?;
+        let admin = items(&roles["roles"])
+            .iter()
+            .find(|role| role["name"] == ADMIN);
+        Ok(admin.and_then(|role| Some(format!("{path}/{}", role["id"].as_str()?))))
+    };
+    run.ensure(
+        &Step::new(lead, format!("keystone roles of {user}")).journal(&[RECIPE.api_unit]),
+        || {
+            let grant = system_grant(&Session::open(run, lead)?)?;
+            Ok(Change::unless(
+                grant.is_none(),
+                "revoke the system-wide role `admin`",
+            ))
+        },
+        || {
+            let session = Session::open(run, lead)?;
+            if let Some(grant) = system_grant(&session)? {
+                session.send("DELETE", &grant, None)?;
+            }
+            flush_caches(run)
+        },
+    )
+}
+
+/// Adds a service's missing endpoints. One that exists is never changed.
+pub fn catalog(run: &Run<'_>, lead: &str, recipe: &Recipe) -> Result<()> {
+    let of_type = format!("type={}", recipe.catalog_type);
+    let missing = |session: &Session<'_>| -> Result<Vec<&str>> {
+        let Some(id) = session.find("service", &of_type)? else {
+            return Ok(INTERFACES.into());
+        };
+        let endpoints = session.send("GET", &format!("endpoints?service_id={id}"), None)?;
+        let has = |interface: &str| {
+            items(&endpoints["endpoints"])
+                .iter()
+                .any(|it| it["interface"] == interface)
+        };
+        // Keystone needs only the public one, which is created last. An operator may have removed the others.
+        let is_enough = recipe.name == RECIPE.name && has("public");
+        Ok(INTERFACES
+            .into_iter()
+            .filter(|it| !is_enough && !has(it))
+            .collect())
+    };
+    run.ensure(
+        &Step::new(lead, format!("{} endpoints", recipe.name)).journal(&[RECIPE.api_unit]),
+        || Ok(Change::unless(missing(&Session::open(run, lead)?)?.is_empty(), "add them to the catalog")),
+        || {
+            let session = Session::open(run, lead)?;
+            let service = json!({"name": recipe.name, "type": recipe.catalog_type});
+            let id = session.find_or_create("service", &of_type, &service)?;
+            for interface in missing(&session)? {
+                let address = recipe.url(run.site);
+                let endpoint = json!({"service_id": id, "interface": interface, "region_id": REGION, "url": address});
+                session.send("POST", "endpoints", Some(json!({ "endpoint": endpoint })))?;
+            }
+            flush_caches(run)
+        },
+    )
+}

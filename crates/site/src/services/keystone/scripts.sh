@@ -1,0 +1,28 @@
+# shellcheck shell=dash
+
+keystone_manage() {
+    quietly as_user keystone keystone-manage --log-file /dev/null "$@"
+}
+
+create_keystone_keys() {
+    local keys
+    for keys in fernet credential; do
+        keystone_manage "${keys}_setup" --keystone-user keystone --keystone-group keystone
+    done
+}
+
+pack_keystone_keys() {
+    tar -cz etc/keystone/fernet-keys etc/keystone/credential-keys | base64 -w0
+}
+
+unpack_keystone_keys() {
+    set_aside /etc/keystone/fernet-keys
+    set_aside /etc/keystone/credential-keys
+    printf %s "$1" | base64 -d | tar -xpz
+}
+
+# bootstrap_keystone USER REGION PASSWORD: the user's project has the same name.
+bootstrap_keystone() {
+    export OS_BOOTSTRAP_PASSWORD="$3"
+    keystone_manage bootstrap --bootstrap-username "$1" --bootstrap-project-name "$1" --bootstrap-region-id "$2"
+}

@@ -1,0 +1,166 @@
+//! The services' databases and accounts, and root's password.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, digest};
+
+use super::{CHECK_USER, ROOT_SECRET, log, secret_of, sql};
+use crate::Result;
+use crate::file::Kind;
+use crate::steps::{Change, Run, Step};
+
+/// What to do with the services' earlier passwords.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Passwords {
+    /// Keep them, while services still use them.
+    AlsoOld,
+    /// Remove those that an earlier step has kept.
+    RemoveOld,
+    /// Replace them at once.
+    OnlyCurrent,
+}
+
+/// The form in which MariaDB stores a password. Only this is sent to the server.
+fn hash(password: &str) -> String {
+    let twice = digest(&SHA1, digest(&SHA1, password.as_bytes()).as_ref());
+    format!("*{}", data_encoding::HEXUPPER.encode(twice.as_ref()))
+}
+
+const INVENTORY: &str = "SELECT 'database', schema_name, '' FROM information_schema.schemata;
+SELECT 'account', CONCAT(QUOTE(User), '@', QUOTE(Host)), Priv FROM mysql.global_priv;
+SELECT 'grant', CONCAT(User, '@', Host), Db FROM mysql.db WHERE Select_priv = 'Y' AND Alter_priv = 'Y';";
+
+pub fn ensure(run: &Run<'_>, lead: &str, passwords: Passwords) -> Result<()> {
+    let missing = || Ok(statements(run, &sql(run, lead, INVENTORY)?, passwords));
+    let is_second_pass = passwords == Passwords::RemoveOld;
+    let name = match is_second_pass {
+        false => "databases and accounts",
+        true => "old database passwords",
+    };
+    let check = || {
+        let mut missing: Vec<(String, String)> = missing()?;
+        if run.is_plan && is_second_pass {
+            let earlier = statements(run, &sql(run, lead, INVENTORY)?, Passwords::AlsoOld);
+            missing.retain(|statement| !earlier.contains(statement));
+        }
+        let summary = Vec::from_iter(missing.iter().map(|(what, _)| what.as_str())).join(", ");
+        Ok(Change::unless(missing.is_empty(), &summary))
+    };
+    run.ensure(&Step::new(lead, name).log(log()), check, || {
+        let text: String = missing()?.into_iter().map(|(_, sql)| sql + ";\n").collect();
+        sql(run, lead, &text).map(drop)
+    })
+}
+
+/// What the inventory lacks: a description and the SQL for each. Names in the site file contain only letters, digits and `_`.
+fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(String, String)> {
+    let rows: Vec<Vec<&str>> = inventory
+        .lines()
+        .map(|line| line.splitn(3, '\t').collect())
+        .collect();
+    let rows = || rows.iter().filter(|row| row.len() == 3);
+    let has = |wanted: [&str; 3]| rows().any(|row| row[..] == wanted);
+    let accounts = BTreeMap::from_iter(rows().filter(|r| r[0] == "account").map(|r| (r[1], r[2])));
+    let hashes = |account: &str| -> BTreeSet<String> {
+        let words = accounts
+            .get(account)
+            .into_iter()
+            .flat_map(|json| json.split('"'));
+        let is_hash = |w: &&str| {
+            w.len() == 41
+                && w.strip_prefix('*')
+                    .is_some_and(|hex| hex.bytes().all(|b| b.is_ascii_hexdigit()))
+        };
+        words.filter(is_hash).map(str::to_owned).collect()
+    };
+    let native = |hash: &String| format!("mysql_native_password USING '{hash}'");
+    let mut missing = Vec::new();
+    let root = hash(run.secrets.get(ROOT_SECRET));
+    if hashes("'root'@'localhost'") != BTreeSet::from([root.clone()]) {
+        let statement = format!(
+            "ALTER USER 'root'@'localhost' IDENTIFIED VIA unix_socket OR {}",
+            native(&root)
+        );
+        missing.push(("set root's password".to_owned(), statement));
+    }
+    let is_unsafe =
+        |a: &&&str| a.starts_with("''@") || a.starts_with("'root'@") && **a != "'root'@'localhost'";
+    for account in accounts.keys().filter(is_unsafe) {
+        missing.push((format!("drop {account}"), format!("DROP USER {account}")));
+    }
+    let check = format!("'{CHECK_USER}'@'localhost'");
+    if matches!(run.site.kind(), Kind::ControlPlane) && !accounts.contains_key(check.as_str()) {
+        missing.push((
+            format!("add {CHECK_USER}"),
+            format!("CREATE USER {check} IDENTIFIED VIA unix_socket"),
+        ));
+    }
+    for service in run.site.services.keys() {
+        let account = format!("'{service}'@'%'");
+        let (present, mut wanted) = (
+            hashes(&account),
+            BTreeSet::from([hash(run.secrets.get(&secret_of(service)))]),
+        );
+        if passwords == Passwords::AlsoOld {
+            wanted.extend(present.iter().cloned());
+        }
+        if present != wanted {
+            let verb = if accounts.contains_key(account.as_str()) {
+                "ALTER"
+            } else {
+                "CREATE"
+            };
+            let methods = Vec::from_iter(wanted.iter().map(native)).join(" OR ");
+            missing.push((
+                format!("set {service}'s password"),
+                format!("{verb} USER {account} IDENTIFIED VIA {methods}"),
+            ));
+        }
+        for database in run.site.databases_of(service) {
+            // In a grant, `_` is a wildcard. The client's batch output doubles the backslash.
+            let pattern = database.replace('_', r"\_");
+            if !has(["database", database, ""])
+                || !has([
+                    "grant",
+                    &format!("{service}@%"),
+                    &pattern.replace('\\', r"\\"),
+                ])
+            {
+                let statement = format!(
+                    "CREATE DATABASE IF NOT EXISTS `{database}` CHARACTER SET utf8; GRANT ALL PRIVILEGES ON `{pattern}`.* TO {account}"
+                );
+                missing.push((format!("add database {database}"), statement));
+            }
+        }
+    }
+    missing
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::blueprint::tests::example;
+    use crate::host::scripted::Scripted;
+    use crate::services::tests::{PASSWORD, inputs};
+
+    #[test]
+    fn an_old_password_stays_valid_until_the_services_have_the_new_one() {
+        let (inputs, hosts) = (inputs(&example()), Scripted::default());
+        let (old, new) = (hash("old"), hash(PASSWORD));
+        let inventory = format!("account\t'nova'@'%'\t{{\"authentication_string\":\"{old}\"}}\n");
+        let accepted = |passwords| {
+            let all = statements(&hosts.run(&inputs), &inventory, passwords);
+            let (_, sql) = all.iter().find(|it| it.0 == "set nova's password").unwrap();
+            assert!(sql.starts_with("ALTER USER") && !sql.contains(PASSWORD));
+            [&old, &new].map(|hash| sql.contains(hash))
+        };
+        assert_eq!(accepted(Passwords::AlsoOld), [true, true]);
+        assert_eq!(accepted(Passwords::RemoveOld), [false, true]);
+    }
+
+    /// The expected value is the example of `PASSWORD()` in MariaDB's manual.
+    #[test]
+    fn a_password_is_hashed_as_mariadb_does() {
+        assert_eq!(hash("mariadb"), "*54958E764CE10E50764C2EECBB71D01F08549980");
+    }
+}

@@ -1,0 +1,154 @@
+//! What Galera and the database on shared disks have in common: paths, server options, databases and accounts.
+
+pub mod accounts;
+
+use std::collections::BTreeMap;
+
+use crate::Result;
+use crate::distribution::Family;
+use crate::file::{Site, Source, setting_text};
+use crate::host::{Script, cmd};
+use crate::steps::Run;
+
+pub const PORT: u16 = 3306;
+pub const ERROR_LOG: &str = "/var/log/mysql/error.log";
+
+/// The packages' own unit.
+pub const UNIT: &str = "mariadb";
+
+/// The system user and database account of Galera's health check. It authenticates by its socket, so it has no password.
+pub const CHECK_USER: &str = "clustercheck";
+
+/// The name of the secret with root's password.
+pub const ROOT_SECRET: &str = "mariadb.root";
+
+/// Options that the agent or the steps rely on.
+const RESERVED: [&str; 15] = [
+    "bind_address",
+    "binlog_format",
+    "datadir",
+    "innodb_autoinc_lock_mode",
+    "log_error",
+    "port",
+    "socket",
+    "user",
+    "wsrep_cluster_address",
+    "wsrep_cluster_name",
+    "wsrep_node_address",
+    "wsrep_node_name",
+    "wsrep_on",
+    "wsrep_provider",
+    "wsrep_provider_options",
+];
+
+/// Options that a site may override.
+pub const DEFAULTS: [(&str, &str); 2] = [
+    ("innodb_flush_log_at_trx_commit", "1"),
+    ("skip_name_resolve", "1"),
+];
+
+/// How a distribution installs MariaDB.
+pub struct Installation {
+    pub packages: &'static [&'static str],
+    /// The main option file.
+    pub option_file: &'static str,
+    /// The site's option file, in a directory that the main one includes.
+    pub own_option_file: &'static str,
+    pub socket: &'static str,
+}
+
+pub fn installation(site: &Site) -> Installation {
+    match site.distribution().family {
+        Family::Debian => Installation {
+            packages: &["mariadb-server"],
+            option_file: "/etc/mysql/my.cnf",
+            own_option_file: "/etc/mysql/mariadb.conf.d/75-quorate.cnf",
+            socket: "/run/mysqld/mysqld.sock",
+        },
+        Family::Suse => Installation {
+            packages: &["mariadb", "mariadb-client"],
+            option_file: "/etc/my.cnf",
+            own_option_file: "/etc/my.cnf.d/75-quorate.cnf",
+            socket: "/var/run/mysql/mysql.sock",
+        },
+    }
+}
+
+fn normalized(option: &str) -> String {
+    option.to_lowercase().replace('-', "_")
+}
+
+/// The site's options, and the defaults that it does not override.
+pub fn options(site: &Site, defaults: &[(&str, &str)]) -> BTreeMap<String, String> {
+    let defaults = defaults.iter();
+    let defaults = defaults.map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+    // Of two spellings of one option, the first applies.
+    let own = site.mariadb.iter().rev();
+    let own = own.map(|(name, value)| (normalized(name), setting_text(value).unwrap_or_default()));
+    let mut options = BTreeMap::new();
+    options.extend(defaults.chain(own));
+    options
+}
+
+/// The name of the secret with a service's password.
+pub fn secret_of(service: &str) -> String {
+    format!("mariadb.{service}")
+}
+
+pub fn secrets(site: &Site) -> Vec<String> {
+    let accounts = site.services.keys().map(|name| secret_of(name));
+    Vec::from_iter([ROOT_SECRET.to_owned()].into_iter().chain(accounts))
+}
+
+/// Checks `[mariadb]`, and the services' accounts and databases.
+pub fn validate(site: &Site, source: &Source<'_>) -> Result<()> {
+    source.check_settings(&["mariadb"], &site.mariadb)?;
+    for key in site.mariadb.keys() {
+        source.require(
+            !RESERVED.contains(&normalized(key).as_str()),
+            &["mariadb", key],
+            &format!("`{key}` cannot be changed: the cluster depends on its value"),
+            "remove the line",
+        )?;
+    }
+    let mut taken = vec!["mysql", "sys", "information_schema", "performance_schema"];
+    for name in site.services.keys() {
+        let at = |key| ["services", name.as_str(), key];
+        source.check_name(&at(""), name, "_")?;
+        source.require(
+            !["root", "mysql", CHECK_USER].contains(&name.as_str()),
+            &at(""),
+            &format!("`{name}` is the name of an internal database account"),
+            "choose another name for the service",
+        )?;
+        for database in site.databases_of(name) {
+            source.check_name(&at("databases"), database, "_")?;
+            source.require(
+                !taken.contains(&database),
+                &at("databases"),
+                &format!("the database `{database}` belongs to MariaDB or to another service"),
+                "give each database to one service",
+            )?;
+            taken.push(database);
+        }
+    }
+    Ok(())
+}
+
+/// The condition that a host has a server process.
+pub fn is_running() -> Script {
+    cmd!["pidof", "mariadbd", "mysqld"]
+}
+
+/// The end of the server's log.
+pub fn log() -> Script {
+    cmd!["tail", "-n", "15", ERROR_LOG]
+}
+
+/// Runs statements as root, and returns the rows with tabs between their columns.
+pub fn sql(run: &Run<'_>, host: &str, statements: &str) -> Result<String> {
+    let socket = format!("--socket={}", installation(run.site).socket);
+    let options = ["--user=root", "--batch", "--skip-column-names"];
+    let client = cmd!["mysql", "--no-defaults", socket, options];
+    run.sh(host, &client.with_input(statements))
+}

@@ -1,0 +1,64 @@
+//! Memcached. Each controller's services use only its own.
+
+use super::{Endpoint, Reach, Service, unit_clone};
+use crate::Result;
+use crate::distribution::Family;
+use crate::file::{Role, Site};
+use crate::host::cmd;
+use crate::secrets::Secrets;
+use crate::steps::Run;
+use crate::steps::files::File;
+use crate::steps::restart::Unit;
+use crate::template::template;
+
+const UNIT: &str = "memcached";
+pub const CACHE: Endpoint = Endpoint::new(11211, "Memcached", Reach::Local);
+
+pub struct Memcached;
+
+impl Service for Memcached {
+    fn name(&self) -> &str {
+        "memcached"
+    }
+
+    fn packages(&self, _: &Site, _: Role) -> Vec<&'static str> {
+        vec!["memcached", "socat"]
+    }
+
+    fn units(&self, _: &Site, _: Role) -> Vec<String> {
+        vec![UNIT.to_owned()]
+    }
+
+    fn endpoints(&self, _: &Site) -> Vec<Endpoint> {
+        vec![CACHE]
+    }
+
+    fn files(&self, site: &Site, _: &Secrets, host: &str) -> Vec<File> {
+        let address = site.address_of(host);
+        let file = match site.distribution().family {
+            Family::Debian => File::new(
+                "/etc/memcached.conf",
+                &template!(Words, "memcached.conf", {"address": address, "port": CACHE.port}),
+            ),
+            Family::Suse => File::new(
+                "/etc/sysconfig/memcached",
+                &template!(Words, "sysconfig", {"address": address, "port": CACHE.port}),
+            ),
+        };
+        vec![file.restarting(Unit::systemd(UNIT))]
+    }
+
+    fn resources(&self, site: &Site, _: &Secrets) -> String {
+        unit_clone(site, UNIT)
+    }
+
+    fn refresh(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        Unit::systemd(UNIT).restart_in_turn(run, lead)
+    }
+}
+
+/// Empties the cache of every controller.
+pub fn flush(run: &Run<'_>) -> Result<()> {
+    let flush = cmd!["socat", "-", format!("TCP:127.0.0.1:{}", CACHE.port)];
+    run.execute_on(&run.site.controllers(), &flush.with_input("flush_all\n"))
+}

@@ -1,0 +1,48 @@
+# shellcheck shell=dash
+
+# broker_tool PREFIX COMMAND...: PREFIX is empty for the distribution's RabbitMQ, whose tools change the user themselves.
+broker_tool() {
+    local prefix="$1"
+    shift
+    if [ -z "$prefix" ]; then
+        "$@"
+    else
+        setpriv --reuid rabbitmq --regid rabbitmq --init-groups env HOME=/var/lib/rabbitmq PATH="$prefix/bin:$prefix/sbin:$PATH" \
+            RABBITMQ_CONF_ENV_FILE=/etc/rabbitmq/rabbitmq-env.conf "$@"
+    fi
+}
+
+# broker_listens PORT
+broker_listens() {
+    ss -Hltn "sport = :$1" | grep -q . || { echo 'the broker is not running'; return 1; }
+}
+
+has_no_broker_data() {
+    ! has_content "$1"
+}
+
+# cookie_in_use MARK FILE: prints the cookie if the host's broker belongs to a site.
+cookie_in_use() {
+    if is_marked "$1"; then read_if_present "$2"; fi
+}
+
+# forget_broker PREFIX NODE
+forget_broker() {
+    broker_tool "$1" rabbitmq-queues -q shrink "$2"
+    broker_tool "$1" rabbitmqctl -q forget_cluster_node "$2"
+}
+
+# import_definitions PREFIX JSON
+import_definitions() {
+    definitions=$(mktemp /run/quorate-XXXXXX.json)
+    trap 'rm -f "$definitions"' EXIT
+    printf %s "$2" >"$definitions"
+    chown rabbitmq "$definitions"
+    quietly broker_tool "$1" rabbitmqctl -q import_definitions "$definitions"
+}
+
+# mark_replicas NAME VERSION: the mark replaces its other versions.
+mark_replicas() {
+    rm -f "$STATE/$1".*
+    mark "$1.$2"
+}

@@ -1,0 +1,332 @@
+//! RabbitMQ: data directories, membership, and its vhost, user and permissions.
+
+use data_encoding::BASE64;
+use ring::digest::{SHA256, digest};
+use serde_json::{Value, json};
+
+use super::{
+    AMQP, COOKIE_FILE, COOKIE_SECRET, DATA_DIRECTORY, ENDPOINTS, HOME, PASSWORD_SECRET, SCRIPTS,
+    UNIT, unit,
+};
+use crate::host::{Script, cmd, sh};
+use crate::secrets::random;
+use crate::services::Endpoint;
+use crate::steps::{Change, Run, Step, insist, items, mark, require};
+use crate::{Result, quote};
+
+/// The mark of a host whose broker data belongs to this site.
+const PREPARED: &str = "broker";
+/// The mark of a broker that holds a replica of the queues that existed when it joined.
+const REPLICATED: &str = "broker.replicas";
+
+fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
+    let log = format!("/var/log/rabbitmq/rabbit@{host}.log");
+    let ports = Endpoint::open_between_hosts(&ENDPOINTS);
+    Step::new(host, name)
+        .log(cmd!["tail", "-n", "15", log])
+        .journal(&[UNIT])
+        .hint(format!("check that {ports}"))
+}
+
+/// The prefix of RabbitMQ's installation, or nothing for the distribution's.
+fn prefix<'a>(run: &Run<'a>) -> &'a str {
+    run.site.rabbitmq.installed_in.as_deref().unwrap_or("")
+}
+
+/// Runs one of RabbitMQ's tools.
+fn tool(run: &Run<'_>, command: &[&str]) -> Script {
+    sh!(broker_tool, prefix(run), command)
+}
+
+pub fn inspect_cookies(run: &Run<'_>) -> Result<()> {
+    let compare = |host: &str| {
+        let cookie = run.sh(host, &sh!(cookie_in_use, PREPARED, COOKIE_FILE))?;
+        insist(
+            ["", run.secrets.get(COOKIE_SECRET)].contains(&cookie.trim_end()),
+            "RabbitMQ's cookie differs from the secret, and cannot be rotated while brokers run",
+            &format!("copy {COOKIE_FILE} into the secrets file as `{COOKIE_SECRET}`"),
+        )
+    };
+    let inspect = |host: &str| {
+        compare(host).map_err(|problem| run.explain(&Step::new(host, "inspect"), problem))
+    };
+    run.each(&run.site.brokers(), inspect).map(drop)
+}
+
+/// The hosts in one list of `cluster_status`.
+fn members(run: &Run<'_>, host: &str, list: &str) -> Result<Vec<String>> {
+    // The tool takes seconds, so it runs only when a broker listens.
+    let command = ["rabbitmqctl", "-q", "--formatter", "json", "cluster_status"];
+    let script = sh!(broker_listens, AMQP.port).then(tool(run, &command));
+    let status = run.json(host, &script)?;
+    let names = items(&status[list])
+        .iter()
+        .filter_map(|node| node.as_str()?.split_once('@'));
+    Ok(names.map(|(_, host)| host.to_owned()).collect())
+}
+
+/// A broker joins the others only with an empty data directory, and only if they do not remember an earlier broker of its name.
+pub fn prepare_data(run: &Run<'_>) -> Result<()> {
+    let brokers = run.site.brokers();
+    let prepared = run.each(&brokers, |host| run.is_marked(host, PREPARED))?;
+    let survivor = prepared
+        .iter()
+        .position(|is_prepared| *is_prepared)
+        .map(|index| brokers[index]);
+    let prepare = |host: &str| {
+        let has_data = cmd!["has_content", DATA_DIRECTORY];
+        let check = || {
+            if run.is_marked(host, PREPARED)? {
+                return Ok(None);
+            }
+            let question = run.holds(host, &has_data)?.then(|| {
+                format!("{DATA_DIRECTORY} contains another broker's data; it will be moved to {DATA_DIRECTORY}.before-quorate.*")
+            });
+            Ok(Some(Change::to("prepare an empty broker").asking(question)))
+        };
+        run.ensure(&step(host, "broker files"), check, || {
+            if let Some(survivor) = survivor
+                && run.holds(survivor, &unit().is_running)?
+            {
+                forget(run, survivor, |name| name == host)?;
+            }
+            let owner = ["-o", "rabbitmq", "-g", "rabbitmq", "-m", "750"];
+            let script = cmd!["set_aside", DATA_DIRECTORY]
+                .then(cmd!["install", "-d", owner, HOME, "/var/log/rabbitmq"])
+                .then(mark(PREPARED));
+            run.execute(host, &script)
+        })
+    };
+    run.each(&brokers, prepare).map(drop)
+}
+
+fn forget(run: &Run<'_>, survivor: &str, is_gone: impl Fn(&str) -> bool) -> Result<()> {
+    for name in members(run, survivor, "disk_nodes")?
+        .iter()
+        .filter(|name| is_gone(name))
+    {
+        let script = sh!(forget_broker, prefix(run), format!("rabbit@{name}"));
+        run.execute(survivor, &script.quietly())?;
+    }
+    Ok(())
+}
+
+/// Waits until all brokers run in one cluster.
+pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
+    let brokers = run.site.brokers();
+    run.each(&brokers, |host| {
+        let listens = || {
+            require(
+                run.holds(host, &sh!(broker_listens, AMQP.port))?,
+                "the broker does not listen",
+            )
+        };
+        run.wait(&step(host, "broker ready").patience_s(600), listens)
+    })?;
+    run.wait(
+        &step(brokers[0], "brokers clustered").patience_s(600),
+        || {
+            let running = members(run, brokers[0], "running_nodes")?;
+            let is_whole = brokers
+                .iter()
+                .all(|host| running.iter().any(|name| name == host));
+            require(
+                is_whole,
+                format!(
+                    "only these brokers are in the cluster: {}",
+                    running.join(", ")
+                ),
+            )
+        },
+    )
+}
+
+/// Four bytes of salt, then the SHA-256 of salt and password. Only this is sent to the broker.
+fn hash(salt: &[u8], password: &str) -> String {
+    let sum = digest(&SHA256, &[salt, password.as_bytes()].concat());
+    BASE64.encode(&[salt, sum.as_ref()].concat())
+}
+
+/// The definitions that `present` lacks, as a description and a document to import.
+fn missing_definitions(run: &Run<'_>, present: &Value) -> (Vec<&'static str>, Value) {
+    let settings = &run.site.rabbitmq;
+    let (vhost, user, password) = (
+        &settings.vhost,
+        &settings.user,
+        run.secrets.get(PASSWORD_SECRET),
+    );
+    let stored = items(&present["users"])
+        .iter()
+        .find(|entry| entry["name"] == **user);
+    let stored = stored.and_then(|entry| {
+        BASE64
+            .decode(entry["password_hash"].as_str()?.as_bytes())
+            .ok()
+    });
+    let salt = stored
+        .and_then(|bytes| bytes.first_chunk().copied())
+        .unwrap_or_else(random::<4>);
+    let name = settings
+        .cluster_name
+        .clone()
+        .unwrap_or_else(|| format!("rabbit@{}", run.site.name));
+    let mut wanted = vec![
+        (
+            "cluster name",
+            "global_parameters",
+            json!({"name": "cluster_name", "value": name}),
+        ),
+        ("vhost", "vhosts", json!({"name": vhost})),
+        (
+            "user",
+            "users",
+            json!({"name": user, "password_hash": hash(&salt, password), "hashing_algorithm": "rabbit_password_hashing_sha256"}),
+        ),
+        (
+            "permissions",
+            "permissions",
+            json!({"user": user, "vhost": vhost, "configure": ".*", "write": ".*", "read": ".*"}),
+        ),
+    ];
+    if settings.is_mirrored() {
+        let definition = json!({"ha-mode": "exactly", "ha-params": 2, "ha-sync-mode": "automatic"});
+        let policy = json!({"vhost": vhost, "name": "ha-queues", "pattern": "^(?!amq.).*", "apply-to": "queues", "priority": 0, "definition": definition});
+        wanted.push(("policy", "policies", policy));
+    }
+    let (mut names, mut document) = (Vec::new(), json!({}));
+    for (name, list, mut entry) in wanted {
+        let matches = |other: &Value| {
+            entry
+                .as_object()
+                .into_iter()
+                .flatten()
+                .all(|(key, value)| other[key] == *value)
+        };
+        if !items(&present[list]).iter().any(matches) {
+            if list == "users" {
+                entry["tags"] = json!("management");
+            }
+            names.push(name);
+            document[list] = json!([entry]);
+        }
+    }
+    (names, document)
+}
+
+pub fn definitions(run: &Run<'_>, lead: &str) -> Result<()> {
+    let export = tool(
+        run,
+        &[
+            "rabbitmqctl",
+            "-q",
+            "export_definitions",
+            "-",
+            "--format",
+            "json",
+        ],
+    );
+    let missing = || Ok(missing_definitions(run, &run.json(lead, &export)?));
+    run.ensure(
+        &step(lead, "broker definitions"),
+        || {
+            let (names, _) = missing()?;
+            Ok(Change::unless(
+                names.is_empty(),
+                &format!("set {}", names.join(", ")),
+            ))
+        },
+        || {
+            let document = missing()?.1.to_string();
+            run.execute(lead, &sh!(import_definitions, prefix(run), document))
+        },
+    )
+}
+
+/// A quorum queue does not extend itself to a new broker, and keeps counting a departed one.
+pub fn replicate_queues(run: &Run<'_>, lead: &str) -> Result<()> {
+    let brokers = run.site.brokers();
+    let version = &quote::url(&hash(b"", &brokers.join(" ")))[..16];
+    let name = format!("{REPLICATED}.{version}");
+    let outdated = || -> Result<Vec<&str>> {
+        let marks = run.each(&brokers, |host| run.is_marked(host, &name))?;
+        Ok(brokers
+            .iter()
+            .zip(marks)
+            .filter(|(_, has)| !has)
+            .map(|(host, _)| *host)
+            .collect())
+    };
+    run.ensure(
+        &step(lead, "queue replicas"),
+        || {
+            Ok(Change::unless(
+                outdated()?.is_empty(),
+                "place them on all brokers",
+            ))
+        },
+        || {
+            forget(run, lead, |name| !brokers.contains(&name))?;
+            let queues = cmd![
+                "find",
+                DATA_DIRECTORY,
+                "-path",
+                "*/quorum/*",
+                "-name",
+                "config"
+            ];
+            let has_queues = !run.sh(lead, &queues)?.is_empty();
+            for host in outdated()? {
+                if has_queues {
+                    let node = format!("rabbit@{host}");
+                    let grow = tool(run, &["rabbitmq-queues", "-q", "grow", &node, "all"]);
+                    run.execute(lead, &grow.quietly())?;
+                }
+                run.execute(host, &sh!(mark_replicas, REPLICATED, version))?;
+            }
+            Ok(())
+        },
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::blueprint::tests::example;
+    use crate::host::scripted::Scripted;
+    use crate::services::tests::inputs;
+
+    #[test]
+    fn a_reinstalled_broker_is_forgotten_before_it_joins() {
+        let hosts = Scripted::default()
+            .on("holds", "yes")
+            .on("c2: holds", "")
+            .on(
+                "cluster_status",
+                r#"{"disk_nodes": ["rabbit@c1", "rabbit@c2"]}"#,
+            )
+            .after("c2: mark broker")
+            .on("c2: holds is_marked", "yes");
+        prepare_data(&hosts.run(&inputs(&example()))).unwrap();
+        let forget = "c1: quietly forget_broker '' rabbit@c2";
+        assert_eq!(hosts.calls("forget_broker"), [forget]);
+        hosts.assert_order(&[forget, "c2: mark broker"]);
+    }
+
+    #[test]
+    fn a_changed_cookie_is_refused() {
+        let inputs = inputs(&example());
+        let inspect = |cookie: &str| {
+            let hosts = Scripted::default().on("t1: cookie_in_use", cookie);
+            inspect_cookies(&hosts.run(&inputs))
+        };
+        assert_eq!(inspect(inputs.1.get(COOKIE_SECRET)), Ok(()));
+        assert!(inspect("other").unwrap_err().message.starts_with("t1: "));
+    }
+
+    /// The values are the example in RabbitMQ's guide to passwords.
+    #[test]
+    fn a_password_is_hashed_as_rabbitmq_does() {
+        let hash = hash(&[0x90, 0x8d, 0xc6, 0x0a], "test12");
+        assert_eq!(hash, "kI3GCqW5JLMJa4iX1lo7X4D6XbYqlLgxIs30+P6tENUV2POR");
+    }
+}

@@ -1,0 +1,204 @@
+//! MariaDB on shared disks: the servers' files, the resources, and fencing through the disks.
+
+mod disks;
+mod server;
+mod settings;
+mod steps;
+mod volume;
+mod watchdog;
+
+pub use settings::Storage;
+
+use super::mariadb::{self, ERROR_LOG};
+use super::{Endpoint, Reach, Service, fencing};
+use crate::Result;
+use crate::distribution::Family;
+use crate::file::{Role, Site, Source};
+use crate::secrets::Secrets;
+use crate::steps::Run;
+use crate::steps::files::File;
+use crate::steps::restart::Unit;
+use crate::template::template;
+use settings::{device, reservation_key};
+
+/// The resources of the volume group and of the database.
+const VOLUME_GROUP: &str = "db-lvm";
+const DATABASE: &str = "db-mysql";
+
+const MULTIPATH_UNIT: &str = "multipathd";
+const SBD_UNIT: &str = "quorate-sbd";
+
+/// LVM reads it after lvm.conf, which stays the operator's.
+const LVM_FILE: &str = "/etc/lvm/lvmlocal.conf";
+
+pub struct SharedDisk<'a>(pub &'a Storage);
+
+impl Service for SharedDisk<'_> {
+    fn name(&self) -> &str {
+        "shared_disk"
+    }
+
+    fn is_on(&self, role: Role) -> bool {
+        role == Role::Server
+    }
+
+    fn validate(&self, site: &Site, source: &Source<'_>) -> Result<()> {
+        self.0.validate(site, source)?;
+        mariadb::validate(site, source)
+    }
+
+    fn secrets(&self, site: &Site) -> Vec<String> {
+        mariadb::secrets(site)
+    }
+
+    fn packages(&self, site: &Site, _: Role) -> Vec<&'static str> {
+        let scsi_tools = match site.distribution().family {
+            Family::Debian => "sg3-utils",
+            Family::Suse => "sg3_utils",
+        };
+        let mut packages = site.distribution().base_packages.to_vec();
+        packages.extend(mariadb::installation(site).packages);
+        packages.extend(["lvm2", "multipath-tools", "kpartx", "parted"]);
+        packages.extend([scsi_tools, "e2fsprogs", "procps"]);
+        packages.extend(self.0.can_fence().then_some("fence-agents"));
+        packages.extend(self.0.sbd.as_ref().map(|_| "sbd"));
+        packages
+    }
+
+    fn units(&self, _: &Site, _: Role) -> Vec<String> {
+        vec![mariadb::UNIT.to_owned()]
+    }
+
+    fn endpoints(&self, _: &Site) -> Vec<Endpoint> {
+        vec![Endpoint::new(mariadb::PORT, "MariaDB", Reach::Moving)]
+    }
+
+    /// LVM's file is not among them, because it contains the host's own filter.
+    fn files(&self, site: &Site, _: &Secrets, host: &str) -> Vec<File> {
+        let storage = self.0;
+        let options = template!(Options, "server.cnf", {
+            "data": storage.data_directory(),
+            "address": site.virtual_address(),
+            "options": mariadb::options(site, &mariadb::DEFAULTS),
+        });
+        let multipath = template!(Words, "multipath.conf", {
+            "key": storage.reservations.then(|| reservation_key(host)),
+            "disks": storage.disks,
+            "sbd": storage.sbd,
+        });
+        let mut files = vec![
+            File::new(mariadb::installation(site).own_option_file, &options)
+                .restarting(server::database_unit()),
+            File::new("/etc/multipath/conf.d/quorate.conf", &multipath)
+                .restarting(Unit::systemd(MULTIPATH_UNIT)),
+            // Quorate is ordered after this target. Without `blk-availability` there, the agent would reload systemd during a failover.
+            waiting_for("resource-agents-deps.target", &storage.partitions()),
+        ];
+        if let Some(wwid) = &storage.sbd {
+            let path = match site.distribution().family {
+                Family::Debian => "/etc/default/sbd",
+                Family::Suse => "/etc/sysconfig/sbd",
+            };
+            let text = template!(Shell, "sbd", {"device": device(wwid), "watchdog": site.watchdog});
+            files.push(File::new(path, &text).restarting(Unit::systemd(SBD_UNIT)));
+            files.push(waiting_for(&format!("{SBD_UNIT}.service"), &[device(wwid)]));
+        }
+        files
+    }
+
+    fn resources(&self, site: &Site, _: &Secrets) -> String {
+        let (storage, paths) = (self.0, mariadb::installation(site));
+        fence_devices(site, storage)
+            + &template!(Crm, "resources.crm", {
+                "lvm": VOLUME_GROUP,
+                "database": DATABASE,
+                "group": storage.volume_group,
+                "volume": storage.volume_device(),
+                "directory": storage.directory,
+                "address": site.virtual_address(),
+                "config": paths.option_file,
+                "data": storage.data_directory(),
+                "socket": paths.socket,
+                "pid": paths.socket.replace(".sock", ".pid"),
+                "log": ERROR_LOG,
+            })
+    }
+
+    fn inspect(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        disks::inspect(run, self.0)
+    }
+
+    fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        let servers = run.site.servers();
+        run.each(&servers, |host| server::prepare(run, self.0, host))?;
+        disks::prepare(run, self.0)?;
+        volume::prepare(run, self.0)?;
+        server::record_id(run)
+    }
+
+    fn joined(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        watchdog::set_up(run, self.0, lead)
+    }
+
+    fn refresh(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        match self.0.reservations {
+            true => Ok(()),
+            false => disks::clear_reservations(run, self.0),
+        }
+    }
+
+    fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        steps::start(run, self.0, lead)
+    }
+}
+
+/// Makes a unit start after the devices have appeared, and stop before what provides them.
+fn waiting_for(unit: &str, devices: &[String]) -> File {
+    let text = template!(Systemd, "wait-for-devices.conf", {"devices": devices});
+    File::new(
+        format!("/etc/systemd/system/{unit}.d/quorate-site.conf"),
+        &text,
+    )
+}
+
+/// LVM's settings for a server whose own lvm.conf has the global filter `own_filter`.
+fn lvm_settings(storage: &Storage, own_filter: &[String]) -> String {
+    template!(Options, "lvmlocal.conf", {"partitions": storage.partitions(), "own_filter": own_filter})
+}
+
+/// The devices on the disks, and their order after the BMC.
+fn fence_devices(site: &Site, storage: &Storage) -> String {
+    let servers = site.servers();
+    let mut devices = Vec::from_iter(storage.reservations.then(|| "fence-disks".to_owned()));
+    devices.extend(storage.sbd.as_ref().map(|_| "fence-sbd".to_owned()));
+    let levels = servers.iter().filter_map(|host| {
+        let bmc = fencing::device_of(site, host);
+        let ids = [bmc.as_slice(), &devices].concat();
+        (ids.len() > 1).then_some((host, ids))
+    });
+    let key = |host: &&str| format!("{host}:{}", reservation_key(host));
+    template!(Crm, "fencing.crm", {
+        "devices": devices,
+        "disks": storage.devices(),
+        "keys": Vec::from_iter(servers.iter().map(key)),
+        "sbd": storage.sbd.as_deref().map(device),
+        "sbd_timeout_s": storage.sbd_timeout_s,
+        "servers": servers,
+        "witnesses": site.names(Role::is_witness),
+        "levels": Vec::from_iter(levels),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lvm_sees_only_the_partitions_and_keeps_the_hosts_own_filter() {
+        let storage = Storage {
+            disks: vec!["3600a".into(), "3600b".into()],
+            ..Storage::default()
+        };
+        insta::assert_snapshot!("lvmlocal", lvm_settings(&storage, &[r#"r|"\d|"#.into()]));
+    }
+}

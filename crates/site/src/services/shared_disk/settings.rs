@@ -1,0 +1,241 @@
+//! The `[storage]` table: MariaDB on disks that the servers share.
+
+use serde::Deserialize;
+
+use crate::file::{Site, Source};
+
+/// The shared disks and what is built on them.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Storage {
+    /// WWIDs.
+    pub disks: Vec<String>,
+    pub volume_group: String,
+    pub volume: String,
+    pub size: Size,
+    /// The mount point.
+    pub directory: String,
+    /// The UID and GID of `mysql` on every server.
+    pub mysql_id: u32,
+    /// Whether `fence_mpath` is a fencing level.
+    pub reservations: bool,
+    /// The WWID of the disk for SBD, which is then a fencing level.
+    pub sbd: Option<String>,
+    pub sbd_timeout_s: u32,
+}
+
+impl Default for Storage {
+    fn default() -> Self {
+        Self {
+            disks: Vec::new(),
+            volume_group: "db-vg".into(),
+            volume: "db-vol".into(),
+            size: Size::Percent(80),
+            directory: "/dbmnt".into(),
+            mysql_id: 306,
+            reservations: false,
+            sbd: None,
+            sbd_timeout_s: 30,
+        }
+    }
+}
+
+impl Storage {
+    pub fn validate(&self, site: &Site, source: &Source<'_>) -> crate::Result<()> {
+        let at = |key| ["storage", key];
+        let disks: Vec<&String> = self.all_disks().collect();
+        for (index, wwid) in disks.iter().enumerate() {
+            let key = if index < self.disks.len() {
+                "disks"
+            } else {
+                "sbd"
+            };
+            source.require(
+                !wwid.contains('/') && !disks[..index].contains(wwid),
+                &at(key),
+                &format!("`{wwid}` is a path, or is listed twice"),
+                "name each disk once by its WWID, which `/lib/udev/scsi_id -g /dev/sdX` prints",
+            )?;
+            source.check_name(&at(key), wwid, "-_.")?;
+        }
+        source.require(
+            !self.disks.is_empty(),
+            &at("disks"),
+            "the site has no shared disk",
+            "add disks = [\"WWID\"]",
+        )?;
+        source.check_name(&at("volume_group"), &self.volume_group, "-_")?;
+        source.check_name(&at("volume"), &self.volume, "-_")?;
+        let paths = [
+            (&at("directory")[..], Some(&self.directory)),
+            (&["watchdog"], site.watchdog.as_ref()),
+        ];
+        for (key, path) in paths
+            .into_iter()
+            .filter_map(|(key, path)| Some((key, path?)))
+        {
+            source.check_name(key, path, "-_./")?;
+            let is_plain = path.starts_with('/')
+                && path[1..]
+                    .split('/')
+                    .all(|part| !part.is_empty() && !part.starts_with('.'));
+            source.require(
+                is_plain,
+                key,
+                &format!("`{path}` is not a plain absolute path"),
+                "begin it with a slash, and end it without one",
+            )?;
+        }
+        source.require(
+            (1..60_000).contains(&self.mysql_id),
+            &at("mysql_id"),
+            "`mysql_id` must be between 1 and 59999",
+            "use a number that is free on every server",
+        )?;
+        source.require(
+            (5..=120).contains(&self.sbd_timeout_s),
+            &at("sbd_timeout_s"),
+            "`sbd_timeout_s` must be between 5 and 120",
+            "use more than multipath needs to change paths",
+        )?;
+        source.require(
+            self.sbd.is_none() || site.watchdog.is_some(),
+            &at("sbd"),
+            "SBD needs a watchdog",
+            "add watchdog = \"/dev/watchdog\" above the first table",
+        )?;
+        let has_bmcs = site.fencing.is_some() || site.configuration.is_some();
+        source.require(
+            has_bmcs || self.reservations || site.watchdog.is_some(),
+            &["storage"],
+            "the site has no fencing, so two servers could write to the disks at once",
+            "add a [fencing] table, `reservations`, `sbd` or `watchdog`",
+        )?;
+        source.require(
+            has_bmcs || site.hosts.len() > 2,
+            &["hosts"],
+            "one of two hosts continues alone only after it has read its peer's power as off, which reservations, SBD and watchdogs cannot do",
+            "add a [fencing] table, or a host with role = \"witness\"",
+        )?;
+        for (name, _) in site.services.iter().filter(|(_, service)| service.run) {
+            source.require(
+                false,
+                &["services", name, "run"],
+                "`up` runs OpenStack services only on controllers",
+                "remove `run`; the service still gets its databases and its account",
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Whether the disks are a fencing level.
+    pub fn can_fence(&self) -> bool {
+        self.reservations || self.sbd.is_some()
+    }
+
+    /// The devices of the data disks.
+    pub fn devices(&self) -> Vec<String> {
+        Vec::from_iter(self.disks.iter().map(|wwid| device(wwid)))
+    }
+
+    /// Their partitions.
+    pub fn partitions(&self) -> Vec<String> {
+        Vec::from_iter(self.disks.iter().map(|wwid| partition(wwid)))
+    }
+
+    /// The data disks, then the disk for SBD.
+    pub fn all_disks(&self) -> impl Iterator<Item = &String> {
+        self.disks.iter().chain(&self.sbd)
+    }
+
+    /// The volume as LVM's commands name it.
+    pub fn volume_name(&self) -> String {
+        format!("{}/{}", self.volume_group, self.volume)
+    }
+
+    pub fn volume_device(&self) -> String {
+        format!("/dev/{}", self.volume_name())
+    }
+
+    pub fn data_directory(&self) -> String {
+        format!("{}/mysql", self.directory)
+    }
+}
+
+/// The multipath device of a disk, under a name that does not depend on multipath's settings.
+pub fn device(wwid: &str) -> String {
+    format!("/dev/disk/by-id/dm-uuid-mpath-{wwid}")
+}
+
+/// Its first partition.
+pub fn partition(wwid: &str) -> String {
+    format!("/dev/disk/by-id/dm-uuid-part1-mpath-{wwid}")
+}
+
+/// A server's reservation key, in hexadecimal. It depends on no other host, and has no leading zero, because `fence_mpath` compares keys as text.
+pub fn reservation_key(host: &str) -> String {
+    let digest = ring::digest::digest(&ring::digest::SHA256, host.as_bytes());
+    format!("1{}", data_encoding::HEXLOWER.encode(&digest.as_ref()[..6]))
+}
+
+/// The least size of the volume.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub enum Size {
+    /// Of the volume group.
+    Percent(u64),
+    Bytes(u64),
+}
+
+impl TryFrom<String> for Size {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        let unit = text.trim_start_matches(|c: char| c.is_ascii_digit());
+        let number = text[..text.len() - unit.len()].parse::<u64>().ok();
+        let size = number.filter(|number| *number > 0).and_then(|number| {
+            let shift = match unit.trim().to_ascii_uppercase().as_str() {
+                "%" => return (number <= 100).then_some(Self::Percent(number)),
+                "M" | "MB" | "MIB" => 20,
+                "G" | "GB" | "GIB" => 30,
+                "T" | "TB" | "TIB" => 40,
+                _ => return None,
+            };
+            number.checked_mul(1 << shift).map(Self::Bytes)
+        });
+        size.ok_or_else(|| format!("`{text}` is not a size such as \"500G\" or \"80%\""))
+    }
+}
+
+impl Size {
+    /// In extents of a volume group that has `total` of them.
+    pub fn extents(self, extent_bytes: u64, total: u64) -> u64 {
+        match self {
+            Self::Percent(percent) => total * percent / 100,
+            Self::Bytes(bytes) => bytes.div_ceil(extent_bytes.max(1)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_size_is_a_share_or_has_a_unit() {
+        let extents =
+            |text: &str| Some(Size::try_from(text.to_owned()).ok()?.extents(4 << 20, 255));
+        for (text, expected) in [
+            ("100%", 255),
+            ("80%", 204),
+            ("5M", 2),
+            ("1 GiB", 256),
+            ("16TB", 4 << 20),
+        ] {
+            assert_eq!(extents(text), Some(expected), "{text}");
+        }
+        for text in ["", "500", "0G", "101%", "-1G", "1.5G", "99999999999T", "é"] {
+            assert_eq!(extents(text), None, "{text}");
+        }
+    }
+}

@@ -1,0 +1,46 @@
+# shellcheck shell=dash
+
+# system_ids GROUP: prints the host's name and, if the group exists, its name and system ID.
+system_ids() {
+    uname -n
+    vgs --foreign --noheadings -o vg_name,systemid "$1" 2>/dev/null || true
+}
+
+# volume_inventory GROUP VOLUME
+volume_inventory() {
+    vgs --foreign --noheadings --units b --nosuffix -o vg_extent_size,vg_extent_count "$1"
+    lvs --foreign --noheadings --units b --nosuffix -o lv_size,lv_tags "$2" 2>/dev/null || echo 0
+}
+
+# is_in_volume_group GROUP DISK
+is_in_volume_group() {
+    [ "$(pvs --noheadings -o vg_name "$2" | tr -d ' ')" = "$1" ]
+}
+
+# add_to_volume_group GROUP DISK
+add_to_volume_group() {
+    if vgs "$1" >/dev/null 2>&1; then vgextend "$1" "$2"; else vgcreate --setautoactivation n "$1" "$2"; fi
+}
+
+make_file_system() {
+    mkfs.ext4 -q -F "$1" && e2fsck -fn "$1"
+}
+
+# create_first_database VOLUME DEVICE MOUNT_POINT DATA
+create_first_database() {
+    local device="$2" directory="$3" data="$4"
+    mountpoint -q "$directory" || mount "$device" "$directory"
+    if [ "$(findmnt -n -o MAJ:MIN "$directory" | tr -d ' ')" != "$(lsblk -dno MAJ:MIN "$device" | tr -d ' ')" ]; then
+        echo "something else is mounted on $directory"
+        exit 1
+    fi
+    if [ ! -d "$data" ]; then
+        rm -rf "$data.new"
+        install -d -o mysql -g mysql "$data.new"
+        quietly mysql_install_db --user=mysql --datadir="$data.new" --skip-test-db
+        sync -f "$directory"
+        mv "$data.new" "$data"
+    fi
+    umount "$directory"
+    lvchange -an "$1"
+}

@@ -1,0 +1,119 @@
+//! Snapshots of all generated files, and the manual's list of ports.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+
+use super::*;
+use crate::blueprint::tests::{example, shared_disk_example};
+
+pub const PASSWORD: &str = r#"p'a"s\s $x@:/,#"#;
+
+/// A site with fixed secrets, some of which need escaping.
+pub fn inputs(text: &str) -> (Site, Secrets) {
+    let site = Site::parse("site.toml", text).unwrap();
+    let awkward = [
+        "fencing",
+        "mariadb.nova",
+        "rabbitmq.password",
+        "keystone.nova",
+        "keystone.admin",
+    ];
+    let generated = of(&site).into_iter().flat_map(|it| it.secrets(&site));
+    let plain = generated.map(|name| (name.clone(), format!("secret{}", name.replace('.', ""))));
+    let mut values = BTreeMap::from_iter(plain);
+    values.extend(awkward.map(|name| (name.to_owned(), PASSWORD.to_owned())));
+    let lines = values
+        .iter()
+        .map(|(name, value)| crate::secrets::line(name, value));
+    let secrets = crate::secrets::tests::parse(&String::from_iter(lines)).unwrap();
+    (site, secrets)
+}
+
+pub fn every_fencing_level() -> String {
+    shared_disk_example()
+        .replace("reservations = false", "reservations = true")
+        .replace("# sbd = \"WWID\"", "sbd = \"3600b\"")
+        .replace("# watchdog = ", "watchdog = ")
+}
+
+/// Together they take every branch of the templates.
+fn examples() -> [(&'static str, String); 7] {
+    let other = example()
+        .replace("\"tiebreaker\"", "\"controller\"")
+        .replace("\"quorum\"", "\"mirrored\"")
+        .replace("max_connections = 2048", "max-connections = 500")
+        + "[services.glance]\n[galera]\ncommit_timeout_s = 7\nflow_control_timeout_s = 9\n";
+    let own_broker = "[rabbitmq]\ninstalled_in = \"/opt/rabbitmq\"";
+    [
+        ("blueprint", example()),
+        ("three controllers, mirrored queues", other),
+        ("own RabbitMQ", example().replace("[rabbitmq]", own_broker)),
+        ("openSUSE", example().replace("debian-12", "opensuse")),
+        ("shared disk", shared_disk_example()),
+        ("every fencing level", every_fencing_level()),
+        (
+            "shared disk on openSUSE",
+            every_fencing_level().replace("debian-12", "opensuse"),
+        ),
+    ]
+}
+
+/// Each folder gets one snapshot, with the statements and the first host's files. Text that an earlier example has is left out.
+#[test]
+fn every_generated_file_has_a_snapshot() {
+    let (mut snapshots, mut seen) = (BTreeMap::<String, String>::new(), BTreeSet::new());
+    for (example, text) in examples() {
+        let (site, secrets) = inputs(&text);
+        for service in of(&site) {
+            let name = service.name();
+            let is_client = site.services.contains_key(name) && service.own_part().is_none();
+            let folder = if is_client { "openstack" } else { name };
+            let files = service.files(&site, &secrets, site.all_hosts()[0]);
+            let files = files.into_iter().map(|file| {
+                let units = String::from_iter(
+                    file.restarts
+                        .iter()
+                        .map(|it| format!(", restarts {}", it.name)),
+                );
+                let (path, mode, user, group) = (file.path, file.mode, file.user, file.group);
+                (format!("{path} {mode:o} {user}:{group}{units}"), file.text)
+            });
+            let statements = ("statements".to_owned(), service.resources(&site, &secrets));
+            for (title, text) in files.chain([statements]) {
+                if !text.is_empty() && seen.insert((title.clone(), text.clone())) {
+                    let snapshot = snapshots.entry(folder.to_owned()).or_default();
+                    let _ = writeln!(snapshot, "==== {example}: {title}\n{text}");
+                }
+            }
+        }
+    }
+    for (folder, text) in snapshots {
+        let path = format!("{folder}/snapshots");
+        insta::with_settings!({snapshot_path => path, prepend_module_to_snapshot => false, omit_expression => true}, {
+            insta::assert_snapshot!(folder.as_str(), text);
+        });
+    }
+}
+
+#[test]
+fn the_guide_lists_every_port() {
+    let row = |endpoint: &Endpoint| {
+        let from = match endpoint.reach {
+            Reach::Local => "The host itself",
+            Reach::Controllers => "The controllers",
+            Reach::Hosts => "All hosts",
+            Reach::Clients => "Clients, at each host's own address",
+            Reach::Moving => "Clients, at the virtual address",
+            Reach::Balanced(..) => {
+                "Clients, at the virtual address; the controllers, at each controller's own"
+            }
+        };
+        format!("| {} | {} | {from} |\n", endpoint.port, endpoint.purpose)
+    };
+    let rows = String::from_iter(endpoints(&inputs(&example()).0).iter().map(row));
+    let guide = include_str!("../../../../docs/guides/openstack.md");
+    assert!(
+        guide.contains(&(rows.clone() + "\n")),
+        "the table must end with:\n{rows}"
+    );
+}

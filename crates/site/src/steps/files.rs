@@ -1,0 +1,192 @@
+//! Generated files, and the step that writes them. The host records the checksum of each, which tells an edit by hand from an earlier version.
+
+use std::collections::BTreeSet;
+
+use data_encoding::BASE64;
+
+use super::restart::Unit;
+use super::{Change, Run, Step, diff};
+use crate::host::{STATE, Script, cmd, sh};
+use crate::{Result, quote};
+
+const SCRIPTS: &str = include_str!("files.sh");
+
+/// The first line of each generated file that allows comments.
+const NOTICE: &str = "# Written by `quorate up`. Change the site file, not this file.\n";
+
+/// A file on a host.
+#[derive(Clone)]
+pub struct File {
+    /// Its absolute path.
+    pub path: String,
+    /// Its content.
+    pub text: String,
+    /// Its owner.
+    pub user: &'static str,
+    /// Its group; root, if the host has no such group.
+    pub group: String,
+    /// Its permissions.
+    pub mode: u32,
+    /// What must restart when it changes.
+    pub(crate) restarts: Vec<Unit>,
+    /// The whole content is a secret.
+    pub is_secret: bool,
+    /// The condition under which a file that `up` did not write may be replaced without asking.
+    pub(crate) replaceable_if: Script,
+}
+
+impl File {
+    pub(crate) fn new(path: impl Into<String>, text: &str) -> Self {
+        Self::verbatim(path, &format!("{NOTICE}{text}"))
+    }
+
+    pub(crate) fn verbatim(path: impl Into<String>, text: &str) -> Self {
+        Self {
+            path: path.into(),
+            text: text.to_owned(),
+            user: "root",
+            group: "root".into(),
+            mode: 0o644,
+            restarts: Vec::new(),
+            is_secret: false,
+            replaceable_if: cmd!["false"],
+        }
+    }
+
+    pub(crate) fn secret(path: impl Into<String>, value: &str) -> Self {
+        Self {
+            mode: 0o600,
+            is_secret: true,
+            ..Self::verbatim(path, value)
+        }
+    }
+
+    /// A systemd unit that replaces the package's.
+    pub(crate) fn unit(unit: Unit, text: &str) -> Self {
+        Self::new(format!("/etc/systemd/system/{}.service", unit.name), text).restarting(unit)
+    }
+
+    pub(crate) fn drop_in(unit: Unit, text: &str) -> Self {
+        let path = format!(
+            "/etc/systemd/system/{}.service.d/quorate-site.conf",
+            unit.name
+        );
+        Self::new(path, text).restarting(unit)
+    }
+
+    pub(crate) fn restarting(mut self, unit: Unit) -> Self {
+        self.restarts.push(unit);
+        self
+    }
+
+    pub(crate) fn with_mode(self, mode: u32) -> Self {
+        Self { mode, ..self }
+    }
+
+    pub(crate) fn readable_by(self, group: &str) -> Self {
+        Self {
+            group: group.to_owned(),
+            mode: 0o640,
+            ..self
+        }
+    }
+}
+
+/// A file that differs from what the site needs.
+struct Outdated<'a> {
+    file: &'a File,
+    /// Its present content, if it exists.
+    content: Option<String>,
+    /// It was written neither by `up` nor by its package.
+    is_edited: bool,
+}
+
+/// Writes those of the files that differ, on the step's host.
+pub fn write(run: &Run<'_>, step: &Step<'_>, files: &[File]) -> Result<()> {
+    let host = step.host;
+    let check = || {
+        let outdated = find_outdated(run, host, files)?;
+        if run.is_plan {
+            for unit in affected(&outdated) {
+                unit.note_planned(run, host)?;
+            }
+        }
+        Ok(describe(&outdated))
+    };
+    run.ensure(step, check, || {
+        let outdated = find_outdated(run, host, files)?;
+        // First, so that an interruption cannot leave a changed file without its restart.
+        let script = Script::from_iter(affected(&outdated).into_iter().map(Unit::request))
+            .then(sh!(begin_replacing_files))
+            .then(Script::from_iter(outdated.iter().map(replace)));
+        run.execute(host, &script)
+    })
+}
+
+fn affected<'a>(outdated: &[Outdated<'a>]) -> BTreeSet<&'a Unit> {
+    BTreeSet::from_iter(outdated.iter().flat_map(|it| &it.file.restarts))
+}
+
+/// The first arguments of the script file's functions: the path, the name of its record, owner, group and mode.
+fn attributes(file: &File) -> [String; 5] {
+    [
+        file.path.clone(),
+        quote::url(&file.path),
+        file.user.to_owned(),
+        file.group.clone(),
+        format!("{:o}", file.mode),
+    ]
+}
+
+fn find_outdated<'a>(run: &Run<'_>, host: &str, files: &'a [File]) -> Result<Vec<Outdated<'a>>> {
+    let examine =
+        |file: &File| (file.replaceable_if.clone()).under(sh!(examine_file, attributes(file)));
+    let output = run.sh(host, &files.iter().map(examine).collect())?;
+    let compare = |(file, line): (&'a File, &str)| {
+        let words: Vec<&str> = line.split(' ').collect();
+        let bytes = words
+            .get(2)
+            .and_then(|text| BASE64.decode(text.as_bytes()).ok());
+        let content = bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        let is_equal = content.as_ref() == Some(&file.text);
+        (!is_equal || words[1] != "same").then(|| Outdated {
+            file,
+            content,
+            is_edited: !is_equal && words[0] == "edited",
+        })
+    };
+    Ok(files
+        .iter()
+        .zip(output.lines())
+        .filter_map(compare)
+        .collect())
+}
+
+fn describe(outdated: &[Outdated<'_>]) -> Option<Change> {
+    let summary = match outdated {
+        [] => return None,
+        [one] => format!("write {}", one.file.path),
+        many => format!("write {} files", many.len()),
+    };
+    let difference = |Outdated { file, content, .. }: &Outdated<'_>| match content {
+        Some(content) if *content == file.text => format!("{}: owner or mode differs\n", file.path),
+        _ if file.is_secret => format!("{}: a secret, not shown\n", file.path),
+        content => diff(&file.path, content.as_deref().unwrap_or(""), &file.text),
+    };
+    let edited = outdated.iter().filter(|o| o.is_edited);
+    let edited: Vec<&str> = edited.map(|o| o.file.path.as_str()).collect();
+    Some(Change {
+        diff: outdated.iter().map(difference).collect(),
+        question: (!edited.is_empty()).then(|| {
+            let paths = edited.join(", ");
+            format!("these files were edited by hand and will be replaced, with a copy kept in {STATE}/edited: {paths}")
+        }),
+        ..Change::to(summary)
+    })
+}
+
+fn replace(outdated: &Outdated<'_>) -> Script {
+    let file = outdated.file;
+    let keep = outdated.is_edited.then(|| sh!(keep_edited_file, file.path));
+    Script::from_iter(keep).then(sh!(replace_file, attributes(file), file.text))
+}

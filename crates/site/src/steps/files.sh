@@ -1,0 +1,46 @@
+# shellcheck shell=dash
+# RECORD is the name of the file in $STATE/files that has the checksums of a file's versions.
+
+# file_owner USER GROUP: the group is root if the host has no such group.
+file_owner() {
+    if getent group "$2" >/dev/null; then echo "$1:$2"; else echo "$1:root"; fi
+}
+
+# examine_file PATH RECORD USER GROUP MODE IS_REPLACEABLE...: prints one line, which is empty if the file does not exist.
+examine_file() {
+    local path="$1" record="$STATE/files/$2" wanted
+    wanted="$(file_owner "$3" "$4") $5"
+    shift 5
+    if [ -e "$path" ]; then
+        if grep -qxs "$(sha256sum <"$path" | cut -c-64)" "$record" || "$@" || is_pristine "$path"; then printf 'known '; else printf 'edited '; fi
+        if [ "$(stat -L -c '%U:%G %a' "$path")" = "$wanted" ]; then printf 'same '; else printf 'other '; fi
+        base64 -w0 "$path"
+    fi
+    echo
+}
+
+begin_replacing_files() {
+    install -d -m 700 "$STATE" "$STATE/files"
+    trap 'systemctl daemon-reload' EXIT
+}
+
+keep_edited_file() {
+    mkdir -p "$STATE/edited"
+    cp -pL --backup=numbered --parents "$1" "$STATE/edited"
+}
+
+# replace_file PATH RECORD USER GROUP MODE TEXT: the record has both versions while the file is replaced.
+replace_file() {
+    local path="$1" new="$1.quorate-new" record="$STATE/files/$2" sum
+    mkdir -p "$(dirname "$path")"
+    rm -f "$new"
+    (umask 077; printf %s "$6" >"$new")
+    chown "$(file_owner "$3" "$4")" "$new"
+    chmod "$5" "$new"
+    sum=$(printf %s "$6" | sha256sum | cut -c-64)
+    echo "$sum" >>"$record"
+    sync "$record" "$new"
+    mv "$new" "$path"
+    sync "$(dirname "$path")"
+    echo "$sum" >"$record"
+}

@@ -1,0 +1,64 @@
+# shellcheck shell=dash
+
+# describe_host PROGRAM AGENT NAME...: prints one fact a line, with the addresses of each NAME.
+describe_host() {
+    local name unit
+    # shellcheck source=/dev/null
+    . /etc/os-release
+    echo "release $ID-${VERSION_ID:-}"
+    echo "user $(id -u)"
+    echo "machine $(uname -m)"
+    [ ! -d /run/systemd/system ] || echo systemd yes
+    [ ! -x "$1" ] || echo program yes
+    [ ! -x "$2" ] || echo agents yes
+    shift 2
+    if command -v ip >/dev/null; then
+        ip -o address | awk '{ print "interface", $4 }'
+    else
+        for name in $(hostname -I); do echo "interface $name"; done
+    fi
+    for name; do getent ahosts "$name" | awk -v name="$name" '{ print "name:" name, $1 }'; done
+    for unit in pacemaker corosync; do
+        if systemctl -q is-active $unit || systemctl -q is-enabled $unit 2>/dev/null; then echo manager $unit; fi
+    done
+    sed -n 's/^cluster *= *"\(.*\)".*/cluster \1/p' /etc/quorate/node.toml 2>/dev/null || true
+}
+
+missing_packages() {
+    local package
+    for package; do is_installed "$package" || echo "$package"; done
+}
+
+# write_text PATH MODE TEXT
+write_text() {
+    mkdir -p "$(dirname "$1")"
+    printf %s "$3" >"$1"
+    chmod "$2" "$1"
+}
+
+# install_program UPLOADED PROGRAM
+install_program() {
+    getent group quorate >/dev/null || groupadd --system quorate
+    systemctl daemon-reload
+    chmod 755 "$1"
+    "$1" --version
+    sync -f "$1"
+    mv "$1" "$2"
+    rm -f "$2".part*
+}
+
+# Prints the units that systemd starts at boot or runs. Once the host is a member, a running unit is the cluster's.
+units_outside_the_cluster() {
+    local unit
+    for unit; do
+        [ "$(systemctl show -P UnitFileState "$unit")" != enabled ] || echo enabled "$unit"
+        is_member || ! systemctl -q is-active "$unit" || echo running "$unit"
+    done
+}
+
+# link_program PROGRAM DIRECTORY: makes the directory anew, and prints a word if the host has the program to link there.
+link_program() {
+    rm -rf "$2"
+    install -d -m 700 "$2"
+    [ ! -x "$1" ] || { ln -s "$1" "$2"; echo linked; }
+}
