@@ -253,7 +253,7 @@ fn bring_up(first: &Host) -> Result<(), LabError> {
         "--user=root",
         "--password=root",
         "-e",
-        crate::demo::galera::BANK_SCHEMA,
+        crate::scenario::galera::BANK_SCHEMA,
     ])?;
     step(first, "stop")
 }

@@ -1,24 +1,31 @@
 //! End-to-end runs on lab hosts: services, workloads, faults, the demos, the soak and the benchmarks.
 //!
-//! This crate is never shipped. `cargo xtask` starts it, and tests use it.
+//! This crate is never shipped. `cargo xtask` starts it, and tests use it. [`Fault`] lists every fault, each module of [`scenario`] has a
+//! service with its set-up, its workload and its checks, and the [`driver`] runs a fault on a scenario.
 
 pub mod agents;
 mod bench;
 mod client;
+pub mod cluster;
 pub mod database;
-pub mod demo;
+mod demo;
 pub mod dice;
+pub mod driver;
+mod fault;
 pub mod galera;
-pub mod openstack;
 pub mod packages;
+mod program;
 pub mod publisher;
 pub mod rabbitmq;
+pub mod scenario;
 mod soak;
-mod tasks;
+mod wait;
 mod workstation;
 
 pub use bench::Bench;
 pub use client::{Client, Outage, Target};
+pub use demo::Demo;
+pub use driver::{FaultResult, Scenario};
+pub use fault::Fault;
 pub use soak::Soak;
-pub use tasks::demo::Demo;
 pub use workstation::Workstation;

@@ -6,28 +6,28 @@
 mod deck;
 mod table;
 
+use std::cell::Cell;
 use std::path::PathBuf;
 use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use clap::Args;
-use quorate_lab::{Host, Lab, LabError, LabOptions, down_on_interrupt, state_dir};
+use quorate_lab::{Lab, LabError, down_on_interrupt, state_dir};
 use serde_json::json;
 
-use crate::database;
-use crate::demo::{
-    self, BrokerFault, BrokerScenario, FaultResult, Fencing, GaleraFault, GaleraScenario,
-    Meanwhile, Mishap, Quorate, SERVERS, Scenario, WITNESS,
-};
+use crate::agents::Agents;
+use crate::cluster::NEXT_VERSION;
 use crate::dice::Dice;
-use crate::galera::{self, CONTROLLERS, Setup, Sst};
-use crate::packages as install;
+use crate::driver::{self, Context, Event, FaultResult, Plan, Step};
+use crate::fault::{self, Fault};
+use crate::galera::{self, Sst};
+use crate::packages;
+use crate::program::{Profile, build, build_both};
 use crate::rabbitmq::{self, Agent};
-use crate::tasks::agents::AgentsChoice;
-use crate::tasks::demo::{Profile, build, build_both, chosen, describe, fault_names};
-use crate::tasks::demo_galera::GaleraDemo;
-use crate::tasks::demo_rabbitmq::RabbitmqDemo;
-use deck::{Kind, Step};
+use crate::scenario::galera::GaleraPlan;
+use crate::scenario::mysql::{self, MysqlPlan};
+use crate::scenario::rabbitmq::RabbitmqPlan;
+use crate::wait::{causes, describe};
 
 /// Random faults on real hosts, until the time is over.
 #[derive(Debug, Args)]
@@ -42,7 +42,7 @@ pub struct Soak {
     #[arg(long)]
     seed: Option<u64>,
     /// Only these kinds, as the report names them.
-    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = kind_names())]
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = Fault::names(|_| true))]
     only: Vec<String>,
     /// Go on after a fault that was not survived as it must be.
     #[arg(long)]
@@ -54,8 +54,8 @@ pub struct Soak {
     #[arg(long, conflicts_with = "two_node")]
     galera: bool,
     /// Whose agents run Galera.
-    #[arg(long, value_enum, default_value_t = AgentsChoice::Native)]
-    agents: AgentsChoice,
+    #[arg(long, value_enum, default_value_t = Agents::Native)]
+    agents: Agents,
     /// Whole state transfers by mariabackup in place of rsync.
     #[arg(long, requires = "galera")]
     mariabackup: bool,
@@ -153,12 +153,57 @@ impl Soak {
         }
     }
 
-    fn soak(&self, seed: u64) -> Result<Outcome, String> {
-        install::ensure_root(&install::PACKAGES)?;
-        install::ensure(&install::PACKAGES)?;
+    fn plan(&self) -> Box<dyn Plan> {
         if self.galera {
-            install::ensure(&install::GALERA_PACKAGES)?;
+            Box::new(GaleraPlan(galera::Setup {
+                sst: match self.mariabackup {
+                    true => Sst::Mariabackup,
+                    false => Sst::Rsync,
+                },
+                agents: self.agents,
+                ..galera::Setup::default()
+            }))
+        } else if self.rabbitmq {
+            Box::new(RabbitmqPlan(rabbitmq::Setup {
+                agent: match self.cluster_agent {
+                    true => Agent::Cluster,
+                    false => Agent::ServerHa,
+                },
+                ..rabbitmq::Setup::default()
+            }))
+        } else {
+            Box::new(MysqlPlan {
+                has_witness: !self.two_node,
+                retries_fence_devices: true,
+                ..MysqlPlan::default()
+            })
         }
+    }
+
+    /// The steps, without end.
+    fn draw(
+        &self,
+        plan: &dyn Plan,
+        seed: u64,
+        has_next: bool,
+    ) -> Result<Box<dyn Iterator<Item = Step>>, String> {
+        let (dice, mut kinds) = (Dice::new(seed), plan.faults());
+        if self.galera || self.rabbitmq {
+            return Ok(Box::new(deck::any(
+                dice,
+                fault::chosen(&self.only, &kinds)?,
+            )));
+        }
+        kinds.extend(mysql::SECONDS);
+        kinds.retain(|kind| !self.two_node || !mysql::needs_witness(*kind));
+        kinds.retain(|kind| *kind != Fault::Upgrade || has_next);
+        let kinds = fault::chosen(&self.only, &kinds)?;
+        Ok(Box::new(deck::deal(dice, kinds, !self.two_node)))
+    }
+
+    fn soak(&self, seed: u64) -> Result<Outcome, String> {
+        let plan = self.plan();
+        plan.install(false)?;
         let (program, next) = match &self.program {
             Some(program) => (program.clone(), self.next_program.clone()),
             None if self.galera || self.rabbitmq => (build(Profile::Dev)?, None),
@@ -168,158 +213,60 @@ impl Soak {
             "seed {seed}: `--seed {seed}` draws the same faults again"
         ));
         down_on_interrupt(state_dir(), self.name.clone());
-        if self.galera {
-            let mut all = GaleraFault::ALL.to_vec();
-            if self.agents == AgentsChoice::Native {
-                all.extend(GaleraFault::NATIVE);
-            }
-            let faults = self.chosen(&all, GaleraFault::name)?;
-            let lab = GaleraDemo::lab(&self.name, &program).map_err(describe)?;
-            let drawn = deck::any(Dice::new(seed), faults);
-            return self.on_galera(&lab, drawn).map_err(describe);
-        }
-        if self.rabbitmq {
-            let faults = self.chosen(&BrokerFault::ALL, BrokerFault::name)?;
-            let lab = RabbitmqDemo::lab(&self.name, &program).map_err(describe)?;
-            let drawn = deck::any(Dice::new(seed), faults);
-            return self.on_rabbitmq(&lab, drawn).map_err(describe);
-        }
-        let mut kinds = Kind::all();
-        kinds.retain(|kind| !self.two_node || !kind.needs_witness());
-        let upgrade = Kind::Alone(Mishap::Upgrade);
-        kinds.retain(|kind| *kind != upgrade || next.is_some());
-        let steps = deck::deal(
-            Dice::new(seed),
-            self.chosen(&kinds, Kind::name)?,
-            !self.two_node,
-        );
-        let mut hosts = SERVERS.to_vec();
-        if !self.two_node {
-            hosts.push(WITNESS);
-        }
-        let mut options = LabOptions::new(&self.name, &hosts);
-        options.install = vec![("/usr/sbin/quorate".into(), program)];
+        let steps = self.draw(&*plan, seed, next.is_some())?;
+        let mut options = plan.lab(&self.name, &program);
         options
             .install
-            .extend(next.map(|next| (demo::NEXT_VERSION.into(), next)));
+            .extend(next.map(|next| (NEXT_VERSION.into(), next)));
         let lab = Lab::up(&options).map_err(describe)?;
-        self.on_lab(&lab, steps).map_err(describe)
-    }
-
-    fn on_lab(&self, lab: &Lab, steps: impl Iterator<Item = Step>) -> Result<Outcome, LabError> {
-        let servers: Vec<&Host> = SERVERS
-            .iter()
-            .map(|name| lab.host(name))
-            .collect::<Result<_, _>>()?;
-        database::prepare(&servers)?;
-        // A fence device whose board was busy when it was to start is tried again while the next fault waits.
-        let configuration = demo::configuration(&servers, Fencing::ExternalIpmi);
-        let (last, retried) = (
-            "interface=\"lan\"",
-            "interface=\"lan\" meta failure-timeout=\"30s\"",
-        );
-        let configuration = configuration.replace(last, retried);
-        let cluster = Quorate::form(lab, &SERVERS, self.detection_ms, &configuration)?;
-        let scenario = Scenario::start(lab, &cluster)?;
-        let mut outcome = self.play(steps, Step::name, &mut |step| match step.second {
-            None => scenario.run(step.fault, &mut |_| {}),
-            Some(second) => scenario.run_two(step.fault, second, &cluster, &mut |_| {}),
-        });
-        outcome.rows = scenario.acknowledged();
-        Ok(outcome)
-    }
-
-    fn on_galera(
-        &self,
-        lab: &Lab,
-        drawn: impl Iterator<Item = GaleraFault>,
-    ) -> Result<Outcome, LabError> {
-        let setup = Setup {
-            sst: match self.mariabackup {
-                true => Sst::Mariabackup,
-                false => Sst::Rsync,
-            },
-            agents: self.agents.into(),
-            ..Setup::default()
+        let context = Context {
+            lab: &lab,
+            program: &program,
+            is_peer: false,
+            detection_ms: self.detection_ms,
+            say: &|_| {},
         };
-        galera::prepare(lab.hosts(), setup)?;
-        let configuration = galera::configuration(lab.hosts(), setup);
-        let cluster = Quorate::form(lab, &CONTROLLERS, self.detection_ms, &configuration)?;
-        let scenario = GaleraScenario::start(lab, &cluster, setup.agents)?;
-        let mut outcome = self.play(drawn, |fault| fault.name().to_owned(), &mut |fault| {
-            scenario.run(fault, &mut |_| {})
-        });
-        outcome.rows = scenario.acknowledged();
-        Ok(outcome)
-    }
-
-    fn on_rabbitmq(
-        &self,
-        lab: &Lab,
-        drawn: impl Iterator<Item = BrokerFault>,
-    ) -> Result<Outcome, LabError> {
-        let setup = rabbitmq::Setup {
-            agent: match self.cluster_agent {
-                true => Agent::Cluster,
-                false => Agent::ServerHa,
-            },
-            ..rabbitmq::Setup::default()
-        };
-        rabbitmq::prepare(lab.hosts(), setup)?;
-        let configuration = rabbitmq::configuration(lab.hosts(), setup);
-        let cluster = Quorate::form(
-            lab,
-            &rabbitmq::CONTROLLERS,
-            self.detection_ms,
-            &configuration,
-        )?;
-        let mut scenario = BrokerScenario::start(lab, &cluster, setup)?;
-        let mut outcome = self.play(drawn, |fault| fault.name().to_owned(), &mut |fault| {
-            scenario.run(fault, &mut |_| {}).map(|result| result.base)
-        });
-        outcome.rows = scenario.confirmed();
-        // Each fault has a queue of its own.
-        outcome.lost_rows = outcome.results.iter().map(|result| result.lost_rows).sum();
-        Ok(outcome)
-    }
-
-    /// What `--only` leaves of all kinds.
-    fn chosen<K: Copy>(&self, all: &[K], name: fn(K) -> &'static str) -> Result<Vec<K>, String> {
-        chosen(&self.only, all, name)
+        self.play(&*plan, &context, steps).map_err(describe)
     }
 
     /// One fault after the other, until the time is over or one was not survived.
-    fn play<F: Copy>(
+    fn play(
         &self,
-        mut drawn: impl Iterator<Item = F>,
-        name: fn(F) -> String,
-        run: &mut dyn FnMut(F) -> Result<FaultResult, LabError>,
-    ) -> Outcome {
-        let mut outcome = Outcome::default();
-        let end = Instant::now() + Duration::from_secs(self.minutes * 60);
-        while Instant::now() < end && self.faults.is_none_or(|most| outcome.results.len() < most) {
-            let Some(fault) = drawn.next() else { break };
-            let number = outcome.results.len() + 1;
-            let result = match run(fault) {
-                Ok(result) => result,
-                Err(error) => {
-                    outcome.stuck = Some(format!(
-                        "before or in fault {number} ({}): {}",
-                        name(fault),
-                        describe(error)
-                    ));
-                    break;
-                }
-            };
-            self.say(&line(number, &result));
-            let is_bad = !is_survived(&result);
-            outcome.lost_rows = outcome.lost_rows.max(result.lost_rows);
-            outcome.results.push(result);
-            if is_bad && !self.keep_going {
-                break;
+        plan: &dyn Plan,
+        context: &Context<'_>,
+        steps: impl Iterator<Item = Step>,
+    ) -> Result<Outcome, LabError> {
+        let (has_failed, mut first, mut stuck) = (Cell::new(false), None, None);
+        let steps = steps
+            .take(self.faults.unwrap_or(usize::MAX))
+            .take_while(|_| {
+                // The set-up does not count.
+                let begun = first.get_or_insert_with(Instant::now);
+                begun.elapsed() < Duration::from_secs(self.minutes * 60)
+                    && (self.keep_going || !has_failed.get())
+            });
+        let played = driver::play(plan, context, steps, &mut |event| match event {
+            Event::Ended(number, result) => {
+                self.say(&line(number, result));
+                has_failed.set(!is_survived(result));
             }
-        }
-        outcome
+            Event::Failed(number, step, error) => {
+                let (name, why) = (step.name(), causes(error));
+                stuck = Some(format!("before or in fault {number} ({name}): {why}"));
+            }
+            Event::Begins(..) | Event::Progress(_) => {}
+        })?;
+        let lost = played.results.iter().map(|result| result.lost_rows);
+        Ok(Outcome {
+            lost_rows: match self.rabbitmq {
+                // Each fault has a queue of its own.
+                true => lost.sum(),
+                false => lost.max().unwrap_or(0),
+            },
+            results: played.results,
+            rows: played.acknowledged,
+            stuck: stuck.or(played.stuck.map(describe)),
+        })
     }
 
     fn conclude(&self, seed: u64, outcome: &Outcome) {
@@ -355,18 +302,11 @@ impl Soak {
     }
 }
 
-/// Those of all soaks; of another one's there is nothing to draw.
-fn kind_names() -> Vec<&'static str> {
-    let mut names = fault_names();
-    names.extend(Meanwhile::ALL.map(Meanwhile::name));
-    names
-}
-
 /// The test that is too long to be run with the others.
 fn run_document() -> Result<(), String> {
-    let packages = [&install::PACKAGES[..], &install::GALERA_PACKAGES].concat();
-    install::ensure_root(&packages)?;
-    install::ensure(&packages)?;
+    let needed = [&packages::PACKAGES[..], &packages::GALERA_PACKAGES].concat();
+    packages::ensure_root(&needed)?;
+    packages::ensure(&needed)?;
     build(Profile::Dev)?;
     let status = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
         .args(["test", "--package", "quorate-e2e", "--test", "document"])

@@ -4,10 +4,10 @@ mod common;
 
 use std::time::{Duration, Instant};
 
+use quorate_e2e::cluster::{Cluster, Quorate};
 use quorate_e2e::database;
-use quorate_e2e::demo::{
-    Cluster, Fault, Fencing, Quorate, SERVERS, Scenario, WITNESS, configuration,
-};
+use quorate_e2e::scenario::mysql::{Fencing, MysqlScenario, SERVERS, WITNESS, configuration};
+use quorate_e2e::{Fault, Scenario};
 use quorate_lab::{BmcMode, Host, Lab, LabOptions, Link};
 
 use common::program;
@@ -34,7 +34,7 @@ fn the_database_survives_its_machine() {
     let text = configuration(&servers, Fencing::ExternalIpmi);
     // Twice the usual detection time: the machine may be busy with other things.
     let cluster = Quorate::form(&lab, &SERVERS, 2000, &text).unwrap();
-    let scenario = Scenario::start(&lab, &cluster).unwrap();
+    let mut scenario = MysqlScenario::start(&lab, &cluster).unwrap();
     for fault in [Fault::PowerLoss, Fault::ProcessDeath] {
         let result = scenario
             .run(fault, &mut |text| eprintln!("{text}"))
@@ -48,7 +48,11 @@ fn the_database_survives_its_machine() {
 }
 
 /// The BMC says "done" and leaves the host alone: nothing may start elsewhere until it is honest again.
-fn a_device_that_lies_makes_no_second_owner(lab: &Lab, scenario: &Scenario<'_>, servers: &[&Host]) {
+fn a_device_that_lies_makes_no_second_owner(
+    lab: &Lab,
+    scenario: &MysqlScenario<'_>,
+    servers: &[&Host],
+) {
     let is_active = |host: &&&Host| host.has_shared_mounted();
     let active = servers.iter().find(is_active).unwrap();
     let other = servers.iter().find(|host| !is_active(host)).unwrap();

@@ -7,10 +7,12 @@ mod common;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use quorate_e2e::demo::{Cluster, GaleraFault, GaleraScenario, Quorate};
+use quorate_e2e::cluster::{Cluster, Quorate};
 use quorate_e2e::galera::{self, CONTROLLERS, Setup, TIEBREAKER};
 use quorate_e2e::rabbitmq;
 use quorate_e2e::rabbitmq::Policy;
+use quorate_e2e::scenario::galera::GaleraScenario;
+use quorate_e2e::{Fault, Scenario};
 use quorate_lab::{BMC_PASSWORD, BMC_USER, Host, Lab, LabOptions, Link, VIRTUAL_ADDRESS};
 
 use common::program;
@@ -54,12 +56,12 @@ property stonith-enabled=true
 "#;
 
 /// What its clients have to survive, behind its own load balancer.
-const FAULTS: [GaleraFault; 5] = [
-    GaleraFault::ServerKilled,
-    GaleraFault::HostKilled,
-    GaleraFault::OtherHostKilled,
-    GaleraFault::BothKilled,
-    GaleraFault::StopStart,
+const FAULTS: [Fault; 5] = [
+    Fault::ServerKilled,
+    Fault::HostKilled,
+    Fault::OtherHostKilled,
+    Fault::BothKilled,
+    Fault::StopStart,
 ];
 
 fn document() -> Option<String> {
@@ -188,7 +190,7 @@ fn the_document_runs_as_it_stands() {
         write_files(&text, host, &lab);
     }
     let cluster = Quorate::form(&lab, &CONTROLLERS, 2000, &statements(&text, &lab)).unwrap();
-    let scenario =
+    let mut scenario =
         GaleraScenario::start(&lab, &cluster, quorate_e2e::agents::Agents::Stock).unwrap();
     let brokers_are_one = || {
         let deadline = Instant::now() + Duration::from_secs(300);
@@ -221,7 +223,7 @@ fn the_document_runs_as_it_stands() {
         }
         brokers_are_one();
         // Without the example's `ctl` the agent empties brokers that have all stopped (`check`: brokers-emptied).
-        if matches!(fault, GaleraFault::BothKilled | GaleraFault::StopStart) {
+        if matches!(fault, Fault::BothKilled | Fault::StopStart) {
             continue;
         }
         for host in controllers {

@@ -7,8 +7,10 @@ use std::net::TcpStream;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_e2e::demo::{Cluster, GaleraFault, GaleraScenario, Quorate};
+use quorate_e2e::cluster::{Cluster, Quorate};
 use quorate_e2e::galera::{self, BRING_UP_FILE, CONTROLLERS, Setup, TIEBREAKER, Timers};
+use quorate_e2e::scenario::galera::GaleraScenario;
+use quorate_e2e::{Fault, Scenario};
 use quorate_lab::{Host, Lab, LabOptions, Link, inside};
 
 use common::program;
@@ -89,10 +91,10 @@ fn galera_survives_a_host() {
     let text = text.replace(started, promoted) + OTHER_CHECK;
     check_reads_the_hosts_files(first, &text);
     let cluster = Quorate::form(&lab, &CONTROLLERS, 2000, &text).unwrap();
-    let scenario =
+    let mut scenario =
         GaleraScenario::start(&lab, &cluster, quorate_e2e::agents::Agents::Stock).unwrap();
     let result = scenario
-        .run(GaleraFault::HostKilled, &mut |text| eprintln!("{text}"))
+        .run(Fault::HostKilled, &mut |text| eprintln!("{text}"))
         .unwrap();
     eprintln!("{result:?}");
     assert_eq!(result.lost_rows, 0);

@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use quorate_e2e::demo::{Cluster, Quorate};
+use quorate_e2e::cluster::{Cluster, Quorate};
 use quorate_e2e::rabbitmq::{CONTROLLERS, fencing};
 use quorate_lab::{Host, Lab, LabOptions};
 

@@ -6,8 +6,10 @@ mod common;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use quorate_e2e::demo::{BrokerFault, BrokerScenario, Quorate};
+use quorate_e2e::cluster::Quorate;
 use quorate_e2e::rabbitmq::{self, Agent, CONTROLLERS, Policy, Setup};
+use quorate_e2e::scenario::rabbitmq::RabbitmqScenario;
+use quorate_e2e::{Fault, Scenario};
 use quorate_lab::{Lab, LabOptions};
 
 use common::program;
@@ -64,17 +66,17 @@ fn brokers_survive_a_host() {
     let text = text.replace(options, &format!("{options} -e operators"))
         + "clone cl-events rabbitmq-port-blocker\n";
     let cluster = Quorate::form(&lab, &CONTROLLERS, 2000, &text).unwrap();
-    let mut scenario = BrokerScenario::start(&lab, &cluster, setup).unwrap();
+    let mut scenario = RabbitmqScenario::start(&lab, &cluster, setup).unwrap();
     let result = scenario
-        .run(BrokerFault::PromotedHostLost, &mut |text| {
+        .run(Fault::PromotedHostLost, &mut |text| {
             eprintln!("{text}");
         })
         .unwrap();
     eprintln!("{result:?}");
-    assert_eq!(result.base.problems, Vec::<String>::new());
-    assert_eq!(result.base.lost_rows, 0);
-    assert_ne!(result.base.active_before, result.base.active_after);
-    events_reached_the_script(&lab, &result.base.active_before);
+    assert_eq!(result.problems, Vec::<String>::new());
+    assert_eq!(result.lost_rows, 0);
+    assert_ne!(result.active_before, result.active_after);
+    events_reached_the_script(&lab, &result.active_before);
     // The cookie is in the broker's file, and where the cluster is shown it is not.
     let host = &lab.hosts()[0];
     let cookie = host
@@ -166,14 +168,14 @@ fn equal_brokers_survive_one() {
     rabbitmq::prepare(lab.hosts(), setup).unwrap();
     let text = rabbitmq::configuration(lab.hosts(), setup);
     let cluster = Quorate::form(&lab, &CONTROLLERS, 2000, &text).unwrap();
-    let mut scenario = BrokerScenario::start(&lab, &cluster, setup).unwrap();
+    let mut scenario = RabbitmqScenario::start(&lab, &cluster, setup).unwrap();
     let result = scenario
-        .run(BrokerFault::PromotedKilled, &mut |text| {
+        .run(Fault::PromotedBrokerKilled, &mut |text| {
             eprintln!("{text}");
         })
         .unwrap();
     eprintln!("{result:?}");
-    assert_eq!(result.base.problems, Vec::<String>::new());
-    assert!(result.confirmed > 0);
-    assert_eq!(result.base.lost_rows, 0);
+    assert_eq!(result.problems, Vec::<String>::new());
+    assert!(scenario.acknowledged() > 0);
+    assert_eq!(result.lost_rows, 0);
 }

@@ -1,4 +1,4 @@
-//! The ten faults that a drill and the demo inject, and what must come of each.
+//! The ten faults of `quorate drill`, and what must come of each.
 
 /// What goes wrong.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,23 +72,6 @@ impl Fault {
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|fault| fault.name() == name)
-    }
-
-    /// What happens, for people.
-    #[must_use]
-    pub fn title(self) -> &'static str {
-        match self {
-            Self::PowerLoss => "power loss of the active server",
-            Self::ProcessDeath => "kill -9 of mariadbd",
-            Self::Standby => "standby of the active server",
-            Self::Reboot => "clean reboot of the active server",
-            Self::OneLinkLost => "loss of one heartbeat link",
-            Self::AllLinksLost => "loss of all heartbeat links of the active server",
-            Self::StandbyLoss => "power loss of the standby",
-            Self::BothReset => "reset of both servers at once",
-            Self::LeaderKilled => "kill -9 of the leader's daemon",
-            Self::FrozenHost => "freeze of the active host",
-        }
     }
 
     /// What must come of it.

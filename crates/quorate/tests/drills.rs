@@ -3,8 +3,9 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use quorate_e2e::cluster::{Cluster, Quorate};
 use quorate_e2e::database;
-use quorate_e2e::demo::{Cluster, Fencing, Quorate, SERVERS, Scenario, WITNESS, configuration};
+use quorate_e2e::scenario::mysql::{Fencing, MysqlScenario, SERVERS, WITNESS, configuration};
 use quorate_lab::{Host, Lab, LabOptions, VIRTUAL_ADDRESS};
 use serde_json::Value;
 
@@ -63,7 +64,10 @@ fn drills_are_judged_on_real_hosts() {
     database::prepare(&servers).unwrap();
     let text = configuration(&servers, Fencing::ExternalIpmi);
     let cluster = Quorate::form(&lab, &SERVERS, 2000, &text).unwrap();
-    Scenario::start(&lab, &cluster).unwrap().settle().unwrap();
+    MysqlScenario::start(&lab, &cluster)
+        .unwrap()
+        .settle()
+        .unwrap();
 
     // Every server's power is read by its peer; the witness needs no device.
     let (checked, said) = quorate(&lab, &["fence", "check"]);

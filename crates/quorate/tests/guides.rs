@@ -4,8 +4,9 @@ mod slow {
     use std::path::Path;
     use std::process::Command;
 
+    use quorate_e2e::cluster::Peer;
     use quorate_e2e::database;
-    use quorate_e2e::demo::{Fencing, Peer, SERVERS, Scenario, configuration};
+    use quorate_e2e::scenario::mysql::{Fencing, MysqlScenario, SERVERS, configuration};
     use quorate_lab::{Host, Lab, LabOptions, Link};
 
     const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
@@ -103,7 +104,10 @@ mod slow {
         database::prepare(&servers).unwrap();
         let text = configuration(&servers, Fencing::FenceIpmilan);
         let pacemaker = Peer::form(&lab, &SERVERS, 3000, &text).unwrap();
-        Scenario::start(&lab, &pacemaker).unwrap().settle().unwrap();
+        MysqlScenario::start(&lab, &pacemaker)
+            .unwrap()
+            .settle()
+            .unwrap();
         let processes = || servers.map(|host| host.process("mariadbd mysqld"));
         let before = processes();
         let active = before.iter().position(Option::is_some).unwrap();

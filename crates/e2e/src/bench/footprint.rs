@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::demo::Cluster;
+use crate::cluster::Cluster;
 
 /// What the manager itself costs on one host.
 #[derive(Debug, Clone, Copy, Default)]

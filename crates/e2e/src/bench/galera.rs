@@ -6,13 +6,13 @@ use clap::{Args, ValueEnum};
 use quorate_lab::{Lab, LabError, down_on_interrupt, state_dir};
 use serde_json::{Value, json};
 
-use super::{Who, median, name};
-use crate::demo::{Cluster, GaleraFault, GaleraScenario, Peer, Quorate};
-use crate::galera::{self, Agents, CONTROLLERS, Entry, Setup, Sst, Timers};
-use crate::packages as install;
-use crate::tasks::agents::AgentsChoice;
-use crate::tasks::demo::{Profile, build, describe};
-use crate::tasks::demo_galera::GaleraDemo;
+use super::{Who, context, median, name};
+use crate::driver::{self, Event, Plan, Step};
+use crate::fault::Fault;
+use crate::galera::{Agents, Entry, Setup, Sst, Timers};
+use crate::program::{Profile, build};
+use crate::scenario::galera::GaleraPlan;
+use crate::wait::describe;
 
 /// Outages of Galera's clients.
 #[derive(Debug, Args)]
@@ -36,10 +36,10 @@ pub struct Galera {
     #[arg(long, value_enum, default_value_t = TimersChoice::Default)]
     timers: TimersChoice,
     /// Whose agents Quorate runs. With its own, Galera keeps its default timers, and `--timers` applies to Pacemaker only.
-    #[arg(long, value_enum, default_value_t = AgentsChoice::Stock, conflicts_with = "entry")]
-    agents: AgentsChoice,
+    #[arg(long, value_enum, default_value_t = Agents::Stock, conflicts_with = "entry")]
+    agents: Agents,
     /// Only these scenarios.
-    #[arg(long = "scenario", value_name = "NAME", value_parser = SCENARIOS.map(GaleraFault::name))]
+    #[arg(long = "scenario", value_name = "NAME", value_parser = SCENARIOS.map(Fault::name))]
     scenarios: Vec<String>,
     /// Where to keep the result, renewed after each round.
     #[arg(long, value_name = "FILE", default_value = "target/bench-galera.json")]
@@ -70,12 +70,12 @@ enum TimersChoice {
     Short,
 }
 
-const SCENARIOS: [GaleraFault; 5] = [
-    GaleraFault::HostKilled,
-    GaleraFault::ServerKilled,
-    GaleraFault::Standby,
-    GaleraFault::BothKilled,
-    GaleraFault::Switchover,
+const SCENARIOS: [Fault; 5] = [
+    Fault::HostKilled,
+    Fault::ServerKilled,
+    Fault::ControllerStandby,
+    Fault::BothKilled,
+    Fault::Switchover,
 ];
 
 /// Outages and losses of one scenario.
@@ -90,12 +90,7 @@ type Samples = [[Sample; SCENARIOS.len()]; 2];
 impl Galera {
     /// Measures.
     pub fn measure(&self) -> Result<(), String> {
-        let mut packages = install::PACKAGES.to_vec();
-        packages.extend(install::GALERA_PACKAGES);
-        if self.peer {
-            packages.extend(install::PEER_PACKAGES);
-        }
-        install::ensure(&packages)?;
+        GaleraPlan(self.setup(Who::Quorate)).install(self.peer)?;
         let program = match &self.program {
             Some(program) => program.clone(),
             None => build(Profile::Release)?,
@@ -127,7 +122,7 @@ impl Galera {
     }
 
     fn setup(&self, who: Who) -> Setup {
-        if who == Who::Quorate && self.agents == AgentsChoice::Native {
+        if who == Who::Quorate && self.agents == Agents::Native {
             return Setup {
                 agents: Agents::Native,
                 ..Setup::DEFAULT
@@ -154,52 +149,32 @@ impl Galera {
         program: &Path,
         samples: &mut [Sample; SCENARIOS.len()],
     ) -> Result<(), LabError> {
-        let lab = GaleraDemo::lab(&self.name, program)?;
-        let setup = self.setup(who);
-        galera::prepare(lab.hosts(), setup)?;
-        let configuration = galera::configuration(lab.hosts(), setup);
-        match who {
-            Who::Quorate => {
-                let cluster = Quorate::form(&lab, &CONTROLLERS, self.detection_ms, &configuration)?;
-                self.faults(&lab, &cluster, setup.agents, samples)
-            }
-            Who::Peer => {
-                let cluster = Peer::form(&lab, &CONTROLLERS, self.detection_ms, &configuration)?;
-                self.faults(&lab, &cluster, setup.agents, samples)
-            }
-        }
-    }
-
-    fn faults(
-        &self,
-        lab: &Lab,
-        cluster: &dyn Cluster,
-        agents: Agents,
-        samples: &mut [Sample; SCENARIOS.len()],
-    ) -> Result<(), LabError> {
-        let scenario = GaleraScenario::start(lab, cluster, agents)?;
-        for (fault, sample) in SCENARIOS.into_iter().zip(samples) {
-            if !self.scenarios.is_empty() && !self.scenarios.iter().any(|name| name == fault.name())
-            {
-                continue;
-            }
-            if fault == GaleraFault::Switchover && agents == Agents::Stock {
-                continue;
-            }
-            let result = scenario.run(fault, &mut |_| ())?;
+        let plan = GaleraPlan(self.setup(who));
+        let lab = Lab::up(&plan.lab(&self.name, program))?;
+        let is_wanted = |fault: &Fault| {
+            let is_named = self.scenarios.iter().any(|name| name == fault.name());
+            plan.faults().contains(fault) && (self.scenarios.is_empty() || is_named)
+        };
+        let steps = SCENARIOS.into_iter().filter(is_wanted).map(Step::from);
+        let context = context(&lab, program, who, self.detection_ms);
+        let played = driver::play(&plan, &context, steps, &mut |event| {
+            let Event::Ended(_, result) = event else {
+                return;
+            };
+            let name = &result.name;
             for problem in &result.problems {
-                eprintln!("  {}: PROBLEM: {problem}", fault.name());
+                eprintln!("  {name}: PROBLEM: {problem}");
             }
             eprintln!(
-                "  {}: {:.2} s, {} rows lost",
-                fault.name(),
-                result.outage_s,
-                result.lost_rows
+                "  {name}: {:.2} s, {} rows lost",
+                result.outage_s, result.lost_rows
             );
-            sample.outages.push(result.outage_s);
-            sample.lost_rows += result.lost_rows;
-        }
-        Ok(())
+            if let Some(n) = SCENARIOS.iter().position(|fault| fault.name() == name) {
+                samples[n].outages.push(result.outage_s);
+                samples[n].lost_rows += result.lost_rows;
+            }
+        })?;
+        played.stuck.map_or(Ok(()), Err)
     }
 
     fn to_json(&self, samples: &Samples) -> Value {

@@ -9,7 +9,7 @@ use quorate_core::base::ids::NodeName;
 use quorate_lab::LabError;
 use serde_json::{Value, json};
 
-use crate::demo::Cluster;
+use crate::cluster::Cluster;
 
 /// Entries measured.
 const ENTRIES: usize = 200;

@@ -8,7 +8,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::daemons::Daemons;
-use crate::tasks::demo::{Profile, build};
+use crate::program::{Profile, build};
 
 /// Processor time of a leader with many members without a vote, all of them daemons on this machine.
 #[derive(Debug, Args)]

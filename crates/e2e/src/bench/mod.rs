@@ -17,18 +17,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use clap::{Args, Subcommand};
-use quorate_lab::{
-    Host, Lab, LabError, LabOptions, down_after, down_on_interrupt, park_if_interrupted, state_dir,
-};
+use quorate_lab::{Lab, LabError, down_after, down_on_interrupt, park_if_interrupted, state_dir};
 use serde_json::Value;
 
 use self::footprint::footprint;
 use self::results::{Results, Sample};
-use crate::database;
-use crate::demo::{self, Cluster, Fault, Fencing, Peer, Quorate, SERVERS, Scenario, WITNESS};
-use crate::packages as install;
-use crate::tasks::agents::AgentsChoice;
-use crate::tasks::demo::{Profile, build, describe};
+use crate::agents::Agents;
+use crate::cluster::Cluster;
+use crate::driver::{Context, Plan, Scenario};
+use crate::program::{Profile, build};
+use crate::scenario::mysql::{Fencing, MysqlPlan, MysqlScenario};
+use crate::wait::describe;
 
 /// Measurements; no tests.
 #[derive(Debug, Args)]
@@ -72,8 +71,8 @@ struct Failover {
     #[arg(long)]
     two_node: bool,
     /// Whose database agent Quorate runs.
-    #[arg(long, value_enum, default_value_t = AgentsChoice::Stock)]
-    agents: AgentsChoice,
+    #[arg(long, value_enum, default_value_t = Agents::Stock)]
+    agents: Agents,
     /// Only these scenarios.
     #[arg(long = "scenario", value_name = "NAME", value_parser = SCENARIOS)]
     scenarios: Vec<String>,
@@ -140,11 +139,7 @@ impl Bench {
 
 impl Failover {
     fn measure(&self) -> Result<(), String> {
-        let mut packages = install::PACKAGES.to_vec();
-        if self.peer {
-            packages.extend(install::PEER_PACKAGES);
-        }
-        install::ensure(&packages)?;
+        self.plan(Who::Quorate).install(self.peer)?;
         let program = match &self.program {
             Some(program) => program.clone(),
             None => build(Profile::Release)?,
@@ -212,35 +207,27 @@ impl Failover {
         runs: usize,
         results: &Mutex<Results>,
     ) -> Result<(), LabError> {
-        let mut hosts = SERVERS.to_vec();
-        if !self.two_node {
-            hosts.push(WITNESS);
-        }
-        let mut options = LabOptions::new(&self.name, &hosts);
-        options.install = vec![("/usr/sbin/quorate".into(), program.to_owned())];
-        let lab = Lab::up(&options)?;
-        let servers: Vec<&Host> = SERVERS
-            .iter()
-            .map(|name| lab.host(name))
-            .collect::<Result<_, _>>()?;
-        database::prepare(&servers)?;
-        let mut configuration = demo::configuration(&servers, Fencing::FenceIpmilan);
-        if who == Who::Quorate && self.agents == AgentsChoice::Native {
-            configuration = configuration.replace("ocf:heartbeat:mysql", "ocf:quorate:mariadb");
-        }
-        match who {
-            Who::Quorate => {
-                let cluster = Quorate::form(&lab, &SERVERS, self.detection_ms, &configuration)?;
-                self.run_scenarios(&lab, &cluster, (who, runs), results)?;
-                let latency = latency::measure(&cluster)?;
-                lock(results).set_latency(latency);
-            }
-            Who::Peer => {
-                let cluster = Peer::form(&lab, &SERVERS, self.detection_ms, &configuration)?;
-                self.run_scenarios(&lab, &cluster, (who, runs), results)?;
-            }
+        let plan = self.plan(who);
+        let lab = Lab::up(&plan.lab(&self.name, program))?;
+        let cluster = plan.form(&context(&lab, program, who, self.detection_ms))?;
+        self.run_scenarios(&lab, &*cluster, (who, runs), results)?;
+        if who == Who::Quorate {
+            let latency = latency::measure(&*cluster)?;
+            lock(results).set_latency(latency);
         }
         Ok(())
+    }
+
+    fn plan(&self, who: Who) -> MysqlPlan {
+        MysqlPlan {
+            has_witness: !self.two_node,
+            fencing: Fencing::FenceIpmilan,
+            agents: match who {
+                Who::Quorate => self.agents,
+                Who::Peer => Agents::Stock,
+            },
+            ..MysqlPlan::default()
+        }
     }
 
     fn run_scenarios(
@@ -250,18 +237,19 @@ impl Failover {
         (who, runs): (Who, usize),
         results: &Mutex<Results>,
     ) -> Result<(), LabError> {
-        let scenario = Scenario::start(lab, cluster)?;
+        let mut scenario = MysqlScenario::start(lab, cluster)?;
         // It takes half a minute at rest, and hardly differs from lab to lab.
         if lock(results).footprint(who).is_none() {
             scenario.settle()?;
             let footprint = footprint(cluster);
             lock(results).set_footprint(who, footprint);
         }
+        let faults = self.plan(who).faults();
         let scenarios = SCENARIOS.iter().enumerate();
         let wanted = scenarios.filter(|(_, name)| self.is_wanted(name));
         for (n, name) in (0..runs).flat_map(|_| wanted.clone()) {
-            let sample = match Fault::parse(name) {
-                Some(fault) => {
+            let sample = match faults.iter().find(|fault| fault.name() == *name) {
+                Some(&fault) => {
                     let result = scenario.run(fault, &mut |_| ())?;
                     for problem in &result.problems {
                         eprintln!("  {name}: PROBLEM: {problem}");
@@ -283,6 +271,17 @@ impl Failover {
             lock(results).add(who, n, sample);
         }
         Ok(())
+    }
+}
+
+/// For a set-up that prints nothing.
+fn context<'a>(lab: &'a Lab, program: &'a Path, who: Who, detection_ms: u64) -> Context<'a> {
+    Context {
+        lab,
+        program,
+        is_peer: who == Who::Peer,
+        detection_ms,
+        say: &|_| {},
     }
 }
 

@@ -9,7 +9,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::median;
-use crate::tasks::demo::{self, Profile};
+use crate::program::{self, Profile};
 
 /// Where the public cases and the generator are, if they are there.
 const DATA: &str = "../shared/conformance";
@@ -149,7 +149,7 @@ impl Policy {
         let programs = Programs {
             quorate: match &self.program {
                 Some(program) => program.clone(),
-                None => demo::build(Profile::Release)?,
+                None => program::build(Profile::Release)?,
             },
             example: self.program.is_none().then(build).transpose()?,
             has_peer: Command::new(PEER).arg("--version").output().is_ok(),

@@ -5,11 +5,12 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use quorate_core::api::reason::LogLine;
-use quorate_lab::{Host, Lab, LabError, LabOptions};
+use quorate_lab::{Lab, LabError};
 use serde_json::{Value, json};
 
-use crate::database;
-use crate::demo::{self, Cluster, Fencing, Quorate, SERVERS, Scenario, WITNESS};
+use super::{Who, context};
+use crate::driver::{Mark, Plan, Scenario};
+use crate::scenario::mysql::{Fencing, MysqlPlan, MysqlScenario};
 
 /// The detection time.
 const DETECTION_MS: u64 = 300;
@@ -88,22 +89,18 @@ impl Drop for Busy {
 }
 
 pub(super) fn measure(name: &str, program: &Path, minutes: f64) -> Result<Quiet, LabError> {
-    let mut options = LabOptions::new(name, &[SERVERS[0], SERVERS[1], WITNESS]);
-    options.install = vec![("/usr/sbin/quorate".into(), program.to_owned())];
-    let lab = Lab::up(&options)?;
-    let servers: Vec<&Host> = SERVERS
-        .iter()
-        .map(|name| lab.host(name))
-        .collect::<Result<_, _>>()?;
-    database::prepare(&servers)?;
-    let configuration = demo::configuration(&servers, Fencing::FenceIpmilan);
-    let cluster = Quorate::form(&lab, &SERVERS, DETECTION_MS, &configuration)?;
-    let scenario = Scenario::start(&lab, &cluster)?;
+    let plan = MysqlPlan {
+        fencing: Fencing::FenceIpmilan,
+        ..MysqlPlan::default()
+    };
+    let lab = Lab::up(&plan.lab(name, program))?;
+    let cluster = plan.form(&context(&lab, program, Who::Quorate, DETECTION_MS))?;
+    let scenario = MysqlScenario::start(&lab, &*cluster)?;
     scenario.settle()?;
     let loops = LOOPS * std::thread::available_parallelism().map_or(1, usize::from);
     let busy = Busy::begin(loops)?;
     let begun = Instant::now();
-    let since_s = now_s();
+    let since_s = Mark::now().wall_s;
     let rows = scenario.acknowledged();
     eprintln!("{loops} busy loops for {minutes} minutes");
     while begun.elapsed().as_secs_f64() < minutes * 60.0 {
@@ -147,9 +144,4 @@ pub(super) fn measure(name: &str, program: &Path, minutes: f64) -> Result<Quiet,
         quiet.losses.push(problem);
     }
     Ok(quiet)
-}
-
-fn now_s() -> f64 {
-    let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
-    now.unwrap_or_default().as_secs_f64()
 }

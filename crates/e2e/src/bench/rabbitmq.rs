@@ -4,15 +4,17 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use quorate_lab::{down_on_interrupt, state_dir};
+use quorate_lab::{Lab, down_on_interrupt, state_dir};
 use serde_json::{Value, json};
 
-use super::{Who, median, name};
-use crate::demo::{BrokerFault, BrokerResult};
-use crate::packages as install;
-use crate::rabbitmq::Agent;
-use crate::tasks::demo::{Profile, build, describe};
-use crate::tasks::demo_rabbitmq::{RabbitmqDemo, line};
+use super::{Who, context, median, name};
+use crate::demo::narrate;
+use crate::driver::{self, Context, Event, FaultResult, Plan, Step};
+use crate::fault::Fault;
+use crate::program::{Profile, build};
+use crate::rabbitmq::{Agent, Setup};
+use crate::scenario::rabbitmq::{FAULTS, RabbitmqPlan};
+use crate::wait::describe;
 
 /// Outages of a message publisher.
 #[derive(Debug, Args)]
@@ -30,8 +32,8 @@ pub struct Rabbitmq {
     #[arg(long, default_value_t = 1000)]
     detection_ms: u64,
     /// These faults; each takes up to two minutes on each side.
-    #[arg(long = "fault", value_name = "NAME", value_parser = BrokerFault::ALL.map(BrokerFault::name),
-          default_values = [BrokerFault::PromotedHostLost.name()])]
+    #[arg(long = "fault", value_name = "NAME", value_parser = Vec::from_iter(faults().map(Fault::name)),
+          default_values = [Fault::PromotedHostLost.name()])]
     faults: Vec<String>,
     /// With `cluster_partition_handling = pause_minority` on both sides: a broker that is alone stops.
     #[arg(long)]
@@ -71,35 +73,28 @@ struct Sample {
 #[derive(Debug, Clone, Default, PartialEq)]
 struct Samples {
     assembled: Vec<f64>,
-    faults: [Sample; BrokerFault::ALL.len()],
+    faults: [Sample; FAULTS.len()],
     confirmed: usize,
 }
 
 impl Samples {
-    fn add(&mut self, result: &BrokerResult) {
-        eprintln!("  {}: {}", result.base.name, line(result));
-        let position = BrokerFault::ALL
-            .iter()
-            .position(|fault| fault.name() == result.base.name);
+    fn add(&mut self, result: &FaultResult) {
+        let position = faults().position(|fault| fault.name() == result.name);
         let Some(sample) = position.map(|n| &mut self.faults[n]) else {
             return;
         };
-        sample.outage.push(result.base.outage_s);
-        sample.promoted.extend(result.promoted_s);
-        sample.whole.extend(result.whole_s);
-        sample.lost += result.base.lost_rows;
-        sample.problems += result.base.problems.len();
+        sample.outage.push(result.outage_s);
+        sample.promoted.extend(result.figure("promoted_s"));
+        sample.whole.extend(result.figure("whole_s"));
+        sample.lost += result.lost_rows;
+        sample.problems += result.problems.len();
     }
 }
 
 impl Rabbitmq {
     /// Measures.
     pub fn measure(&self) -> Result<(), String> {
-        let mut packages = install::PACKAGES.to_vec();
-        if self.peer {
-            packages.extend(install::PEER_PACKAGES);
-        }
-        install::ensure(&packages)?;
+        self.plan().install(self.peer)?;
         let program = match &self.program {
             Some(program) => program.clone(),
             None => build(Profile::Release)?,
@@ -130,9 +125,9 @@ impl Rabbitmq {
 
     /// The rounds that are still to be run, one manager after the other.
     fn turns(&self, samples: &[Samples; 2]) -> Vec<(usize, Who)> {
-        let is_chosen = |fault: &BrokerFault| self.faults.iter().any(|name| name == fault.name());
+        let is_chosen = |fault: &Fault| self.faults.iter().any(|name| name == fault.name());
         let runs = |who: Who| {
-            let faults = BrokerFault::ALL.iter().zip(&samples[who as usize].faults);
+            let faults = faults().zip(&samples[who as usize].faults);
             let chosen = faults.filter(|(fault, _)| is_chosen(fault));
             chosen.map(|(_, sample)| sample.outage.len()).min()
         };
@@ -150,27 +145,44 @@ impl Rabbitmq {
         end: Option<Instant>,
         samples: &mut [Samples; 2],
     ) -> Result<(), String> {
-        let lab = RabbitmqDemo::lab(&self.name, program).map_err(describe)?;
-        let demo = RabbitmqDemo {
-            faults: &self.faults,
-            detection_ms: self.detection_ms,
-            is_peer: who == Who::Peer,
+        let plan = self.plan();
+        let lab = Lab::up(&plan.lab(&self.name, program)).map_err(describe)?;
+        let context = Context {
+            say: &|text| eprintln!("  {text}"),
+            ..context(&lab, program, who, self.detection_ms)
+        };
+        let faults = plan.choose(&self.faults)?.into_iter();
+        let steps = faults.map(Step::from).take_while(|_| {
+            let is_over = end.is_some_and(|end| Instant::now() >= end);
+            if is_over {
+                (context.say)("no time is left for another fault");
+            }
+            !is_over
+        });
+        let mut kept = Ok(());
+        let played = driver::play(&plan, &context, steps, &mut |event| {
+            narrate(&plan, &context, event);
+            if let Event::Ended(_, result) = event {
+                eprintln!("  {}: {}", result.name, plan.line(result));
+                samples[who as usize].add(result);
+                kept = self.keep(samples);
+            }
+        });
+        let played = played.map_err(describe)?;
+        kept?;
+        let assembled_s = played.figures.get("assembled_s").and_then(Value::as_f64);
+        samples[who as usize].assembled.extend(assembled_s);
+        samples[who as usize].confirmed += played.acknowledged;
+        self.keep(samples)?;
+        played.stuck.map_or(Ok(()), |error| Err(describe(error)))
+    }
+
+    fn plan(&self) -> RabbitmqPlan {
+        RabbitmqPlan(Setup {
             agent: Agent::ServerHa,
             pauses_minority: self.pause_minority,
-            end,
-            say: &|text| eprintln!("  {text}"),
-        };
-        let mut kept = Ok(());
-        let outcome = demo.on_lab(&lab, &mut |result| {
-            samples[who as usize].add(result);
-            kept = self.keep(samples);
-        });
-        let outcome = outcome.map_err(describe)?;
-        kept?;
-        samples[who as usize].assembled.push(outcome.assembled_s);
-        samples[who as usize].confirmed += outcome.confirmed;
-        self.keep(samples)?;
-        outcome.stuck.map_or(Ok(()), |error| Err(describe(error)))
+            ..Setup::default()
+        })
     }
 
     fn keep(&self, samples: &[Samples; 2]) -> Result<(), String> {
@@ -200,7 +212,7 @@ impl Rabbitmq {
                 "runs": sample.outage.len(),
             })
         };
-        let faults = BrokerFault::ALL.iter().enumerate().map(|(n, fault)| {
+        let faults = faults().enumerate().map(|(n, fault)| {
             let mut value = json!({ "name": fault.name(), "quorate": one(&samples[0].faults[n]) });
             if self.peer {
                 value["peer"] = one(&samples[1].faults[n]);
@@ -225,7 +237,7 @@ impl Rabbitmq {
             "{:<24} {:<8} {:>9} {:>9} {:>9} {:>6}   (medians, seconds)",
             "fault", "", "outage", "promoted", "whole", "lost"
         );
-        for (n, fault) in BrokerFault::ALL.iter().enumerate() {
+        for (n, fault) in faults().enumerate() {
             for who in [Who::Quorate, Who::Peer] {
                 let sample = &samples[who as usize].faults[n];
                 if sample.outage.is_empty() {
@@ -257,6 +269,10 @@ impl Rabbitmq {
     }
 }
 
+fn faults() -> impl Iterator<Item = Fault> {
+    FAULTS.iter().map(|row| row.0)
+}
+
 fn spread(values: &[f64]) -> Value {
     json!({
         "min_s": values.iter().copied().reduce(f64::min),
@@ -279,7 +295,7 @@ fn read(value: &Value) -> Option<[Samples; 2]> {
             confirmed: count(&value["confirmed"][name])?,
             ..Samples::default()
         };
-        for (n, fault) in BrokerFault::ALL.iter().enumerate() {
+        for (n, fault) in faults().enumerate() {
             let scenario = &value["scenarios"][n];
             // The peer is absent where it was not measured.
             let Some(sample) = scenario.get(name) else {

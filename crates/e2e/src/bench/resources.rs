@@ -7,7 +7,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::daemons::{Daemons, Node};
-use crate::tasks::demo::{Profile, build};
+use crate::program::{Profile, build};
 
 /// CPU time of three daemons that start many `Dummy` resources, and then move a third of them.
 #[derive(Debug, Args)]

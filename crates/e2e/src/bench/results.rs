@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::footprint::Footprint;
 use super::latency::Latency;
 use super::{SCENARIOS, Who, median, name};
-use crate::demo::FaultResult;
+use crate::driver::FaultResult;
 
 /// One measured outage with its parts, seconds.
 #[derive(Debug, Clone, Copy, Default)]

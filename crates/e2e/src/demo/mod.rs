@@ -1,39 +1,254 @@
-//! The demo: a database that survives its machine, shown by breaking the machine in ten ways.
+//! `cargo xtask demo`: a database that survives its machine, broken in ten ways.
 
-mod cluster;
-mod configuration;
-mod drift;
-mod fault;
-pub(crate) mod galera;
-mod journal;
-mod meanwhile;
-mod mishap;
-mod noticed;
-mod operator;
-mod peer;
-mod rabbitmq;
+mod diagnosis;
 mod report;
-mod scenario;
-mod storage;
-mod timeline;
-mod upgrade;
-mod watch;
+mod web;
 
-pub use cluster::{Call, Cluster, Milestone, Quorate};
-pub use configuration::{Fencing, configuration};
-pub use fault::{Expectation, Fault};
-pub use galera::{GaleraFault, GaleraScenario};
-pub use meanwhile::{Meanwhile, Second};
-pub use mishap::{Mishap, Missed};
-pub use peer::Peer;
-pub use rabbitmq::{BrokerFault, BrokerResult, BrokerScenario};
-pub use report::{html, html_of, json};
-pub use scenario::{ColdStart, FaultResult, Phases, Scenario};
-pub use storage::{StorageFault, StorageScenario};
-pub use upgrade::NEXT_VERSION;
+use std::path::PathBuf;
+use std::process::ExitCode;
 
-/// The database servers of the demo.
-pub const SERVERS: [&str; 2] = ["server1", "server2"];
+use clap::Args;
+use quorate_lab::{Lab, down_on_interrupt, state_dir};
 
-/// The third voter.
-pub const WITNESS: &str = "witness";
+use self::web::WebPage;
+use crate::agents::Agents;
+use crate::cluster::NEXT_VERSION;
+use crate::driver::{self, Context, Event, Plan, Played, Step};
+use crate::fault::Fault;
+use crate::galera::{self, Entry, Sst, Timers};
+use crate::program::{build, build_both};
+use crate::rabbitmq::{self, Agent};
+use crate::scenario::StoragePlan;
+use crate::scenario::galera::GaleraPlan;
+use crate::scenario::mysql::MysqlPlan;
+use crate::scenario::openstack::OpenStackPlan;
+use crate::scenario::rabbitmq::RabbitmqPlan;
+use crate::wait::describe;
+
+/// A database that survives its machine: ten faults, one after the other.
+#[derive(Debug, Args)]
+pub struct Demo {
+    /// Two servers without a witness.
+    #[arg(long)]
+    two_node: bool,
+    /// Print the results as JSON; progress goes to standard error.
+    #[arg(long)]
+    json: bool,
+    /// Where to write the page with the timelines.
+    #[arg(long, value_name = "FILE", default_value = "target/demo.html")]
+    report: PathBuf,
+    /// Galera on two controllers with a tiebreaker, behind HAProxy.
+    #[arg(long, conflicts_with = "two_node")]
+    galera: bool,
+    /// RabbitMQ on three controllers under a publisher with confirms.
+    #[arg(long, conflicts_with_all = ["two_node", "galera"])]
+    rabbitmq: bool,
+    /// Keystone and Nova on hosts that `quorate up` sets up, under real OpenStack clients.
+    #[arg(long, conflicts_with_all = ["two_node", "galera", "rabbitmq", "peer"])]
+    openstack: bool,
+    /// MariaDB on LVM, multipath and DRBD in virtual machines, with fencing through the disks. It takes most of an hour.
+    #[arg(long, conflicts_with_all = ["two_node", "galera", "rabbitmq", "openstack", "peer", "web", "detection_ms"])]
+    storage: bool,
+    /// Use the RabbitMQ installed under this prefix, which must be below /usr or /var/lib.
+    #[arg(long, requires = "openstack", value_name = "DIRECTORY")]
+    rabbitmq_in: Option<String>,
+    /// The brokers under `ocf:heartbeat:rabbitmq-cluster` in place of `rabbitmq-server-ha`.
+    #[arg(long, requires = "rabbitmq")]
+    cluster_agent: bool,
+    /// With `cluster_partition_handling = pause_minority`: a broker that is alone stops.
+    #[arg(long, requires = "rabbitmq")]
+    pause_minority: bool,
+    /// State transfer by mariabackup in place of rsync.
+    #[arg(long, requires = "galera")]
+    mariabackup: bool,
+    /// Clients reach the database on the address's host without a load balancer.
+    #[arg(long, requires = "galera")]
+    direct: bool,
+    /// Galera's own timers lowered alike everywhere: a member counts as lost after 1 s instead of 5.
+    #[arg(long, requires = "galera")]
+    short_timers: bool,
+    /// Only these faults.
+    #[arg(long = "fault", value_name = "NAME", value_parser = Fault::names(|fault| !fault.is_second()))]
+    faults: Vec<String>,
+    /// Milliseconds without an answer after which a node counts as lost; 3000 with --openstack, whose hosts are busy.
+    #[arg(
+        long,
+        default_value_t = 1000,
+        default_value_if("openstack", "true", "3000")
+    )]
+    detection_ms: u64,
+    /// Run the peer (Pacemaker) instead, with its own idea of the same faults.
+    #[arg(long, hide = true)]
+    peer: bool,
+    /// Serve the cluster's web page on this machine's loopback, and print its address.
+    #[arg(long, conflicts_with_all = ["peer", "rabbitmq"])]
+    web: bool,
+    /// Leave the lab up afterwards, to look at it.
+    #[arg(long)]
+    keep: bool,
+    /// The lab's name: two at a time need two.
+    #[arg(long, default_value = "demo")]
+    name: String,
+    /// Put this program onto the hosts instead of building it.
+    #[arg(long, value_name = "FILE")]
+    program: Option<PathBuf>,
+}
+
+impl Demo {
+    /// Runs it.
+    pub fn run(&self) -> ExitCode {
+        match self.play(&*self.plan()) {
+            Ok(true) => ExitCode::SUCCESS,
+            Ok(false) => ExitCode::FAILURE,
+            Err(error) => {
+                eprintln!("error: {error}");
+                ExitCode::FAILURE
+            }
+        }
+    }
+
+    fn plan(&self) -> Box<dyn Plan> {
+        if self.rabbitmq {
+            Box::new(RabbitmqPlan(rabbitmq::Setup {
+                agent: if self.cluster_agent {
+                    Agent::Cluster
+                } else {
+                    Agent::ServerHa
+                },
+                pauses_minority: self.pause_minority,
+                ..rabbitmq::Setup::default()
+            }))
+        } else if self.storage {
+            Box::new(StoragePlan)
+        } else if self.openstack {
+            Box::new(OpenStackPlan {
+                rabbitmq_in: self.rabbitmq_in.clone(),
+            })
+        } else if self.galera {
+            Box::new(GaleraPlan(galera::Setup {
+                agents: Agents::Stock,
+                sst: if self.mariabackup {
+                    Sst::Mariabackup
+                } else {
+                    Sst::Rsync
+                },
+                entry: if self.direct {
+                    Entry::Direct
+                } else {
+                    Entry::Proxy
+                },
+                timers: if self.short_timers {
+                    Timers::Short
+                } else {
+                    Timers::Default
+                },
+            }))
+        } else {
+            Box::new(MysqlPlan {
+                has_witness: !self.two_node && !self.peer,
+                ..MysqlPlan::default()
+            })
+        }
+    }
+
+    fn say(&self, text: &str) {
+        if self.json {
+            eprintln!("{text}");
+        } else {
+            println!("{text}");
+        }
+    }
+
+    /// Whether every fault was survived.
+    fn play(&self, plan: &dyn Plan) -> Result<bool, String> {
+        let faults = plan.choose(&self.faults)?;
+        plan.install(self.peer)?;
+        let (program, next) = match &self.program {
+            Some(program) => (program.clone(), None),
+            None if faults.contains(&Fault::Upgrade) => {
+                build_both(plan.profile()).map(|(this, next)| (this, Some(next)))?
+            }
+            None => (build(plan.profile())?, None),
+        };
+        self.say("booting the hosts");
+        down_on_interrupt(state_dir(), self.name.clone());
+        let mut options = plan.lab(&self.name, &program);
+        options
+            .install
+            .extend(next.map(|next| (NEXT_VERSION.into(), next)));
+        let lab = Lab::up(&options).map_err(describe)?;
+        let web = self
+            .web
+            .then(|| WebPage::start(&lab, &program))
+            .transpose()?;
+        if let Some(web) = &web {
+            self.say(&format!("watch the cluster at {}", web.url));
+        }
+        let context = Context {
+            lab: &lab,
+            program: &program,
+            is_peer: self.peer,
+            detection_ms: self.detection_ms,
+            say: &|text| self.say(text),
+        };
+        let steps = faults.into_iter().map(Step::from);
+        let played = driver::play(plan, &context, steps, &mut |event| {
+            narrate(plan, &context, event)
+        });
+        drop(web);
+        if self.keep {
+            self.say(&format!(
+                "the lab stays up: `quorate lab --name {0} status` shows it, `quorate lab --name {0} down` ends it",
+                lab.name()
+            ));
+            lab.keep().map_err(describe)?;
+        } else {
+            drop(lab);
+        }
+        let played = played.map_err(describe)?;
+        self.report(plan, &played)?;
+        match played.stuck {
+            Some(error) => Err(describe(error)),
+            None => Ok(played.results.iter().all(|it| it.problems.is_empty())),
+        }
+    }
+
+    fn report(&self, plan: &dyn Plan, played: &Played) -> Result<(), String> {
+        let results = &played.results;
+        let manager = if self.peer { "Pacemaker" } else { "Quorate" };
+        let title = format!("{manager}: {}, {} faults", plan.title(), results.len());
+        let page = report::html(&title, results, played.acknowledged, plan.noun());
+        if let Some(directory) = self.report.parent() {
+            std::fs::create_dir_all(directory)
+                .map_err(|error| format!("cannot create {}: {error}", directory.display()))?;
+        }
+        std::fs::write(&self.report, page)
+            .map_err(|error| format!("cannot write {}: {error}", self.report.display()))?;
+        if self.json {
+            println!("{}", report::json(played));
+        } else {
+            println!("\n{}", plan.summary(results, played.acknowledged));
+        }
+        self.say(&format!("report: {}", self.report.display()));
+        Ok(())
+    }
+}
+
+/// Tells of each fault. A failed one is followed by the state of the hosts.
+pub(crate) fn narrate(plan: &dyn Plan, context: &Context<'_>, event: Event<'_>) {
+    let Context { lab, say, .. } = *context;
+    match event {
+        Event::Begins(number, step) => say(&format!("\n[{number}] {}", step.title())),
+        Event::Progress(text) => say(&format!("    {text}")),
+        Event::Failed(_, _, error) => say(&format!("    FAILED: {error}{}", diagnosis::of(lab))),
+        Event::Ended(_, result) => {
+            say(&format!("    {}", plan.line(result)));
+            for problem in &result.problems {
+                say(&format!("    PROBLEM: {problem}"));
+            }
+            if !result.problems.is_empty() {
+                say(&diagnosis::of(lab));
+            }
+        }
+    }
+}

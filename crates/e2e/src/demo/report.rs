@@ -4,29 +4,17 @@ use std::fmt::Write;
 
 use quorate_model::xml::escape;
 
-use crate::demo::scenario::FaultResult;
+use crate::driver::{FaultResult, Played};
 
-/// `{"faults": [...]}`.
-#[must_use]
-pub fn json(results: &[FaultResult]) -> serde_json::Value {
-    serde_json::json!({ "faults": results })
+/// `{"faults": [...]}`, and the scenario's own keys.
+pub fn json(played: &Played) -> serde_json::Value {
+    let mut report = played.figures.clone();
+    report.insert("faults".to_owned(), serde_json::json!(played.results));
+    report.into()
 }
 
-/// A self-contained page with a picture of each timeline.
-#[must_use]
-pub fn html(title: &str, results: &[FaultResult], rows: usize) -> String {
-    html_of(title, results, rows, "rows", &[])
-}
-
-/// The same for something else than rows; `remarks` has more to say of each result, in their order.
-#[must_use]
-pub fn html_of(
-    title: &str,
-    results: &[FaultResult],
-    rows: usize,
-    noun: &str,
-    remarks: &[String],
-) -> String {
+/// A self-contained page with a picture of each timeline. `noun` is what the clients write.
+pub fn html(title: &str, results: &[FaultResult], rows: usize, noun: &str) -> String {
     let scale = results
         .iter()
         .flat_map(|result| [result.phases.serving_s.unwrap_or(0.0), result.outage_s])
@@ -51,9 +39,9 @@ pub fn html_of(
         ]),
         client = key(&[(SERVED, "served"), (AWAY, "no response")]),
     );
-    for (number, result) in results.iter().enumerate() {
+    for result in results {
         let joined = result.joined.iter().map(|how| format!("joined: {how}"));
-        let remarks: Vec<String> = joined.chain(remarks.get(number).cloned()).collect();
+        let remarks: Vec<String> = joined.chain(result.remark.clone()).collect();
         section(&mut page, result, scale, noun, &remarks);
     }
     page += "</body></html>\n";

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use crate::bench::median;
-use crate::demo::FaultResult;
+use crate::driver::FaultResult;
 
 /// One line a kind, in the order of their names; two faults at a time count for the second.
 pub fn of(results: &[FaultResult]) -> String {

@@ -5,8 +5,10 @@ mod slow {
 
     use std::time::{Duration, Instant};
 
-    use quorate_e2e::demo::{GaleraFault, GaleraScenario, Quorate};
+    use quorate_e2e::cluster::Quorate;
     use quorate_e2e::galera::{self, Agents, CONTROLLERS, Setup, TIEBREAKER};
+    use quorate_e2e::scenario::galera::GaleraScenario;
+    use quorate_e2e::{Fault, Scenario};
     use quorate_lab::{Host, Lab, LabOptions};
     use serde_json::Value;
 
@@ -289,7 +291,7 @@ mod slow {
     fn every_haproxy_follows_the_writer() {
         let Some(lab) = lab("test-route") else { return };
         let cluster = form(&lab, |text| text);
-        let scenario = GaleraScenario::start(&lab, &cluster, Agents::Native).unwrap();
+        let mut scenario = GaleraScenario::start(&lab, &cluster, Agents::Native).unwrap();
         let [first, second, _] = lab.hosts() else {
             unreachable!()
         };
@@ -300,11 +302,7 @@ mod slow {
                     .is_some_and(|it| open_servers(host) == [it])
             })
         };
-        for fault in [
-            GaleraFault::Switchover,
-            GaleraFault::ServerKilled,
-            GaleraFault::ProxyKilled,
-        ] {
+        for fault in [Fault::Switchover, Fault::ServerKilled, Fault::ProxyKilled] {
             let result = scenario.run(fault, &mut |_| ()).unwrap();
             assert_eq!(result.problems, [""; 0], "{fault:?}");
             assert!(all_agree(&report(first)), "{fault:?}");

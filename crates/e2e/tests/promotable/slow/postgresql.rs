@@ -1,6 +1,6 @@
 //! PostgreSQL with streaming replication under Debian's `resource-agents-paf`.
 
-use quorate_e2e::demo::{Cluster, Quorate};
+use quorate_e2e::cluster::{Cluster, Quorate};
 use quorate_lab::{Host, Lab, VIRTUAL_ADDRESS};
 
 use super::{DETECTION_MS, NODES, fencing, lab, wait_for};

@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use quorate_e2e::demo::{Fencing, Peer, SERVERS, Scenario, configuration};
+use quorate_e2e::Scenario;
+use quorate_e2e::cluster::Peer;
+use quorate_e2e::scenario::mysql::{Fencing, MysqlScenario, SERVERS, configuration};
 use quorate_e2e::{Workstation, database};
 use quorate_lab::Host;
 
@@ -24,7 +26,7 @@ fn a_running_pacemaker_cluster_is_adopted_without_a_restart_and_survives_failed_
     database::prepare(&servers).unwrap();
     let text = configuration(&servers, Fencing::FenceIpmilan);
     let pacemaker = Peer::form(&lab, &SERVERS, 5000, &text).unwrap();
-    let scenario = Scenario::start(&lab, &pacemaker).unwrap();
+    let scenario = MysqlScenario::start(&lab, &pacemaker).unwrap();
     scenario.settle().unwrap();
     let processes = || servers.map(|host| host.process("mariadbd mysqld"));
     let (before, rows_before) = (processes(), scenario.acknowledged());

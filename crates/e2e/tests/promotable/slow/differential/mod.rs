@@ -4,7 +4,7 @@
 mod scenarios;
 mod transcript;
 
-use quorate_e2e::demo::{Peer, Quorate};
+use quorate_e2e::cluster::{Peer, Quorate};
 use quorate_lab::{Host, Lab};
 
 use super::{DETECTION_MS, NODES, fencing, lab, wait_for};

@@ -1,0 +1,58 @@
+//! Builds the `quorate` that goes onto the hosts.
+
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+/// How the binary is built.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Profile {
+    /// Fast to build.
+    Dev,
+    /// Lightly optimized.
+    Quick,
+    /// Fast to run.
+    Release,
+}
+
+/// Builds the program that goes onto the hosts.
+pub fn build(profile: Profile) -> Result<PathBuf, String> {
+    build_with(profile, &[])
+}
+
+fn build_with(profile: Profile, more: &[&str]) -> Result<PathBuf, String> {
+    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.args(["build", "--bin", "quorate"]);
+    command.args(more);
+    let directory = match profile {
+        // Like the `xtask` alias, without --package: the crates that were built for this program are used again.
+        Profile::Dev => "debug",
+        Profile::Quick => {
+            command.args(["--profile", "sim-quick", "--package", "quorate"]);
+            "sim-quick"
+        }
+        Profile::Release => {
+            command.args(["--release", "--package", "quorate"]);
+            "release"
+        }
+    };
+    eprintln!("building quorate");
+    let status = command.stdin(Stdio::null()).status();
+    if !status.is_ok_and(|status| status.success()) {
+        return Err("the program does not build".to_owned());
+    }
+    let target =
+        std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| "target".into(), PathBuf::from);
+    Ok(target.join(directory).join("quorate"))
+}
+
+/// The same, and the version after it, to be installed on hosts that have this one.
+pub fn build_both(profile: Profile) -> Result<(PathBuf, PathBuf), String> {
+    let program = build(profile)?;
+    build_with(profile, &["--features", "next-version"])?;
+    let next = program.with_extension("next");
+    let copied = std::fs::copy(&program, &next);
+    // Both have one name, and others look for this version there.
+    build(profile)?;
+    copied.map_err(|error| format!("{} cannot be written: {error}", next.display()))?;
+    Ok((program, next))
+}

@@ -1,0 +1,86 @@
+//! The hosts, the set-up and the faults of Galera.
+
+use std::path::Path;
+
+use quorate_lab::{LabError, LabOptions};
+
+use super::GaleraScenario;
+use super::Transfer::{self, Either, Full, Incremental};
+use crate::driver::Expectation::{self, Moves, Returns, Stays};
+use crate::driver::fenced::{ANY, NONE, ONE};
+use crate::driver::{Context, Plan, Scenario, lab_options};
+use crate::fault::Fault;
+use crate::galera::{self, Agents, CONTROLLERS, Setup, TIEBREAKER};
+use crate::packages;
+
+/// Where the virtual IP must be afterwards, how many hosts must be fenced, and how a database must rejoin.
+pub(super) type Row = (Fault, Expectation, Option<usize>, Transfer);
+
+pub(super) const FAULTS: &[Row] = &[
+    (Fault::ServerKilled, Returns, NONE, Incremental),
+    (Fault::OtherServerKilled, Stays, NONE, Incremental),
+    (Fault::ProxyKilled, Stays, NONE, Either),
+    (Fault::HostKilled, Moves, ONE, Incremental),
+    (Fault::OtherHostKilled, Stays, ONE, Incremental),
+    (Fault::BothKilled, Returns, ANY, Either),
+    (Fault::NetworkCut, Moves, ONE, Incremental),
+    (Fault::TiebreakerLost, Stays, ONE, Either),
+    (Fault::ControllerStandby, Moves, NONE, Either),
+    (Fault::StopStart, Returns, NONE, Either),
+    (Fault::LeaderKilled, Stays, NONE, Either),
+    (Fault::FilesLost, Returns, NONE, Full),
+];
+
+/// Further faults for Quorate's own agents.
+pub(super) const NATIVE_FAULTS: &[Row] = &[
+    (Fault::Switchover, Returns, NONE, Either),
+    (Fault::ServerFrozen, Returns, NONE, Incremental),
+    (Fault::HostFrozen, Moves, ONE, Incremental),
+    (Fault::BothServersKilled, Returns, NONE, Either),
+    (Fault::AllKilled, Returns, ANY, Either),
+    (Fault::ArbitratorKilled, Returns, NONE, Either),
+    (Fault::SupervisorKilled, Returns, NONE, Either),
+    (Fault::GaleraSplit, Returns, NONE, Either),
+    (Fault::DonorLost, Returns, NONE, Full),
+];
+
+/// Galera on two controllers with a tiebreaker.
+pub(crate) struct GaleraPlan(pub Setup);
+
+impl Plan for GaleraPlan {
+    fn title(&self) -> &'static str {
+        "Galera on two controllers with a tiebreaker"
+    }
+
+    fn packages(&self) -> Vec<&'static str> {
+        [&packages::PACKAGES[..], &packages::GALERA_PACKAGES].concat()
+    }
+
+    fn lab(&self, name: &str, program: &Path) -> LabOptions {
+        lab_options(name, &[CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER], program)
+    }
+
+    fn faults(&self) -> Vec<Fault> {
+        let more = match self.0.agents {
+            Agents::Native => NATIVE_FAULTS,
+            Agents::Stock => &[],
+        };
+        FAULTS.iter().chain(more).map(|row| row.0).collect()
+    }
+
+    fn set_up(
+        &self,
+        context: &Context<'_>,
+        then: &mut dyn FnMut(&mut dyn Scenario),
+    ) -> Result<(), LabError> {
+        let (lab, setup) = (context.lab, self.0);
+        (context.say)("bringing up the first database as documented");
+        galera::prepare(lab.hosts(), setup)?;
+        (context.say)("forming the cluster");
+        let cluster = context.form(&CONTROLLERS, &galera::configuration(lab.hosts(), setup))?;
+        let mut scenario = GaleraScenario::start(lab, &*cluster, setup.agents)?;
+        (context.say)("the client writes a row every 20 ms through the virtual address");
+        then(&mut scenario);
+        Ok(())
+    }
+}

@@ -1,0 +1,151 @@
+//! What the operator does with `quorate blueprint` and `quorate up`.
+
+use std::path::Path;
+use std::process::Stdio;
+
+use quorate_lab::run::{output, run};
+use quorate_lab::vm::{DATA_DISK, SBD_DISK};
+use quorate_lab::{BMC_PASSWORD, BMC_USER, IoContext, Lab, LabError, Link, VIRTUAL_ADDRESS};
+
+use super::failure;
+use super::plan::Stage;
+use crate::client::Target;
+use crate::workstation::Workstation;
+
+/// A profile as an operator might have: it confines the server to the system's directories, so it denies /dbmnt.
+const APPARMOR_PROFILE: &str = "/usr/sbin/mariadbd flags=(attach_disconnected) {
+  capability, network, signal, unix,
+  /{dev,etc,lib,lib64,proc,run,sys,tmp,usr,var}/{,**} rwmk,
+  include if exists <local/usr.sbin.mariadbd>
+}
+";
+
+/// The blueprint's text, and what suits emulated processors in its place.
+const FOR_THE_LAB: [(&str, &str); 6] = [
+    ("detection_ms = 1000", "detection_ms = 5000"),
+    (
+        "# watchdog = \"/dev/watchdog\"",
+        "watchdog = \"/dev/watchdog\"\nwatchdog_counts = true",
+    ),
+    (
+        "lanplus = true",
+        "lanplus = true, cipher = 3, power_wait = 0, pcmk_off_retries = 1, pcmk_off_timeout = \"30s\", pcmk_status_timeout = \"30s\"",
+    ),
+    ("size = \"80%\"", "size = \"50%\""),
+    ("mysql_id = 306", "mysql_id = 306\nsbd_timeout_s = 10"),
+    ("\"256M\"", "\"32M\"\ninnodb_log_file_size = \"8M\""),
+];
+
+/// The operator's site file, and the commands that use it.
+pub struct Site<'a> {
+    lab: &'a Lab,
+    pub workstation: Workstation,
+    /// The text for [`Stage::Bmc`].
+    text: String,
+}
+
+impl<'a> Site<'a> {
+    /// Writes the site file.
+    pub fn write(lab: &'a Lab, program: &Path) -> Result<Self, LabError> {
+        let workstation = Workstation::open(lab, program)?;
+        let hosts = lab.hosts().iter();
+        let hosts = Vec::from_iter(
+            hosts.map(|host| format!("{}={}", host.name(), host.address(Link::Service))),
+        );
+        let networks = [Link::Link1, Link::Link2].map(|link| format!("{}.0/24", link.network()));
+        workstation.write("bmc-password", BMC_PASSWORD)?;
+        let mut blueprint =
+            workstation.quorate(&["blueprint", "shared-disk-mysql", "--disks", DATA_DISK]);
+        blueprint.args(["--servers", &hosts[..2].join(","), "--witness", &hosts[2]]);
+        blueprint.args(["--vip", VIRTUAL_ADDRESS, "--heartbeat", &networks.join(",")]);
+        run(blueprint.args([
+            "--bmc-user",
+            BMC_USER,
+            "--bmc-password-file",
+            "bmc-password",
+        ]))?;
+        for (old, new) in FOR_THE_LAB {
+            workstation.edit("site.toml", old, new)?;
+        }
+        let text = workstation.read("site.toml")?;
+        Ok(Self {
+            lab,
+            workstation,
+            text,
+        })
+    }
+
+    /// Builds everything from empty disks, after it has seen `up` refuse a disk that is not empty.
+    pub fn build(&self, say: &dyn Fn(&str)) -> Result<(), LabError> {
+        let servers = &self.lab.hosts()[..2];
+        let disk = format!("/dev/disk/by-id/scsi-{DATA_DISK}");
+        servers[0].run(["mkswap", &disk])?;
+        let refused = output(&mut self.workstation.up(&["--yes"]))?;
+        if refused.status.success()
+            || servers[0]
+                .run(["blkid", "-p", "-o", "value", "-s", "TYPE", &disk])?
+                .trim()
+                != "swap"
+        {
+            return Err(failure("`quorate up` used a disk that had a signature"));
+        }
+        say(&format!(
+            "with a signature on the disk: {}",
+            String::from_utf8_lossy(&refused.stderr).trim()
+        ));
+        servers[0].run(["wipefs", "--all", &disk])?;
+        for host in servers {
+            host.write("/etc/apparmor.d/usr.sbin.mariadbd", APPARMOR_PROFILE)?;
+            host.run(["apparmor_parser", "-r", "/etc/apparmor.d/usr.sbin.mariadbd"])?;
+        }
+        self.up(&["--plan"])?;
+        self.up(&[])
+    }
+
+    fn up(&self, options: &[&str]) -> Result<(), LabError> {
+        let mut up = self.workstation.up(&["--yes"]);
+        let status = up
+            .args(options)
+            .stdin(Stdio::null())
+            .stdout(std::io::stderr())
+            .status();
+        match status.io("cannot run", "quorate")?.success() {
+            true => Ok(()),
+            false => Err(failure("`quorate up` failed")),
+        }
+    }
+
+    /// Changes the fencing.
+    pub fn change(&self, from: Stage, to: Stage) -> Result<(), LabError> {
+        let mut text = self.text.clone();
+        if !to.has_bmc() {
+            let table = text.find("[fencing]").zip(text.find("[storage]"));
+            let (start, end) = table.ok_or_else(|| failure("the site file has no [fencing]"))?;
+            text.replace_range(start..end, "");
+        }
+        if to.has_reservations() {
+            text = text.replace("reservations = false", "reservations = true");
+        }
+        if to.has_sbd() {
+            text = text.replace("# sbd = \"WWID\"", &format!("sbd = \"{SBD_DISK}\""));
+        }
+        self.workstation.write("site.toml", &text)?;
+        if !to.has_sbd() || from.has_sbd() {
+            return self.up(&[]);
+        }
+        // This disk is erased on request.
+        self.lab.hosts()[0].run(["mkswap", &format!("/dev/disk/by-id/scsi-{SBD_DISK}")])?;
+        self.up(&["--format", SBD_DISK])
+    }
+
+    /// How a client reaches the database that the blueprint defines.
+    pub fn target(&self) -> Result<Target, LabError> {
+        Ok(Target {
+            address: VIRTUAL_ADDRESS.to_owned(),
+            port: 3306,
+            user: "nova".to_owned(),
+            password: self.workstation.secret("mariadb.nova")?,
+            database: "nova".to_owned(),
+        })
+    }
+}
