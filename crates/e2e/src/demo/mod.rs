@@ -193,7 +193,7 @@ impl Demo {
         };
         let steps = faults.into_iter().map(Step::from);
         let played = driver::play(plan, &context, steps, &mut |event| {
-            narrate(plan, &context, event)
+            narrate(plan, &context, event);
         });
         drop(web);
         if self.keep {
