@@ -4,7 +4,6 @@
 
 mod common;
 
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use quorate_e2e::cluster::{Cluster, Quorate};
@@ -63,17 +62,6 @@ const FAULTS: [Fault; 5] = [
     Fault::BothKilled,
     Fault::StopStart,
 ];
-
-fn document() -> Option<String> {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    ["../../../shared/seeds", "../../../../shared/seeds"]
-        .iter()
-        .filter_map(|folder| std::fs::read_dir(here.join(folder)).ok())
-        .flatten()
-        .flatten()
-        .filter_map(|entry| std::fs::read_to_string(entry.path()).ok())
-        .find(|text| text.contains("ms ms-galera galera"))
-}
 
 /// What stands between two marks.
 fn part<'a>(text: &'a str, from: &str, to: &str) -> &'a str {
@@ -171,7 +159,7 @@ fn the_document_runs_as_it_stands() {
         return;
     }
     // It was asked for: what is missing is a failure.
-    let text = document().expect("the seed documents lie beside the workspace");
+    let text = quorate_testing::document("ms ms-galera galera").expect("the document is there");
     let program = program().expect("the program was built (cargo build -p quorate)");
     let mut options = LabOptions::new(
         "test-document",

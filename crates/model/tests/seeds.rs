@@ -4,7 +4,7 @@
 
 #![allow(
     clippy::disallowed_methods,
-    reason = "a test reads files that are not part of the source tree"
+    reason = "a test reads an environment variable"
 )]
 
 use quorate_model::cib::{Constraint, Resource};
@@ -13,37 +13,18 @@ use quorate_model::diag::{
     Code, Diagnostic, Severity, Source, apply_fixes, render_all, unified_diff,
 };
 use quorate_model::lint::{AgentFact, Facts, check};
-
-/// The text of the document whose first lines contain `mark`.
-fn seed(mark: &str) -> Option<String> {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared/seeds");
-    let nearer = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../../shared/seeds");
-    for folder in [folder, nearer] {
-        let Ok(entries) = std::fs::read_dir(folder) else {
-            continue;
-        };
-        for entry in entries.flatten() {
-            if let Ok(text) = std::fs::read_to_string(entry.path())
-                && text.contains(mark)
-            {
-                return Some(text);
-            }
-        }
-    }
-    println!("SKIPPED: the seed documents are not beside the workspace");
-    None
-}
+use quorate_testing::document;
 
 /// The appendix of the 2011 document.
 fn appendix() -> Option<String> {
-    let text = seed("Appendix - Sample Pacemaker Configuration File")?;
-    let start = text.find("\nnode SERVER1\n")? + 1;
+    let text = document("Appendix - Sample Pacemaker Configuration File")?;
+    let start = text.find("\nnode SERVER1\n").expect("the appendix has it") + 1;
     Some(text[start..].to_owned())
 }
 
 /// The crm statements of the 2021 document.
 fn galera_statements() -> Option<String> {
-    let text = seed("primitive galera galera")?;
+    let text = document("primitive galera galera")?;
     let mut result = String::new();
     let mut inside = false;
     for line in text.lines() {

@@ -8,31 +8,21 @@
 use quorate_model::crm::{differences, parse, print};
 use quorate_model::diag::has_errors;
 use quorate_model::xml::{read::read, write};
+use quorate_testing::recorded_cibs;
 
 #[test]
 fn what_is_written_reads_the_same() {
-    let folders = [
-        "/../../../shared/conformance/cases/xml",
-        "/../../../../shared/conformance/cases/xml",
-    ];
-    let folders = folders.map(|folder| format!("{}{folder}", env!("CARGO_MANIFEST_DIR")));
-    let Some(entries) = folders
-        .iter()
-        .find_map(|folder| std::fs::read_dir(folder).ok())
-    else {
-        println!("SKIPPED: the recorded cases are not beside the workspace");
-        return;
-    };
+    let Some(files) = recorded_cibs() else { return };
     let (mut count, mut unreadable) = (0, Vec::new());
-    for entry in entries.flatten() {
-        let text = std::fs::read_to_string(entry.path()).expect("a case is readable");
+    for path in files {
+        let text = std::fs::read_to_string(&path).expect("a case is readable");
         let Ok(first) = read(&text) else {
-            unreadable.push(entry.file_name());
+            unreadable.push(path);
             continue;
         };
         let written = write::cib(&first);
         let second =
-            read(&written).unwrap_or_else(|error| panic!("{}: {error}", entry.path().display()));
+            read(&written).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         if first != second {
             let (a, b) = (format!("{first:#?}"), format!("{second:#?}"));
             let at = a
@@ -49,7 +39,7 @@ fn what_is_written_reads_the_same() {
             };
             panic!(
                 "{} differs:\n{}\n---\n{}",
-                entry.path().display(),
+                path.display(),
                 lines(&a),
                 lines(&b)
             );
@@ -62,22 +52,11 @@ fn what_is_written_reads_the_same() {
 
 #[test]
 fn recorded_configurations_print_as_crm_and_read_the_same() {
-    let folders = [
-        "/../../../shared/conformance/cases/xml",
-        "/../../../../shared/conformance/cases/xml",
-    ];
-    let folders = folders.map(|folder| format!("{}{folder}", env!("CARGO_MANIFEST_DIR")));
-    let Some(entries) = folders
-        .iter()
-        .find_map(|folder| std::fs::read_dir(folder).ok())
-    else {
-        println!("SKIPPED: the recorded cases are not beside the workspace");
-        return;
-    };
+    let Some(files) = recorded_cibs() else { return };
     let (mut same, mut in_error, mut statements, mut as_xml) = (0, 0, 0, 0);
     let mut different = Vec::new();
-    for entry in entries.flatten() {
-        let text = std::fs::read_to_string(entry.path()).expect("a case is readable");
+    for path in files {
+        let text = std::fs::read_to_string(&path).expect("a case is readable");
         let Ok(first) = read(&text) else { continue };
         let printed = print(&first.configuration);
         let (document, diagnostics) = parse(&printed);
@@ -92,13 +71,13 @@ fn recorded_configurations_print_as_crm_and_read_the_same() {
                 print(document.configuration()),
                 printed,
                 "{} is no fixed point",
-                entry.path().display()
+                path.display()
             );
             same += 1;
         } else if has_errors(&diagnostics) {
             in_error += 1;
         } else {
-            different.push(format!("{:?}: {found:?}", entry.file_name()));
+            different.push(format!("{}: {found:?}", path.display()));
         }
     }
     println!(

@@ -12,6 +12,7 @@ use std::process::Command;
 use quorate_model::crm;
 use quorate_model::diag::{Code, Source, render_all};
 use quorate_model::xml::{import, read::read, write};
+use quorate_testing::recorded_cibs;
 
 const SCHEMAS: &str = "/usr/share/pacemaker";
 
@@ -74,33 +75,9 @@ fn every_older_form_is_respelled_with_a_note() {
     assert_eq!(again.0.configuration, cib.configuration);
 }
 
-/// The recorded information bases.
-fn recorded() -> Option<Vec<PathBuf>> {
-    let folders = [
-        "/../../../shared/conformance/cases/xml",
-        "/../../../../shared/conformance/cases/xml",
-    ];
-    let folder = folders
-        .map(|folder| format!("{}{folder}", env!("CARGO_MANIFEST_DIR")))
-        .into_iter()
-        .find(|folder| Path::new(folder).is_dir());
-    let Some(folder) = folder else {
-        println!("SKIPPED: the recorded cases are not beside the workspace");
-        return None;
-    };
-    let mut files: Vec<PathBuf> = std::fs::read_dir(folder)
-        .expect("the folder is readable")
-        .flatten()
-        .map(|entry| entry.path())
-        .filter(|path| path.extension().is_some_and(|end| end == "xml"))
-        .collect();
-    files.sort();
-    Some(files)
-}
-
 #[test]
 fn nothing_recorded_is_lost() {
-    let Some(files) = recorded() else { return };
+    let Some(files) = recorded_cibs() else { return };
     let mut lost = Vec::new();
     let mut upgraded = 0;
     for path in &files {
@@ -149,7 +126,7 @@ fn what_is_written_is_valid_by_the_schema() {
         );
         return;
     }
-    let Some(files) = recorded() else { return };
+    let Some(files) = recorded_cibs() else { return };
     let folder = std::env::temp_dir().join(format!("quorate-schema-{}", std::process::id()));
     for name in ["before", "after", "through"] {
         std::fs::create_dir_all(folder.join(name)).expect("a temporary folder");

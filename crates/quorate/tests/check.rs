@@ -12,22 +12,11 @@ use serde_json::Value;
 
 /// The appendix' statements, in a file of their own.
 fn appendix(root: &Path) -> Option<PathBuf> {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let folders = ["../../../shared/seeds", "../../../../shared/seeds"];
-    let entries = folders
-        .iter()
-        .filter_map(|folder| std::fs::read_dir(here.join(folder)).ok());
-    for entry in entries.flatten().flatten() {
-        let text = std::fs::read_to_string(entry.path()).unwrap_or_default();
-        if text.contains("Appendix - Sample Pacemaker Configuration File") {
-            let file = root.join("wiki.crm");
-            let start = text.find("\nnode SERVER1\n")? + 1;
-            std::fs::write(&file, &text[start..]).unwrap();
-            return Some(file);
-        }
-    }
-    eprintln!("SKIPPED: the seed documents are not beside the workspace");
-    None
+    let text = quorate_testing::document("Appendix - Sample Pacemaker Configuration File")?;
+    let file = root.join("wiki.crm");
+    let start = text.find("\nnode SERVER1\n").expect("the appendix has it") + 1;
+    std::fs::write(&file, &text[start..]).unwrap();
+    Some(file)
 }
 
 fn check(words: &[&str]) -> Output {

@@ -8,18 +8,7 @@ use serde_json::Value;
 
 /// The document, if it is there.
 fn document() -> Option<String> {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let found = ["../../../shared/seeds", "../../../../shared/seeds"]
-        .iter()
-        .filter_map(|folder| std::fs::read_dir(here.join(folder)).ok())
-        .flatten()
-        .flatten()
-        .filter_map(|entry| std::fs::read_to_string(entry.path()).ok())
-        .find(|text| text.contains("ms ms-galera galera"));
-    if found.is_none() {
-        eprintln!("SKIPPED: the seed documents are not beside the workspace");
-    }
-    found
+    quorate_testing::document("ms ms-galera galera")
 }
 
 /// Writes what stands between two marks into a file.

@@ -1,29 +1,26 @@
 //! The tests' runner, and what comes of a run: how many passed, and which ones found nothing to test with.
 //!
-//! A test that needs something which is not there prints `SKIPPED: why` and passes. The runner hides the output of what
-//! passed; here it is read.
+//! A test that needs something which is not there prints `SKIPPED: why` and returns (`quorate_testing::skip`). The runner takes that for
+//! a success and hides the output. Here the output is read, and the test is counted as skipped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::Stdio;
 
+use quorate_testing::{Data, SKIPPED};
+
 use crate::verify::{cargo, tool};
 
 /// Where nextest writes the output of every test (`.config/nextest.toml`).
 const REPORT: &str = "target/nextest/default/junit.xml";
-/// How a test's word for it begins.
-const SKIPPED: &str = "SKIPPED: ";
 
 /// Words of the reasons for which a test may be skipped where everything is installed (`cargo xtask install`): all others say that the machine
 /// lost something.
-const EXPECTED: [&str; 6] = [
+const EXPECTED: [&str; 4] = [
     // Both bring parts of Pacemaker along; who compares with it installs them (`cargo xtask install --peer`).
     "crmsh is not installed",
     "the peer is not installed",
-    // They are others' work, and no part of this repository.
-    "the recorded cases are not",
-    "the seed documents are not",
     // It takes as long as many others together, and has a command of its own.
     "cargo xtask soak --document",
     // An update of the distribution is no fault of a change; `cargo xtask agent-tools` writes the page anew.
@@ -33,7 +30,7 @@ const EXPECTED: [&str; 6] = [
 /// What came of it.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Told {
-    /// Tests that passed.
+    /// Tests that passed, without those that were skipped in whole or in part.
     pub passed: usize,
     /// Tests that failed.
     pub failed: usize,
@@ -55,19 +52,26 @@ impl Told {
 
     /// Takes it for a failure when a test was skipped for a reason that is not among the expected ones.
     pub fn allow_expected_only(&mut self) {
-        let is_expected = |why: &str| EXPECTED.iter().any(|words| why.contains(words));
+        // Third-party data is no part of this repository.
+        let absences = [Data::Documents, Data::Conformance].map(Data::absence);
+        let is_expected = |why: &String| {
+            absences.contains(why) || EXPECTED.iter().any(|words| why.contains(words))
+        };
         let skipped = std::mem::take(&mut self.skipped).into_iter();
         (self.skipped, self.lost) = skipped.partition(|(why, _)| is_expected(why));
-        // One test may have several reasons.
-        let tests: BTreeSet<&String> = self.lost.values().flatten().collect();
-        self.passed = self.passed.saturating_sub(tests.len());
-        self.failed += tests.len();
+        self.failed += tests_of(&self.lost).len();
     }
 
-    /// Looks for a test's word that it was skipped.
-    fn hear(&mut self, test: &str, line: &str) {
+    /// The number of tests that were skipped, and are not counted as failed for that.
+    fn skipped_count(&self) -> usize {
+        let lost = tests_of(&self.lost);
+        tests_of(&self.skipped).difference(&lost).count()
+    }
+
+    /// Looks for a test's word that it was skipped, and returns whether this line is one.
+    fn hear(&mut self, test: &str, line: &str) -> bool {
         let Some(why) = line.trim().strip_prefix(SKIPPED) else {
-            return;
+            return false;
         };
         // Some name themselves.
         let own = test.rsplit("::").next().unwrap_or(test);
@@ -78,7 +82,13 @@ impl Told {
         if !tests.iter().any(|known| known == test) {
             tests.push(test.to_owned());
         }
+        true
     }
+}
+
+/// One test may have several reasons.
+fn tests_of(reasons: &BTreeMap<String, Vec<String>>) -> BTreeSet<&String> {
+    reasons.values().flatten().collect()
 }
 
 /// Runs all tests, whatever fails, except those whose names contain one of `excluded`.
@@ -120,11 +130,15 @@ fn read(report: &str) -> Result<Told, roxmltree::Error> {
         .filter(|node| node.has_tag_name("testcase"));
     for case in cases {
         let children = || case.children().filter(roxmltree::Node::is_element);
-        told.count(!children().any(|child| matches!(child.tag_name().name(), "failure" | "error")));
+        if children().any(|child| matches!(child.tag_name().name(), "failure" | "error")) {
+            told.failed += 1;
+            continue;
+        }
         let name = case.attribute("name").unwrap_or_default();
         let output = children().filter(|child| child.tag_name().name().starts_with("system-"));
-        for line in output.filter_map(|child| child.text()).flat_map(str::lines) {
-            told.hear(name, line);
+        let lines = output.filter_map(|child| child.text()).flat_map(str::lines);
+        if lines.filter(|line| told.hear(name, line)).count() == 0 {
+            told.passed += 1;
         }
     }
     Ok(told)
@@ -166,6 +180,8 @@ struct Listener {
     is_quiet: bool,
     /// Whose output it is.
     test: String,
+    /// The skipped tests of the running executable, which its result counts as passed.
+    skipped: BTreeSet<String>,
 }
 
 impl Listener {
@@ -184,14 +200,15 @@ impl Listener {
                     .and_then(|number| number.trim().parse().ok())
                     .unwrap_or(0)
             };
-            self.told.passed += count(" passed");
+            let passed: usize = count(" passed");
+            self.told.passed += passed.saturating_sub(std::mem::take(&mut self.skipped).len());
             self.told.failed += count(" failed");
         }
         let name = line.strip_prefix("---- ");
         if let Some(name) = name.and_then(|rest| rest.strip_suffix(" stdout ----")) {
             name.clone_into(&mut self.test);
-        } else if self.is_quiet {
-            self.told.hear(&self.test, line);
+        } else if self.is_quiet && self.told.hear(&self.test, line) {
+            self.skipped.insert(self.test.clone());
         }
         !self.is_quiet
     }
@@ -213,6 +230,7 @@ pub fn close(told: &Told) {
             "Have it installed (crates/xtask/src/install.rs), or say why it need not be there (`EXPECTED` in crates/xtask/src/runner.rs)."
         );
     }
+    println!("{} skipped", told.skipped_count());
     println!("{} passed, {} failed", told.passed, told.failed);
 }
 
@@ -241,7 +259,7 @@ SKIPPED: not root
   </testsuite>
 </testsuites>"#;
         let told = read(report).unwrap();
-        assert_eq!((told.passed, told.failed), (3, 1));
+        assert_eq!((told.passed, told.skipped_count(), told.failed), (1, 2, 1));
         assert_eq!(
             Vec::from_iter(told.skipped),
             [skipped_for("not root", &["power", "of::cables"])]
@@ -261,10 +279,11 @@ SKIPPED: not root
         told.hear("cables", "SKIPPED: cables: not root");
         told.hear("agents", "SKIPPED: not root");
         told.hear("agents", "SKIPPED: /usr/sbin/mariadbd is not there");
+        told.hear("reads", &format!("{SKIPPED}{}", Data::Documents.absence()));
         told.allow_expected_only();
-        assert_eq!((told.passed, told.failed), (8, 3));
+        assert_eq!((told.passed, told.skipped_count(), told.failed), (10, 2, 3));
         let skipped: Vec<&String> = told.skipped.values().flatten().collect();
-        assert_eq!(skipped, ["compares"]);
+        assert_eq!(skipped, ["reads", "compares"]);
         let lost = [
             skipped_for("/usr/sbin/mariadbd is not there", &["agents"]),
             skipped_for("not root", &["cables", "agents"]),
@@ -304,7 +323,7 @@ test result: ok. 12 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out; fin
             seen.contains(&"panicked") && !seen.contains(&"more words"),
             "{seen:?}"
         );
-        assert_eq!((listener.told.passed, listener.told.failed), (14, 1));
+        assert_eq!((listener.told.passed, listener.told.failed), (13, 1));
         assert_eq!(
             Vec::from_iter(listener.told.skipped),
             [skipped_for("no agents here", &["a"])]

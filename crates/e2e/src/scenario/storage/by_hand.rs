@@ -141,15 +141,11 @@ mod tests {
     /// The original is third-party text, so it is kept outside the source tree.
     #[test]
     fn the_appendix_equals_the_original_with_its_placeholders_filled_and_one_error_fixed() {
-        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared/seeds");
-        let files = std::fs::read_dir(folder).into_iter().flatten().flatten();
-        let mut texts = files.filter_map(|entry| std::fs::read_to_string(entry.path()).ok());
-        let Some(mut original) =
-            texts.find_map(|text| Some(text[text.find("\nnode SERVER1\n")?..].to_owned()))
-        else {
-            println!("SKIPPED: the seed documents are not beside the workspace");
+        let start = "\nnode SERVER1\n";
+        let Some(text) = quorate_testing::document(start) else {
             return;
         };
+        let mut original = text[text.find(start).unwrap()..].to_owned();
         for (old, new) in [
             ("SERVER1_IPMI_IP", bmc_address(1).as_str()),
             ("SERVER2_IPMI_IP", &bmc_address(2)),
