@@ -1,5 +1,6 @@
 //! `quorate blueprint`, `render`, `import` and `up`, as an operator runs them.
 
+mod example;
 mod import;
 mod slow;
 
