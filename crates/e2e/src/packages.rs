@@ -36,19 +36,19 @@ pub const PACKAGES: [&str; 28] = [
     "systemd-container",
 ];
 
-/// Packages for Galera and the load balancer before it.
-pub const GALERA_PACKAGES: [&str; 7] = [
+/// Packages for Galera and the load balancer before it, and for `quorate up`, which sets them up over ssh.
+pub const GALERA_PACKAGES: [&str; 10] = [
     "galera-4",
     "galera-arbitrator-4",
     "haproxy",
     "libxml2-utils",
     "mariadb-backup",
+    "openssh-client",
+    "openssh-server",
+    "psmisc",
     "rsync",
     "socat",
 ];
-
-/// Packages for `quorate up` on lab hosts.
-pub const SITE_PACKAGES: [&str; 3] = ["openssh-client", "openssh-server", "psmisc"];
 
 /// Keystone, Nova and their clients.
 pub const OPENSTACK_PACKAGES: [&str; 6] = [

@@ -20,7 +20,8 @@ use crate::cluster::NEXT_VERSION;
 use crate::dice::Dice;
 use crate::driver::{self, Context, Event, FaultResult, Plan, Step};
 use crate::fault::{self, Fault};
-use crate::galera::{self, Sst};
+use crate::galera::Setup;
+use crate::galera::stock::{self, Sst};
 use crate::packages;
 use crate::program::{Profile, build, build_both};
 use crate::rabbitmq::{self, Agent};
@@ -53,10 +54,10 @@ pub struct Soak {
     /// Galera on two controllers with a tiebreaker, behind HAProxy, and that demo's faults.
     #[arg(long, conflicts_with = "two_node")]
     galera: bool,
-    /// Whose agents run Galera.
+    /// Whose agents run Galera. `quorate up` sets up Quorate's own.
     #[arg(long, value_enum, default_value_t = Agents::Native)]
     agents: Agents,
-    /// Whole state transfers by mariabackup in place of rsync.
+    /// With the stock agents, whole state transfers by mariabackup in place of rsync. `quorate up` always uses it.
     #[arg(long, requires = "galera")]
     mariabackup: bool,
     /// RabbitMQ on three controllers, and that demo's faults; what a partition or the loss of all costs is counted only.
@@ -155,13 +156,15 @@ impl Soak {
 
     fn plan(&self) -> Box<dyn Plan> {
         if self.galera {
-            Box::new(GaleraPlan(galera::Setup {
-                sst: match self.mariabackup {
-                    true => Sst::Mariabackup,
-                    false => Sst::Rsync,
-                },
-                agents: self.agents,
-                ..galera::Setup::default()
+            Box::new(GaleraPlan(match self.agents {
+                Agents::Native => Setup::Site,
+                Agents::Stock => Setup::Stock(stock::Options {
+                    sst: match self.mariabackup {
+                        true => Sst::Mariabackup,
+                        false => Sst::Rsync,
+                    },
+                    ..stock::Options::default()
+                }),
             }))
         } else if self.rabbitmq {
             Box::new(RabbitmqPlan(rabbitmq::Setup {

@@ -7,7 +7,7 @@ mod common;
 use std::time::{Duration, Instant};
 
 use quorate_e2e::cluster::{Cluster, Quorate};
-use quorate_e2e::galera::{self, CONTROLLERS, Setup, TIEBREAKER};
+use quorate_e2e::galera::{CONTROLLERS, TIEBREAKER, stock};
 use quorate_e2e::rabbitmq;
 use quorate_e2e::rabbitmq::Policy;
 use quorate_e2e::scenario::galera::GaleraScenario;
@@ -173,7 +173,7 @@ fn the_document_runs_as_it_stands() {
         ..rabbitmq::Setup::default()
     };
     rabbitmq::prepare(lab.hosts(), brokers).unwrap();
-    galera::prepare(lab.hosts(), Setup::default()).unwrap();
+    stock::prepare(lab.hosts(), stock::Options::default()).unwrap();
     for host in controllers {
         write_files(&text, host, &lab);
     }

@@ -8,7 +8,8 @@ use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use quorate_e2e::cluster::{Cluster, Quorate};
-use quorate_e2e::galera::{self, BRING_UP_FILE, CONTROLLERS, Setup, TIEBREAKER, Timers};
+use quorate_e2e::galera::stock::{self, BRING_UP_FILE, Timers};
+use quorate_e2e::galera::{CONTROLLERS, TIEBREAKER};
 use quorate_e2e::scenario::galera::GaleraScenario;
 use quorate_e2e::{Fault, Scenario};
 use quorate_lab::{Host, Lab, LabOptions, Link, inside};
@@ -76,17 +77,17 @@ fn galera_survives_a_host() {
         other => other.expect("the lab comes up"),
     };
     // The examples as they are published: also their timers, with which a server must start.
-    let setup = Setup {
+    let setup = stock::Options {
         timers: Timers::Example,
-        ..Setup::default()
+        ..stock::Options::default()
     };
-    galera::prepare(lab.hosts(), setup).unwrap();
+    stock::prepare(lab.hosts(), setup).unwrap();
     let [first, second] = CONTROLLERS.map(|name| lab.host(name).unwrap());
     bring_up_can_be_interrupted(first);
     joiner_can_be_interrupted(second);
     // The wish to be promoted, with which Pacemaker's status misleads the agent, does no harm here.
     let (started, promoted) = ("target-role=\"Started\"", "target-role=\"Master\"");
-    let text = galera::configuration(lab.hosts(), setup);
+    let text = stock::configuration(lab.hosts(), setup);
     assert!(text.contains(started), "the example has it");
     let text = text.replace(started, promoted) + OTHER_CHECK;
     check_reads_the_hosts_files(first, &text);

@@ -21,8 +21,7 @@ fn what_is_written_reads_the_same() {
             continue;
         };
         let written = write::cib(&first);
-        let second =
-            read(&written).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+        let second = read(&written).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         if first != second {
             let (a, b) = (format!("{first:#?}"), format!("{second:#?}"));
             let at = a

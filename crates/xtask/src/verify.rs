@@ -70,7 +70,6 @@ pub fn test(arguments: &Test) -> ExitCode {
     ]
     .concat();
     if arguments.all {
-        packages.extend(install::SITE_PACKAGES);
         packages.extend(install::OPENSTACK_PACKAGES);
         packages.extend(install::CONTRIB_PACKAGES);
         packages.extend(install::CONSOLE_PACKAGES);

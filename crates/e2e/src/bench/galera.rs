@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use super::{Who, context, median, name};
 use crate::driver::{self, Event, Plan, Step};
 use crate::fault::Fault;
-use crate::galera::{Agents, Entry, Setup, Sst, Timers};
+use crate::galera::stock::{self, Entry, Sst, Timers};
+use crate::galera::{Agents, Setup};
 use crate::program::{Profile, build};
 use crate::scenario::galera::GaleraPlan;
 use crate::wait::describe;
@@ -35,7 +36,7 @@ pub struct Galera {
     /// Galera's own timers, alike on the servers and the arbitrator.
     #[arg(long, value_enum, default_value_t = TimersChoice::Default)]
     timers: TimersChoice,
-    /// Whose agents Quorate runs. With its own, Galera keeps its default timers, and `--timers` applies to Pacemaker only.
+    /// Whose agents Quorate runs. `quorate up` sets up its own, and `--timers` applies to Pacemaker only.
     #[arg(long, value_enum, default_value_t = Agents::Stock, conflicts_with = "entry")]
     agents: Agents,
     /// Only these scenarios.
@@ -123,13 +124,9 @@ impl Galera {
 
     fn setup(&self, who: Who) -> Setup {
         if who == Who::Quorate && self.agents == Agents::Native {
-            return Setup {
-                agents: Agents::Native,
-                ..Setup::DEFAULT
-            };
+            return Setup::Site;
         }
-        Setup {
-            agents: Agents::Stock,
+        Setup::Stock(stock::Options {
             sst: Sst::Rsync,
             entry: match self.entry {
                 EntryChoice::Proxy => Entry::Proxy,
@@ -139,7 +136,7 @@ impl Galera {
                 TimersChoice::Default => Timers::Default,
                 TimersChoice::Short => Timers::Short,
             },
-        }
+        })
     }
 
     /// A fresh lab, a cluster, every fault once.

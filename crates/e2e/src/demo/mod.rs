@@ -15,7 +15,8 @@ use crate::agents::Agents;
 use crate::cluster::NEXT_VERSION;
 use crate::driver::{self, Context, Event, Plan, Played, Step};
 use crate::fault::Fault;
-use crate::galera::{self, Entry, Sst, Timers};
+use crate::galera::Setup;
+use crate::galera::stock::{self, Entry, Sst, Timers};
 use crate::program::{build, build_both};
 use crate::rabbitmq::{self, Agent};
 use crate::scenario::StoragePlan;
@@ -58,7 +59,10 @@ pub struct Demo {
     /// With `cluster_partition_handling = pause_minority`: a broker that is alone stops.
     #[arg(long, requires = "rabbitmq")]
     pause_minority: bool,
-    /// State transfer by mariabackup in place of rsync.
+    /// Whose agents run Galera. By default Quorate's, set up by `quorate up`; `--direct` and `--short-timers` select the stock agents.
+    #[arg(long, value_enum, requires = "galera")]
+    agents: Option<Agents>,
+    /// With the stock agents, state transfer by mariabackup in place of rsync. `quorate up` always uses it.
     #[arg(long, requires = "galera")]
     mariabackup: bool,
     /// Clients reach the database on the address's host without a load balancer.
@@ -107,6 +111,10 @@ impl Demo {
         }
     }
 
+    fn needs_stock_agents(&self) -> bool {
+        self.peer || self.direct || self.short_timers
+    }
+
     fn plan(&self) -> Box<dyn Plan> {
         if self.rabbitmq {
             Box::new(RabbitmqPlan(rabbitmq::Setup {
@@ -124,9 +132,10 @@ impl Demo {
             Box::new(OpenStackPlan {
                 rabbitmq_in: self.rabbitmq_in.clone(),
             })
+        } else if self.galera && self.agents != Some(Agents::Stock) && !self.needs_stock_agents() {
+            Box::new(GaleraPlan(Setup::Site))
         } else if self.galera {
-            Box::new(GaleraPlan(galera::Setup {
-                agents: Agents::Stock,
+            Box::new(GaleraPlan(Setup::Stock(stock::Options {
                 sst: if self.mariabackup {
                     Sst::Mariabackup
                 } else {
@@ -142,7 +151,7 @@ impl Demo {
                 } else {
                     Timers::Default
                 },
-            }))
+            })))
         } else {
             Box::new(MysqlPlan {
                 has_witness: !self.two_node && !self.peer,
@@ -161,6 +170,12 @@ impl Demo {
 
     /// Whether every fault was survived.
     fn play(&self, plan: &dyn Plan) -> Result<bool, String> {
+        if self.agents == Some(Agents::Native) && self.needs_stock_agents() {
+            let options = "--direct, --short-timers and --peer";
+            return Err(format!(
+                "{options} need the stock agents: remove `--agents native`"
+            ));
+        }
         let faults = plan.choose(&self.faults)?;
         plan.install(self.peer)?;
         let (program, next) = match &self.program {

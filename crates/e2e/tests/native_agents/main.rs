@@ -1,31 +1,28 @@
-//! Quorate's own database agents, on lab hosts with the real MariaDB, Galera and HAProxy.
+//! Quorate's own database agents as `quorate up` sets them up, on lab hosts with the real MariaDB, Galera and HAProxy.
 
 mod slow {
     mod ordinary_days;
 
+    use std::path::PathBuf;
     use std::time::{Duration, Instant};
 
     use quorate_e2e::cluster::Quorate;
-    use quorate_e2e::galera::{self, Agents, CONTROLLERS, Setup, TIEBREAKER};
+    use quorate_e2e::galera::{self, Agents, CONTROLLERS, Site, TIEBREAKER};
     use quorate_e2e::scenario::galera::GaleraScenario;
     use quorate_e2e::{Fault, Scenario};
     use quorate_lab::{Host, Lab, LabOptions};
     use serde_json::Value;
 
     const PATIENCE: Duration = Duration::from_secs(120);
-    const NATIVE: Setup = Setup {
-        agents: Agents::Native,
-        ..Setup::DEFAULT
-    };
+
+    fn program() -> PathBuf {
+        let test = std::env::current_exe().unwrap();
+        test.parent().unwrap().with_file_name("quorate")
+    }
 
     fn lab(name: &str) -> Option<Lab> {
-        let program = std::env::current_exe()
-            .unwrap()
-            .parent()
-            .unwrap()
-            .with_file_name("quorate");
         let mut options = LabOptions::new(name, &[CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER]);
-        options.install = vec![("/usr/sbin/quorate".into(), program)];
+        options.install = vec![("/usr/sbin/quorate".into(), program())];
         match Lab::up(&options) {
             Err(error) if error.is_about_the_machine() => {
                 eprintln!("SKIPPED: {error}");
@@ -35,10 +32,34 @@ mod slow {
         }
     }
 
-    fn form<'l>(lab: &'l Lab, change: impl Fn(String) -> String) -> Quorate<'l> {
-        galera::prepare(lab.hosts(), NATIVE).unwrap();
-        let configuration = change(galera::configuration(lab.hosts(), NATIVE));
-        Quorate::form(lab, &CONTROLLERS, 1000, &configuration).unwrap()
+    fn form(lab: &Lab) -> Quorate<'_> {
+        form_with(lab, "")
+    }
+
+    /// `tables` are added to the site file.
+    fn form_with<'l>(lab: &'l Lab, tables: &str) -> Quorate<'l> {
+        let site = Site::write(lab, &program(), 1000).unwrap();
+        let text = site.workstation.read("site.toml").unwrap() + tables;
+        site.workstation.write("site.toml", &text).unwrap();
+        site.up().unwrap();
+        site.into_cluster().unwrap()
+    }
+
+    /// Stops the servers and the arbitrator.
+    fn stop_galera(lab: &Lab) {
+        let first = &lab.hosts()[0];
+        first
+            .run(["quorate", "--yes", "stop", "cl-galera"])
+            .unwrap();
+        until(first, "the stop", |_| {
+            let mut hosts = lab.hosts().iter();
+            hosts.all(|host| host.process("mariadbd garbd").is_none())
+        });
+        (first.run(["quorate", "tool", "crm_resource", "--wait"])).unwrap();
+    }
+
+    fn server_log(host: &Host) -> String {
+        galera::server_log(host, Agents::Native).unwrap()
     }
 
     fn report(host: &Host) -> Value {
@@ -56,7 +77,7 @@ mod slow {
                 return found;
             }
             let log = || {
-                host.shell("quorate status; tail -n 30 /var/log/mysql/mysqld.log; true")
+                host.shell("quorate status; tail -n 30 /var/log/mysql/error.log; true")
                     .unwrap()
             };
             assert!(
@@ -87,16 +108,13 @@ mod slow {
     }
 
     fn log_lines(host: &Host, pattern: &str) -> usize {
-        host.run(["cat", "/var/log/mysql/mysqld.log"])
-            .unwrap()
-            .matches(pattern)
-            .count()
+        server_log(host).matches(pattern).count()
     }
 
     /// The servers that this host's HAProxy sends clients to.
     fn open_servers(host: &Host) -> Vec<String> {
         let answer = host
-            .shell("echo 'show stat' | socat - /run/haproxy/admin.sock")
+            .shell("echo 'show stat' | socat - /run/haproxy-admin.sock")
             .unwrap_or_default();
         let rows = answer.lines().map(|line| Vec::from_iter(line.split(',')));
         rows.filter(|row| {
@@ -111,19 +129,12 @@ mod slow {
         let Some(lab) = lab("test-ocf-tester") else {
             return;
         };
-        let _cluster = form(&lab, |text| {
-            text.replace(
-                "clone cl-galera galera meta",
-                "clone cl-galera galera meta target-role=Stopped",
-            )
-        });
+        let _cluster = form(&lab);
+        stop_galera(&lab);
         let host = &lab.hosts()[0];
         for (agent, options) in [
             ("mariadb", "-o additional_parameters=--wsrep-on=OFF"),
-            (
-                "galera",
-                "-o servers=controller01 -o client_file=/etc/quorate/galera/client.cnf",
-            ),
+            ("galera", "-o servers=controller01"),
         ] {
             host.shell(&format!(
                 "ocf-tester -n tested {options} /usr/lib/ocf/resource.d/quorate/{agent}"
@@ -144,17 +155,13 @@ mod slow {
         let Some(lab) = lab("test-evictions") else {
             return;
         };
-        let cluster = form(&lab, |text| text);
+        let cluster = form(&lab);
         let scenario = GaleraScenario::start(&lab, &cluster, Agents::Native).unwrap();
         scenario.settle().unwrap();
         let [survivor, victim, _] = lab.hosts() else {
             unreachable!()
         };
-        let joins = || {
-            quorate_model::services::joins(
-                &victim.run(["cat", "/var/log/mysql/mysqld.log"]).unwrap(),
-            )
-        };
+        let joins = || quorate_model::services::joins(&server_log(victim));
         let before = joins().len();
         for round in 1..=100 {
             victim.run(["pkill", "-KILL", "-x", "mariadbd"]).unwrap();
@@ -177,7 +184,7 @@ mod slow {
         let Some(lab) = lab("test-accept-loss") else {
             return;
         };
-        let _cluster = form(&lab, |text| text);
+        let _cluster = form(&lab);
         let [first, second, _] = lab.hosts() else {
             unreachable!()
         };
@@ -247,20 +254,25 @@ mod slow {
         let Some(lab) = lab("test-two-servers") else {
             return;
         };
-        let without = |text: String| {
-            let lines = text
-                .lines()
-                .filter(|line| !line.starts_with("location galera-on-tiebreaker"));
-            Vec::from_iter(lines)
-                .join("\n")
-                .replace(" arbitrator=\"tiebreaker\"", "")
-                .replace("clone-max=\"3\"", "clone-max=\"2\"")
-                + "\n"
-        };
-        let _cluster = form(&lab, without);
+        let _cluster = form(&lab);
         let [first, second, _] = lab.hosts() else {
             unreachable!()
         };
+        // A site file cannot describe this.
+        stop_galera(&lab);
+        let text = first.run(["quorate", "show", "--secrets"]).unwrap();
+        let is_kept = |line: &&str| {
+            !line.contains("galera-on-tiebreaker") && !line.contains("arbitrator_binary")
+        };
+        let without = Vec::from_iter(text.lines().filter(is_kept))
+            .join("\n")
+            .replace(" arbitrator=tiebreaker", "")
+            .replace("galera meta clone-max=3", "galera meta clone-max=2");
+        assert!(!without.contains("arbitrator"), "{without}");
+        first.write("/root/two.crm", &(without + "\n")).unwrap();
+        first
+            .shell("quorate --yes apply /root/two.crm && quorate --yes start cl-galera")
+            .unwrap();
         until(first, "both servers", is_whole);
         second
             .set_bmc_mode(quorate_lab::BmcMode::Unreachable)
@@ -290,7 +302,7 @@ mod slow {
     #[test]
     fn every_haproxy_follows_the_writer() {
         let Some(lab) = lab("test-route") else { return };
-        let cluster = form(&lab, |text| text);
+        let cluster = form(&lab);
         let mut scenario = GaleraScenario::start(&lab, &cluster, Agents::Native).unwrap();
         let [first, second, _] = lab.hosts() else {
             unreachable!()

@@ -44,6 +44,7 @@ enum Transfer {
 pub struct GaleraScenario<'a> {
     lab: &'a Lab,
     cluster: &'a dyn Cluster,
+    agents: Agents,
     client: Client,
     /// Only with Quorate's own agents.
     bank: Option<Bank>,
@@ -60,6 +61,7 @@ impl<'a> GaleraScenario<'a> {
         let scenario = Self {
             lab,
             cluster,
+            agents,
             client: Client::start(&lab.namespace_file(), galera::target()),
             bank: (agents == Agents::Native)
                 .then(|| Bank::start(&lab.namespace_file(), galera::target(), servers)),
@@ -143,7 +145,7 @@ impl<'a> GaleraScenario<'a> {
     fn check_joins(&self, round: &mut Round<'_>) {
         let mut wholes = Vec::new();
         for (host, before) in self.cluster.servers().iter().zip(&self.joined_before) {
-            for is_whole in joined(host).into_iter().skip(*before) {
+            for is_whole in joined(host, self.agents).into_iter().skip(*before) {
                 let how = match is_whole {
                     true => "SST (full transfer)",
                     false => "IST (incremental transfer)",
@@ -217,7 +219,9 @@ impl Scenario for GaleraScenario<'_> {
             self.wait_served()?;
         }
         let servers = self.cluster.servers().into_iter();
-        self.joined_before = servers.map(|host| joined(host).len()).collect();
+        self.joined_before = servers
+            .map(|host| joined(host, self.agents).len())
+            .collect();
         self.transfer = transfer;
         self.client.pause(self.planned(step).is_some());
         let other = self.cluster.other_server(active);
@@ -312,8 +316,8 @@ fn status_value(host: &Host, name: &str) -> String {
 }
 
 /// How the server has joined the others so far, as its log tells: each time with everything, or not.
-fn joined(host: &Host) -> Vec<bool> {
-    let log = host.run(["cat", "/var/log/mysql/mysqld.log"]);
+fn joined(host: &Host, agents: Agents) -> Vec<bool> {
+    let log = galera::server_log(host, agents);
     let joins = joins(&log.unwrap_or_default()).into_iter();
     joins.map(|join| join.is_whole).collect()
 }

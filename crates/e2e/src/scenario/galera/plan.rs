@@ -6,11 +6,12 @@ use quorate_lab::{LabError, LabOptions};
 
 use super::GaleraScenario;
 use super::Transfer::{self, Either, Full, Incremental};
+use crate::cluster::Cluster;
 use crate::driver::Expectation::{self, Moves, Returns, Stays};
 use crate::driver::fenced::{ANY, NONE, ONE};
 use crate::driver::{Context, Plan, Scenario, lab_options};
-use crate::fault::Fault;
-use crate::galera::{self, Agents, CONTROLLERS, Setup, TIEBREAKER};
+use crate::fault::{self, Fault};
+use crate::galera::{Agents, CONTROLLERS, Setup, Site, TIEBREAKER, stock};
 use crate::packages;
 
 /// Where the virtual IP must be afterwards, how many hosts must be fenced, and how a database must rejoin.
@@ -61,11 +62,19 @@ impl Plan for GaleraPlan {
     }
 
     fn faults(&self) -> Vec<Fault> {
-        let more = match self.0.agents {
+        let more = match self.0.agents() {
             Agents::Native => NATIVE_FAULTS,
             Agents::Stock => &[],
         };
         FAULTS.iter().chain(more).map(|row| row.0).collect()
+    }
+
+    /// Without names, the faults that both kinds of agents survive.
+    fn choose(&self, names: &[String]) -> Result<Vec<Fault>, String> {
+        match names {
+            [] => Ok(FAULTS.iter().map(|row| row.0).collect()),
+            _ => fault::chosen(names, &self.faults()),
+        }
     }
 
     fn set_up(
@@ -74,11 +83,21 @@ impl Plan for GaleraPlan {
         then: &mut dyn FnMut(&mut dyn Scenario),
     ) -> Result<(), LabError> {
         let (lab, setup) = (context.lab, self.0);
-        (context.say)("bringing up the first database as documented");
-        galera::prepare(lab.hosts(), setup)?;
-        (context.say)("forming the cluster");
-        let cluster = context.form(&CONTROLLERS, &galera::configuration(lab.hosts(), setup))?;
-        let mut scenario = GaleraScenario::start(lab, &*cluster, setup.agents)?;
+        let cluster: Box<dyn Cluster> = match setup {
+            Setup::Site => {
+                (context.say)("quorate up site.toml");
+                let site = Site::write(lab, context.program, context.detection_ms)?;
+                site.up()?;
+                Box::new(site.into_cluster()?)
+            }
+            Setup::Stock(options) => {
+                (context.say)("bringing up the first database as documented");
+                stock::prepare(lab.hosts(), options)?;
+                (context.say)("forming the cluster");
+                context.form(&CONTROLLERS, &stock::configuration(lab.hosts(), options))?
+            }
+        };
+        let mut scenario = GaleraScenario::start(lab, &*cluster, setup.agents())?;
         (context.say)("the client writes a row every 20 ms through the virtual address");
         then(&mut scenario);
         Ok(())

@@ -10,7 +10,7 @@ use super::{HOSTS, Load, OpenStackScenario, WITH_DATA_DISK};
 use crate::cluster::Quorate;
 use crate::driver::{Context, Plan, Scenario, figures};
 use crate::fault::{Fault, data_disk};
-use crate::packages::{GALERA_PACKAGES, OPENSTACK_PACKAGES, PACKAGES, SITE_PACKAGES};
+use crate::packages::{GALERA_PACKAGES, OPENSTACK_PACKAGES, PACKAGES};
 use crate::wait::failure;
 use crate::workstation::Workstation;
 
@@ -46,13 +46,7 @@ impl Plan for OpenStackPlan {
     }
 
     fn packages(&self) -> Vec<&'static str> {
-        [
-            &PACKAGES[..],
-            &GALERA_PACKAGES,
-            &SITE_PACKAGES,
-            &OPENSTACK_PACKAGES,
-        ]
-        .concat()
+        [&PACKAGES[..], &GALERA_PACKAGES, &OPENSTACK_PACKAGES].concat()
     }
 
     /// `quorate up` installs the program.

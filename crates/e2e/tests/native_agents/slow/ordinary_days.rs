@@ -10,10 +10,10 @@ const ROOT: [&str; 3] = ["mariadb", "--user=root", "--password=root"];
 const INSERT: &str = "INSERT INTO demo.rows_written (n) VALUES (UUID_SHORT())";
 
 fn form_with_short_timeouts(lab: &Lab) -> Quorate<'_> {
-    let timeouts = "commit_timeout=6s flow_control_timeout=6s";
-    form(lab, |text| {
-        text.replacen("params servers=", &format!("params {timeouts} servers="), 1)
-    })
+    form_with(
+        lab,
+        "[galera]\ncommit_timeout_s = 6\nflow_control_timeout_s = 6\n",
+    )
 }
 
 /// A client that runs in the background.
@@ -94,7 +94,7 @@ fn the_writer_moves_when_it_must_and_no_server_is_killed() {
     running(writer, "DO SLEEP(600)");
     for host in [writer, other] {
         let worker =
-            || host.shell("echo 'show info' | socat - /run/haproxy/admin.sock | grep ^Pid:");
+            || host.shell("echo 'show info' | socat - /run/haproxy-admin.sock | grep ^Pid:");
         let former = worker().unwrap();
         host.run(["systemctl", "reload", "haproxy"]).unwrap();
         until(host, "the reload", |_| {
@@ -208,7 +208,7 @@ fn a_server_is_left_to_its_operator_and_keeps_its_rows() {
     let Some(lab) = lab("test-by-hand") else {
         return;
     };
-    let _cluster = form(&lab, |text| text);
+    let _cluster = form(&lab);
     let (writer, other) = roles(&lab);
     let quorate = |words: &str| writer.shell(&format!("quorate --yes {words}")).unwrap();
 

@@ -1,27 +1,17 @@
-//! Galera on the hosts of a lab: the files of `examples/galera`, with the lab's addresses, and the first bring-up.
+//! Galera with Debian's agents, which Pacemaker can run too: the files of `examples/galera` with the lab's addresses, and the first bring-up.
 
 use quorate_lab::{BMC_PASSWORD, BMC_USER, Host, LabError, Link, VIRTUAL_ADDRESS};
 
-pub use crate::agents::Agents;
-use crate::client::Target;
+use super::{CLIENT_SCHEMA, CONTROLLERS, PASSWORD, USER};
 
-/// The hosts with a database, under the names of the document that the examples follow.
-pub const CONTROLLERS: [&str; 2] = ["controller01", "controller02"];
-
-/// The third voter.
-pub const TIEBREAKER: &str = "tiebreaker";
-
-const CONFIGURATION: &str = include_str!("../../../examples/galera/galera.crm");
-const NATIVE_CONFIGURATION: &str = include_str!("../../../examples/galera/native.crm");
-const NATIVE_HAPROXY: &str = include_str!("../../../examples/galera/haproxy-native.cfg");
-const HOLD: &str = include_str!("../../../examples/galera/haproxy-hold.lua");
-const TUNING: &str = include_str!("../../../examples/galera/74-galera-tuning.cnf");
-const CUSTOM: &str = include_str!("../../../examples/galera/75-galera-custom.cnf");
-const HAPROXY: &str = include_str!("../../../examples/galera/haproxy.cfg");
-const CHECK: &str = include_str!("../../../examples/galera/clustercheck.cnf");
-const CHECK_OPTIONS: &str = include_str!("../../../examples/galera/clustercheck.conf");
-const CHECK_ACCOUNT: &str = include_str!("../../../examples/galera/clustercheck.default");
-const BRING_UP: &str = include_str!("../../../examples/galera/bring-up");
+const CONFIGURATION: &str = include_str!("../../../../examples/galera/galera.crm");
+const TUNING: &str = include_str!("../../../../examples/galera/74-galera-tuning.cnf");
+const CUSTOM: &str = include_str!("../../../../examples/galera/75-galera-custom.cnf");
+const HAPROXY: &str = include_str!("../../../../examples/galera/haproxy.cfg");
+const CHECK: &str = include_str!("../../../../examples/galera/clustercheck.cnf");
+const CHECK_OPTIONS: &str = include_str!("../../../../examples/galera/clustercheck.conf");
+const CHECK_ACCOUNT: &str = include_str!("../../../../examples/galera/clustercheck.default");
+const BRING_UP: &str = include_str!("../../../../examples/galera/bring-up");
 
 /// Where the bring-up finds the lab's passwords on a host.
 const SECRETS: &str = "/root/galera";
@@ -30,9 +20,6 @@ pub const BRING_UP_FILE: &str = "/usr/local/sbin/bring-up";
 
 /// Addresses that the examples carry: the clients', the first controller's, the second's.
 const EXAMPLE_ADDRESSES: [&str; 3] = ["192.0.2.10", "192.0.2.11", "192.0.2.12"];
-
-const USER: &str = "demo";
-const PASSWORD: &str = "demo";
 
 /// How a joining server gets all data when the missing transactions are not to be had.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,28 +71,25 @@ impl Timers {
 
 /// What to set up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Setup {
+pub struct Options {
     /// How all data are transferred.
     pub sst: Sst,
     /// What is behind the address.
     pub entry: Entry,
     /// Galera's timers.
     pub timers: Timers,
-    /// Whose agents run the databases. Quorate's own always use HAProxy.
-    pub agents: Agents,
 }
 
-impl Setup {
+impl Options {
     /// The 2021 document's set-up.
     pub const DEFAULT: Self = Self {
         sst: Sst::Rsync,
         entry: Entry::Proxy,
         timers: Timers::Default,
-        agents: Agents::Stock,
     };
 }
 
-impl Default for Setup {
+impl Default for Options {
     fn default() -> Self {
         Self::DEFAULT
     }
@@ -113,7 +97,7 @@ impl Default for Setup {
 
 /// Puts the files onto the hosts and goes through the bring-up with the script of the examples: the first database up and
 /// down again, an empty one on the other controller. All hosts must be up.
-pub fn prepare(hosts: &[Host], setup: Setup) -> Result<(), LabError> {
+pub fn prepare(hosts: &[Host], setup: Options) -> Result<(), LabError> {
     for host in hosts {
         // The arbitrator's agent switches to this user with a login shell.
         host.run([
@@ -125,13 +109,6 @@ pub fn prepare(hosts: &[Host], setup: Setup) -> Result<(), LabError> {
             "mysql",
             "/var/log/mysql",
         ])?;
-        if setup.agents == Agents::Native {
-            host.run(["install", "-d", "-m", "0700", "/etc/quorate/galera"])?;
-            host.write(
-                "/etc/quorate/galera/client.cnf",
-                "[client]\nuser = root\npassword = root\n",
-            )?;
-        }
     }
     let controllers = || {
         hosts
@@ -166,7 +143,7 @@ fn step(host: &Host, name: &str) -> Result<(), LabError> {
 }
 
 /// The examples' files with this host's address.
-fn install(host: &Host, setup: Setup) -> Result<(), LabError> {
+fn install(host: &Host, setup: Options) -> Result<(), LabError> {
     let etc_mysql = "/etc/mysql/mariadb.conf.d";
     host.run([
         "mkdir",
@@ -198,14 +175,7 @@ fn install(host: &Host, setup: Setup) -> Result<(), LabError> {
             TUNING.to_owned(),
         ),
         (format!("{etc_mysql}/75-galera-custom.cnf"), custom),
-        (
-            "/etc/haproxy/haproxy.cfg".to_owned(),
-            addressed(if setup.agents == Agents::Native {
-                NATIVE_HAPROXY
-            } else {
-                HAPROXY
-            }),
-        ),
+        ("/etc/haproxy/haproxy.cfg".to_owned(), addressed(HAPROXY)),
         (
             "/etc/galera-python-clustercheck/my.cnf".to_owned(),
             CHECK.to_owned(),
@@ -218,7 +188,6 @@ fn install(host: &Host, setup: Setup) -> Result<(), LabError> {
             "/etc/default/clustercheck".to_owned(),
             CHECK_ACCOUNT.to_owned(),
         ),
-        ("/etc/haproxy/haproxy-hold.lua".to_owned(), HOLD.to_owned()),
         (BRING_UP_FILE.to_owned(), BRING_UP.to_owned()),
     ] {
         host.write(&path, &text)?;
@@ -245,8 +214,7 @@ fn bring_up(first: &Host) -> Result<(), LabError> {
         "--user=root",
         "--password=root",
         "-e",
-        "CREATE TABLE IF NOT EXISTS demo.rows_written (n BIGINT UNSIGNED PRIMARY KEY, \
-         t TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3)) ENGINE=InnoDB",
+        CLIENT_SCHEMA,
     ])?;
     first.run([
         "mariadb",
@@ -256,18 +224,6 @@ fn bring_up(first: &Host) -> Result<(), LabError> {
         crate::scenario::galera::BANK_SCHEMA,
     ])?;
     step(first, "stop")
-}
-
-/// How the client reaches the database.
-#[must_use]
-pub fn target() -> Target {
-    Target {
-        address: VIRTUAL_ADDRESS.to_owned(),
-        port: 3306,
-        user: USER.to_owned(),
-        password: PASSWORD.to_owned(),
-        database: USER.to_owned(),
-    }
 }
 
 fn addressed(text: &str) -> String {
@@ -285,18 +241,7 @@ fn addressed(text: &str) -> String {
         })
 }
 
-fn native_services(setup: Setup) -> String {
-    let bare = |options: &str| options.replace(' ', "");
-    let (services, _) = NATIVE_CONFIGURATION
-        .split_once("property ")
-        .expect("the example sets its options last");
-    addressed(services).replace(
-        "evs.suspect_timeout=PT2S;evs.inactive_timeout=PT4S",
-        &bare(setup.timers.options()),
-    )
-}
-
-fn stock_services(setup: Setup) -> String {
+fn services(setup: Options) -> String {
     let (services, _) = CONFIGURATION
         .split_once("primitive fence-controller01")
         .expect("the example names its boards last");
@@ -334,11 +279,8 @@ fn stock_services(setup: Setup) -> String {
 
 /// The examples' configuration with the lab's addresses and boards.
 #[must_use]
-pub fn configuration(hosts: &[Host], setup: Setup) -> String {
-    let mut text = match setup.agents {
-        Agents::Stock => stock_services(setup),
-        Agents::Native => native_services(setup),
-    };
+pub fn configuration(hosts: &[Host], setup: Options) -> String {
+    let mut text = services(setup);
     for host in hosts {
         let (name, address) = (host.name(), host.bmc_address());
         text += &format!(

@@ -1,0 +1,51 @@
+//! `quorate up` builds Galera behind HAProxy on hosts that have only sshd and the distribution's packages.
+
+mod common;
+
+use std::path::Path;
+
+use quorate_e2e::galera::{CONTROLLERS, Site, TIEBREAKER};
+use quorate_lab::{Lab, LabOptions};
+use quorate_testing::skip;
+use serde_json::Value;
+
+/// Hosts have this machine's packages, and cannot install others.
+const NEEDED: [&str; 6] = [
+    "/usr/bin/garbd",
+    "/usr/bin/mariabackup",
+    "/usr/bin/memcached",
+    "/usr/sbin/haproxy",
+    "/usr/sbin/rabbitmq-server",
+    "/usr/sbin/sshd",
+];
+
+#[test]
+fn up_builds_galera_behind_haproxy_and_a_second_run_changes_nothing() {
+    if let Some(path) = NEEDED.iter().find(|path| !Path::new(path).exists()) {
+        return skip(format!("{path} is not installed (cargo xtask install)"));
+    }
+    let Some(program) = common::program() else {
+        return skip("build the program first (cargo build -p quorate)");
+    };
+    let hosts = [CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER];
+    let lab = match Lab::up(&LabOptions::new("test-galera-site", &hosts)) {
+        Err(error) if error.is_about_the_machine() => return skip(error),
+        other => other.unwrap(),
+    };
+    let site = Site::write(&lab, &program, 3000).unwrap();
+    site.up().unwrap();
+
+    site.sql("INSERT INTO rows_written (n) VALUES (7)").unwrap();
+    let servers = CONTROLLERS.map(|name| lab.host(name).unwrap());
+    for server in servers {
+        let query = "SET wsrep_sync_wait = 1; SELECT n FROM demo.rows_written";
+        assert_eq!(server.run(["mariadb", "-NBe", query]).unwrap(), "7\n");
+    }
+
+    let processes =
+        || servers.map(|host| ["mariadbd", "haproxy"].map(|it| host.process(it).unwrap()));
+    let before = processes();
+    assert_eq!(site.workstation.changes(&[]).unwrap(), Vec::<Value>::new());
+    assert_eq!(processes(), before);
+    assert_eq!(site.sql("SELECT n FROM rows_written").unwrap(), "7\n");
+}
