@@ -7,6 +7,7 @@ pub mod agents;
 mod bench;
 mod client;
 pub mod cluster;
+pub mod daemons;
 pub mod database;
 mod demo;
 pub mod dice;

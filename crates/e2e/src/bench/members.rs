@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use serde_json::json;
 
-use super::daemons::Daemons;
+use super::daemons::{Daemons, daemon_cpu_seconds};
 use crate::program::{Profile, build};
 
 /// Processor time of a leader with many members without a vote, all of them daemons on this machine.
@@ -55,9 +55,9 @@ impl Members {
         let leader = &daemons.nodes[0];
         // Whoever has just come is told what there is.
         std::thread::sleep(Duration::from_secs(3));
-        let (begun, before) = (Instant::now(), leader.cpu_seconds()?);
+        let (begun, before) = (Instant::now(), daemon_cpu_seconds(leader)?);
         std::thread::sleep(Duration::from_secs(self.seconds));
-        let spent = leader.cpu_seconds()? - before;
+        let spent = daemon_cpu_seconds(leader)? - before;
         Ok(spent / begun.elapsed().as_secs_f64() * 100.0)
     }
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 
-use super::daemons::{Daemons, Node};
+use super::daemons::{Daemons, daemon_cpu_seconds};
 use crate::program::{Profile, build};
 
 /// CPU time of three daemons that start many `Dummy` resources, and then move a third of them.
@@ -60,7 +60,7 @@ fn cpu_seconds(program: &Path, count: u32) -> Result<[f64; 2], String> {
     }
     let file = format!("{directory}/resources.crm");
     std::fs::write(&file, text).map_err(|error| format!("{file}: {error}"))?;
-    let used = || -> Result<f64, String> { daemons.nodes.iter().map(Node::cpu_seconds).sum() };
+    let used = || -> Result<f64, String> { daemons.nodes.iter().map(daemon_cpu_seconds).sum() };
     let cost = |words: &[&str]| {
         let (node, before) = (&daemons.nodes[0], used()?);
         node.ask(words, "")?;

@@ -8,7 +8,6 @@ mod cib_tools;
 mod command_line;
 mod console;
 mod crm_shell;
-mod daemons;
 mod daily;
 mod drills;
 mod fencing;
@@ -23,3 +22,5 @@ mod security;
 mod settings;
 mod takeover;
 mod upgrade;
+
+use quorate_e2e::daemons;

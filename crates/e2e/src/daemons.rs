@@ -1,4 +1,6 @@
-//! Daemons under test: each with directories and addresses of its own, on loopback.
+//! Daemons for tests and benchmarks: each with directories and addresses of its own, on loopback.
+//!
+//! What does not return a `Result` is for tests, and panics on a failure.
 
 use std::fs;
 use std::io::Write;
@@ -7,6 +9,7 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use quorate_core::api::reason::RefusalCode;
+use quorate_testing::skip;
 use serde_json::Value;
 
 /// Wide: what is awaited is awaited by its event, and machines that test are busy.
@@ -24,17 +27,33 @@ pub fn alone() -> fs::File {
 
 static PORTS: std::sync::atomic::AtomicU16 = std::sync::atomic::AtomicU16::new(21_001);
 
+/// A node. Its daemon is killed when this is dropped.
+#[derive(Debug)]
 pub struct Node {
+    /// Its name.
     pub name: String,
+    /// Holds its configuration, its state and its log.
     pub root: PathBuf,
+    /// Its runtime directory, with the socket.
+    pub runtime: PathBuf,
+    /// Its two heartbeat addresses.
     pub addresses: Vec<String>,
+    /// Its daemon, while that runs.
     pub daemon: Option<Child>,
+    /// More variables for its daemon and its commands.
     pub environment: Vec<(&'static str, &'static str)>,
     /// The build of `quorate` that is installed on it.
     pub program: PathBuf,
 }
 
+/// The `quorate` that cargo built with the running test, which is in `deps` beside it.
+fn built_program() -> PathBuf {
+    let test = std::env::current_exe().unwrap_or_default();
+    test.parent().unwrap_or(&test).with_file_name("quorate")
+}
+
 impl Node {
+    /// A node in the directory `name` of `cluster`, which is no member yet.
     pub fn new(cluster: &Path, name: &str) -> Self {
         let root = cluster.join(name);
         fs::create_dir_all(&root).unwrap();
@@ -52,14 +71,16 @@ impl Node {
             .collect();
         Self {
             name: name.into(),
+            runtime: root.join("run"),
             root,
             addresses,
             daemon: None,
             environment: Vec::new(),
-            program: env!("CARGO_BIN_EXE_quorate").into(),
+            program: built_program(),
         }
     }
 
+    /// Runs a verb, whatever its exit code.
     pub fn quorate(&self, arguments: &[&str]) -> Output {
         self.command(arguments)
             .stdin(Stdio::null())
@@ -69,26 +90,45 @@ impl Node {
 
     /// The same with something on standard input.
     pub fn quorate_reads(&self, arguments: &[&str], input: &str) -> Output {
+        self.output(arguments, input).unwrap()
+    }
+
+    fn output(&self, arguments: &[&str], input: &str) -> std::io::Result<Output> {
         let mut verb = self
             .command(arguments)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
-            .spawn()
-            .unwrap();
+            .spawn()?;
         // A verb that ends without reading has its reason, which the caller sees.
         let _ = verb.stdin.take().unwrap().write_all(input.as_bytes());
-        verb.wait_with_output().unwrap()
+        verb.wait_with_output()
     }
 
+    /// Runs a verb once, and returns its output or its error.
+    pub fn ask(&self, arguments: &[&str], input: &str) -> Result<String, String> {
+        let failed = |why: &str| format!("`quorate {}` on {}: {why}", arguments[0], self.name);
+        let output = self.output(arguments, input);
+        let output = output.map_err(|error| failed(&error.to_string()))?;
+        match output.status.success() {
+            true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+            false => Err(failed(&String::from_utf8_lossy(&output.stderr))),
+        }
+    }
+
+    /// `quorate` on this node.
     pub fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(&self.program);
+        let mut command = self.on_node(Command::new(&self.program));
+        command.args(arguments);
         command
-            .args(arguments)
+    }
+
+    fn on_node(&self, mut command: Command) -> Command {
+        command
             .env("QUORATE_CONFIG", self.root.join("etc"))
             .env("QUORATE_STATE", self.root.join("var"))
-            .env("QUORATE_RUN", self.root.join("run"))
-            .env("QUORATE_SOCKET", self.root.join("run/socket"))
+            .env("QUORATE_RUN", &self.runtime)
+            .env("QUORATE_SOCKET", self.runtime.join("socket"))
             .envs(self.environment.iter().copied());
         command
     }
@@ -138,63 +178,57 @@ impl Node {
             .to_owned()
     }
 
+    /// The arguments of `init` or `join`, followed by this node's name and addresses.
+    pub fn with_identity<'a>(&'a self, arguments: &[&'a str]) -> Vec<&'a str> {
+        let [first, second] = [&self.addresses[0], &self.addresses[1]];
+        let identity = [
+            "--name",
+            &self.name,
+            "--address",
+            first,
+            "--address",
+            second,
+        ];
+        [arguments, &identity].concat()
+    }
+
+    /// Founds a cluster.
     pub fn init(&self) {
-        let [first, second] = [&self.addresses[0], &self.addresses[1]];
-        self.good(&[
-            "init",
-            "--name",
-            &self.name,
-            "--address",
-            first,
-            "--address",
-            second,
-            "--detection-ms",
-            DETECTION_MS,
-        ]);
+        self.good(&self.with_identity(&["init", "--detection-ms", DETECTION_MS]));
     }
 
+    /// Tries once to join.
     pub fn join(&self, token: &str) -> Output {
-        let [first, second] = [&self.addresses[0], &self.addresses[1]];
-        self.quorate(&[
-            "join",
-            token,
-            "--name",
-            &self.name,
-            "--address",
-            first,
-            "--address",
-            second,
-        ])
+        self.quorate(&self.with_identity(&["join", token]))
     }
 
+    /// Starts its daemon.
     pub fn start(&mut self) {
+        self.spawn(self.command(&["run"]));
+    }
+
+    fn spawn(&mut self, mut daemon: Command) {
         let log = fs::File::options()
             .create(true)
             .append(true)
             .open(self.root.join("log"))
             .unwrap();
-        let daemon = Command::new(&self.program)
-            .arg("run")
-            .env("QUORATE_CONFIG", self.root.join("etc"))
-            .env("QUORATE_STATE", self.root.join("var"))
-            .env("QUORATE_RUN", self.root.join("run"))
-            .env("QUORATE_SOCKET", self.root.join("run/socket"))
-            .envs(self.environment.iter().copied())
+        daemon
             .env("QUORATE_LOG_STDERR", "1")
             .stdin(Stdio::null())
             .stdout(Stdio::null())
-            .stderr(log)
-            .spawn()
-            .unwrap();
-        self.daemon = Some(daemon);
+            .stderr(log);
+        self.daemon = Some(daemon.spawn().unwrap());
     }
 
+    /// Kills its daemon.
     pub fn kill(&mut self) {
         let mut daemon = self.daemon.take().expect("it runs");
         daemon.kill().unwrap();
         daemon.wait().unwrap();
     }
 
+    /// Sends its daemon a signal, such as `-STOP`.
     pub fn signal(&self, signal: &str) {
         let pid = self.daemon.as_ref().expect("it runs").id().to_string();
         assert!(
@@ -225,32 +259,38 @@ impl Node {
         }
     }
 
+    /// What its daemons have logged.
     pub fn log(&self) -> String {
         fs::read_to_string(self.root.join("log")).unwrap_or_default()
     }
 
+    /// `quorate status` as JSON.
     pub fn status(&self) -> Option<Value> {
         serde_json::from_slice(&self.quorate(&["status", "--json"]).stdout).ok()
     }
 
     /// Waits until its status is as wanted.
     pub fn until(&self, what: &str, wanted: impl Fn(&Value) -> bool) -> Value {
+        self.wait_for(what, wanted)
+            .unwrap_or_else(|error| panic!("{error}"))
+    }
+
+    /// The same, with an error after [`LIMIT`].
+    pub fn wait_for(&self, what: &str, wanted: impl Fn(&Value) -> bool) -> Result<Value, String> {
         let begun = Instant::now();
         loop {
-            let status = self.status();
-            if let Some(status) = status.clone().filter(&wanted) {
-                return status;
+            match self.status() {
+                Some(status) if wanted(&status) => return Ok(status),
+                status if begun.elapsed() > LIMIT => {
+                    let (name, log) = (&self.name, self.log());
+                    return Err(format!("{name} never saw {what}: {status:?}\n{log}"));
+                }
+                _ => std::thread::sleep(Duration::from_millis(50)),
             }
-            assert!(
-                begun.elapsed() < LIMIT,
-                "{} never saw {what}: {status:?}\n{}",
-                self.name,
-                self.log()
-            );
-            std::thread::sleep(Duration::from_millis(50));
         }
     }
 
+    /// Waits until it has quorum, and this many nodes are online.
     pub fn sees_online(&self, count: usize) -> Value {
         self.until(&format!("{count} nodes online"), |s| {
             s["has_quorum"] == true && online(s).len() == count
@@ -322,6 +362,7 @@ impl Drop for Node {
     }
 }
 
+/// The nodes that are online.
 pub fn online(status: &Value) -> Vec<&str> {
     let nodes = status["nodes"]
         .as_array()
@@ -340,6 +381,7 @@ fn voters(status: &Value) -> usize {
     nodes.filter(|n| n["is_learner"] == false).count()
 }
 
+/// A node's state, or `absent`.
 pub fn state_of<'a>(status: &'a Value, name: &str) -> &'a str {
     let nodes = status["nodes"]
         .as_array()
@@ -414,44 +456,25 @@ pub fn start_after(node: &mut Node, script: &str) -> bool {
         .status()
         .is_ok_and(|s| s.success())
     {
-        eprintln!("SKIPPED: this test needs root and mount namespaces");
+        skip("this test needs root and mount namespaces");
         return false;
     }
-    let log = fs::File::options()
-        .create(true)
-        .append(true)
-        .open(node.root.join("log"))
-        .unwrap();
     let script = format!(
         "set -e; cd '{}'; {script}; exec \"$0\" run",
         node.root.display()
     );
-    let daemon = Command::new("unshare")
-        .args([
-            "--mount",
-            "sh",
-            "-c",
-            &script,
-            env!("CARGO_BIN_EXE_quorate"),
-        ])
-        .env("QUORATE_CONFIG", node.root.join("etc"))
-        .env("QUORATE_STATE", node.root.join("var"))
-        .env("QUORATE_RUN", node.root.join("run"))
-        .env("QUORATE_SOCKET", node.root.join("run/socket"))
-        .env("QUORATE_LOG_STDERR", "1")
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(log)
-        .spawn()
-        .unwrap();
-    node.daemon = Some(daemon);
+    let mut daemon = node.on_node(Command::new("unshare"));
+    daemon
+        .args(["--mount", "sh", "-c", &script])
+        .arg(&node.program);
+    node.spawn(daemon);
     true
 }
 
 /// A configuration of one resource that every host can run, or nothing where the agent is not installed.
 pub fn one_resource(root: &Path) -> Option<PathBuf> {
     if !Path::new("/usr/lib/ocf/resource.d/heartbeat/Dummy").exists() {
-        eprintln!("SKIPPED: this test needs the package resource-agents");
+        skip("this test needs the package resource-agents");
         return None;
     }
     let state = root.join("d1.state");
@@ -465,6 +488,7 @@ pub fn one_resource(root: &Path) -> Option<PathBuf> {
     Some(file)
 }
 
+/// The node of a resource that is started on exactly one.
 pub fn where_is(status: &Value, resource: &str) -> Option<String> {
     let resources = status["resources"].as_array()?;
     let active = resources.iter().find(|r| r["id"] == resource)?["active"].as_array()?;
