@@ -1,7 +1,6 @@
 //! Installs what the lab, the agents and the tests need: Debian packages, without starting their daemons, and a client from PyPI.
 
 use std::fs;
-use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
@@ -28,9 +27,6 @@ pub const CONSOLE_PACKAGES: [&str; 9] = [
 
 /// Salt is not in Debian 12.
 const SALT: &str = "salt==3008.4";
-
-/// Packages for the test of a watchdog in a virtual machine.
-pub const GUEST_PACKAGES: [&str; 2] = ["qemu-system-x86", "xz-utils"];
 
 /// Packages for the test of PostgreSQL. Its agent depends on Pacemaker.
 pub const POSTGRESQL_PACKAGES: [&str; 2] = ["postgresql", "resource-agents-paf"];
@@ -88,6 +84,13 @@ pub fn python_environment(name: &str, packages: &[&str], program: &str) -> Resul
         .ok_or_else(|| format!("`pip install {}` failed", packages.join(" ")))
 }
 
+/// Installs what a lab of virtual machines needs. A conflict with an installed QEMU then costs only the tests that use one.
+pub fn ensure_virtual_machines() {
+    if let Err(problem) = ensure(&VM_PACKAGES) {
+        eprintln!("WARNING: the tests in virtual machines will be skipped: {problem}");
+    }
+}
+
 /// Installs Salt for a test that is skipped without it.
 pub fn ensure_salt() {
     if let Err(problem) = python_environment("salt", &[SALT], "salt-call") {
@@ -108,84 +111,6 @@ pub fn ensure_lint_tools() {
             );
         }
     }
-}
-
-/// Unpacks Debian's kernel into a directory, without installing it: a machine that boots another one by that has not been asked.
-const KERNEL: &str = r#"
-set -e
-cd "$1"
-package=$(apt-cache depends linux-image-amd64 | sed -n 's/^ *Depends: //p' | head -n 1)
-apt-get download -q "$package"
-dpkg-deb -x "$package"_*.deb .
-cp boot/vmlinuz-* vmlinuz
-cp lib/modules/*/kernel/drivers/watchdog/watchdog.ko lib/modules/*/kernel/drivers/watchdog/i6300esb.ko .
-rm -r ./*.deb boot lib usr
-"#;
-
-/// Makes sure that `guest-kernel` of the target directory has a kernel for the test of a watchdog, which is skipped without.
-pub fn ensure_guest_kernel() {
-    if let Err(problem) = ensure(&GUEST_PACKAGES).and_then(|()| guest_kernel()) {
-        eprintln!("WARNING: the test with a real watchdog will be skipped: {problem}");
-    }
-}
-
-fn guest_kernel() -> Result<(), String> {
-    let directory = target().join("guest-kernel");
-    let note = directory.join("INSTALLED");
-    if note.exists() {
-        return Ok(());
-    }
-    println!("unpacking a kernel for virtual machines");
-    let _ = fs::remove_dir_all(&directory);
-    let failed = |error| {
-        format!(
-            "cannot unpack a kernel into {}: {error}",
-            directory.display()
-        )
-    };
-    fs::create_dir_all(&directory).map_err(failed)?;
-    let status = Command::new("sh")
-        .args(["-c", KERNEL, "sh"])
-        .arg(&directory)
-        .stdin(Stdio::null())
-        .status()
-        .map_err(failed)?;
-    if !status.success() {
-        return Err(
-            "Debian's linux-image-amd64 cannot be downloaded; `apt-get update` may help".to_owned(),
-        );
-    }
-    let image = fs::read(directory.join("vmlinuz")).map_err(failed)?;
-    let kernel = decompressed(&image).ok_or("the kernel's image is in a form that is not known")?;
-    fs::write(directory.join("vmlinux"), kernel).map_err(failed)?;
-    fs::write(&note, "").map_err(failed)
-}
-
-/// The kernel itself: an emulated processor would take half a minute for this (`Documentation/x86/boot.rst`).
-fn decompressed(image: &[u8]) -> Option<Vec<u8>> {
-    let number = |at: usize| {
-        let bytes = image.get(at..at + 4)?.try_into().ok()?;
-        usize::try_from(u32::from_le_bytes(bytes)).ok()
-    };
-    let setup_sectors = usize::from(*image.get(0x1f1)?);
-    let from = (setup_sectors + 1) * 512 + number(0x248)?;
-    let packed = image.get(from..from + number(0x24c)?)?;
-    let mut xz = Command::new("xz")
-        .args(["--decompress", "--stdout", "--single-stream"])
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .ok()?;
-    let mut input = xz.stdin.take()?;
-    let output = std::thread::scope(|scope| {
-        // What follows the stream, its size, is not read.
-        scope.spawn(move || input.write_all(packed));
-        xz.wait_with_output()
-    });
-    output
-        .ok()
-        .map(|output| output.stdout)
-        .filter(|kernel| kernel.starts_with(b"\x7fELF"))
 }
 
 /// Where cargo builds.

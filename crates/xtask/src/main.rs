@@ -84,7 +84,7 @@ fn install(peer: bool) -> ExitCode {
     match install::ensure(&packages) {
         Ok(()) => {
             install::ensure_token_client();
-            install::ensure_guest_kernel();
+            install::ensure_virtual_machines();
             ExitCode::SUCCESS
         }
         Err(problem) => {

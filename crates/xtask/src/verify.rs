@@ -82,7 +82,7 @@ pub fn test(arguments: &Test) -> ExitCode {
     }
     install::ensure_token_client();
     if arguments.all {
-        install::ensure_guest_kernel();
+        install::ensure_virtual_machines();
         install::ensure_salt();
     }
     install::ensure_lint_tools();

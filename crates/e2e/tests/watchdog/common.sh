@@ -16,6 +16,3 @@ begin() {
     systemctl start quorate
     tell "armed by the daemon: $(cat $device/state)"
 }
-
-insmod /guest/watchdog.ko
-insmod /guest/i6300esb.ko

@@ -1,25 +1,36 @@
 //! What decision 0053 promises, by a real kernel with a (virtual) watchdog card, under a real service manager: who is killed for good or hangs
 //! is reset; who is started again at once, or was stopped in good order, is not.
 
-mod machine;
+#[path = "../common/mod.rs"]
+mod common;
+mod guest;
 
-use machine::{Machine, Parts};
-
-/// Without an emulator or a kernel these tests say loudly that they proved nothing.
-fn parts(name: &str) -> Option<Parts> {
-    Parts::find()
-        .inspect_err(|why| eprintln!("SKIPPED: {name}: {why}"))
-        .ok()
-}
+use quorate_lab::{Lab, LabOptions};
+use quorate_testing::skip;
 
 #[test]
 fn a_real_watchdog_resets_who_dies_or_hangs_and_nobody_else() {
-    let Some(parts) = parts("a_real_watchdog_resets_who_dies_or_hangs_and_nobody_else") else {
-        return;
+    let Some(program) = &common::program() else {
+        return skip("build the program first (cargo build -p quorate)");
+    };
+    let mut options = LabOptions::new("test-watchdog", &["facts", "life"]);
+    options.is_vm = true;
+    let lab = match Lab::up(&options) {
+        Err(error) if error.is_about_the_machine() => return skip(error),
+        other => other.unwrap(),
     };
     // Both wait most of the time.
-    let [facts, life] = ["facts", "life"].map(|script| Machine::start(&parts, script));
-    let (facts, life) = (facts.ended(), life.ended());
+    let [facts, life] = std::thread::scope(|scope| {
+        [
+            ("facts", include_str!("facts.sh")),
+            ("life", include_str!("life.sh")),
+        ]
+        .map(|(name, script)| {
+            let host = lab.host(name).unwrap();
+            scope.spawn(move || guest::run_until_reset(host, program, script))
+        })
+        .map(|thread| thread.join().unwrap())
+    });
     assert_eq!(
         facts.told,
         [
