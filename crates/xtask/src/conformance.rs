@@ -7,17 +7,12 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-/// Where the recorded cases are.
-pub const DATA: &str = "../shared/conformance";
+use quorate_testing::Data;
+
 /// The page that lists the differing cases.
 const REFERENCE: &str = "docs/reference/scheduler.md";
 /// The heading of that list.
 const HEADING: &str = "## Recorded cases that differ";
-
-/// Whether the recorded cases are there.
-pub fn has_cases() -> bool {
-    Path::new(DATA).join("decisions.py").exists()
-}
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -30,11 +25,10 @@ pub struct Conformance {
 impl Conformance {
     /// Runs the scorer.
     pub fn run(self) -> ExitCode {
-        if !has_cases() {
-            println!("SKIPPED: the recorded cases are not there ({DATA})");
+        let Some(data) = Data::Conformance.or_skip() else {
             return ExitCode::SUCCESS;
-        }
-        match self.judge() {
+        };
+        match self.judge(&data) {
             Ok(()) => ExitCode::SUCCESS,
             Err(problem) => {
                 eprintln!("error: {problem}");
@@ -43,8 +37,8 @@ impl Conformance {
         }
     }
 
-    fn judge(&self) -> Result<(), String> {
-        let report = score()?;
+    fn judge(&self, data: &Path) -> Result<(), String> {
+        let report = score(data)?;
         let is_total = |line: &&str| !line.starts_with("FAIL ") && !line.starts_with(' ');
         for line in report.lines().filter(|line| self.verbose || is_total(line)) {
             println!("{line}");
@@ -70,7 +64,7 @@ impl Conformance {
 }
 
 /// The scorer's report on all cases.
-fn score() -> Result<String, String> {
+fn score(data: &Path) -> Result<String, String> {
     let built = Command::new(env!("CARGO"))
         .args(["build", "-q", "--example", "simulate"])
         .status();
@@ -81,7 +75,7 @@ fn score() -> Result<String, String> {
     let command =
         format!("{target}/debug/examples/simulate --cib {{xml}} {{args}} --graph {{graph}}");
     let output = Command::new("python3")
-        .arg(Path::new(DATA).join("decisions.py"))
+        .arg(data.join("decisions.py"))
         .args(["--verbose", "--cmd", &command])
         .output()
         .map_err(|error| format!("cannot run python3: {error}"))?;

@@ -4,8 +4,10 @@ use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
 use std::time::Instant;
 
+use quorate_testing::Data;
+
 use crate::runner::{self, Told};
-use crate::{conformance, install, sim};
+use crate::{install, sim};
 
 /// Seeds of the simulator that no change may break.
 const SEEDS: &str = "0..400";
@@ -154,7 +156,8 @@ pub fn test(arguments: &Test) -> ExitCode {
         ]);
         before.count(step("shared disks in virtual machines", storage));
     }
-    if conformance::has_cases() {
+    let has_cases = Data::Conformance.find().is_some();
+    if has_cases {
         before.count(step("recorded decisions", cargo(&["xtask", "conformance"])));
     }
     println!("== tests");
@@ -163,10 +166,9 @@ pub fn test(arguments: &Test) -> ExitCode {
     took("tests", begun);
     told.passed += before.passed;
     told.failed += before.failed;
-    if !conformance::has_cases() {
-        let why = format!("the recorded cases are not there ({})", conformance::DATA);
-        told.skipped
-            .insert(why, vec!["all recorded decisions".to_owned()]);
+    if !has_cases {
+        let tests = told.skipped.entry(Data::Conformance.absence()).or_default();
+        tests.push("all recorded decisions".to_owned());
     }
     if arguments.strict {
         told.allow_expected_only();

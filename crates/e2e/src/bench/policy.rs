@@ -11,8 +11,6 @@ use serde_json::{Value, json};
 use super::median;
 use crate::program::{self, Profile};
 
-/// Where the public cases and the generator are, if they are there.
-const DATA: &str = "../shared/conformance";
 /// The peer; sizes beyond these seconds are left out unless `--full`.
 const PEER: &str = "crm_simulate";
 /// Longest that the peer may take for one input, seconds.
@@ -141,11 +139,9 @@ impl Policy {
     /// # Errors
     /// What is missing or failed, for the user.
     pub fn measure(&self) -> Result<(), String> {
-        let data = Path::new(DATA);
-        if !data.join("gen_big.py").exists() {
-            println!("SKIPPED: the recorded cases and the generator are not there ({DATA})");
+        let Some(data) = &quorate_testing::Data::Conformance.or_skip() else {
             return Ok(());
-        }
+        };
         let programs = Programs {
             quorate: match &self.program {
                 Some(program) => program.clone(),

@@ -13,7 +13,6 @@ use quorate_scheduler::plan::ActionKind;
 use quorate_scheduler::{Options, schedule};
 
 use super::{NOW, element, happen, make, range};
-use crate::conformance::DATA;
 use crate::dice::Dice;
 
 /// A cluster that needs more transitions than this counts as one that never settles.
@@ -67,11 +66,7 @@ impl Upgrade {
     }
 
     fn examine_all(&self, scratch: &Path, tally: &mut Tally) -> std::io::Result<()> {
-        let recorded = std::fs::read_dir(Path::new(DATA).join("cases/xml"));
-        let recorded = recorded.into_iter().flatten().flatten();
-        let mut files: Vec<PathBuf> = recorded.map(|entry| entry.path()).collect();
-        files.sort();
-        for file in files {
+        for file in quorate_testing::recorded_cibs().unwrap_or_default() {
             let name = file.file_stem().unwrap_or_default().to_string_lossy();
             self.examine(&name, std::fs::read_to_string(&file)?, scratch, tally)?;
         }
