@@ -1,6 +1,6 @@
 //! The one driver of all scenarios. It injects a fault, has the clients measured, repairs the fault and judges the recovery.
 //!
-//! A [`Plan`] says which hosts a scenario needs and which faults it runs, and sets it up. The resulting [`Scenario`] is a service under
+//! A `Plan` says which hosts a scenario needs and which faults it runs, and sets it up. The resulting [`Scenario`] is a service under
 //! load, with its checks. The demo, the soak, the benchmarks and the tests differ only in the faults that they choose and in what they print.
 
 mod plan;
