@@ -1,5 +1,6 @@
 //! What the fence devices of a node read of its power.
 
+use std::fmt;
 use std::time::Duration;
 
 use quorate_core::api::admin::{Reader, Request, Response};
@@ -14,13 +15,45 @@ use crate::error::{Error, ErrorCode, Exit, Result};
 /// For what comes on top of the devices' own time: their queue, the way to another node.
 const MARGIN: Duration = Duration::from_secs(60);
 
+/// The power of a node, as a fence device reads it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Power {
+    /// It is on.
+    On,
+    /// It is off.
+    Off,
+    /// It is not known, for this reason.
+    Unknown(String),
+}
+
+impl From<&str> for Power {
+    /// Reads the daemon's answer.
+    fn from(answer: &str) -> Self {
+        match answer {
+            "on" => Self::On,
+            "off" => Self::Off,
+            why => Self::Unknown(why.to_owned()),
+        }
+    }
+}
+
+impl fmt::Display for Power {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.pad(match self {
+            Self::On => "on",
+            Self::Off => "off",
+            Self::Unknown(why) => why,
+        })
+    }
+}
+
 /// What one device reads.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reading {
     /// The device's id.
     pub device: String,
-    /// `on`, `off`, or why that is not known.
-    pub state: String,
+    /// What it reads.
+    pub state: Power,
     /// Where it was asked; a daemon of an earlier version does not say.
     pub reader: Reader,
 }
@@ -42,9 +75,9 @@ pub fn read(context: &Context, state: &ClusterState, node: &NodeName) -> Result<
     let readers = readers
         .into_iter()
         .chain(std::iter::repeat(Reader::default()));
-    let reading = |((device, state), reader)| Reading {
+    let reading = |((device, state), reader): ((String, String), Reader)| Reading {
         device,
-        state,
+        state: state.as_str().into(),
         reader,
     };
     Ok(states.into_iter().zip(readers).map(reading).collect())
@@ -58,7 +91,7 @@ pub(crate) fn says_on<'a>(state: &ClusterState, readings: &'a [Reading]) -> Opti
             .iter()
             .any(|device| device.id == id && device.unfences)
     };
-    let mut on = readings.iter().filter(|reading| reading.state == "on");
+    let mut on = readings.iter().filter(|reading| reading.state == Power::On);
     on.find(|reading| !guards_disk(&reading.device))
         .map(|reading| reading.device.as_str())
 }
@@ -88,13 +121,13 @@ pub fn heard(
             way_out(device),
         ));
     }
-    let off = readings.iter().find(|reading| reading.state == "off");
+    let off = readings.iter().find(|reading| reading.state == Power::Off);
     if let Some(Reading { device, .. }) = off {
         return Ok(format!(
             "Fence device {device} also reports that {node} is off."
         ));
     }
-    let silent = readings.iter().filter(|reading| reading.state != "on");
+    let silent = readings.iter().filter(|reading| reading.state != Power::On);
     let why = silent.map(|reading| format!("{}: {}", reading.device, reading.state));
     let why = match why.collect::<Vec<_>>().join("; ") {
         why if why.is_empty() => why,
@@ -123,7 +156,7 @@ primitive disk stonith:fence_scsi params pcmk_host_list=n1 meta provides=unfenci
         let state = ClusterState::decode(&state.encode()).unwrap();
         let reading = |device: &str, state: &str| Reading {
             device: device.to_owned(),
-            state: state.to_owned(),
+            state: state.into(),
             reader: quorate_core::api::admin::Reader::default(),
         };
         let said = |readings| match heard(&state, &n1, readings, &|_| String::new()) {

@@ -9,6 +9,7 @@ use quorate_model::crm::MASK;
 use quorate_scheduler::converge::is_empty;
 use quorate_scheduler::plan::Plan;
 use quorate_status::picture::{Picture, ResourceLine};
+use quorate_status::resources::Kind;
 
 use crate::context::Context;
 use crate::error::{Exit, Result};
@@ -86,7 +87,11 @@ fn tell(
     is_first: bool,
 ) -> bool {
     let mut has_changed = false;
-    for resource in picture.resources.iter().filter(|r| r.kind == "primitive") {
+    for resource in picture
+        .resources
+        .iter()
+        .filter(|r| r.kind == Kind::Primitive)
+    {
         let now = words(resource);
         let before = shown.insert(resource.id.clone(), now.clone());
         has_changed |= before.as_ref() != Some(&now);

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use quorate_client::clock;
-use quorate_status::picture::{Active, NodeLine, Picture, ResourceLine};
+use quorate_status::picture::{Active, NodeLine, NodeState, Picture, ResourceLine};
 use quorate_status::report::{Report, Section};
+use quorate_status::resources::Kind;
 use quorate_status::treatment::{Management, in_parentheses};
 
 use super::crm_mon_parts;
@@ -57,14 +58,14 @@ pub fn simple(report: &Report<'_>) -> String {
     if !warnings.is_empty() {
         return format!("CLUSTER WARN: {}\n", warnings.join(" "));
     }
-    let count = |state: &str| {
+    let count = |state: NodeState| {
         picture
             .nodes
             .iter()
             .filter(|node| node.state == state)
             .count()
     };
-    let (standby, maintenance) = (count("standby"), count("maintenance"));
+    let (standby, maintenance) = (count(NodeState::Standby), count(NodeState::Maintenance));
     let plural =
         |count: usize, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
     let parts = [
@@ -189,7 +190,12 @@ fn notes(resource: &ResourceLine, management: Management) -> String {
 }
 
 fn node_state(node: &NodeLine) -> String {
-    node.state.clone() + &in_parentheses(&node.mode_remarks())
+    node.state.to_string() + &in_parentheses(&node.mode_remarks())
+}
+
+/// Whether this state is all there is to say about a node.
+fn is_only(node: &NodeLine, state: NodeState) -> bool {
+    node.state == state && node.mode_remarks().is_empty()
 }
 
 fn stopped(resource: &ResourceLine) -> String {
@@ -199,7 +205,10 @@ fn stopped(resource: &ResourceLine) -> String {
 
 fn inactive_list(out: &mut String, picture: &Picture) {
     put!(out, "\nInactive Resources:");
-    let primitives = picture.resources.iter().filter(|r| r.kind == "primitive");
+    let primitives = picture
+        .resources
+        .iter()
+        .filter(|r| r.kind == Kind::Primitive);
     for resource in primitives.filter(|r| r.active.is_empty()) {
         put!(out, "  * {}", stopped(resource));
     }
@@ -246,7 +255,7 @@ fn role(active: &Active) -> String {
     if active.shows_as_failed() {
         text.push_str("FAILED ");
     }
-    text.push_str(&active.role);
+    text.push_str(&active.role.to_string());
     if active.is_uncertain {
         text.push_str(" (UNCLEAN)");
     }
@@ -269,13 +278,13 @@ fn node_list(out: &mut String, picture: &Picture) {
     for node in picture
         .nodes
         .iter()
-        .filter(|n| !matches!(node_state(n).as_str(), "online" | "OFFLINE"))
+        .filter(|n| !is_only(n, NodeState::Online) && !is_only(n, NodeState::Offline))
     {
         put!(out, "  * Node {}: {}", node.name, node_state(node));
     }
     for (word, names) in [
-        ("Online", pick(|n| node_state(n) == "online")),
-        ("OFFLINE", pick(|n| node_state(n) == "OFFLINE")),
+        ("Online", pick(|n| is_only(n, NodeState::Online))),
+        ("OFFLINE", pick(|n| is_only(n, NodeState::Offline))),
     ] {
         if !names.is_empty() {
             put!(out, "  * {word}: [ {} ]", names.join(" "));
@@ -299,12 +308,12 @@ pub fn resource_list(out: &mut String, report: &Report<'_>) {
     for (resource, prefix) in lines(&report.picture) {
         let indent = "  ".repeat(resource.depth + 1);
         match resource.kind {
-            "primitive" if resource.active.is_empty() => {
+            Kind::Primitive if resource.active.is_empty() => {
                 if selection.inactive {
                     put!(out, "{indent}* {}", stopped(resource));
                 }
             }
-            "primitive" => {
+            Kind::Primitive => {
                 for active in resource
                     .active
                     .iter()
@@ -328,8 +337,8 @@ pub fn resource_list(out: &mut String, report: &Report<'_>) {
 
 fn header(resource: &ResourceLine) -> String {
     let kind = match resource.kind {
-        "group" => "Resource Group",
-        "clone" => "Clone Set",
+        Kind::Group => "Resource Group",
+        Kind::Clone => "Clone Set",
         _ => "Container bundle",
     };
     format!(
@@ -342,7 +351,7 @@ fn header(resource: &ResourceLine) -> String {
 /// Each group and clone with the numbers of what is in it, then what stands alone.
 fn brief_list(out: &mut String, report: &Report<'_>) {
     let (picture, shape) = (&report.picture, report.selection);
-    let is_primitive = |line: &ResourceLine| line.kind == "primitive";
+    let is_primitive = |line: &ResourceLine| line.kind == Kind::Primitive;
     let (alone, inside): (Vec<&ResourceLine>, Vec<&ResourceLine>) = picture
         .resources
         .iter()

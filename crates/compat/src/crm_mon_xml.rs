@@ -4,9 +4,11 @@
 use quorate_client::clock;
 use quorate_core::state::{OpRecord, Presence};
 use quorate_scheduler::pacemaker::{self, Section as Attributes};
+use quorate_status::activity::Role;
 use quorate_status::instances::{self, Item};
-use quorate_status::picture::{Failure, NodeLine, Picture};
+use quorate_status::picture::{Failure, NodeLine, NodeState, Picture};
 use quorate_status::report::{History, Report, Section};
+use quorate_status::resources::Kind;
 use quorate_status::treatment::{Ban, Ticket};
 
 use super::fence_events::{self, FenceEvent};
@@ -149,7 +151,7 @@ fn node(report: &Report<'_>, line: &NodeLine, running: usize) -> Element {
         .with("standby", modes.is_standby)
         .with("standby_onfail", modes.is_standby_on_fail)
         .with("maintenance", modes.is_maintenance)
-        .with("pending", line.state == "pending")
+        .with("pending", line.state == NodeState::Pending)
         .with("unclean", line.is_unclean)
         .with("health", modes.health)
         .with("shutdown", modes.is_shutting_down)
@@ -175,7 +177,7 @@ pub fn resource(report: &Report<'_>, item: &Item<'_>) -> Option<Element> {
     let management = item.management();
     let collective = |name| Element::new(name).with("id", &item.id);
     let element = match line.kind {
-        "primitive" => {
+        Kind::Primitive => {
             let is_shown = item.active.is_empty()
                 || item
                     .active
@@ -183,11 +185,11 @@ pub fn resource(report: &Report<'_>, item: &Item<'_>) -> Option<Element> {
                     .any(|active| report.shows_node(&active.node));
             return is_shown.then(|| primitive(&report.picture, item));
         }
-        "group" => collective("group")
+        Kind::Group => collective("group")
             .with("number_resources", item.children.len())
             .with("managed", management.is_managed)
             .with("disabled", item.is_held_back()),
-        "clone" => collective("clone")
+        Kind::Clone => collective("clone")
             .with("multi_state", line.is_promotable)
             .with("unique", line.is_unique)
             .with("managed", management.is_managed)
@@ -220,7 +222,7 @@ fn primitive(picture: &Picture, item: &Item<'_>) -> Element {
     let target_role = line
         .restrictions
         .target_role
-        .filter(|role| *role != "Promoted");
+        .filter(|role| *role != Role::Promoted);
     let nodes = item.active.iter().map(|active| {
         Element::new("node")
             .with("name", &active.node)
@@ -230,7 +232,7 @@ fn primitive(picture: &Picture, item: &Item<'_>) -> Element {
     Element::new("resource")
         .with("id", &item.id)
         .with("resource_agent", &line.spec)
-        .with("role", first.map_or("Stopped", |active| &active.role))
+        .with("role", first.map_or(Role::Stopped, |active| active.role))
         .maybe("target_role", target_role)
         .with("active", first.is_some())
         .with("orphaned", item.is_orphan)
@@ -239,7 +241,7 @@ fn primitive(picture: &Picture, item: &Item<'_>) -> Element {
         .with("failed", item.is_failed())
         .with("failure_ignored", management.is_failure_ignored)
         .with("nodes_running_on", item.active.len())
-        .maybe("pending", first.and_then(|active| active.pending.as_ref()))
+        .maybe("pending", first.and_then(|active| active.pending))
         .maybe("locked_to", line.restrictions.locked_to.as_ref())
         .containing(nodes)
 }
@@ -289,11 +291,11 @@ fn failure(failure: &Failure) -> Element {
     Element::new("failure")
         .with("op_key", &failure.key)
         .with("node", &failure.node)
-        .with("exitstatus", &failure.result)
+        .with("exitstatus", failure.result)
         .with("exitreason", &failure.exit_reason)
         .with("exitcode", failure.rc.max(0))
         .with("call", failure.call_id)
-        .with("status", &failure.status)
+        .with("status", failure.status)
         .with("last-rc-change", clock::iso(failure.at_ms))
         .with("queued", 0)
         .with("exec", failure.took_ms)

@@ -5,7 +5,8 @@ use std::time::Duration;
 use quorate_client::connection::{self, Client, who};
 use quorate_client::context::Context;
 use quorate_client::error::Exit;
-use quorate_client::{clock, fence, power};
+use quorate_client::power::{self, Power};
+use quorate_client::{clock, fence};
 use quorate_core::api::admin::{FenceAction, Request, Response};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::devices::{self, Device};
@@ -323,12 +324,11 @@ fn query(state: &ClusterState, device: &str) -> Result<Said, Said> {
         match readings
             .into_iter()
             .find(|reading| reading.device == device)
+            .map(|reading| reading.state)
         {
-            Some(reading) if ["on", "off"].contains(&reading.state.as_str()) => {
-                return Ok(Said::nothing());
-            }
-            Some(reading) => {
-                why = reading.state;
+            Some(Power::On | Power::Off) => return Ok(Said::nothing()),
+            Some(Power::Unknown(reason)) => {
+                why = reason;
                 break;
             }
             None => {}

@@ -91,7 +91,7 @@ impl Overview {
         let picture = Picture::new(state, local);
         let newest_first = history::all(state).into_iter().rev();
         let (failovers, mut events): (Vec<_>, Vec<_>) =
-            newest_first.partition(|event| event.kind == "incident");
+            newest_first.partition(|event| event.kind == history::Kind::Incident);
         events.truncate(EVENTS_MAX);
         for event in &mut events {
             event.about.clear();
@@ -250,7 +250,7 @@ fn node(picture: &Picture, line: &NodeLine) -> Node {
             (true, true) => Health::Warning,
             (true, false) => Health::Good,
         },
-        state: line.state.clone(),
+        state: line.state.to_string(),
         // The reason for being offline is among the things that need attention.
         remarks: text::remarks(
             &NodeLine {
@@ -267,7 +267,7 @@ fn node(picture: &Picture, line: &NodeLine) -> Node {
 }
 
 fn resource(picture: &Picture, line: &ResourceLine) -> Resource {
-    let is_primitive = line.kind == "primitive";
+    let is_primitive = line.kind == resources::Kind::Primitive;
     let management = line
         .active
         .first()
@@ -299,11 +299,7 @@ fn resource(picture: &Picture, line: &ResourceLine) -> Resource {
             (false, false) if active.is_stale => " (last known state)",
             (false, false) => "",
         };
-        format!(
-            "{} on {}{note}",
-            active.pending.as_deref().unwrap_or(&active.role),
-            active.node
-        )
+        format!("{} on {}{note}", active.doing(), active.node)
     });
     let is_bad = line
         .active
@@ -333,7 +329,7 @@ fn resource(picture: &Picture, line: &ResourceLine) -> Resource {
         kind: if is_primitive {
             line.spec.clone()
         } else {
-            line.kind.to_owned()
+            line.kind.to_string()
         },
         state: match is_primitive && line.active.is_empty() {
             true => starting.map_or("Stopped".to_owned(), |node| format!("Starting on {node}")),

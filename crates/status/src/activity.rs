@@ -1,29 +1,47 @@
 //! What a node's operation history says of a resource: active or not, in which role, failed or not.
 
 use quorate_core::state::{OpRecord, ResourceRecord};
+use quorate_scheduler::resolve;
 
-/// Role of an instance on a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Role {
-    /// Not active.
-    Stopped,
-    /// Active.
-    Started,
-    /// Active, the lesser role.
-    Unpromoted,
-    /// Active, the greater role.
-    Promoted,
+named! {
+    /// Role of an instance on a node.
+    pub enum Role {
+        /// Not active.
+        Stopped = "Stopped",
+        /// Active.
+        Started = "Started",
+        /// Active, the lesser role.
+        Unpromoted = "Unpromoted",
+        /// Active, the greater role.
+        Promoted = "Promoted",
+    }
 }
 
 impl Role {
-    /// As Pacemaker names it.
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Stopped => "Stopped",
-            Self::Started => "Started",
-            Self::Unpromoted => "Unpromoted",
-            Self::Promoted => "Promoted",
+    /// The role that the scheduler reports under this name.
+    pub fn named(name: &str) -> Self {
+        match resolve::Role::parse(name).unwrap_or_default() {
+            resolve::Role::Stopped => Self::Stopped,
+            resolve::Role::Started => Self::Started,
+            resolve::Role::Unpromoted => Self::Unpromoted,
+            resolve::Role::Promoted => Self::Promoted,
         }
+    }
+}
+
+named! {
+    /// An action that has begun on an instance and has no result yet.
+    pub enum Pending {
+        /// A start.
+        Starting = "Starting",
+        /// A stop.
+        Stopping = "Stopping",
+        /// A promotion.
+        Promoting = "Promoting",
+        /// A demotion.
+        Demoting = "Demoting",
+        /// Either half of a live migration.
+        Migrating = "Migrating",
     }
 }
 
@@ -34,8 +52,8 @@ pub struct Activity {
     pub role: Role,
     /// Its last action failed.
     pub is_failed: bool,
-    /// What it is being made (`Starting`, `Stopping` ...).
-    pub pending: Option<&'static str>,
+    /// What it is being made.
+    pub pending: Option<Pending>,
 }
 
 /// Reads the history.
@@ -62,11 +80,11 @@ fn advance(activity: &mut Activity, op: &OpRecord, is_promotable: bool) {
     };
     if op.status == -1 {
         activity.pending = match op.operation.as_str() {
-            "start" => Some("Starting"),
-            "stop" => Some("Stopping"),
-            "promote" => Some("Promoting"),
-            "demote" => Some("Demoting"),
-            "migrate_to" | "migrate_from" => Some("Migrating"),
+            "start" => Some(Pending::Starting),
+            "stop" => Some(Pending::Stopping),
+            "promote" => Some(Pending::Promoting),
+            "demote" => Some(Pending::Demoting),
+            "migrate_to" | "migrate_from" => Some(Pending::Migrating),
             _ => None,
         };
         return;

@@ -13,11 +13,12 @@ use quorate_scheduler::explain::{
 };
 use quorate_scheduler::outage::back_ms;
 use quorate_scheduler::plan::{Action, ActionKind, Blocked, Placement, Reason};
-use quorate_scheduler::score;
+use quorate_scheduler::score::{self, Score};
 use quorate_scheduler::source::primitive;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
+use super::activity::Role;
 use super::cause::Cause;
 use super::history::{self, Happening};
 use super::picture::{Failure, MoveLine, Picture};
@@ -100,9 +101,9 @@ struct Part {
     id: String,
     spec: String,
     now: Vec<String>,
-    role_now: String,
+    role_now: Role,
     chosen: Option<String>,
-    role_chosen: String,
+    role_chosen: Role,
     why: Why,
     nodes: Vec<OnNode>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -112,11 +113,26 @@ struct Part {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 struct OnNode {
     node: String,
-    standing: &'static str,
-    score: Option<String>,
+    #[serde(serialize_with = "standing_word")]
+    standing: Standing,
+    #[serde(serialize_with = "score_text")]
+    score: Option<Score>,
     why: Why,
     components: Vec<Why>,
     way_out: Option<String>,
+}
+
+fn standing_word<S: Serializer>(standing: &Standing, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(match standing {
+        Standing::Chosen => "chosen",
+        Standing::Possible => "possible",
+        Standing::Forbidden => "forbidden",
+        Standing::Unavailable => "unavailable",
+    })
+}
+
+fn score_text<S: Serializer>(score: &Option<Score>, serializer: S) -> Result<S::Ok, S::Error> {
+    score.map(score::text).serialize(serializer)
 }
 
 #[derive(Debug, Clone, Serialize)]
@@ -326,9 +342,9 @@ impl Report {
 
 /// Where it runs, whatever is wished for.
 fn place(p: &Placement) -> String {
-    match (p.now.as_slice(), p.role_now) {
+    match (p.now.as_slice(), Role::named(p.role_now)) {
         ([], _) => format!("{} nowhere", p.resource),
-        (nodes, "Promoted") => format!("{} promoted on {}", p.resource, nodes.join(", ")),
+        (nodes, Role::Promoted) => format!("{} promoted on {}", p.resource, nodes.join(", ")),
         (nodes, _) => format!("{} on {}", p.resource, nodes.join(", ")),
     }
 }
@@ -364,13 +380,8 @@ fn components(all: &[Component], lines: &Lines<'_>) -> Vec<Why> {
 fn part(verdict: &Verdict, placement: &Placement, scene: &Scene<'_>) -> Part {
     let on_node = |v: &NodeVerdict| OnNode {
         node: v.node.clone(),
-        standing: match v.standing {
-            Standing::Chosen => "chosen",
-            Standing::Possible => "possible",
-            Standing::Forbidden => "forbidden",
-            Standing::Unavailable => "unavailable",
-        },
-        score: v.score.map(score::text),
+        standing: v.standing,
+        score: v.score,
         why: why(&v.reason, scene.lines),
         components: components(&v.components, scene.lines),
         way_out: v.way_out.clone(),
@@ -379,9 +390,9 @@ fn part(verdict: &Verdict, placement: &Placement, scene: &Scene<'_>) -> Part {
         id: verdict.resource.clone(),
         spec: spec(scene.cib, &verdict.primitive),
         now: placement.now.clone(),
-        role_now: placement.role_now.to_owned(),
+        role_now: Role::named(placement.role_now),
         chosen: placement.next.clone(),
-        role_chosen: placement.role_next.to_owned(),
+        role_chosen: Role::named(placement.role_next),
         why: why(&placement.reason, scene.lines),
         nodes: verdict.nodes.iter().map(on_node).collect(),
         promotion: verdict.promotion.as_ref().map(|p| Promotion {

@@ -1,9 +1,50 @@
 //! Failed calls in words: what failed alike in several places is said once.
 
+use std::fmt;
+
 use quorate_core::base::ids::base;
+use quorate_scheduler::pacemaker::{exit_word, status_word};
+use serde::{Serialize, Serializer};
 
 use super::picture::{Blocked, Failure};
 use crate::when;
+
+/// An agent's exit code. It is shown in Pacemaker's words, such as `not running`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ExitCode(pub i32);
+
+/// How a call of an agent ended. It is shown in Pacemaker's words, such as `Timed Out`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CallStatus(pub i32);
+
+impl CallStatus {
+    /// The agent exited by itself.
+    const COMPLETE: Self = Self(0);
+}
+
+impl fmt::Display for ExitCode {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.pad(exit_word(self.0))
+    }
+}
+
+impl Serialize for ExitCode {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl fmt::Display for CallStatus {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.pad(status_word(self.0))
+    }
+}
+
+impl Serialize for CallStatus {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
 
 /// One sentence for each kind of failure, in the order in which they began.
 pub fn lines(failures: &[Failure], now_ms: i64) -> Vec<String> {
@@ -63,14 +104,14 @@ pub(crate) fn add_exit_reasons(blocked: &mut [Blocked], failures: &[Failure]) {
 }
 
 fn words(failure: &Failure) -> String {
-    let is_complete = failure.status == "complete";
+    let is_complete = failure.status == CallStatus::COMPLETE;
     let code = format!("({})", failure.rc);
     if failure.exit_reason.contains(&code) {
         return failure.exit_reason.clone();
     }
     let mut words = format!("{} {code}", failure.result);
     if !is_complete {
-        words.push_str(&format!(", {}", failure.status.to_lowercase()));
+        words.push_str(&format!(", {}", failure.status.to_string().to_lowercase()));
     }
     if !failure.exit_reason.is_empty() {
         words.push_str(&format!(": {}", failure.exit_reason));

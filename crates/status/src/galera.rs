@@ -34,6 +34,22 @@ pub struct Galera {
     pub problems: Vec<Problem>,
 }
 
+named! {
+    /// What the files of a server that does not run are worth.
+    pub enum DataState {
+        /// They have a position in the cluster's history.
+        Usable = "usable",
+        /// Their position is not known.
+        Unknown = "unknown",
+        /// They are missing or may be inconsistent.
+        Zero = "zero-uuid",
+        /// They belong to another cluster.
+        Foreign = "foreign-uuid",
+        /// They have transactions that the cluster has discarded.
+        Diverged = "diverged",
+    }
+}
+
 /// A server or the arbitrator.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct MemberLine {
@@ -46,7 +62,7 @@ pub struct MemberLine {
     /// The state UUID of its data.
     pub uuid: Option<String>,
     /// What its files are worth, if it is a server that does not run.
-    pub data: Option<&'static str>,
+    pub data: Option<DataState>,
     /// The members of its last primary view.
     pub last_view: Vec<String>,
 }
@@ -58,13 +74,13 @@ fn state_name(phase: Phase) -> String {
         .to_owned()
 }
 
-fn data_name(data: Data) -> &'static str {
+fn data_state(data: Data) -> DataState {
     match data {
-        Data::At(_) => "usable",
-        Data::Unknown => "unknown",
-        Data::Zero => "zero-uuid",
-        Data::Foreign => "foreign-uuid",
-        Data::Diverged => "diverged",
+        Data::At(_) => DataState::Usable,
+        Data::Unknown => DataState::Unknown,
+        Data::Zero => DataState::Zero,
+        Data::Foreign => DataState::Foreign,
+        Data::Diverged => DataState::Diverged,
     }
 }
 
@@ -118,7 +134,7 @@ impl Galera {
                     .data
                     .get(index)
                     .filter(|_| !phase.is_running())
-                    .map(|data| data_name(*data)),
+                    .map(|data| data_state(*data)),
                 last_view: member.record.view.clone(),
             }
         };
@@ -212,7 +228,7 @@ impl Galera {
             text += &row([
                 &member.node,
                 &state_name(member.state),
-                &or_dash(member.data),
+                &or_dash(member.data.map(|it| it.to_string()).as_deref()),
                 &or_dash(member.uuid.as_deref()),
                 &or_dash(seqno.as_deref()),
                 &member.last_view.join(" "),

@@ -16,13 +16,31 @@ use crate::galera::notice::Notice;
 /// Lines of a failed call's output that are shown.
 const LAST_WORDS_MAX: usize = 10;
 
+named! {
+    /// The kinds of [`Happening`].
+    #[derive(Default)]
+    pub enum Kind {
+        /// An operator or an agent changed something.
+        #[default]
+        Change = "change",
+        /// A failure, and the steps of its recovery.
+        Incident = "incident",
+        /// A fencing, or the wait for a watchdog.
+        Fencing = "fencing",
+        /// A plan that the leader carried out.
+        Transition = "transition",
+        /// A call of an agent.
+        Operation = "operation",
+    }
+}
+
 /// One thing that happened.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub struct Happening {
     /// Unix milliseconds.
     pub at_ms: i64,
-    /// `change`, `incident`, `fencing`, `transition`, `operation`.
-    pub kind: &'static str,
+    /// Which record it comes from.
+    pub kind: Kind,
     /// The stable code of what happened.
     pub code: &'static str,
     /// The stable code of what caused a fencing or a transition.
@@ -78,7 +96,7 @@ fn change(record: &ChangeRecord) -> Option<Happening> {
     };
     Some(Happening {
         at_ms: record.wall_ms,
-        kind: "change",
+        kind: Kind::Change,
         code,
         // An earlier release may have stored an attribute's value without masks.
         text: mask_inline(&text),
@@ -103,7 +121,7 @@ fn watchdogs(state: &ClusterState) -> impl Iterator<Item = Happening> {
         };
         Some(Happening {
             at_ms: node.since_wall_ms,
-            kind: "fencing",
+            kind: Kind::Fencing,
             code,
             text,
             about: vec![name.0.clone()],
@@ -119,7 +137,7 @@ fn incident(incident: &Incident) -> Happening {
     };
     Happening {
         at_ms: incident.began_wall_ms,
-        kind: "incident",
+        kind: Kind::Incident,
         code: IncidentEvent::read(&incident.what).code(),
 
         text: IncidentEvent::read(&incident.what).to_string(),
@@ -162,7 +180,7 @@ pub(crate) fn fenced(record: &FenceRecord) -> String {
 fn fencing(record: &FenceRecord) -> Happening {
     Happening {
         at_ms: record.wall_ms,
-        kind: "fencing",
+        kind: Kind::Fencing,
         code: record.outcome.code(),
         cause: Some(FenceCause::read(&record.reason).code()),
         text: fenced(record),
@@ -214,7 +232,7 @@ fn transition(record: &TransitionRecord, is_last: bool) -> Happening {
         .map(|(what, why, way_out)| format!("BLOCKED {what}: {why} -> {way_out}"));
     Happening {
         at_ms: record.wall_ms,
-        kind: "transition",
+        kind: Kind::Transition,
         code: ending.code(),
         cause: Some(Trigger::read(&record.trigger).code()),
         text: format!(
@@ -253,7 +271,7 @@ pub fn about(list: Vec<Happening>, names: &[String]) -> Vec<Happening> {
     list.into_iter()
         .filter_map(|mut h| {
             let is_told = is_meant(&h.text);
-            if h.kind == "transition" {
+            if h.kind == Kind::Transition {
                 h.details.retain(|detail| is_meant(detail));
                 return (is_told || !h.details.is_empty()).then_some(h);
             }
@@ -269,7 +287,7 @@ pub fn operations(state: &ClusterState) -> Vec<Happening> {
         for (resource, record) in &status.resources {
             list.extend(record.operations.values().map(|one| Happening {
                 at_ms: one.changed_wall_ms,
-                kind: "operation",
+                kind: Kind::Operation,
                 code: if one.operation == "monitor" && one.interval_ms == 0 {
                     "probe"
                 } else {

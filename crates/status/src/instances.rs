@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::activity::Role;
 use super::picture::{Active, Picture, ResourceLine};
+use super::resources::Kind;
 use super::treatment::Management;
 
 /// A resource, or one instance of it.
@@ -34,7 +36,7 @@ impl<'a> Item<'a> {
     /// The primitives in it, or itself.
     pub fn primitives(&self) -> Vec<&Self> {
         match self.line.kind {
-            "primitive" => vec![self],
+            Kind::Primitive => vec![self],
             _ => self.children.iter().flat_map(Self::primitives).collect(),
         }
     }
@@ -55,7 +57,7 @@ impl<'a> Item<'a> {
     pub fn is_held_back(&self) -> bool {
         let line = self.line;
         line.is_disabled
-            || line.is_promotable && line.restrictions.target_role == Some("Unpromoted")
+            || line.is_promotable && line.restrictions.target_role == Some(Role::Unpromoted)
     }
 }
 
@@ -74,8 +76,8 @@ fn configured(picture: &Picture) -> Vec<Item<'_>> {
     let items = families
         .filter_map(<[_]>::split_first)
         .map(|(top, inside)| match top.kind {
-            "primitive" => whole(top),
-            "clone" => {
+            Kind::Primitive => whole(top),
+            Kind::Clone => {
                 let scheduled = picture.standing.resources.get(&top.id);
                 let wanted = scheduled
                     .and_then(|all| all.first())
@@ -94,7 +96,7 @@ fn whole(line: &ResourceLine) -> Item<'_> {
 /// The instances of a clone, given the lines inside it: at least `wanted`, and all that are active.
 fn copies(inside: &[ResourceLine], wanted: usize) -> Vec<Item<'_>> {
     let (group, members) = match inside {
-        [group, members @ ..] if group.kind == "group" => (Some(group), members),
+        [group, members @ ..] if group.kind == Kind::Group => (Some(group), members),
         members => (None, members),
     };
     let copies = by_copy(members, wanted)

@@ -4,6 +4,9 @@
 //! and its zone are arguments.
 #![forbid(unsafe_code)]
 
+#[macro_use]
+mod named;
+
 pub mod activity;
 mod cause;
 pub mod duration;

@@ -10,8 +10,9 @@ use quorate_model::crm::mask_inline;
 use quorate_scheduler::standing::{self, Standing};
 use serde::Serialize;
 
-use super::activity::{self, Role};
+use super::activity::{self, Pending, Role};
 use super::cause::{Attempts, Cause};
+use super::failed::{CallStatus, ExitCode};
 use super::galera::Galera;
 use super::resources::{self, Kind};
 use super::treatment::{self, Controls, Management, Modes, Restrictions};
@@ -90,13 +91,31 @@ pub struct Blocked {
     pub way_out: String,
 }
 
+named! {
+    /// How a node stands, in one word. [`Modes`] has what applies besides.
+    pub enum NodeState {
+        /// It may run resources.
+        Online = "online",
+        /// It is online, and runs no resources.
+        Standby = "standby",
+        /// It is online, and its resources are left alone.
+        Maintenance = "maintenance",
+        /// It is online, and has not yet reported what it runs.
+        Pending = "pending",
+        /// It runs nothing.
+        Offline = "OFFLINE",
+        /// It does not answer, and may still run what it held.
+        Unclean = "UNCLEAN (offline)",
+    }
+}
+
 /// A node.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct NodeLine {
     /// Its name.
     pub name: String,
-    /// `online`, `standby`, `maintenance`, `pending`, `OFFLINE`, `UNCLEAN (offline)`.
-    pub state: String,
+    /// How it stands.
+    pub state: NodeState,
     /// It is there.
     pub is_online: bool,
     /// It may still run what it held.
@@ -125,12 +144,15 @@ pub struct NodeLine {
 pub struct ResourceLine {
     /// Its id.
     pub id: String,
-    /// `primitive`, `group`, `clone`, `bundle`.
-    pub kind: &'static str,
+    /// What it is.
+    pub kind: Kind,
     /// How deep in groups and clones.
     pub depth: usize,
     /// `ocf:heartbeat:IPaddr2`.
     pub spec: String,
+    /// Its class is `stonith`.
+    #[serde(skip)]
+    pub is_fence_device: bool,
     /// Where it is active.
     pub active: Vec<Active>,
     /// The configuration wants it stopped (`target-role=Stopped`).
@@ -157,7 +179,7 @@ pub struct Active {
     /// Where.
     pub node: String,
     /// Role.
-    pub role: String,
+    pub role: Role,
     /// Whether the cluster acts on it.
     #[serde(flatten)]
     pub management: Management,
@@ -169,7 +191,7 @@ pub struct Active {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_stale: bool,
     /// What it is being made.
-    pub pending: Option<String>,
+    pub pending: Option<Pending>,
 }
 
 /// A failed action.
@@ -187,10 +209,10 @@ pub struct Failure {
     pub node: String,
     /// Exit code.
     pub rc: i32,
-    /// The code in words.
-    pub result: String,
-    /// `complete`, `timed out` ...
-    pub status: String,
+    /// The same, shown in words.
+    pub result: ExitCode,
+    /// Whether the call ran to its end.
+    pub status: CallStatus,
     /// Number of the call.
     pub call_id: i64,
     /// The agent's reason.
@@ -306,17 +328,18 @@ fn node_line(state: &ClusterState, local: &LocalView, name: &NodeName, modes: Mo
     let member = state.members.get(name);
     let view = local.peers.iter().find(|p| p.name == *name);
     let is_silent = view.is_some_and(|p| !p.has_contact) && name.0 != local.name;
-    let (word, is_online, is_unclean) = match node.presence {
-        Presence::Online if is_silent => ("UNCLEAN (offline)", false, true),
-        Presence::Online if modes.is_maintenance => ("maintenance", true, false),
-        Presence::Online if modes.is_standby => ("standby", true, false),
+    let node_state = match node.presence {
+        Presence::Online if is_silent => NodeState::Unclean,
+        Presence::Online if modes.is_maintenance => NodeState::Maintenance,
+        Presence::Online if modes.is_standby => NodeState::Standby,
         Presence::Online if !node.has_history && !member.is_some_and(|m| m.is_witness) => {
-            ("pending", true, false)
+            NodeState::Pending
         }
-        Presence::Online => ("online", true, false),
-        Presence::Lost => ("UNCLEAN (offline)", false, true),
-        Presence::Unseen => ("OFFLINE", false, false),
-        Presence::Fenced | Presence::Left | Presence::Expired => ("OFFLINE", false, false),
+        Presence::Online => NodeState::Online,
+        Presence::Lost => NodeState::Unclean,
+        Presence::Unseen | Presence::Fenced | Presence::Left | Presence::Expired => {
+            NodeState::Offline
+        }
     };
     let reason = match node.presence {
         Presence::Online if is_silent => "not responding on any link".to_owned(),
@@ -342,9 +365,9 @@ fn node_line(state: &ClusterState, local: &LocalView, name: &NodeName, modes: Mo
         .unwrap_or_default();
     NodeLine {
         name: name.0.clone(),
-        state: word.to_owned(),
-        is_online,
-        is_unclean,
+        state: node_state,
+        is_online: !matches!(node_state, NodeState::Offline | NodeState::Unclean),
+        is_unclean: node_state == NodeState::Unclean,
         is_witness: member.is_some_and(|m| m.is_witness),
         is_remote: member.is_some_and(|m| m.is_remote),
         is_learner: member.is_some_and(|m| m.role != MemberRole::Voter && !m.is_remote),
@@ -376,12 +399,7 @@ fn resource_lines(
                 Kind::Primitive => active(state, local, nodes, &line),
                 _ => Vec::new(),
             },
-            kind: match line.kind {
-                Kind::Primitive => "primitive",
-                Kind::Group => "group",
-                Kind::Clone => "clone",
-                Kind::Bundle => "bundle",
-            },
+            kind: line.kind,
             is_disabled: false,
             management: Management::default(),
             restrictions: Restrictions::default(),
@@ -390,6 +408,7 @@ fn resource_lines(
             id: line.id,
             depth: line.depth,
             spec: line.spec,
+            is_fence_device: line.is_fence_device,
         })
         .map(|line| line.treated(standing, &left))
         .collect()
@@ -422,12 +441,12 @@ fn active(
             found.push(Active {
                 id: id.clone(),
                 node: name.0.clone(),
-                role: activity.role.word().to_owned(),
+                role: activity.role,
                 management: Management::default(),
                 is_failed: activity.is_failed,
                 is_uncertain: node.is_unclean,
                 is_stale: !local.has_quorum && name.0 != local.name,
-                pending: activity.pending.map(str::to_owned),
+                pending: activity.pending,
             });
         }
     }
@@ -455,8 +474,8 @@ fn failures(state: &ClusterState) -> Vec<Failure> {
                     interval_ms: op.interval_ms,
                     node: name.0.clone(),
                     rc: op.rc,
-                    result: quorate_scheduler::pacemaker::exit_word(op.rc).to_owned(),
-                    status: quorate_scheduler::pacemaker::status_word(op.status).to_owned(),
+                    result: ExitCode(op.rc),
+                    status: CallStatus(op.status),
                     call_id: op.call_id,
                     exit_reason: mask_inline(&op.exit_reason),
                     code: quorate_core::api::reason::ExitReason::read(&op.exit_reason).code(),
@@ -599,7 +618,7 @@ fn without_majority(state: &ClusterState, local: &LocalView) -> Option<Blocked> 
 /// A fence device that should run and is given up everywhere after it failed, for a quarter of an hour at least. Of a service a plan tells
 /// whether it is about to start.
 fn runs_nowhere(line: &ResourceLine, failures: &[Failure]) -> Option<Blocked> {
-    if !line.spec.starts_with("stonith:") || line.is_disabled || !line.active.is_empty() {
+    if !line.is_fence_device || line.is_disabled || !line.active.is_empty() {
         return None;
     }
     let own: Vec<&Failure> = failures
@@ -611,7 +630,7 @@ fn runs_nowhere(line: &ResourceLine, failures: &[Failure]) -> Option<Blocked> {
     places.sort_unstable();
     places.dedup();
     let error = if last.exit_reason.is_empty() {
-        &last.result
+        &last.result.to_string()
     } else {
         &last.exit_reason
     };
@@ -631,7 +650,7 @@ fn without_a_node(
     known: &[Blocked],
 ) -> Vec<Blocked> {
     let is_down = |line: &ResourceLine| {
-        let is_service = line.kind == "primitive" && !line.spec.starts_with("stonith:");
+        let is_service = line.kind == Kind::Primitive && !line.is_fence_device;
         let is_told = known.iter().any(|b| b.what == line.id);
         is_service && line.active.is_empty() && !line.is_disabled && !is_told
     };

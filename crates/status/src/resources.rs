@@ -2,17 +2,18 @@
 
 use quorate_model::cib::{CloneChild, Configuration, Primitive, Resource};
 
-/// What a line stands for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
-    /// A primitive.
-    Primitive,
-    /// A group: its members follow.
-    Group,
-    /// A clone: what it multiplies follows.
-    Clone,
-    /// A bundle.
-    Bundle,
+named! {
+    /// What a line stands for.
+    pub enum Kind {
+        /// A primitive.
+        Primitive = "primitive",
+        /// A group: its members follow.
+        Group = "group",
+        /// A clone: what it multiplies follows.
+        Clone = "clone",
+        /// A bundle.
+        Bundle = "bundle",
+    }
 }
 
 /// One line of the tree.
@@ -26,6 +27,8 @@ pub struct Line {
     pub depth: usize,
     /// `ocf:heartbeat:IPaddr2`, for primitives.
     pub spec: String,
+    /// Its class is `stonith`.
+    pub is_fence_device: bool,
     /// It may be promoted.
     pub is_promotable: bool,
     /// It has instances on several nodes.
@@ -93,6 +96,7 @@ fn header(id: &str, kind: Kind, depth: usize) -> Line {
         kind,
         depth,
         spec: String::new(),
+        is_fence_device: false,
         is_promotable: false,
         is_cloned: false,
         is_unique: false,
@@ -125,6 +129,7 @@ fn primitive(
         kind: Kind::Primitive,
         depth,
         spec,
+        is_fence_device: source.class.as_deref() == Some("stonith"),
         is_promotable,
         is_cloned,
         is_unique: false,

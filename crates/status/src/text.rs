@@ -5,7 +5,8 @@ use std::fmt::Write as _;
 use jiff::tz::TimeZone;
 
 use super::failed;
-use super::picture::{Active, NodeLine, Picture, ResourceLine};
+use super::picture::{Active, NodeLine, NodeState, Picture, ResourceLine};
+use super::resources::Kind;
 use super::treatment::{Management, in_parentheses};
 use crate::when;
 
@@ -60,7 +61,10 @@ fn head(out: &mut String, picture: &Picture, zone: &TimeZone) {
             "MAINTENANCE: nothing is started, stopped, recovered or fenced (to end it: quorate maintenance off)"
         );
     }
-    let resting = picture.nodes.iter().filter(|n| n.state == "maintenance");
+    let resting = picture
+        .nodes
+        .iter()
+        .filter(|n| n.state == NodeState::Maintenance);
     let resting: Vec<&str> = resting.map(|n| n.name.as_str()).collect();
     if !resting.is_empty() {
         put!(
@@ -164,9 +168,9 @@ fn resources(out: &mut String, picture: &Picture) {
     let (id_width, spec_width) = (width(|r| r.id.len() + 2 * r.depth), width(|r| r.spec.len()));
     for (position, resource) in all().enumerate() {
         let id = format!("{}{}", "  ".repeat(resource.depth), resource.id);
-        if resource.kind != "primitive" {
+        if resource.kind != Kind::Primitive {
             let words = [
-                vec![resource.kind.to_owned()],
+                vec![resource.kind.to_string()],
                 words(resource, resource.management),
             ]
             .concat();
@@ -205,7 +209,7 @@ pub fn words(resource: &ResourceLine, management: Management) -> Vec<String> {
 }
 
 fn instance(active: &Active) -> String {
-    let role = active.pending.as_deref().unwrap_or(&active.role);
+    let role = active.doing();
     let mut text = format!("{role:10} {}", active.node);
     if active.shows_as_failed() {
         text.push_str("  FAILED");

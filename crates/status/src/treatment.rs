@@ -11,7 +11,8 @@ use quorate_core::state::document::is_true;
 use quorate_scheduler::standing::{Resource, Standing};
 use serde::Serialize;
 
-use super::picture::{Active, MoveLine, NodeLine, Picture, ResourceLine};
+use super::activity::Role;
+use super::picture::{Active, MoveLine, NodeLine, NodeState, Picture, ResourceLine};
 use super::resources::{Kind, Line};
 use crate::when;
 
@@ -62,7 +63,7 @@ impl Management {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Restrictions {
     /// Its `target-role`, inherited or its own.
-    pub target_role: Option<&'static str>,
+    pub target_role: Option<Role>,
     /// The node that `shutdown-lock` ties it to.
     pub locked_to: Option<String>,
     /// Tickets that it depends on and that are not granted.
@@ -79,7 +80,10 @@ impl Restrictions {
         let at_threshold = counts.filter(|(_, count)| count.is_at_threshold);
         let tickets = instances.iter().flat_map(|one| &one.missing_tickets);
         Self {
-            target_role: instances.first().and_then(|one| one.target_role),
+            target_role: instances
+                .first()
+                .and_then(|one| one.target_role)
+                .map(Role::named),
             locked_to: instances.iter().find_map(|one| one.locked_to.clone()),
             missing_tickets: tickets.cloned().collect(),
             failed_out_of: at_threshold.map(|(node, _)| node.clone()).collect(),
@@ -102,6 +106,20 @@ impl Restrictions {
     }
 }
 
+named! {
+    /// The health of a node. It is green unless there is a `node-health-strategy`.
+    #[derive(Default)]
+    pub enum Health {
+        /// Nothing is reported.
+        #[default]
+        Green = "green",
+        /// The worst health attribute is yellow.
+        Yellow = "yellow",
+        /// A health attribute is red.
+        Red = "red",
+    }
+}
+
 /// The modes of a node. They are independent of each other and of whether it is online.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Modes {
@@ -113,8 +131,8 @@ pub struct Modes {
     pub is_maintenance: bool,
     /// It is giving up its resources before it stops or leaves.
     pub is_shutting_down: bool,
-    /// `green`, or `yellow` or `red` under a `node-health-strategy`.
-    pub health: &'static str,
+    /// What its health attributes say.
+    pub health: Health,
 }
 
 /// A ticket.
@@ -203,6 +221,12 @@ impl Picture {
 }
 
 impl Active {
+    /// The word for its pending action, or else for its role.
+    pub fn doing(&self) -> String {
+        self.pending
+            .map_or_else(|| self.role.to_string(), |pending| pending.to_string())
+    }
+
     /// It has a failure that the cluster does not ignore.
     pub fn shows_as_failed(&self) -> bool {
         self.is_failed && !self.management.is_failure_ignored
@@ -262,9 +286,9 @@ impl Modes {
             is_maintenance: is_set("maintenance") || scheduled.is_maintenance,
             is_shutting_down,
             health: match scheduled.bad_health {
-                Some("RED") => "red",
-                Some(_) => "yellow",
-                None => "green",
+                Some("RED") => Health::Red,
+                Some(_) => Health::Yellow,
+                None => Health::Green,
             },
         }
     }
@@ -274,16 +298,19 @@ impl NodeLine {
     /// The modes that its `state` does not show.
     pub fn mode_remarks(&self) -> Vec<String> {
         let modes = &self.modes;
-        let health = format!("health is {}", modes.health.to_uppercase());
+        let health = format!("health is {}", modes.health.to_string().to_uppercase());
         let remarks = [
-            (modes.is_standby && self.state != "standby", "standby"),
+            (
+                modes.is_standby && self.state != NodeState::Standby,
+                "standby",
+            ),
             (modes.is_standby_on_fail, "on-fail"),
             (
-                modes.is_maintenance && self.state != "maintenance",
+                modes.is_maintenance && self.state != NodeState::Maintenance,
                 "maintenance",
             ),
             (modes.is_shutting_down && self.is_online, "shutting down"),
-            (modes.health != "green", &health),
+            (modes.health != Health::Green, &health),
         ];
         let remarks = remarks.into_iter().filter(|(applies, _)| *applies);
         remarks.map(|(_, remark)| remark.to_owned()).collect()
@@ -302,7 +329,7 @@ impl ResourceLine {
                 self.restrictions.may_run_on.insert(node.0.clone());
             }
         }
-        self.is_disabled = self.restrictions.target_role == Some("Stopped");
+        self.is_disabled = self.restrictions.target_role == Some(Role::Stopped);
         for active in &mut self.active {
             let own = instances.iter().find(|one| {
                 one.nodes.contains(&active.node) && (!self.is_unique || one.instance == active.id)
@@ -317,8 +344,8 @@ impl ResourceLine {
     /// The words that Pacemaker's tools print for this resource, or for an instance that is managed as given.
     pub fn flags(&self, management: Management) -> Vec<&'static str> {
         let role = match self.restrictions.target_role {
-            Some("Stopped") => Some("disabled"),
-            Some("Unpromoted") if self.is_promotable => Some("target-role:Unpromoted"),
+            Some(Role::Stopped) => Some("disabled"),
+            Some(Role::Unpromoted) if self.is_promotable => Some("target-role:Unpromoted"),
             _ => None,
         };
         role.into_iter().chain(management.words()).collect()
@@ -328,7 +355,7 @@ impl ResourceLine {
     pub fn remarks(&self, management: Management) -> Vec<String> {
         let maintenance = management.is_maintenance.then(|| "maintenance".to_owned());
         let restrictions = match self.kind {
-            "primitive" => self.restrictions.remarks(),
+            Kind::Primitive => self.restrictions.remarks(),
             _ => Vec::new(),
         };
         maintenance.into_iter().chain(restrictions).collect()
@@ -359,6 +386,7 @@ pub(super) fn orphans(state: &ClusterState, standing: &Standing) -> Vec<Line> {
             kind: Kind::Primitive,
             depth: 0,
             spec: agent.join(":"),
+            is_fence_device: record.class == "stonith",
             is_promotable: false,
             is_cloned: false,
             is_unique: false,

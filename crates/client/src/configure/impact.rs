@@ -14,6 +14,7 @@ use quorate_core::state::{ClusterState, devices};
 use quorate_model::cib::{Configuration, Primitive, SetKind};
 use quorate_model::times;
 use quorate_scheduler::plan::{Action, ActionKind, Plan};
+use quorate_status::activity::Role;
 use serde_json::{Value, json};
 
 use self::effects::{Affected, Step};
@@ -96,7 +97,7 @@ impl Impact {
             let promoted = placement
                 .now
                 .iter()
-                .filter(|_| placement.role_now == "Promoted");
+                .filter(|_| Role::named(placement.role_now) == Role::Promoted);
             let name = base(&placement.resource).to_owned();
             running.entry(name).or_default().extend(promoted.cloned());
         }

@@ -6,6 +6,7 @@ use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
 use quorate_core::manager::orders;
 use quorate_model::cib::{Cib, Primitive, Resource};
 use quorate_model::crm::mask_said;
+use quorate_status::activity::Role;
 use quorate_status::inputs;
 
 use super::scene::Scene;
@@ -151,7 +152,7 @@ fn check_is_safe(scene: &Scene, lineage: &Lineage<'_>, action: &str) -> Result<(
         let is_here = it.node == scene.local.name;
         match action {
             "start" => is_here == is_cloned,
-            "promote" => (is_here && is_cloned) || (!is_here && it.role == "Promoted"),
+            "promote" => (is_here && is_cloned) || (!is_here && it.role == Role::Promoted),
             "demote" => is_here && is_cloned,
             _ => false,
         }

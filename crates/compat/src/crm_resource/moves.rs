@@ -13,6 +13,7 @@ use quorate_core::base::ids::NodeName;
 use quorate_model::cib::{Constraint, Location, RulePart};
 use quorate_model::crm::OnExisting;
 use quorate_model::times;
+use quorate_status::activity::Role;
 
 use super::request;
 use super::scene::Scene;
@@ -100,8 +101,8 @@ impl Order<'_> {
     fn current_nodes(&self) -> Vec<NodeName> {
         let picture = self.scene.picture();
         let mut active = self.scene.active(&picture, self.lineage.item().id());
-        if self.is_promoted_only || active.iter().any(|it| it.role == "Promoted") {
-            active.retain(|it| it.role == "Promoted");
+        if self.is_promoted_only || active.iter().any(|it| it.role == Role::Promoted) {
+            active.retain(|it| it.role == Role::Promoted);
         }
         let nodes: BTreeSet<_> = active.iter().map(|it| NodeName(it.node.clone())).collect();
         Vec::from_iter(nodes)

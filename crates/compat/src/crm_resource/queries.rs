@@ -5,6 +5,7 @@ use quorate_core::state::OpRecord;
 use quorate_model::cib::{Primitive, Resource};
 use quorate_model::crm;
 use quorate_model::xml::write;
+use quorate_status::activity::Role;
 use quorate_status::instances;
 use quorate_status::report::{Report as Status, Section, Selection};
 
@@ -97,7 +98,7 @@ pub fn locate(scene: &Scene, is_quiet: bool) -> Result<Report, Said> {
         listed.push(node);
         let is_promoted = active
             .iter()
-            .any(|it| it.node == *node && it.role == "Promoted");
+            .any(|it| it.node == *node && it.role == Role::Promoted);
         let role = if is_promoted { " Promoted" } else { "" };
         report.text += &match is_quiet {
             true => format!("{node}\n"),
@@ -194,7 +195,7 @@ pub fn operations(scene: &Scene, is_all: bool) -> Result<Report, Said> {
             let mut active = picture.resources.iter().flat_map(|line| &line.active);
             let role = active
                 .find(|it| it.id == *id && it.node == node.0)
-                .map_or("Stopped", |it| &it.role);
+                .map_or(Role::Stopped, |it| it.role);
             let mut ops: Vec<&OpRecord> = record.operations.values().map(|op| &**op).collect();
             ops.sort_by_key(|op| op.call_id);
             ops.dedup_by_key(|op| (op.call_id, op.key.clone()));
@@ -217,7 +218,7 @@ pub fn operations(scene: &Scene, is_all: bool) -> Result<Report, Said> {
 
 fn add_operation(
     report: &mut Report,
-    (id, agent, role): (&str, &str, &str),
+    (id, agent, role): (&str, &str, Role),
     node: &str,
     op: &OpRecord,
 ) {

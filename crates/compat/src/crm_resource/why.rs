@@ -3,7 +3,7 @@
 use quorate_core::base::ids::base;
 use quorate_core::state::document::is_true;
 use quorate_core::state::facts;
-use quorate_status::picture::Picture;
+use quorate_status::picture::{NodeState, Picture};
 
 use super::scene::Scene;
 use crate::cluster::Said;
@@ -123,7 +123,7 @@ fn obstacles(scene: &Scene, picture: &Picture, lineage: &Lineage<'_>) -> Vec<Str
     let nodes = picture
         .nodes
         .iter()
-        .filter(|it| it.state != "online" && is_here(&it.name));
+        .filter(|it| it.state != NodeState::Online && is_here(&it.name));
     found.extend(nodes.map(|it| format!("Node {}: {}", it.name, it.state)));
     if scene.active(picture, id).is_empty() {
         found.push(format!(

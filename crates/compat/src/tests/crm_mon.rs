@@ -5,6 +5,7 @@ use quorate_core::api::admin::LocalView;
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::{ClusterState, Presence, TicketRecord};
 use quorate_fixtures::{NOW, bad_day, cluster, eventful, node, started};
+use quorate_status::activity::Role;
 use quorate_status::report::{Report, Section, Selection};
 
 use super::schema;
@@ -90,7 +91,7 @@ fn copies_that_are_alike_go_by_one_name_in_xml() {
         let mut lines = report.picture.resources.iter_mut();
         let copy = lines.find(|r| r.id == "ping-p").unwrap();
         copy.active[0].id = "ping-p:0".to_owned();
-        copy.active[0].role = "Promoted".to_owned();
+        copy.active[0].role = Role::Promoted;
         copy.is_unique = is_unique;
         crm_mon_xml::draw(&report)
     };

@@ -7,7 +7,7 @@ use quorate_core::state::facts::{self, Quorum};
 use quorate_core::state::{ClusterState, MemberRole};
 use quorate_model::crm::MASK;
 use quorate_scheduler::plan::{Action, ActionKind};
-use quorate_status::picture::{NodeLine, Picture};
+use quorate_status::picture::{NodeLine, NodeState, Picture};
 
 /// Refuses while anything is not as it should be: what breaks then may have nowhere to go.
 pub(super) fn must_be_well(
@@ -94,21 +94,21 @@ fn left_to_do(state: &ClusterState, local: &LocalView) -> Option<String> {
 /// A node that could take nothing over, and what to do.
 fn absent(node: &NodeLine) -> Option<(String, String)> {
     let name = &node.name;
-    let (why, way_out) = match node.state.as_str() {
-        "online" if node.is_learner => (
+    let (why, way_out) = match node.state {
+        NodeState::Online if node.is_learner => (
             "is still catching up and does not vote yet".to_owned(),
             "wait until it has caught up: quorate status --watch".to_owned(),
         ),
-        "online" => return None,
-        "standby" => (
+        NodeState::Online => return None,
+        NodeState::Standby => (
             "is in standby".to_owned(),
             format!("run `quorate online {name}`"),
         ),
-        "maintenance" => (
+        NodeState::Maintenance => (
             "is in maintenance".to_owned(),
             format!("run `quorate maintenance off {name}`"),
         ),
-        "pending" => (
+        NodeState::Pending => (
             "is joining".to_owned(),
             "wait until it is online: quorate status --watch".to_owned(),
         ),

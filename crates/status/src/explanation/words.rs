@@ -4,8 +4,11 @@ use std::fmt::Write;
 
 use jiff::tz::TimeZone;
 use quorate_model::times;
+use quorate_scheduler::explain::Standing;
+use quorate_scheduler::score::{self, INF};
 
 use super::{Because, Deciding, OnNode, Part, Report, WhatIf, Why};
+use crate::activity::Role;
 use crate::{failed, when};
 
 impl Report {
@@ -168,8 +171,8 @@ fn part_text(out: &mut String, p: &Part) {
         }
     }
     for (names, v) in told {
-        let head = if v.standing == "chosen" {
-            let role = if p.role_chosen == "Promoted" {
+        let head = if v.standing == Standing::Chosen {
+            let role = if p.role_chosen == Role::Promoted {
                 " promoted"
             } else {
                 ""
@@ -219,15 +222,13 @@ fn component_text(out: &mut String, component: &Why) {
 /// Whether a part of the score tells something that the sentence on the node has not said.
 fn says_more(on: &OnNode, component: &Why) -> bool {
     let (added, what) = component.text.split_once(' ').unwrap_or_default();
-    let forbids = added == "-INFINITY";
+    let forbids = score::parse(added) == -INF;
     match on.standing {
         // Nothing outweighs what forbids it; each reason that does must go before it may run there.
-        "forbidden" if on.score.as_deref() == Some("-INFINITY") => {
-            forbids && !on.why.text.ends_with(what)
-        }
-        "forbidden" => on.components.len() > 1,
+        Standing::Forbidden if on.score == Some(-INF) => forbids && !on.why.text.ends_with(what),
+        Standing::Forbidden => on.components.len() > 1,
         // It will be asked again when the node is back: by then only what the operator wrote stands.
-        "unavailable" => forbids && component.because_of.iter().any(|b| b.line.is_some()),
+        Standing::Unavailable => forbids && component.because_of.iter().any(|b| b.line.is_some()),
         _ => true,
     }
 }

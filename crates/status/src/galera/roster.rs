@@ -21,6 +21,8 @@ use quorate_scheduler::standing::{self, Standing};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::activity::Role;
+
 /// The agent of the servers and the arbitrator.
 pub const MEMBER_AGENT: &str = "galera";
 /// The agent of the writer.
@@ -72,7 +74,8 @@ pub fn is_managed_on(standing: &Standing, resource: &str, node: &str) -> bool {
 
 fn is_disabled(standing: &Standing, resource: &str) -> bool {
     let mut instances = standing.resources.get(resource).into_iter().flatten();
-    standing.settings.stops_all || instances.all(|it| it.target_role == Some("Stopped"))
+    standing.settings.stops_all
+        || instances.all(|it| it.target_role.map(Role::named) == Some(Role::Stopped))
 }
 
 /// The primitives that use one of Quorate's agents.

@@ -58,11 +58,7 @@ pub fn write(page: &mut Page, report: &Report<'_>, local: &LocalView) {
         "quorate_fence_device_healthy",
         "Whether a fence device is started and its last operation succeeded.",
     );
-    for line in picture
-        .resources
-        .iter()
-        .filter(|line| line.spec.starts_with("stonith:"))
-    {
+    for line in picture.resources.iter().filter(|line| line.is_fence_device) {
         let is_healthy = line
             .active
             .iter()

@@ -7,8 +7,11 @@ use quorate_model::cib::{Constraint, SetKind};
 use quorate_model::crm::mask_attribute;
 
 use super::Page;
+use crate::activity::Role;
 use crate::instances::{self, Item};
+use crate::picture::NodeState;
 use crate::report::Report;
+use crate::resources::Kind;
 
 /// The score that stands for infinity.
 const INFINITY: i32 = 1_000_000;
@@ -94,7 +97,7 @@ fn nodes(page: &mut Page, report: &Report<'_>) {
             ),
             ("maintenance", line.modes.is_maintenance),
             ("online", line.is_online),
-            ("pending", line.state == "pending"),
+            ("pending", line.state == NodeState::Pending),
             ("shutdown", line.modes.is_shutting_down),
             ("standby", line.modes.is_standby),
             ("standby_onfail", line.modes.is_standby_on_fail),
@@ -141,15 +144,16 @@ fn attributes(page: &mut Page, report: &Report<'_>) {
 fn resources(page: &mut Page, item: &Item<'_>, group: &str, clone: &str) {
     for child in &item.children {
         match item.line.kind {
-            "group" => resources(page, child, &item.id, clone),
+            Kind::Group => resources(page, child, &item.id, clone),
             _ => resources(page, child, group, &item.id),
         }
     }
-    if item.line.kind != "primitive" {
+    if item.line.kind != Kind::Primitive {
         return;
     }
     let (management, active) = (item.management(), item.active.first());
-    let role = active.map_or("stopped".to_owned(), |active| active.role.to_lowercase());
+    let role = active.map_or(Role::Stopped, |active| active.role);
+    let role = role.to_string().to_lowercase();
     for (status, has) in [
         ("active", active.is_some()),
         ("blocked", management.is_blocked),

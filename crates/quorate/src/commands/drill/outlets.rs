@@ -1,6 +1,6 @@
 //! How a machine loses its power: through every outlet that it has.
 
-use quorate_client::power::Reading;
+use quorate_client::power::{Power, Reading};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
 use quorate_core::state::devices;
@@ -15,7 +15,7 @@ pub(super) fn on(
     let reads_on = |id: &String| {
         readings
             .iter()
-            .any(|reading| reading.device == *id && reading.state == "on")
+            .any(|reading| reading.device == *id && reading.state == Power::On)
     };
     devices::switches(state, node)
         .into_iter()
@@ -56,7 +56,7 @@ mod tests {
     fn readings(all: &[(&str, &str)]) -> Vec<Reading> {
         let reading = |(device, state): &(&str, &str)| Reading {
             device: (*device).to_owned(),
-            state: (*state).to_owned(),
+            state: (*state).into(),
             reader: quorate_core::api::admin::Reader::default(),
         };
         all.iter().map(reading).collect()

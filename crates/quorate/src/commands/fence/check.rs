@@ -7,7 +7,7 @@ use quorate_client::connection::{self, Client, who};
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_client::fence::hand_over_lead;
-use quorate_client::power::{self, Reading};
+use quorate_client::power::{self, Power, Reading};
 use quorate_core::api::admin::{FenceAction, Request};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::facts::member_named;
@@ -116,10 +116,10 @@ impl Checked {
 
     fn judge<'a>(&'a self, reading: &'a Reading) -> Option<Finding<'a>> {
         let node = &self.node;
-        match reading.state.as_str() {
-            "off" if self.is_there => Some(Finding::WrongPowerState { node, reading }),
-            "on" | "off" => None,
-            _ => Some(Finding::PowerStateUnknown { node, reading }),
+        match reading.state {
+            Power::Off if self.is_there => Some(Finding::WrongPowerState { node, reading }),
+            Power::On | Power::Off => None,
+            Power::Unknown(_) => Some(Finding::PowerStateUnknown { node, reading }),
         }
     }
 
@@ -127,7 +127,7 @@ impl Checked {
         let device = |reading: &Reading| {
             let others = reading.reader.others.iter();
             let mut json = serde_json::json!({
-                "device": reading.device, "state": reading.state,
+                "device": reading.device, "state": reading.state.to_string(),
                 "read_by": reading.reader.node.as_ref().map(|node| &node.0),
                 "not_asked": others.map(|node| &node.0).collect::<Vec<_>>(),
             });
@@ -189,7 +189,7 @@ fn asked(reading: &Reading) -> String {
         .iter()
         .map(|node| node.0.as_str())
         .collect();
-    let is_known = matches!(reading.state.as_str(), "on" | "off");
+    let is_known = matches!(reading.state, Power::On | Power::Off);
     match others.as_slice() {
         [] => format!(" (read by {reader})"),
         _ if is_known => format!(" (read by {reader})"),
@@ -368,7 +368,7 @@ mod tests {
         let mut readers = readers.iter().map(|name| NodeName::from(*name));
         Reading {
             device: device.to_owned(),
-            state: state.to_owned(),
+            state: state.into(),
             reader: Reader {
                 node: readers.next(),
                 others: readers.collect(),
