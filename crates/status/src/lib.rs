@@ -20,6 +20,7 @@ pub mod lines;
 pub mod links;
 pub mod matrix;
 pub mod metrics;
+pub mod pairing;
 pub mod picture;
 mod promotion_scores;
 pub mod report;

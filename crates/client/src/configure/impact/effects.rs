@@ -8,6 +8,7 @@ use quorate_core::state::facts::member_named;
 use quorate_scheduler::budget::{Fault, budget};
 use quorate_scheduler::outage::away_ms;
 use quorate_scheduler::plan::{Action, ActionKind, Code, Plan};
+use quorate_status::pairing::pair;
 use serde::Serialize;
 
 use super::Impact;
@@ -145,19 +146,16 @@ impl Impact {
                 away_ms_max: (is_away && is_timed).then(|| self.away_ms(name)).flatten(),
             });
         };
-        let (restarts, stops): (Vec<&Step>, Vec<&Step>) =
-            all_stops.iter().partition(|it| is_on(&all_starts, it));
-        let mut starts = all_starts.clone();
-        starts.retain(|it| !is_on(&all_stops, it));
+        let paired = pair(all_stops.clone(), all_starts, |it| (&it.resource, &it.node));
+        let restarts = Vec::from_iter(paired.restarts.iter().map(|(stop, _)| *stop));
         let what = format!("restarts on {}", nodes(&restarts));
         add("restart", what, &restarts, true);
-        for (from, to) in stops.iter().zip(&starts) {
+        for (from, to) in paired.moves {
             let verb = if to.is_live { "migrates live" } else { "moves" };
             let what = format!("{verb} from {} to {}", from.node, to.node);
             add("move", what, &[from, to], !to.is_live);
         }
-        let moved = stops.len().min(starts.len());
-        let (stops, starts) = (&stops[moved..], &starts[moved..]);
+        let (stops, starts) = (&paired.stops, &paired.starts);
         let is_stopped = self.stopped.iter().any(|it| it == name);
         let is_lost = is_stopped && stops.iter().any(|it| !it.is_intended);
         let rest = if is_lost {

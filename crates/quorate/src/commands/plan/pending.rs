@@ -5,6 +5,7 @@ use quorate_client::context::Context;
 use quorate_core::state::facts::{Histories, cib_for_plan, is_in_maintenance};
 use quorate_scheduler::plan::{Action, ActionKind};
 use quorate_status::inputs::options;
+use quorate_status::pairing;
 use serde::Serialize;
 use serde_json::json;
 
@@ -25,23 +26,15 @@ pub fn find(current: &Current) -> Vec<Pending> {
     let of_kinds = |kinds: &[ActionKind]| {
         Vec::from_iter(plan.actions.iter().filter(|it| kinds.contains(&it.kind)))
     };
-    let mut stops = of_kinds(&[ActionKind::Stop]);
-    let mut starts = of_kinds(&[ActionKind::Start, ActionKind::MigrateFrom]);
+    let stops = of_kinds(&[ActionKind::Stop]);
+    let starts = of_kinds(&[ActionKind::Start, ActionKind::MigrateFrom]);
     let fences = of_kinds(&[ActionKind::Fence, ActionKind::Unfence]);
     let mut found = Vec::from_iter(fences.into_iter().filter_map(single));
-    // Restarts first: the instances of a clone have one name.
-    for is_restart in [true, false] {
-        stops.retain(|stop| {
-            let follows = |start: &&Action| {
-                start.resource == stop.resource && (start.node == stop.node) == is_restart
-            };
-            let start = starts.iter().position(follows).map(|at| starts.remove(at));
-            found.extend(start.map(|start| pair(stop, start)));
-            start.is_none()
-        });
-    }
+    let paired = pairing::pair(stops, starts, |it| (&it.resource, &it.node));
+    let pairs = paired.restarts.into_iter().chain(paired.moves);
+    found.extend(pairs.map(|(stop, start)| pair(stop, start)));
     let others = of_kinds(&[ActionKind::Demote, ActionKind::Promote, ActionKind::Reload]);
-    let rest = stops.into_iter().chain(starts).chain(others);
+    let rest = paired.stops.into_iter().chain(paired.starts).chain(others);
     found.extend(rest.filter_map(single));
     found
 }
