@@ -30,7 +30,7 @@ check_before_bootstrap() {
     fi
 }
 
-# bootstrap_galera DATA LOG SOCKET: starts the server alone and without a network, and stops it cleanly.
+# bootstrap_galera DATA LOG SOCKET SQL: starts the server alone and without a network, and stops it cleanly.
 bootstrap_galera() {
     local state="$1/grastate.dat" socket="$3" server
     install -d -o mysql -g mysql "$(dirname "$socket")"
@@ -41,6 +41,8 @@ bootstrap_galera() {
         kill -0 $server 2>/dev/null || { echo 'the server exited'; exit 1; }
         sleep 0.2
     done
+    # If this fails, a later step tries again and reports why.
+    mysql --no-defaults --socket="$socket" --user=root -e "$4" >/dev/null 2>&1 || true
     kill $server
     wait $server
     grep -q '^safe_to_bootstrap: 1' "$state"

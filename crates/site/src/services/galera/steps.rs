@@ -59,10 +59,18 @@ fn bootstrap(run: &Run<'_>, host: &str) -> Result<()> {
         Ok(Some(Change::to("bootstrap Galera").asking(question)))
     };
     let socket = mariadb::installation(run.site).socket;
+    // Without it, HAProxy would take the first writer for dead during the first state transfer.
+    let check_account = mariadb::accounts::create_check_account();
     let script = sh!(check_before_bootstrap, DATA_DIRECTORY)
         .then(mark(BOOTSTRAPPING))
         .then(install_system_tables())
-        .then(sh!(bootstrap_galera, DATA_DIRECTORY, ERROR_LOG, socket))
+        .then(sh!(
+            bootstrap_galera,
+            DATA_DIRECTORY,
+            ERROR_LOG,
+            socket,
+            check_account
+        ))
         .then(mark(PREPARED));
     run.ensure(&step(host, "database files"), check, || {
         run.execute(host, &script)

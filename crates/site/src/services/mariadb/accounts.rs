@@ -26,6 +26,10 @@ fn hash(password: &str) -> String {
     format!("*{}", data_encoding::HEXUPPER.encode(twice.as_ref()))
 }
 
+pub fn create_check_account() -> String {
+    format!("CREATE USER IF NOT EXISTS '{CHECK_USER}'@'localhost' IDENTIFIED VIA unix_socket")
+}
+
 const INVENTORY: &str = "SELECT 'database', schema_name, '' FROM information_schema.schemata;
 SELECT 'account', CONCAT(QUOTE(User), '@', QUOTE(Host)), Priv FROM mysql.global_priv;
 SELECT 'grant', CONCAT(User, '@', Host), Db FROM mysql.db WHERE Select_priv = 'Y' AND Alter_priv = 'Y';";
@@ -90,10 +94,7 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
     }
     let check = format!("'{CHECK_USER}'@'localhost'");
     if matches!(run.site.kind(), Kind::ControlPlane) && !accounts.contains_key(check.as_str()) {
-        missing.push((
-            format!("add {CHECK_USER}"),
-            format!("CREATE USER {check} IDENTIFIED VIA unix_socket"),
-        ));
+        missing.push((format!("add {CHECK_USER}"), create_check_account()));
     }
     for service in run.site.services.keys() {
         let account = format!("'{service}'@'%'");
