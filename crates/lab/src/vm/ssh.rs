@@ -6,6 +6,8 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
+use quorate_shell::Transport;
+
 use crate::error::{IoContext, LabError};
 use crate::host::Host;
 use crate::layout::{Layout, Link};
@@ -41,7 +43,7 @@ pub(super) fn prepare(layout: &Layout, hosts: &[Host]) -> Result<(), LabError> {
     Ok(())
 }
 
-/// ssh in the lab's network. The connection that it leaves open ends with the boot or with the lab.
+/// A prefix that runs ssh in the lab's network. The connection that it leaves open ends with the boot or with the lab.
 fn client(host: &Host) -> Result<Command, LabError> {
     if !host.powered()? {
         return Err(LabError::PoweredOff {
@@ -54,10 +56,12 @@ fn client(host: &Host) -> Result<Command, LabError> {
         .arg("mkdir -p \"$1\" && echo $$ >\"$1/cgroup.procs\" || exit 125; shift; exec nsenter \"$@\"")
         .arg("exec")
         .arg(layout.cgroup()?.join(format!("ssh+{}", host.name())))
-        .arg(format!("--net={}", layout.namespace_file().display()))
-        .args(["ssh", "-T", "-F"])
-        .arg(layout.dir().join("ssh_config"));
+        .arg(format!("--net={}", layout.namespace_file().display()));
     Ok(command)
+}
+
+fn config(host: &Host) -> PathBuf {
+    host.layout().dir().join("ssh_config")
 }
 
 /// Whether a connection to this boot of the machine is open.
@@ -70,12 +74,15 @@ pub(crate) fn command<S: AsRef<OsStr>>(
     host: &Host,
     words: impl IntoIterator<Item = S>,
 ) -> Result<Command, LabError> {
+    let texts = words.into_iter();
+    let texts = Vec::from_iter(texts.map(|word| word.as_ref().to_string_lossy().into_owned()));
+    let words = Vec::from_iter(["exec"].into_iter().chain(texts.iter().map(String::as_str)));
+    let ssh = Transport::Ssh {
+        config: Some(config(host)),
+        options: Vec::new(),
+    };
     let mut command = client(host)?;
-    command.args([host.name(), "--", "exec"]);
-    for word in words {
-        let word = word.as_ref().to_string_lossy().replace('\'', r"'\''");
-        command.arg(format!("'{word}'"));
-    }
+    command.args(ssh.words(host.name(), host.name(), &words));
     Ok(command)
 }
 
@@ -84,6 +91,8 @@ pub(crate) fn forward_socket(host: &Host, inside: &str) -> Result<PathBuf, LabEr
     host.run(["true"])?;
     let socket = host.dir().join("forwarded");
     let both = format!("{}:{inside}", socket.display());
-    run(client(host)?.args(["-O", "forward", "-L", &both, host.name()]))?;
+    let mut command = client(host)?;
+    command.args(["ssh", "-F"]).arg(config(host));
+    run(command.args(["-O", "forward", "-L", &both, host.name()]))?;
     Ok(socket)
 }
