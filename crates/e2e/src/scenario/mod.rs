@@ -15,17 +15,14 @@ mod tests {
     use super::openstack::OpenStackPlan;
     use super::rabbitmq::RabbitmqPlan;
     use super::*;
-    use crate::agents::Agents;
     use crate::driver::Plan;
     use crate::fault::Fault;
 
     #[test]
     fn every_fault_has_a_scenario_in_which_its_name_is_unique() {
-        let mut galera = crate::galera::Setup::DEFAULT;
-        galera.agents = Agents::Native;
         let lists = [
             [MysqlPlan::default().faults(), SECONDS.to_vec()].concat(),
-            GaleraPlan(galera).faults(),
+            GaleraPlan(crate::galera::Setup::Site).faults(),
             RabbitmqPlan(crate::rabbitmq::Setup::default()).faults(),
             OpenStackPlan::default().faults(),
             StoragePlan.faults(),
