@@ -104,7 +104,7 @@ fn main() {
         let read_s = cpu_seconds() - begun;
         let options = Options {
             now: decision_time(&cib, None, 1_700_000_000).expect("a time"),
-            own_rules: !mode.is_empty(),
+
             ..Options::default()
         };
         let memory = Memory::default();

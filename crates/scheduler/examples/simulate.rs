@@ -25,7 +25,7 @@ fn main() -> Result<(), Box<dyn Error>> {
             "--show-attrs" | "-A" => request.attributes = true,
             "--show-failcounts" | "-c" => request.failures = true,
             "--output-as=xml" => request.format = Format::Xml,
-            "--own-rules" => request.options.own_rules = true,
+
             other => return Err(format!("unknown option `{other}`").into()),
         }
     }

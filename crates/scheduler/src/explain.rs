@@ -249,7 +249,7 @@ fn places(cib: &Cib, options: &Options, primitives: &[String]) -> Vec<String> {
     let Situation {
         catalog, observed, ..
     } = Situation::new(&catalog, cib, options);
-    let desired = crate::place::place(&catalog, &observed, options);
+    let desired = crate::place::place(&catalog, &observed);
     let wanted: BTreeSet<&str> = primitives.iter().map(String::as_str).collect();
     let units = catalog.units.iter().zip(&desired.units);
     let units = units.filter(|(unit, _)| wanted.contains(unit.spec.id.as_str()));

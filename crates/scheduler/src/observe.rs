@@ -10,7 +10,9 @@ mod membership;
 mod migration;
 mod names;
 mod observed;
+mod on_fail;
 mod pairs;
+mod presence;
 mod remote;
 mod sighting;
 mod totals;
@@ -42,14 +44,13 @@ pub fn observe<'c>(
 ) -> (Cow<'c, Catalog>, Observed) {
     let mut catalog = Cow::Borrowed(catalog);
     let mut inventory = names::survey(&mut catalog, cib);
-    if options.own_rules {
-        inventory.nodes.sort_by_key(|it| it.node);
-    }
     let mut observed = Observed {
         known: inventory.found_stopped,
         listed: inventory.listed,
         ..read_nodes(&catalog, cib, &inventory.nodes, options.now)
     };
+    // Instances are numbered as they are found, so a surplus one is then the one on a lost node.
+    (inventory.nodes).sort_by_key(|it| observed.node(it.node).unclean.is_some());
     let mut sightings = read_histories(&mut catalog, &mut observed, &inventory.nodes, options);
     sightings.sort_by_key(|it| {
         let is_stopped = it.reading.role == Role::Stopped;
@@ -57,7 +58,7 @@ pub fn observe<'c>(
     });
     migration::reconcile(&catalog, &mut observed, &inventory.nodes, &sightings);
     totals::find_multiple(&catalog, &mut observed);
-    totals::apply_thresholds(&catalog, &mut observed, &sightings, options);
+    totals::apply_thresholds(&catalog, &mut observed, &sightings);
     totals::share_bans(&catalog, &mut observed);
     totals::apply_tickets(&catalog, &mut observed, &cib.status.tickets);
     if catalog.cluster.shutdown_lock {
@@ -102,7 +103,9 @@ fn read_nodes(catalog: &Catalog, cib: &Cib, entries: &[Entry<'_>], now: i64) -> 
         && catalog.cluster.no_quorum == NoQuorum::Fence
         && is_true(root("no-quorum-panic"));
     let mut states = vec![None; catalog.nodes.len()];
-    for entry in entries {
+    observed.positions = vec![entries.len(); catalog.nodes.len()];
+    for (position, entry) in entries.iter().enumerate() {
+        observed.positions[entry.node.index()] = position;
         states[entry.node.index()] = Some(entry.state);
     }
     let context = membership::Context {

@@ -7,9 +7,6 @@ pub struct Options {
     pub now: i64,
     /// Notifications that some instances have not received yet.
     pub owed: Vec<Owed>,
-    /// Apply the rules in which Quorate deliberately differs from Pacemaker. A running cluster always does; `simulate` on a
-    /// Pacemaker CIB does not. `docs/reference/scheduler.md` lists them.
-    pub own_rules: bool,
     /// Treat every resource as managed, whatever is configured and whatever has failed. A node uses this to find the order for stops that
     /// it must make in any case.
     pub manages_all: bool,

@@ -2,11 +2,13 @@
 //!
 //! Every choice is made from a score sheet. The sheets begin with the terms that an item has on its own. An agenda, which depends
 //! only on the colocations and priorities, then says when an item chooses and when its dependents learn the result. A choice is
-//! never revised.
+//! never revised: where the result breaks a mandatory constraint, nodes are closed and all items choose again.
 
 mod capacity;
 mod colocation;
 mod desired;
+mod enforce;
+mod influence;
 mod instances;
 mod links;
 mod own;
@@ -22,41 +24,45 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use desired::{Cause, Desired, Sheet, Sheets, Target, Term, Tie};
 pub use scores::Scores;
 
-use crate::Options;
 use crate::observe::Observed;
 use crate::resolve::{Catalog, NodeId, NodeKind, Role, ScopeId, UnitId};
 use crate::score::Score;
-use colocation::Reach;
+use enforce::Closed;
+use influence::Reach;
 use links::{Link, Links, Task};
-use promotion_scores::PromotionScores;
+
 use room::Room;
 use tally::Tally;
 
 /// Chooses a node and a role for every unit.
 #[must_use]
-pub fn place(catalog: &Catalog, observed: &Observed, options: &Options) -> Desired {
-    run(catalog, observed, options, false)
+pub fn place(catalog: &Catalog, observed: &Observed) -> Desired {
+    run(catalog, observed, false)
 }
 
 /// The same choices as [`place`], with their score sheets.
 #[must_use]
-pub fn place_with_sheets(catalog: &Catalog, observed: &Observed, options: &Options) -> Desired {
-    run(catalog, observed, options, true)
+pub fn place_with_sheets(catalog: &Catalog, observed: &Observed) -> Desired {
+    run(catalog, observed, true)
 }
 
-fn run(catalog: &Catalog, observed: &Observed, options: &Options, explains: bool) -> Desired {
-    let links = Links::new(catalog);
+fn run(catalog: &Catalog, observed: &Observed, explains: bool) -> Desired {
+    let links = Links::new(catalog, observed);
     let mut unpaired = pairing::Unpaired::new();
     let mut futile = BTreeSet::new();
+    let mut closed = Closed::default();
     let mut is_sensitive = vec![false; catalog.units.len()];
-    // Each round closes at least one more node to a clone or gives up on an order, and nearly always the first is the last.
+    // Each round closes at least one more node to an item or gives up on an order, and nearly always the first is the last.
     loop {
-        let own = own::Own::new(catalog, observed, &unpaired);
+        let mut own = own::Own::new(catalog, observed, &unpaired);
+        for (item, cause, scores) in closed.terms(&links, false) {
+            own.tallies[item.index()].add(cause, scores.clone());
+        }
         let mut placer = Placer {
             catalog,
             observed,
             links: &links,
-            own_rules: options.own_rules,
+            closed: &closed,
             explains,
             turn: 0,
             promoted_locations: own.promoted_locations,
@@ -68,16 +74,18 @@ fn run(catalog: &Catalog, observed: &Observed, options: &Options, explains: bool
             chosen: vec![Choice::default(); catalog.units.len()],
             sheets: vec![Sheets::default(); if explains { catalog.units.len() } else { 0 }],
         };
-        for task in links.agenda(catalog, &placer.order_of_roots()) {
+        let agenda = links.agenda(catalog, &placer.order_of_roots());
+        for task in agenda.iter().copied() {
             match task {
                 Task::Follow(link) => placer.inform(&links.all[link]),
-                Task::Consider(item) => placer.consult(item, Link::is_mandatory),
+                Task::Consider(item) => placer.consult(item, |link| link.is_mandatory()),
                 Task::Decide(item) => placer.place_item(item),
             }
         }
         let units: Vec<_> = catalog.unit_ids().map(|it| placer.target(it)).collect();
-        if !(options.own_rules
-            && pairing::close_unpaired(catalog, &units, &mut unpaired, &mut futile))
+        let broken = placer.broken(&agenda);
+        if broken.is_empty()
+            && !pairing::close_unpaired(catalog, &units, &mut unpaired, &mut futile)
         {
             return Desired {
                 units,
@@ -88,11 +96,13 @@ fn run(catalog: &Catalog, observed: &Observed, options: &Options, explains: bool
             };
         }
         // Its load differs from round to round.
-        for order in unpaired.keys() {
-            for unit in &catalog.scope(catalog.orders[*order].then).units {
+        let dependents = broken.iter().map(|it| links.all[it.0].dependent);
+        for item in dependents.chain(unpaired.keys().map(|it| catalog.orders[*it].then)) {
+            for unit in &catalog.scope(item).units {
                 is_sensitive[unit.index()] = true;
             }
         }
+        closed.extend(broken);
     }
 }
 
@@ -113,7 +123,8 @@ struct Placer<'a> {
     catalog: &'a Catalog,
     observed: &'a Observed,
     links: &'a Links,
-    own_rules: bool,
+    closed: &'a Closed,
+
     explains: bool,
     /// How many units have chosen.
     turn: usize,
@@ -147,11 +158,6 @@ impl Placer<'_> {
             let instances = self.place_instances(item, copies);
             if copies.promotable {
                 self.promote(item, copies, &instances);
-                // In a circle of colocations, a primary chooses after this clone and considers its sheet.
-                let scores = PromotionScores::new(self).by_node(item, None);
-                let sites = self.sites(item, None).into_iter();
-                let scores = Scores::of(sites.map(|it| (it.0, scores.on(it.0))), 0);
-                self.tallies[item.index()].add(Cause::PromotionScore, scores);
             }
         }
         self.is_decided[item.index()] = true;
@@ -184,11 +190,11 @@ impl Placer<'_> {
     fn place_unit(&mut self, unit: UnitId) {
         let item = self.catalog.unit(unit).scope;
         self.consult(item, |link| !link.is_mandatory());
-        self.decide(unit, self.tallies[item.index()].clone());
+        self.decide(unit, self.tallies[item.index()].clone(), false);
     }
 
-    /// Gives a unit the best node of its sheet.
-    fn decide(&mut self, unit: UnitId, mut tally: Tally) -> Option<NodeId> {
+    /// Gives a unit the best node of its sheet. An instance on a node that has its share already wins no tie for that node.
+    fn decide(&mut self, unit: UnitId, mut tally: Tally, is_surplus: bool) -> Option<NodeId> {
         let state = self.observed.unit(unit);
         let current = state.node();
         if !state.managed {
@@ -210,9 +216,10 @@ impl Placer<'_> {
         let largest = self.fit(&mut tally, unit).map(|node| (node, Tie::Capacity));
         // Moving it would disturb others.
         let is_needed = self.links.is_needed(self.catalog.unit(unit).scope);
-        let stays = current.filter(|_| self.own_rules && (largest.is_some() || is_needed));
+        let held = current.filter(|_| !is_surplus);
+        let stays = held.filter(|_| largest.is_some() || is_needed);
         let favorites = [stays.map(|node| (node, Tie::Current)), largest];
-        let best = self.room.best(&tally.total, current, favorites);
+        let best = self.room.best(&tally.total, held, favorites);
         let node = best.as_ref().map(|it| it.node);
         self.is_sensitive[unit.index()] |= best.as_ref().is_some_and(|it| it.is_by_load);
         let cause = match (current, node) {

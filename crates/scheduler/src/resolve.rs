@@ -6,6 +6,7 @@
 mod bundle;
 mod catalog;
 mod cluster;
+mod colocation;
 mod constraints;
 mod excerpt;
 mod lower;
@@ -21,10 +22,12 @@ use quorate_model::cib::Configuration;
 
 pub use catalog::{Catalog, Node, NodeId, NodeKind, Part, Scope, ScopeId, ScopeKind, Unit, UnitId};
 pub use cluster::{Cluster, Health, NoQuorum, Strategy};
+pub use colocation::{Colocation, Influence};
+pub(crate) use colocation::{holds_role, precedence, priority};
 pub use excerpt::{Excerpt, failed_resource};
 pub use relations::{
-    Colocation, Discovery, Location, LossPolicy, Need, Order, OrderKind, Selection,
-    TicketDependency, Verb, Weight,
+    Discovery, Location, LossPolicy, Need, Order, OrderKind, Selection, TicketDependency, Verb,
+    Weight,
 };
 pub use rule::{Clock, Condition, Subject, Test};
 pub use spec::{Agent, Copies, MultipleActive, OnFail, Operation, Requires, Role, Spec};

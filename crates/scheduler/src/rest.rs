@@ -74,8 +74,7 @@ impl Rest {
 
     /// The plan for the same configuration, whose catalog this is. `None` if a full plan is needed.
     pub fn plan(&self, catalog: &Catalog, cib: &Cib, options: &Options) -> Option<Plan> {
-        let rules = |it: &Options| (it.own_rules, it.manages_all);
-        if rules(options) != rules(&self.options) || options.now < self.options.now {
+        if options.manages_all != self.options.manages_all || options.now < self.options.now {
             return None;
         }
         let is_restless = self.restless(catalog, &cib.status)?;

@@ -1,7 +1,7 @@
 //! Looks ahead, so that the plan after this one is empty.
 //!
 //! Placement depends on where things run: stickiness, the order of choosing and ties all do. Carrying out a plan can therefore change
-//! the best placement. A running cluster goes straight to the placement at which that ends. If the placements form a circle, it goes
+//! the best placement. The scheduler goes straight to the placement at which that ends. If the placements form a circle, it goes
 //! to the first one in the circle and stays there.
 
 mod numbering;
@@ -17,7 +17,7 @@ use crate::sequence::{Schedule, Work, sequence};
 const ROUNDS_MAX: usize = 24;
 
 /// [`crate::place::place`], with or without sheets.
-pub(crate) type Place = fn(&Catalog, &Observed, &Options) -> Desired;
+pub(crate) type Place = fn(&Catalog, &Observed) -> Desired;
 
 /// Where each unit is active, and in which role.
 type Layout = Vec<Option<(NodeId, Role)>>;
@@ -49,7 +49,7 @@ pub(crate) fn settle(
             schedule,
         }
     };
-    let mut rounds = vec![reach(observed, place(catalog, observed, options))];
+    let mut rounds = vec![reach(observed, place(catalog, observed))];
     let mut chosen = 0;
     let mut is_sensitive = vec![false; now.len()];
     let mut note = |desired: &Desired| {
@@ -59,18 +59,18 @@ pub(crate) fn settle(
         }
     };
     note(&rounds[0].desired);
-    while options.own_rules && rounds.len() < ROUNDS_MAX {
+    while rounds.len() < ROUNDS_MAX {
         let last = &rounds[rounds.len() - 1];
         if last.outcome == now {
             chosen = rounds.len() - 1;
             break;
         }
-        let origins = numbering::renumber(catalog, &last.outcome);
+        let origins = numbering::renumber(catalog, &observed.positions, &last.outcome);
         let imagined = (origins.iter())
             .map(|it| after(&observed.units[*it], last.outcome[*it]))
             .collect();
         let real = std::mem::replace(&mut observed.units, imagined);
-        let mut desired = place(catalog, observed, options);
+        let mut desired = place(catalog, observed);
         observed.units = real;
         numbering::restore(catalog, &mut desired, origins, &now);
         note(&desired);
@@ -79,8 +79,9 @@ pub(crate) fn settle(
             break;
         }
         let next = reach(observed, keep_reasons(desired, &rounds[0].desired));
-        let found = numbering::renumbered(catalog, &next.outcome);
-        let is_repeated = |it: &Round| numbering::renumbered(catalog, &it.outcome) == found;
+        let found = numbering::renumbered(catalog, &observed.positions, &next.outcome);
+        let is_repeated =
+            |it: &Round| numbering::renumbered(catalog, &observed.positions, &it.outcome) == found;
         if next.outcome != now
             && let Some(earlier) = rounds.iter().position(is_repeated)
         {

@@ -159,7 +159,6 @@ pub fn options(now: i64) -> quorate_scheduler::Options {
     #[allow(clippy::needless_update, reason = "the options grow")]
     quorate_scheduler::Options {
         now,
-        own_rules: true,
         ..Default::default()
     }
 }

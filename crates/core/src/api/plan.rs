@@ -66,7 +66,6 @@ impl Question {
     /// at that time.
     pub(crate) fn is(&self, cib: &Cib, options: &Options) -> bool {
         self.options.owed == options.owed
-            && self.options.own_rules == options.own_rules
             && self.options.to_probe == options.to_probe
             && self.cib.configuration == cib.configuration
             && self.cib.status == cib.status

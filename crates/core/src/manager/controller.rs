@@ -366,7 +366,6 @@ impl Controller {
             manages_all: false,
             now: world.now.wall_ms / 1_000,
             owed: owed.collect(),
-            own_rules: true,
             to_probe: Vec::new(),
         }
     }

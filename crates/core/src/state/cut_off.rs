@@ -55,7 +55,6 @@ pub fn plan(
 ) -> Plan {
     let options = Options {
         now: wall_ms / 1_000,
-        own_rules: true,
         manages_all,
         to_probe: probes::to_probe(alone, &[]),
         ..Options::default()

@@ -76,8 +76,6 @@ pub enum Cause {
     Shutdown(NodeId),
     /// The clone that this order interleaves it with has no instance on its node.
     Unpaired(usize),
-    /// This order makes it wait for the stop or demotion of a clone that has no instance in that role.
-    NoInstance(usize),
     /// Order constraints form a cycle.
     Cycle,
     /// It follows from another fact through a relation.

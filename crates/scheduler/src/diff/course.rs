@@ -2,7 +2,7 @@
 
 use super::{Cause, Course, Fencing, Inputs, Migration, NodeCourse, Phase};
 use crate::definition::Drift;
-use crate::observe::{BanCause, Pending, Recovery, UnitState};
+use crate::observe::{Pending, Recovery, UnitState};
 use crate::resolve::{MultipleActive, NoQuorum, NodeId, Requires, Role, UnitId};
 
 /// What a unit must go through, whatever happens to the nodes.
@@ -13,7 +13,6 @@ pub(super) fn of(inputs: Inputs<'_>, unit: UnitId) -> Course {
         to: target.node.map(|node| (node, target.role)),
         managed: state.managed,
         failed: state.failed,
-        stop_failed: (state.bans.iter()).any(|it| it.cause == BanCause::StopFailed),
         doubtful: state.failed || state.active.len() > 1,
         stuck: state.blocked || state.frozen,
         start_pending: matches!(state.pending, Some((_, Pending::Start))),
@@ -23,6 +22,11 @@ pub(super) fn of(inputs: Inputs<'_>, unit: UnitId) -> Course {
         course.to = state.active.first().copied();
         course.blocked = [Some(Cause::Unmanaged); 4];
         return course;
+    }
+    // A copy that does not require fencing is left to it, and the one on a sound node runs on.
+    let is_fenced = |it: &(NodeId, Role)| inputs.observed.node(it.0).is_fenced;
+    if !state.is_multiple && state.migration.is_none() && !state.active.iter().all(is_fenced) {
+        course.from.retain(|it| !is_fenced(it));
     }
     if !inputs.observed.has_quorum {
         apply_quorum_policy(inputs, unit, &mut course);
@@ -111,7 +115,7 @@ fn apply_placement(inputs: Inputs<'_>, unit: UnitId, state: &UnitState, course: 
         && course.due == [None; 4];
     let may_migrate = entry.spec.allow_migrate && is_sound && state.role == Role::Started;
     let is_reachable = |node| inputs.observed.node(node).is_reachable();
-    match (state.active.as_slice(), course.target()) {
+    match (course.from.as_slice(), course.target()) {
         _ if course.keeps_running => return,
         (&[(source, _)], Some(target)) if source == target => {
             if !course.has(Phase::Promote) {
@@ -159,7 +163,7 @@ pub(super) fn restrict(inputs: Inputs<'_>, nodes: &[NodeCourse], courses: &mut [
         }
     }
     for (unit, course) in catalog.unit_ids().zip(courses) {
-        for (node, _) in observed.unit(unit).active.iter().copied() {
+        for (node, _) in course.from.clone() {
             if nodes[node.index()].fence.is_some() {
                 // Fencing stops an unmanaged unit as well.
                 if !course.managed && !course.stuck {
@@ -176,7 +180,6 @@ pub(super) fn restrict(inputs: Inputs<'_>, nodes: &[NodeCourse], courses: &mut [
             }
         }
         if let Some(node) = unresolved
-            && inputs.options.own_rules
             && catalog.unit(unit).spec.requires >= Requires::Fencing
         {
             course.block(Phase::Start, Cause::Unclean(node));

@@ -127,8 +127,7 @@ pub(super) fn forget_stopped(
     }
 }
 
-/// Pairs each removed resource that is still active with the stopped ones that have its agent. Without `own_rules`, only with
-/// those that have its parameters too.
+/// Pairs each removed resource that is still active with the stopped ones that have its agent.
 pub(super) fn renames(inputs: Inputs<'_>, courses: &[Course]) -> Vec<Rename> {
     let Inputs {
         catalog, observed, ..
@@ -157,13 +156,11 @@ pub(super) fn renames(inputs: Inputs<'_>, courses: &[Course]) -> Vec<Rename> {
                     .filter(|it| it.digest.is_some());
                 results.any(|it| inputs.drift(new, record.node, it) == Drift::Same)
             });
-            if is_identical || inputs.options.own_rules {
-                renames.push(Rename {
-                    old,
-                    new,
-                    is_identical,
-                });
-            }
+            renames.push(Rename {
+                old,
+                new,
+                is_identical,
+            });
         }
     }
     renames

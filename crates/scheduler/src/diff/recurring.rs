@@ -65,9 +65,7 @@ pub(super) fn adjust(
             NoQuorum::Ignore | NoQuorum::Freeze
         );
     let is_left_alone = state.maintenance || state.blocked || state.frozen;
-    // Nor for one whose failure leaves its role or its instance in doubt.
-    let is_in_doubt = state.failed && (state.role == Role::Promoted || entry.instance.is_some());
-    if is_left_alone || !course.managed && (is_in_doubt || !is_tolerated) {
+    if is_left_alone || !course.managed && !is_tolerated {
         return;
     }
     let mut begin = |operation: &Operation, node, role| {

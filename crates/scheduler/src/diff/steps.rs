@@ -52,8 +52,6 @@ pub struct Course {
     pub managed: bool,
     /// It has failed.
     pub failed: bool,
-    /// A stop has failed, so it may well be running as before.
-    pub stop_failed: bool,
     /// It may not be running properly: it has failed, is active on several nodes, or has yet to be probed.
     pub doubtful: bool,
     /// A failure or a lost ticket has made it unmanaged.

@@ -2,7 +2,7 @@
 
 use quorate_model::text::Text;
 
-use crate::resolve::{NodeId, Role};
+use crate::resolve::{NodeId, Role, Verb};
 
 /// Something that is done to a unit on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -90,4 +90,15 @@ pub enum Moment {
     Pre,
     /// After it.
     Post,
+}
+
+impl From<Verb> for Phase {
+    fn from(verb: Verb) -> Self {
+        match verb {
+            Verb::Start => Self::Start,
+            Verb::Stop => Self::Stop,
+            Verb::Promote => Self::Promote,
+            Verb::Demote => Self::Demote,
+        }
+    }
 }

@@ -3,9 +3,10 @@
 use quorate_model::status::{OperationHistory, ResourceHistory};
 
 use super::counts::Count;
+use super::on_fail;
 use super::verdict::{self, Call, Reach, Response, Verdict, exit, status};
 use super::{BanCause, Pending, Recurring};
-use crate::resolve::{Catalog, OnFail, Role, UnitId};
+use crate::resolve::{Catalog, Role, UnitId};
 
 /// What one history says.
 #[derive(Debug, Default)]
@@ -36,8 +37,6 @@ pub(super) struct Reader<'a> {
     pub is_managed: bool,
     /// Failures up to this time have expired.
     pub expired_until: Option<i64>,
-    /// An expired failure of a monitor still calls for a restart if nothing has happened since.
-    pub recovers_expired: bool,
 }
 
 /// The results in the order in which they happened. One that has no call number yet is placed by its time, or by the number of
@@ -96,7 +95,7 @@ impl Reader<'_> {
     pub fn is_held(&self, history: &ResourceHistory) -> bool {
         history.operations.iter().any(|result| {
             matches!(verdict::verdict(result, true), Verdict::Failed(_))
-                && verdict::configured(self.catalog, self.unit, result) == Some(OnFail::Block)
+                && on_fail::is_manual(self.catalog, self.unit, result)
         })
     }
 
@@ -159,7 +158,7 @@ impl Reader<'_> {
 
     fn fail<'c>(&self, reading: &mut Reading<'c>, result: &'c OperationHistory, reach: Reach) {
         let call = Call::of(result);
-        let response = verdict::response(self.catalog, self.unit, result);
+        let response = on_fail::response(self.catalog, self.unit, result);
         if reading
             .failures
             .last()
@@ -183,13 +182,8 @@ impl Reader<'_> {
             (reading.bans).push((BanCause::Error(result.rc), reach == Reach::Cluster));
         }
         let waits = self.catalog.unit(self.unit).spec.reconnect_interval_ms > 0;
-        let policy = verdict::configured(self.catalog, self.unit, result);
-        let is_given_up = matches!(policy, Some(OnFail::Stop | OnFail::Fence));
         match response {
-            // Without fencing, `on-fail=fence` means `stop`, even if the failure blocks the resource as well.
-            Response::Stop | Response::Block if is_given_up => {
-                reading.bans.push((BanCause::OnFailStop, true));
-            }
+            Response::Stop => reading.bans.push((BanCause::OnFailStop, true)),
             Response::Reconnect if waits => reading.bans.push((BanCause::Reconnect, true)),
             _ => {}
         }
@@ -216,11 +210,11 @@ impl Reader<'_> {
             Call::of(it) == Call::Stop
                 || is_same_operation(it, result) && it.call_id > result.call_id
         };
-        if self.recovers_expired
-            && result.rc == exit::NOT_RUNNING
+        // It still calls for a restart if nothing has happened since.
+        if result.rc == exit::NOT_RUNNING
             && reading.role != Role::Stopped
             && !later.iter().any(is_answer)
-            && verdict::response(self.catalog, self.unit, result) != Response::Ignore
+            && on_fail::response(self.catalog, self.unit, result) != Response::Ignore
         {
             reading.open.push((result, Response::Restart));
         }
@@ -255,7 +249,12 @@ impl<'c> Reading<'c> {
     /// An operation in progress counts as the higher of the roles that it lies between.
     fn begin(&mut self, result: &'c OperationHistory) {
         let (pending, role) = match Call::of(result) {
-            Call::Start => (Pending::Start, Role::Started),
+            Call::Start => {
+                // The resource will run with the parameters of this start.
+                self.activations
+                    .extend(result.digest.as_ref().map(|_| result));
+                (Pending::Start, Role::Started)
+            }
             Call::Promote => (Pending::Promote, Role::Promoted),
             Call::Stop => (Pending::Stop, self.role),
             Call::Demote => (Pending::Demote, self.role),

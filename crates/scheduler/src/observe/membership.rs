@@ -4,11 +4,12 @@ use quorate_model::cib::{Configuration, SetKind};
 use quorate_model::status;
 use quorate_model::text::Text;
 
+use super::presence::{self, is_set};
 use super::{NodeState, Presence, Unclean};
 use crate::resolve::{
     Attributes, Catalog, Clock, Cluster, Condition, Node, NodeId, NodeKind, Subject,
 };
-use crate::score::{is_true, parse_bool};
+use crate::score::is_true;
 
 /// What reading the state of a node depends on.
 pub(super) struct Context<'a> {
@@ -51,15 +52,13 @@ pub(super) fn read(
         }
         None => {}
         Some(entry) => {
-            let signs = Signs::read(entry, &state, get("terminate").is_some_and(is_set));
-            state.expected_up = signs.is_expected && !signs.is_leaving;
-            (state.presence, state.unclean) = match cluster.fencing {
-                true => signs.with_fencing(),
-                false => signs.without_fencing(),
-            };
-            deadline = signs
-                .pending_deadline(cluster)
-                .filter(|_| state.presence == Presence::Pending);
+            let is_leaving = state.shutdown.is_some();
+            let must_terminate = get("terminate").is_some_and(is_set);
+            state.expected_up = entry.expected.as_deref() == Some("member") && !is_leaving;
+            (state.presence, state.unclean) =
+                presence::of(entry, is_leaving, must_terminate, cluster.fencing);
+            deadline =
+                pending_deadline(entry, cluster).filter(|_| state.presence == Presence::Pending);
         }
     }
     if deadline.is_some_and(|it| it <= context.now) {
@@ -71,11 +70,6 @@ pub(super) fn read(
     }
     state.attributes = attributes;
     (state, deadline)
-}
-
-/// True, or a number other than 0.
-fn is_set(text: &str) -> bool {
-    parse_bool(text).unwrap_or_else(|| crate::score::parse(text) != 0)
 }
 
 fn attributes(
@@ -125,71 +119,10 @@ pub(super) fn capacity(
     capacity
 }
 
-/// The fields of a member's `node_state`.
-struct Signs<'a> {
-    /// `in_ccm`.
-    is_member: Option<bool>,
-    /// `in_ccm` where it is a time.
-    member_since: Option<i64>,
-    /// `crmd`.
-    has_daemon: bool,
-    join: &'a str,
-    is_expected: bool,
-    is_leaving: bool,
-    must_terminate: bool,
-}
-
-impl<'a> Signs<'a> {
-    fn read(entry: &'a status::NodeState, state: &NodeState, must_terminate: bool) -> Self {
-        let member = entry.in_cluster.as_deref();
-        Signs {
-            is_member: member.map(is_set),
-            member_since: member.and_then(|it| it.parse().ok()).filter(|it| *it > 1),
-            has_daemon: (entry.crmd.as_deref()).is_some_and(|it| it == "online" || is_set(it)),
-            join: entry.join.as_deref().unwrap_or("down"),
-            is_expected: entry.expected.as_deref() == Some("member"),
-            is_leaving: state.shutdown.is_some(),
-            must_terminate,
-        }
-    }
-
-    /// A node that was not expected to be up, or that asked to shut down, may be absent. Any other absence is a failure.
-    fn with_fencing(&self) -> (Presence, Option<Unclean>) {
-        use Presence::{Offline, Online, Pending};
-        let is_member = self.is_member == Some(true);
-        let unclean = |why| (if is_member { Online } else { Offline }, Some(why));
-        let is_gone = !is_member && !self.has_daemon;
-        match self.join {
-            _ if self.is_leaving && self.has_daemon => (Online, None),
-            _ if self.is_leaving => (Offline, None),
-            _ if self.is_member.is_none() => unclean(Unclean::NeverSeen),
-            "banned" => unclean(Unclean::Refused),
-            "down" if self.must_terminate && is_gone => (Offline, None),
-            _ if self.must_terminate => unclean(Unclean::Requested),
-            _ if !self.is_expected && is_gone => (Offline, None),
-            _ if !self.is_expected => (Pending, None),
-            _ if !is_member => unclean(Unclean::Lost),
-            _ if !self.has_daemon => unclean(Unclean::DaemonLost),
-            "member" => (Online, None),
-            _ => (Pending, None),
-        }
-    }
-
-    /// Without fencing, a node that is not a full member is assumed to run nothing.
-    fn without_fencing(&self) -> (Presence, Option<Unclean>) {
-        match (self.is_member, self.has_daemon) {
-            (Some(true), true) if self.join == "member" => (Presence::Online, None),
-            (Some(true), false) if self.is_expected && !self.is_leaving => {
-                (Presence::Offline, Some(Unclean::DaemonLost))
-            }
-            _ => (Presence::Offline, None),
-        }
-    }
-
-    /// When a member whose daemon has not appeared is fenced.
-    fn pending_deadline(&self, cluster: &Cluster) -> Option<i64> {
-        let since = self.member_since.filter(|_| !self.has_daemon)?;
-        let timeout = Some(cluster.node_pending_timeout_ms).filter(|it| *it > 0)?;
-        Some(since.saturating_add(super::seconds(timeout)))
-    }
+/// When a member whose daemon has not appeared is fenced. `in_ccm` may hold the time at which it became a member.
+fn pending_deadline(entry: &status::NodeState, cluster: &Cluster) -> Option<i64> {
+    let since: i64 = entry.in_cluster.as_deref()?.parse().ok()?;
+    let timeout = cluster.node_pending_timeout_ms;
+    (since > 1 && timeout > 0 && !presence::has_daemon(entry))
+        .then(|| since.saturating_add(super::seconds(timeout)))
 }

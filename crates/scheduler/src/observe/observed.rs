@@ -29,6 +29,8 @@ pub struct Observed {
     pub recheck_at: Option<i64>,
     /// By scope of an excerpt: the nodes that resources outside it take just before that scope chooses. Empty for a whole catalog.
     pub taken_before: Vec<Vec<NodeId>>,
+    /// By node: the position of its entry in the status section, which decides the numbers of anonymous instances.
+    pub(crate) positions: Vec<usize>,
     /// By unit: the unit under which its histories are filed. The instances of an anonymous clone share the first one.
     pub(super) owners: Vec<UnitId>,
     /// By owner, sorted by node.

@@ -84,7 +84,6 @@ fn sight<'c>(
         unit,
         is_managed: spec.managed,
         expired_until: None,
-        recovers_expired: options.own_rules,
     };
     let timeout = Some(seconds(spec.failure_timeout_ms))
         .filter(|it| *it > 0 && !history.is_some_and(|it| reader.is_held(it)));
@@ -126,13 +125,23 @@ fn sight<'c>(
             Call::Start | Call::Probe | Call::Recurring
         ) && is_last_failure(result)
             && result.digest.is_some();
-        is_comparable && {
-            let exact = OperationHistory {
-                secure_digest: None,
-                ..result.clone()
-            };
-            definition::compare(catalog, unit, &state.attributes, &exact) != Drift::Same
-        }
+        // Disabling a monitor changes its definition too.
+        let is_paused = spec.operations.iter().any(|it| {
+            !it.enabled
+                && it.interval_ms > 0
+                && it.interval_ms == result.interval_ms
+                && it.name == result.operation
+        }) && spec
+            .configured(&result.operation, result.interval_ms)
+            .is_none();
+        is_comparable
+            && (is_paused || {
+                let exact = OperationHistory {
+                    secure_digest: None,
+                    ..result.clone()
+                };
+                definition::compare(catalog, unit, &state.attributes, &exact) != Drift::Same
+            })
     };
     let is_managed = spec.managed && !state.maintenance && !catalog.cluster.lacks_fence_device();
     // The address of a bundle's connection follows its container, so it changes without any correction.

@@ -6,7 +6,7 @@ use quorate_model::status::TicketState;
 
 use super::sighting::Sighting;
 use super::{Ban, BanCause, Observed, Presence, Ticket, Unclean, exit, seconds};
-use crate::Options;
+
 use crate::resolve::{
     Catalog, LossPolicy, MultipleActive, NoQuorum, NodeId, Requires, ScopeKind, UnitId,
 };
@@ -17,7 +17,6 @@ pub(super) fn apply_thresholds(
     catalog: &Catalog,
     observed: &mut Observed,
     sightings: &[Sighting<'_>],
-    options: &Options,
 ) {
     let mut sums = BTreeMap::<(UnitId, NodeId), Score>::new();
     let mut seen = None;
@@ -28,9 +27,7 @@ pub(super) fn apply_thresholds(
             continue;
         }
         let unit = catalog.unit(sighting.unit);
-        // Pacemaker leaves out the parts of a bundle.
-        let container = (unit.container).filter(|_| unit.part.is_none() || options.own_rules);
-        for id in std::iter::once(sighting.unit).chain(container) {
+        for id in std::iter::once(sighting.unit).chain(unit.container) {
             let sum = sums.entry((id, sighting.node)).or_default();
             *sum = score::add(*sum, sighting.count.sum);
         }

@@ -2,7 +2,7 @@
 
 use quorate_model::status::OperationHistory;
 
-use crate::resolve::{Catalog, NodeKind, OnFail, Role, UnitId};
+use crate::resolve::Role;
 
 /// Exit codes of agents, from the OCF specification.
 pub mod exit {
@@ -192,61 +192,5 @@ pub(super) fn role_after_failure(before: Role, call: Call, rc: i32, response: Re
         (Call::Demote, ..) => Role::Started,
         (_, exit::PROMOTED | exit::FAILED_PROMOTED, _) => Role::Promoted,
         _ => before.max(Role::Started),
-    }
-}
-
-/// The `on-fail` that is configured for an operation, where it is valid for it.
-pub(super) fn configured(
-    catalog: &Catalog,
-    unit: UnitId,
-    result: &OperationHistory,
-) -> Option<OnFail> {
-    let operation = catalog.operation(unit, &result.operation, result.interval_ms);
-    let call = Call::of(result);
-    let is_promoted = call == Call::Recurring && operation.role == Some(Role::Promoted);
-    match (call, operation.on_fail) {
-        // A failed stop cannot be answered by another stop.
-        (Call::Stop, Some(OnFail::Stop | OnFail::Standby)) => None,
-        (_, Some(OnFail::Demote)) if call != Call::Promote && !is_promoted => None,
-        (Call::Demote, None) => {
-            let operations = catalog.unit(unit).spec.operations.iter();
-            let monitors = operations.filter(|it| it.enabled && it.interval_ms > 0);
-            let promoted = monitors.filter(|it| it.role == Some(Role::Promoted));
-            let mut policies = promoted.filter_map(|it| it.on_fail);
-            policies.rfind(|it| *it != OnFail::Demote)
-        }
-        (_, on_fail) => on_fail,
-    }
-}
-
-/// What a failure of an operation calls for.
-pub(super) fn response(catalog: &Catalog, id: UnitId, result: &OperationHistory) -> Response {
-    let (unit, call) = (catalog.unit(id), Call::of(result));
-    let fencing = catalog.cluster.fencing;
-    let is_remote = |node| catalog.node(node).kind == NodeKind::Remote;
-    // Once a remote node has been connected, resources may be active on it.
-    let was_connected =
-        unit.connects.is_some_and(is_remote) && !matches!(call, Call::Probe | Call::Start);
-    match configured(catalog, id, result) {
-        Some(OnFail::Ignore) => Response::Ignore,
-        Some(OnFail::Demote) => Response::Demote,
-        Some(OnFail::Restart) => Response::Restart,
-        Some(OnFail::Block) => Response::Block,
-        Some(OnFail::Standby) => Response::Standby,
-        Some(OnFail::Fence) if fencing => Response::Fence,
-        Some(OnFail::Fence) if call == Call::Stop => Response::Block,
-        Some(OnFail::Fence | OnFail::Stop) => Response::Stop,
-        Some(OnFail::RestartContainer) | None if unit.container.is_some() => {
-            Response::RestartContainer
-        }
-        _ if was_connected
-            && (fencing || unit.spec.reconnect_interval_ms > 0)
-            && unit.spec.managed =>
-        {
-            Response::Reconnect
-        }
-        _ if call == Call::Stop && fencing => Response::Fence,
-        _ if call == Call::Stop => Response::Block,
-        _ => Response::Restart,
     }
 }

@@ -199,6 +199,7 @@ fn stopped(view: View<'_>, clone: &Scope) -> Vec<Item> {
             .iter()
             .find_map(|it| view.observed.record(*it, node)?.unusable);
         let remark = match unusable {
+            Some(exit::NOT_INSTALLED) => " (Not installed)".to_owned(),
             Some(rc) => format!(" ({})", super::exit_word(rc)),
             None => remarks([(is_disabled, "disabled")]),
         };

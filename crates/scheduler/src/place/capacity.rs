@@ -3,20 +3,20 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::colocation::{Reach, share};
-use super::links::{Link, priority};
+use super::influence::{Reach, Strength};
+use super::links::Link;
 use super::tally::Tally;
 use super::{Cause, Placer, Scores};
-use crate::resolve::{NodeId, Part, ScopeId, ScopeKind, Strategy, UnitId};
+use crate::resolve::{NodeId, Part, ScopeId, ScopeKind, Strategy, UnitId, priority};
 use crate::score::{self, INF, Score};
 
 impl<'a> Placer<'a> {
-    /// What a unit takes from its node. Pacemaker charges the utilization of a bundle's primitive to the container's host. A running
-    /// cluster charges it to the replica's own node, so no container is stopped for it and none displaces another resource.
+    /// What a unit takes from its node. The utilization of a bundle's primitive is charged to the replica's own node, so no
+    /// container is stopped for it and none displaces another resource.
     pub(super) fn need(&self, id: UnitId) -> &'a [i64] {
         let unit = self.catalog.unit(id);
-        match (unit.part, self.own_rules) {
-            (Some(Part::Container), true) | (Some(Part::Primitive), false) => &[],
+        match unit.part {
+            Some(Part::Container) => &[],
             _ => &unit.spec.utilization,
         }
     }
@@ -62,10 +62,10 @@ impl<'a> Placer<'a> {
             .links
             .primaries(item)
             .rev()
-            .map(|it| (it, 1.0))
+            .map(|it| (it, Strength::FULL))
             .collect();
         while let Some((link, weight)) = open.pop() {
-            let weight = weight * f64::from(link.score) / f64::from(INF);
+            let weight = weight.through(link);
             let written = link.origin.map(|it| self.catalog.colocations[it].primary);
             let group = written
                 .map(|it| self.catalog.scope(it))
@@ -81,8 +81,12 @@ impl<'a> Placer<'a> {
                 sum.zip(&it.scores, score::add)
             });
             let sum = scores.zip(theirs, |own, theirs| {
-                let theirs = if weight < 0.0 { theirs.max(0) } else { theirs };
-                score::add(own, share(own, theirs, weight))
+                let theirs = if weight.is_apart() {
+                    theirs.max(0)
+                } else {
+                    theirs
+                };
+                score::add(own, weight.of(theirs))
             });
             if seen.insert(*primary) && self.room.is_open(&sum) {
                 scores = sum;
@@ -130,11 +134,21 @@ impl<'a> Placer<'a> {
     fn need_with_companions(&self, id: UnitId) -> Vec<i64> {
         let catalog = self.catalog;
         // A running resource is not moved to make room for an instance of a clone, which has other nodes.
-        let counts_clones = !self.own_rules || self.observed.unit(id).active.is_empty();
+        let counts_clones = self.observed.unit(id).active.is_empty();
         let is_clone = |item| catalog.scope(item).unit().is_none();
         let mut need = vec![0_i64; catalog.capacities.len()];
         let mut open = vec![catalog.unit(id).scope];
         let mut seen = BTreeSet::from([open[0]]);
+        // The colocations of an instance are those of its clone.
+        let root = catalog.unit(id).root;
+        if counts_clones && matches!(catalog.scope(root).kind, ScopeKind::Clone(_)) {
+            let dependents = self.links.dependents(root).filter(|it| it.shares_node());
+            let waiting = dependents
+                .map(|it| it.dependent)
+                .filter(|it| !self.is_decided[it.index()]);
+            seen.insert(root);
+            open.extend(waiting.filter(|it| seen.insert(*it)));
+        }
         while let Some(item) = open.pop() {
             let scope = catalog.scope(item);
             // Of a clone, one instance has to fit.
@@ -149,9 +163,7 @@ impl<'a> Placer<'a> {
                     *sum = sum.saturating_add(*part);
                 }
             }
-            let binds = |link: &&Link| {
-                link.score >= INF && link.attribute.is_none() && link.dependent_role.is_none()
-            };
+            let binds = |link: &&Link| link.shares_node();
             let primaries = self
                 .links
                 .primaries(item)

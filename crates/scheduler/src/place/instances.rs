@@ -5,7 +5,7 @@
 
 use std::cmp::Reverse;
 
-use super::colocation::Reach;
+use super::influence::Reach;
 use super::links::Link;
 use super::promotion_scores::PromotionScores;
 use super::tally::Tally;
@@ -97,7 +97,7 @@ impl Placer<'_> {
                     true => stranded.push(state.node()),
                     false => census.count(state.node()),
                 }
-                self.decide(candidate.lead, Tally::default());
+                self.decide(candidate.lead, Tally::default(), false);
                 self.pass_on_bans(root, &candidate);
             } else if let Some(node) = self.staying(&candidate, &common, copies, &census) {
                 census.count(Some(node));
@@ -117,7 +117,10 @@ impl Placer<'_> {
                 limits.forbid(Cause::Limit);
             }
             let tally = self.sheet_of(root, &candidate, &common, &limits);
-            census.count(self.decide(candidate.lead, tally));
+            let share = copies.max.div_ceil(common.nodes.max(1));
+            let current = self.observed.unit(candidate.lead).node();
+            let is_surplus = current.is_some_and(|it| census.by_node[it.index()] >= share);
+            census.count(self.decide(candidate.lead, tally, is_surplus));
             self.complete(candidate.scope, candidate.lead);
         }
         if self.explains {
@@ -390,13 +393,9 @@ impl Placer<'_> {
 
     /// Whether each instance must run beside one instance of another clone.
     fn is_paired(&self, root: ScopeId, copies: &Copies) -> bool {
-        let pairs = |link: &Link| {
-            link.score >= INF
-                && link.attribute.is_none()
-                && link.dependent_role.is_none()
-                && self.catalog.scope(link.primary).copies().is_some()
-        };
-        self.own_rules && copies.interleave && self.links.primaries(root).any(pairs)
+        let pairs =
+            |link: &Link| link.shares_node() && self.catalog.scope(link.primary).copies().is_some();
+        copies.interleave && self.links.primaries(root).any(pairs)
     }
 
     /// Places the other units of an instance.
@@ -424,7 +423,7 @@ impl Placer<'_> {
                 };
                 self.tallies[entry.scope.index()].add(cause, Scores::only(site));
             }
-            self.consult(entry.scope, Link::is_mandatory);
+            self.consult(entry.scope, |link| link.is_mandatory());
             self.place_unit(*unit);
         }
     }

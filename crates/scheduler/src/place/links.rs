@@ -3,13 +3,15 @@
 //! An *item* is what has a score sheet: a unit, or a clone or bundle as a whole. A group is not an item: its members are linked to
 //! each other, and a constraint on the group is attached to the member that stands for it.
 
-use std::cmp::Reverse;
+use std::ops::Deref;
 
 use quorate_model::text::Text;
 
 use crate::observe::Observed;
-use crate::resolve::{Catalog, Colocation, OrderKind, Part, Role, ScopeId, ScopeKind, UnitId};
-use crate::score::{self, INF, Score};
+use crate::resolve::{
+    Catalog, Colocation, Influence, OrderKind, Part, Role, ScopeId, ScopeKind, UnitId, precedence,
+};
+use crate::score::{INF, Score};
 
 /// How much a bundle's connection prefers the host of its container. It cannot be mandatory: the host may be a remote node.
 const NEAR_CONTAINER: Score = 10_000;
@@ -19,54 +21,15 @@ const NEAR_CONTAINER: Score = 10_000;
 pub(super) struct Link {
     /// The entry of `Catalog::colocations`, unless the link is implied.
     pub origin: Option<usize>,
-    pub dependent: ScopeId,
-    pub primary: ScopeId,
-    pub dependent_role: Option<Role>,
-    pub primary_role: Option<Role>,
-    pub score: Score,
-    pub attribute: Option<Text>,
-    pub influence: bool,
-    /// The dependent is the first member of a group, and has the link only because a later member has it.
-    pub is_inherited: bool,
+    /// Its ends are items.
+    colocation: Colocation,
 }
 
-impl Link {
-    pub fn is_mandatory(&self) -> bool {
-        self.score.abs() >= INF
-    }
+impl Deref for Link {
+    type Target = Colocation;
 
-    /// Whether it decides the role of its dependent, not its node.
-    pub fn is_about_role(&self, catalog: &Catalog) -> bool {
-        let copies = catalog.scope(self.dependent).copies();
-        self.dependent_role.is_some() && copies.is_some_and(|it| it.promotable)
-    }
-
-    /// Whether it decides the nodes of its dependent even if that leaves none. One for a role does so only if the instances
-    /// are paired with those of the primary.
-    pub fn is_strict(&self, catalog: &Catalog) -> bool {
-        let copies = catalog.scope(self.dependent).copies();
-        self.is_mandatory()
-            && (self.dependent_role.is_none()
-                || self.attribute.is_none() && copies.is_some_and(|it| it.interleave))
-    }
-
-    /// Whether the preferences of its dependent count for its primary.
-    pub fn has_influence(&self, catalog: &Catalog, observed: &Observed) -> bool {
-        let is_active = |scope| {
-            let mut units = catalog.scope(scope).units.iter();
-            units.any(|unit| !observed.unit(*unit).active.is_empty())
-        };
-        // Reconnecting interrupts everything in a replica, so a healthy connection asks for no move.
-        let dependent = catalog.scope(self.dependent).unit();
-        let is_settled_connection = dependent.is_some_and(|it| {
-            let (unit, state) = (catalog.unit(it), observed.unit(it));
-            let has_failed = |unit: UnitId| observed.unit(unit).failed;
-            unit.part == Some(Part::Connection)
-                && state.active.len() == 1
-                && !has_failed(it)
-                && !unit.container.is_some_and(has_failed)
-        });
-        !is_settled_connection && !self.is_inherited && (self.influence || !is_active(self.primary))
+    fn deref(&self) -> &Colocation {
+        &self.colocation
     }
 }
 
@@ -91,44 +54,44 @@ pub(super) struct Links {
 }
 
 impl Links {
-    pub fn new(catalog: &Catalog) -> Self {
+    pub fn new(catalog: &Catalog, observed: &Observed) -> Self {
         let mut all = Vec::new();
         implied(catalog, &mut all);
         for (index, written) in catalog.colocations.iter().enumerate() {
             // A group is there once its last member is; for anything less than "must", the first is enough.
             let primaries = items(catalog, written.primary, written.binds());
             let mut dependents = items(catalog, written.dependent, false);
-            if written.score.abs() < INF {
+            if !written.is_mandatory() {
                 dependents.truncate(1);
             }
-            // Containers have no role, so the dependent's role is ignored. If the primary is a bundle too, so is its role.
-            let is_bundle = |scope| matches!(catalog.scope(scope).kind, ScopeKind::Bundle { .. });
-            let (mut dependent_role, mut primary_role) =
-                (written.dependent_role, written.primary_role);
-            if is_bundle(written.dependent)
-                && dependent_role != Some(Role::Promoted)
-                && primary_role.is_some()
-            {
-                dependent_role = None;
-                primary_role = primary_role.filter(|_| !is_bundle(written.primary));
-            }
+            // Containers have no role, so all of them follow the primary's.
+            let is_bundle = matches!(
+                catalog.scope(written.dependent).kind,
+                ScopeKind::Bundle { .. }
+            );
+            let dependent_role = (written.dependent_role)
+                .filter(|it| !is_bundle || *it == Role::Promoted || written.primary_role.is_none());
             for dependent in dependents {
                 let others = primaries.iter().filter(|it| **it != dependent);
                 all.extend(others.map(|primary| Link {
                     origin: Some(index),
-                    dependent,
-                    primary: *primary,
-                    dependent_role,
-                    primary_role,
-                    score: written.score,
-                    attribute: written.attribute.clone(),
-                    influence: written.influence
-                        && is_open_to_influence(catalog, *primary, written),
-                    is_inherited: false,
+                    colocation: Colocation {
+                        dependent,
+                        primary: *primary,
+                        dependent_role,
+                        influence: match is_open_to_influence(catalog, *primary, written) {
+                            true => written.influence,
+                            false => Influence::OnStart,
+                        },
+                        ..written.clone()
+                    },
                 }));
             }
         }
-        let inherited: Vec<_> = all.iter().filter_map(|it| inherited(catalog, it)).collect();
+        let inherited: Vec<_> = all
+            .iter()
+            .filter_map(|it| inherited(catalog, observed, it))
+            .collect();
         all.extend(inherited);
         let mut primaries = vec![Vec::new(); catalog.scopes.len()];
         let mut dependents = primaries.clone();
@@ -187,7 +150,7 @@ impl Links {
     }
 
     /// The tasks for resources that are taken in this order, each after what it is colocated with. In a circle of colocations,
-    /// the link that closes it has no effect on its dependent.
+    /// the dependent of the link that closes it chooses before its primary; see [`super::enforce`].
     pub fn agenda(&self, catalog: &Catalog, roots: &[ScopeId]) -> Vec<Task> {
         enum Todo {
             Root(ScopeId),
@@ -244,23 +207,6 @@ impl Links {
     }
 }
 
-pub(super) fn priority(catalog: &Catalog, scope: ScopeId) -> Score {
-    let written = catalog.scope(scope).meta.get("priority");
-    written.map_or(0, |it| score::parse(it))
-}
-
-/// Where not all colocations can be honored, those with important and large resources come first.
-fn precedence(catalog: &Catalog, id: ScopeId) -> (Reverse<(Score, u8)>, &str) {
-    let scope = catalog.scope(id);
-    let size = match &scope.kind {
-        ScopeKind::Bundle { .. } => 4,
-        ScopeKind::Clone(copies) => 2 + u8::from(copies.promotable),
-        ScopeKind::Group { .. } => 1,
-        ScopeKind::Unit(_) | ScopeKind::Replica => 0,
-    };
-    (Reverse((priority(catalog, id), size)), &scope.name)
-}
-
 /// The items that stand for a resource in a colocation.
 fn items(catalog: &Catalog, id: ScopeId, complete: bool) -> Vec<ScopeId> {
     let scope = catalog.scope(id);
@@ -291,11 +237,16 @@ fn is_open_to_influence(catalog: &Catalog, item: ScopeId, written: &Colocation) 
         || later.all(|it| catalog.unit(*it).spec.critical)
 }
 
-/// The first member of a group chooses the node for all, so it must respect the colocations of the others.
-fn inherited(catalog: &Catalog, link: &Link) -> Option<Link> {
+/// The first member of a group chooses the node for all, so it must respect the colocations of the others. If it is unmanaged,
+/// it cannot, and the first managed member must respect its mandatory ones.
+fn inherited(catalog: &Catalog, observed: &Observed, link: &Link) -> Option<Link> {
     let group = catalog.scope(link.dependent).parent?;
     let scope = catalog.scope(group);
-    let first = *scope.children.first()?;
+    let mut heir = *scope.children.first()?;
+    if heir == link.dependent && link.is_mandatory() {
+        let managed = scope.units.iter().find(|it| observed.unit(**it).managed)?;
+        heir = catalog.unit(*managed).scope;
+    }
     let applies = matches!(
         scope.kind,
         ScopeKind::Group {
@@ -303,12 +254,15 @@ fn inherited(catalog: &Catalog, link: &Link) -> Option<Link> {
             ..
         }
     ) && link.origin.is_some()
-        && first != link.dependent
+        && heir != link.dependent
         && catalog.root_of(link.primary) != group;
     applies.then(|| Link {
-        dependent: first,
-        is_inherited: true,
-        ..link.clone()
+        origin: link.origin,
+        colocation: Colocation {
+            dependent: heir,
+            influence: Influence::Never,
+            ..link.colocation.clone()
+        },
     })
 }
 
@@ -317,14 +271,16 @@ fn implied(catalog: &Catalog, into: &mut Vec<Link>) {
     let mut link = |dependent: UnitId, primary: UnitId, score, influence| {
         into.push(Link {
             origin: None,
-            dependent: catalog.unit(dependent).scope,
-            primary: catalog.unit(primary).scope,
-            dependent_role: None,
-            primary_role: None,
-            score,
-            attribute: None,
-            influence,
-            is_inherited: false,
+            colocation: Colocation {
+                id: Text::default(),
+                dependent: catalog.unit(dependent).scope,
+                primary: catalog.unit(primary).scope,
+                dependent_role: None,
+                primary_role: None,
+                score,
+                attribute: None,
+                influence,
+            },
         });
     };
     for (index, scope) in catalog.scopes.iter().enumerate() {
@@ -333,23 +289,29 @@ fn implied(catalog: &Catalog, into: &mut Vec<Link>) {
         } = scope.kind
         {
             for pair in scope.units.windows(2) {
-                link(pair[1], pair[0], INF, catalog.unit(pair[1]).spec.critical);
+                link(
+                    pair[1],
+                    pair[0],
+                    INF,
+                    Influence::of(catalog.unit(pair[1]).spec.critical),
+                );
             }
         } else if let ScopeKind::Replica = scope.kind {
             let part = |part| catalog.part_of(ScopeId::at(index), part);
             if let (Some(address), Some(container)) = (part(Part::Address), part(Part::Container)) {
-                link(address, container, INF, true);
+                link(address, container, INF, Influence::Always);
             }
         }
     }
     for (id, unit) in catalog.unit_ids().zip(&catalog.units) {
         match (unit.container, unit.connects) {
             (Some(container), Some(_)) if unit.part.is_some() => {
-                link(id, container, NEAR_CONTAINER, true);
+                // Reconnecting interrupts everything in a replica, so a healthy connection asks for no move.
+                link(id, container, NEAR_CONTAINER, Influence::OnRecovery);
             }
             // What is contained in a guest's machine runs on the guest node, not beside it.
             (Some(container), None) if catalog.unit(container).hosts.is_some() => {}
-            (Some(container), _) => link(id, container, INF, true),
+            (Some(container), _) => link(id, container, INF, Influence::Always),
             (None, _) => {}
         }
     }

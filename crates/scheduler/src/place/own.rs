@@ -104,8 +104,6 @@ impl<'a> Own<'a> {
         let dependents: BTreeSet<_> = catalog.colocations.iter().map(|it| it.dependent).collect();
         let mut enabled = vec![Vec::new(); catalog.scopes.len()];
         let mut exclusive: Vec<Option<Vec<NodeId>>> = vec![None; catalog.scopes.len()];
-        // An exclusive location on a member of a group limits only its probes.
-        let mut is_confined = vec![false; catalog.scopes.len()];
         for (index, location) in catalog.locations.iter().enumerate() {
             if location.role == Some(Role::Promoted) {
                 let of_clone = self.promoted_locations.entry(location.scope);
@@ -140,7 +138,6 @@ impl<'a> Own<'a> {
                     enabled[item.index()].extend(nodes.clone());
                 }
                 if location.discovery == Discovery::Exclusive {
-                    is_confined[item.index()] |= scope.parent.is_none();
                     let only = exclusive[item.index()].get_or_insert_default();
                     only.extend(nodes.clone());
                 }
@@ -185,9 +182,7 @@ impl<'a> Own<'a> {
                     self.discovery[unit.index()] = Scores::default();
                 }
                 self.forbid_probes(item, &only);
-                if is_confined[item.index()] {
-                    self.add(item, Cause::Exclusive, only);
-                }
+                self.add(item, Cause::Exclusive, only);
             }
         }
     }

@@ -31,7 +31,10 @@ impl<'a> PromotionScores<'a> {
         let host = container.filter(|_| unit.spec.uses_host_attributes);
         let host = host.and_then(|it| self.chosen[it.index()].node);
         let is_unique = catalog.copies_of(id).is_some_and(|it| it.unique);
-        let recorded = self.observed.record(id, node).map(|it| &it.name);
+        // The history of the active copy comes first, whatever number the instance has in this decision.
+        let records = self.observed.records(id);
+        let first = records.get(records.partition_point(|it| it.node < node));
+        let recorded = first.filter(|it| it.node == node).map(|it| &it.name);
         let names = [
             recorded,
             Some(&unit.name),

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use super::colocation::Reach;
+use super::influence::Reach;
 use super::own::score_at;
 use super::promotion_scores::PromotionScores;
 use super::tally::Tally;
@@ -24,6 +24,8 @@ struct Contender {
     merit: Tally,
     /// Their sum before preferences were added, which decides between two that are both preferred infinitely.
     own: Score,
+    /// Something that depends on the promoted role cannot run on `site`.
+    is_refused: bool,
 }
 
 impl Placer<'_> {
@@ -36,7 +38,7 @@ impl Placer<'_> {
             let is_healthy = (it.units.iter()).all(|unit| !self.observed.unit(*unit).failed);
             let mut rank = it.merit.total.on(it.node);
             // A promoted instance is not demoted for a gain that is no more than its stickiness.
-            if self.own_rules && is_healthy && is_promoted {
+            if is_healthy && is_promoted && !it.is_refused {
                 let stickiness = self.catalog.unit(it.units[0]).spec.stickiness;
                 rank = score::add(rank, stickiness.max(0));
             }
@@ -122,17 +124,19 @@ impl Placer<'_> {
                 );
             }
             for (link, beside) in &links {
-                let score = match (link.dependent_role, beside.on(site) >= 0) {
-                    (Some(Role::Promoted), true) => link.score,
-                    (Some(Role::Promoted), false) if link.score >= INF => -INF,
-                    (_, true) => -link.score,
-                    (_, false) => 0,
-                };
+                let score = link.on_promotion(beside.on(site) >= 0);
                 let cause = Cause::Primary {
                     colocation: link.origin,
                     scope: link.primary,
                 };
                 merit.add(cause, Scores::one(node, score));
+            }
+            for (_, cause, scores) in self
+                .closed
+                .terms(self.links, true)
+                .filter(|it| it.0 == root)
+            {
+                merit.add(cause, Scores::one(node, scores.on(site)));
             }
             // A group is promoted as a whole or not at all.
             let absent = units
@@ -152,6 +156,7 @@ impl Placer<'_> {
                 node,
                 site,
                 own: merit.total.on(node),
+                is_refused: false,
                 merit,
             })
         };
@@ -201,6 +206,8 @@ impl Placer<'_> {
                     it.merit.loosen(&scores);
                 }
                 it.merit.add(term.cause, scores);
+                // Such a term leaves one point at most.
+                it.is_refused |= score < 0 && it.merit.total.on(it.node) <= 1;
             }
         }
     }

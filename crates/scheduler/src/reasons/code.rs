@@ -64,7 +64,6 @@ codes! {
     Notification = "notification", "The clone has `notify=true`.";
     NotificationOwed = "notification-owed", "An earlier operation was not announced.";
     ShutdownLockEnded = "shutdown-lock-ended", "The shutdown lock has ended.";
-    OrderWithoutInstance = "order-without-instance", "An order waits for a clone that has no instance to stop or demote.";
     OrderCycle = "order-cycle", "Order constraints form a cycle.";
     MultiplyActive = "multiply-active", "The resource is active on several nodes.";
     MultiplyActiveBlocked = "multiply-active-blocked", "The resource is active on several nodes (`multiple-active=block`).";

@@ -71,15 +71,6 @@ impl Reasons<'_> {
             Cause::NoQuorum => return self.no_quorum().with_fix(super::blocked::REGAIN_QUORUM),
             Cause::Unclean(node) => return self.unclean(node).into(),
             Cause::Unpaired(at) => return self.term(unit, node, place::Cause::Order(at)),
-            Cause::NoInstance(at) => {
-                let order = &self.catalog.orders[at];
-                let text = format!(
-                    "order {} waits for a clone that has no instance to stop or demote",
-                    order.id
-                );
-                return plain(Code::OrderWithoutInstance, &text)
-                    .with_fix("make the order optional");
-            }
             Cause::Cycle => {
                 return plain(Code::OrderCycle, "order constraints form a cycle")
                     .with_fix("remove one of the constraints; `quorate check` names them");

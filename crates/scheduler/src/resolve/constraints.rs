@@ -9,8 +9,8 @@ use quorate_model::text::Text;
 use super::spec::flag;
 use super::values::Reader;
 use super::{
-    Attributes, Catalog, Colocation, Discovery, Location, LossPolicy, Need, Order, OrderKind, Role,
-    ScopeId, ScopeKind, Selection, Subject, TicketDependency, Verb, Weight,
+    Attributes, Catalog, Colocation, Discovery, Influence, Location, LossPolicy, Need, Order,
+    OrderKind, Role, ScopeId, Selection, Subject, TicketDependency, Verb, Weight,
 };
 use crate::score::{self, parse_bool};
 
@@ -274,7 +274,7 @@ impl<'c> Expansion<'c> {
                     primary_role: primary.1.role,
                     score,
                     attribute: attribute.map(Text::from),
-                    influence: influence.unwrap_or(true),
+                    influence: Influence::of(influence.unwrap_or(true)),
                 }),
             );
         };
@@ -332,13 +332,11 @@ impl<'c> Expansion<'c> {
         }
         let need = |first: ScopeId| {
             let copies = self.catalog.scope(first).copies();
-            let is_bundle = matches!(self.catalog.scope(first).kind, ScopeKind::Bundle { .. });
             match (truth(written.require_all.as_ref()), copies) {
-                (Some(false), _) if is_bundle => Need::Whole,
                 (Some(false), Some(_)) => Need::Instances(1),
                 (Some(false), None) => Need::Any,
-                // `clone-min` does not apply to the members of a set.
-                (_, Some(it)) if it.min > 0 && written.sets.is_empty() => Need::Instances(it.min),
+
+                (_, Some(it)) if it.min > 0 => Need::Instances(it.min),
                 _ => Need::Whole,
             }
         };

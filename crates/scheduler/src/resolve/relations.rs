@@ -3,7 +3,7 @@
 use quorate_model::text::Text;
 
 use super::{Condition, NodeId, Role, ScopeId};
-use crate::score::{INF, Score};
+use crate::score::Score;
 
 /// A preference of one resource for some nodes.
 #[derive(Debug, Clone)]
@@ -51,35 +51,6 @@ pub enum Discovery {
     Never,
     /// Probe and run only on the nodes that are marked like this.
     Exclusive,
-}
-
-/// One resource is placed relative to another.
-#[derive(Debug, Clone)]
-pub struct Colocation {
-    /// The constraint.
-    pub id: Text,
-    /// The resource that follows.
-    pub dependent: ScopeId,
-    /// The resource that is placed first.
-    pub primary: ScopeId,
-    /// The role of the dependent that it is limited to: [`Role::Promoted`] or [`Role::Unpromoted`].
-    pub dependent_role: Option<Role>,
-    /// The same for the primary.
-    pub primary_role: Option<Role>,
-    /// Positive for together, negative for apart; never 0.
-    pub score: Score,
-    /// Nodes count as the same place if this attribute is equal. `None` compares the nodes themselves.
-    pub attribute: Option<Text>,
-    /// The dependent's preferences count even while the primary is active.
-    pub influence: bool,
-}
-
-impl Colocation {
-    /// Whether the dependent can run only where the primary does.
-    #[must_use]
-    pub fn binds(&self) -> bool {
-        self.score >= INF
-    }
 }
 
 /// An action on one resource waits for an action on others.

@@ -66,11 +66,7 @@ pub(super) fn reloads_in_place(layout: &Layout<'_>, unit: UnitId) -> bool {
 
 /// Why a chore is done. `None` if it is not needed, or cannot run.
 fn cause(layout: &Layout<'_>, chore: &Chore) -> Option<Cause> {
-    let Inputs {
-        catalog,
-        steps,
-        options,
-    } = layout.inputs;
+    let Inputs { catalog, steps, .. } = layout.inputs;
     let (facts, unit) = (layout.facts, chore.unit);
     let connection = catalog.node(chore.node).connection;
     let is_reconnected = connection.is_some_and(|it| facts.runs(it, Phase::Start));
@@ -90,10 +86,11 @@ fn cause(layout: &Layout<'_>, chore: &Chore) -> Option<Cause> {
         Task::Monitor(..) => !Phase::ALL.into_iter().any(is_held),
         Task::Forget => !is_held(Phase::Stop),
         // The monitor of the present role is still needed if the role does not change.
-        Task::Cancel(_) if options.own_rules && chore.cause == Some(Cause::Configured) => {
-            ![Phase::Start, Phase::Promote, Phase::Demote]
-                .into_iter()
-                .any(is_held)
+        Task::Cancel(_) if chore.cause == Some(Cause::Configured) => {
+            facts.runs(unit, Phase::Demote)
+                || ![Phase::Start, Phase::Promote, Phase::Demote]
+                    .into_iter()
+                    .any(is_held)
         }
         _ => true,
     };

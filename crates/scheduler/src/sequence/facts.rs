@@ -229,7 +229,7 @@ impl<'a> Facts<'a> {
                 ];
                 let is_promotable = || catalog.is_promotable(unit);
                 let applies = matches!(phase, Phase::Start | Phase::Stop) || is_promotable();
-                let outlook = applies.then(|| outlook(self.inputs, course, phase));
+                let outlook = applies.then(|| outlook(course, phase));
                 let claims = claims.into_iter().filter_map(|it| Some((it.0, it.1?)));
                 for (claim, cause) in claims.chain(outlook.flatten()) {
                     self.add(self.atom(unit, phase, claim), cause);
@@ -295,21 +295,15 @@ impl<'a> Facts<'a> {
         use Phase::{Demote, Promote, Start, Stop};
         let Atom { phase, claim, .. } = atom;
         let course = self.inputs.steps.course(unit);
-        let own_rules = self.inputs.options.own_rules;
+
         let is_stopping = self.holds(unit, Stop, Due);
         // A demand keeps its cause as it spreads over the phases of one unit.
         let cause = self.list[id.0 as usize].cause;
-        let is_ordered = matches!(
-            cause,
-            Cause::Follows(_, Relation::Order(_) | Relation::Within(_))
-        );
         let consequences: &[(Phase, Claim)] = match (phase, claim) {
             (Start, Due) if cause == Cause::Unfinished => &[],
             (Start, Due) => &[(Stop, Due)],
-            // If an order restarts a promoted instance, Pacemaker promotes it again only in the next transition.
-            (Stop, Due) if is_ordered && !own_rules => &[(Demote, Due), (Start, Due)],
             (Stop, Due) => &[(Demote, Due), (Start, Due), (Promote, Due)],
-            (Promote, Due) if own_rules => &[(Demote, Due)],
+            (Promote, Due) => &[(Demote, Due)],
             (Demote, Blocked) if course.managed => &[(Demote, Unmet), (Stop, Blocked)],
             (Stop, Blocked) if course.managed => &[(Stop, Unmet)],
             (Start, Unmet) if self.inputs.catalog.is_promotable(unit) => &[
@@ -362,17 +356,14 @@ impl<'a> Facts<'a> {
 }
 
 /// What is known from the beginning about the state that a phase leads to.
-fn outlook(inputs: Inputs<'_>, course: &Course, phase: Phase) -> Option<(Claim, Cause)> {
+fn outlook(course: &Course, phase: Phase) -> Option<(Claim, Cause)> {
     match (phase.rises(), course.has(phase)) {
         (true, false) if course.managed => Some((Claim::Unmet, Cause::Placement)),
         (true, false) => Some((Claim::Unmet, Cause::Unmanaged)),
-        (true, true) if course.stuck && course.stop_failed && inputs.options.own_rules => {
-            Some((Claim::Unconfirmed, Cause::Unmanaged))
-        }
         (_, true) if course.stuck && course.failed => Some((Claim::Unmet, Cause::Unmanaged)),
         (false, true) if course.stuck => Some((Claim::Unmet, Cause::Unmanaged)),
         (false, true) if !course.managed => Some((Claim::Unconfirmed, Cause::Unmanaged)),
-        (true, true) if !course.managed && course.doubtful && inputs.options.own_rules => {
+        (true, true) if !course.managed && course.doubtful => {
             Some((Claim::Unconfirmed, Cause::Unmanaged))
         }
         _ => None,

@@ -58,9 +58,7 @@ impl<'a> Layout<'a> {
                 _ if link.is_mandatory => Firmness::Firm,
                 _ => Firmness::Advisory,
             };
-            if let Some(first) = layout.awaited(link) {
-                layout.order(firmness, first, link.then, link.relation);
-            }
+            layout.order(firmness, link.first, link.then, link.relation);
         }
         layout
     }
@@ -98,30 +96,6 @@ impl<'a> Layout<'a> {
     pub fn delay_transfers(&mut self, probe: Vertex, scope: ScopeId) {
         for (_, span) in &self.transfers[scope.index()] {
             (self.graph).edge_as(Firmness::Precaution, probe, span.begin, Relation::Probe);
-        }
-    }
-
-    /// The event that a link waits for. Between resources that are not interleaved, Pacemaker waits for a bundle only while
-    /// its containers start, and not for its promotion.
-    fn awaited(&self, link: &Link) -> Option<Event> {
-        let Inputs {
-            catalog, options, ..
-        } = self.inputs;
-        let (first, then) = (catalog.scope(link.first.0), catalog.scope(link.then.0));
-        let is_paired = then.copies().is_some_and(|it| it.interleave);
-        if options.own_rules || is_paired || !matches!(first.kind, ScopeKind::Bundle { .. }) {
-            return Some(link.first);
-        }
-        let mut containers = first
-            .children
-            .iter()
-            .filter_map(|it| catalog.part_of(*it, Part::Container));
-        match link.first.1 {
-            Phase::Promote => Some((link.first.0, Phase::Start)),
-            Phase::Start => containers
-                .any(|it| self.facts.runs(it, Phase::Start))
-                .then_some(link.first),
-            _ => Some(link.first),
         }
     }
 
@@ -288,11 +262,9 @@ impl<'a> Layout<'a> {
             false => Vec::new(),
         };
         let (ahead, behind) = (transfers(first), transfers(then));
-        // A migration ends with a stop, which cannot precede a restart that the migration waits for. Pacemaker does not apply an
-        // optional order to that stop at all.
+        // A migration ends with a stop, which cannot precede a restart that the migration waits for.
         let firmness =
             match !ahead.is_empty() && first.1 == Phase::Stop && firmness < Firmness::Firm {
-                true if then.1 == Phase::Stop && !self.inputs.options.own_rules => return,
                 true => Firmness::Precaution,
                 false => firmness,
             };

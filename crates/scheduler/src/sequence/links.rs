@@ -1,13 +1,13 @@
 //! Turns constraints, groups and hosting into rules between facts and links between phases.
 
+mod colocations;
 mod orders;
 
 use std::collections::BTreeMap;
 
 use super::facts::{Atom, Rules};
-use super::{Cause, Claim, Inputs, Phase, Relation};
-use crate::resolve::{self, NodeId, Part, Role, ScopeId, ScopeKind, UnitId};
-use crate::score::INF;
+use super::{Claim, Inputs, Phase, Relation};
+use crate::resolve::{NodeId, Part, ScopeId, ScopeKind, UnitId};
 
 /// A phase of a scope.
 pub(super) type Event = (ScopeId, Phase);
@@ -27,8 +27,6 @@ pub(super) struct Links<'a> {
     inputs: Inputs<'a>,
     /// For the clones that were asked for: their instances by node.
     residents: BTreeMap<Event, BTreeMap<NodeId, ScopeId>>,
-    /// By event: those that it waits for in a mandatory order with `symmetrical=false`.
-    one_way: BTreeMap<Event, Vec<Event>>,
     pub links: Vec<Link>,
     pub rules: Rules,
 }
@@ -47,7 +45,7 @@ impl<'a> Links<'a> {
         let mut links = Links {
             inputs,
             residents: BTreeMap::new(),
-            one_way: BTreeMap::new(),
+
             links: Vec::new(),
             rules: Rules::default(),
         };
@@ -107,17 +105,6 @@ impl<'a> Links<'a> {
 
     /// What `first` leads to cannot be undone while `then` is stuck on top of it.
     fn pin(&mut self, first: Event, then: Event, relation: Relation) {
-        let Inputs {
-            catalog, options, ..
-        } = self.inputs;
-        // Pacemaker applies this only between primitives.
-        if !options.own_rules
-            && [first, then]
-                .iter()
-                .any(|it| catalog.scope(it.0).unit().is_none())
-        {
-            return;
-        }
         let stuck = atom(inverse(then), Claim::Unmet);
         (self.rules).add(stuck, atom(inverse(first), Claim::Blocked), relation);
     }
@@ -148,79 +135,6 @@ impl<'a> Links<'a> {
         self.sustain(first, then, relation);
         self.pin(first, then, relation);
         self.limit_migration(first, then.0, relation);
-    }
-
-    fn colocation(&mut self, index: usize, colocation: &resolve::Colocation) {
-        let Inputs { catalog, steps, .. } = self.inputs;
-        let relation = Relation::Colocation(index);
-        let entering = |scope, role| match role {
-            Some(Role::Promoted) => (scope, Phase::Promote),
-            _ => (scope, Phase::Start),
-        };
-        let dependent = entering(colocation.dependent, colocation.dependent_role);
-        let primary = entering(colocation.primary, colocation.primary_role);
-        if colocation.score <= -INF {
-            // Each leaves its role before the other takes its own. An instance is also unpromoted after a demotion.
-            let sides = [
-                (dependent, colocation.dependent_role),
-                (primary, colocation.primary_role),
-            ];
-            for ((one, one_role), (other, other_role)) in
-                [(sides[0], sides[1]), (sides[1], sides[0])]
-            {
-                let also = |role, event| (role == Some(Role::Unpromoted)).then_some(event);
-                let leaving = [Some(inverse(one)), also(one_role, (one.0, Phase::Promote))];
-                let taking = [Some(other), also(other_role, (other.0, Phase::Demote))];
-                for first in leaving.into_iter().flatten() {
-                    for then in taking.into_iter().flatten() {
-                        self.link(first, then, relation, false);
-                    }
-                }
-            }
-        } else if colocation.binds() {
-            // Nothing is started beside a primary that an order keeps from stopping.
-            let awaited = self.one_way.get(&(primary.0, Phase::Stop));
-            for first in awaited.cloned().unwrap_or_default() {
-                self.require(first, dependent, relation);
-            }
-            // Placement has dealt with a primary that has no node. This is about one that has a node and cannot start there.
-            let units = catalog.scope(primary.0).units.iter();
-            let placed = units
-                .filter(|it| steps.course(**it).managed && steps.course(**it).has(Phase::Start));
-            let premises =
-                placed.map(|it| Atom::new(catalog.unit(*it).scope, Phase::Start, Claim::Unmet));
-            let count = premises.clone().count();
-            let stops = (!self.is_waiting_group(primary.0)).then_some(Claim::Due);
-            for claim in [Claim::Blocked]
-                .into_iter()
-                .chain(stops)
-                .filter(|_| count > 0)
-            {
-                (self.rules).add_threshold(
-                    premises.clone(),
-                    count,
-                    atom(dependent, claim),
-                    relation,
-                );
-            }
-        }
-    }
-
-    /// Whether a cloned group runs nowhere, and waits for the clone that it is interleaved with. That holds back what is
-    /// colocated with it, and stops nothing.
-    fn is_waiting_group(&self, clone: ScopeId) -> bool {
-        let Inputs { catalog, steps, .. } = self.inputs;
-        let mut units = catalog.scope(clone).units.iter();
-        let is_unpaired = |(atom, cause): &(Atom, Cause)| {
-            let instance = catalog.scope(atom.scope);
-            matches!(
-                (cause, &instance.kind),
-                (Cause::Unpaired(_), ScopeKind::Group { .. })
-            ) && instance.parent == Some(clone)
-        };
-        catalog.scope(clone).copies().is_some()
-            && !units.any(|it| steps.course(*it).has(Phase::Stop))
-            && self.rules.axioms.iter().any(is_unpaired)
     }
 
     /// The members of a group depend on each other in order, as a replica's container depends on its address.

@@ -185,8 +185,7 @@ fn after_fencing(
         .filter(|_| entry.part.is_none() && phase == Phase::Stop);
     // A copy that has failed on a reachable node is stopped at once: the fencing may never succeed.
     let course = layout.inputs.steps.course(unit);
-    let is_urgent = layout.inputs.options.own_rules
-        && course.failed
+    let is_urgent = course.failed
         && course
             .from
             .iter()

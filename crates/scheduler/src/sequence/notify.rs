@@ -274,15 +274,12 @@ fn report_fencing(layout: &mut Layout<'_>, fences: &Fences, roster: &Roster, not
         let vertex = layout.graph.add(work, Cause::Configured);
         layout.graph.steps[vertex].notice = Some(notice);
         layout.graph.edge(fenced, vertex, Relation::Fencing);
-        // Pacemaker lets the two race.
-        if layout.inputs.options.own_rules {
-            (layout.graph).edge_as(
-                Firmness::Advisory,
-                vertex,
-                stop.begin,
-                Relation::Notification,
-            );
-        }
+        (layout.graph).edge_as(
+            Firmness::Advisory,
+            vertex,
+            stop.begin,
+            Relation::Notification,
+        );
     }
 }
 

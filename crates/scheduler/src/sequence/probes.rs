@@ -187,18 +187,12 @@ fn within_groups(catalog: &Catalog) -> impl Iterator<Item = Link> {
 
 /// What follows a stop also follows the probes that may make that stop necessary.
 fn dependent_first(layout: &mut Layout<'_>, needs: &mut Needs, link: Link) {
-    let Inputs {
-        catalog, options, ..
-    } = layout.inputs;
+    let catalog = layout.inputs.catalog;
     let (Some(probed), Some(then)) = (layout.probed[link.first.0.index()], layout.span(link.then))
     else {
         return;
     };
     let unit = catalog.scope(link.first.0).unit();
-    // Pacemaker waits for the probes of a group or clone only if part of it stops anyway.
-    if unit.is_none() && layout.span(link.first).is_none() && !options.own_rules {
-        return;
-    }
     if link.then.1 == Phase::Stop {
         layout.delay_transfers(probed, link.then.0);
     }

@@ -1,4 +1,4 @@
-//! The instances of an anonymous clone get their numbers anew in each decision: the active ones first, in the order of their nodes.
+//! The instances of an anonymous clone get their numbers anew in each decision: the active ones first, in the order of the status section.
 //! Ties depend on those numbers, so a look ahead has to use the ones that the next decision will.
 
 use super::Layout;
@@ -24,11 +24,13 @@ fn node_in(layout: &Layout, instance: &[UnitId]) -> Option<NodeId> {
 }
 
 /// For each unit of a decision that finds this layout, the index that it has now.
-pub(super) fn renumber(catalog: &Catalog, layout: &Layout) -> Vec<usize> {
+pub(super) fn renumber(catalog: &Catalog, positions: &[usize], layout: &Layout) -> Vec<usize> {
     let mut origins: Vec<_> = (0..layout.len()).collect();
     for instances in clones(catalog) {
         let mut sorted = instances.clone();
-        sorted.sort_by_key(|it| node_in(layout, it).map_or(usize::MAX, NodeId::index));
+        sorted.sort_by_key(|it| {
+            node_in(layout, it).map_or(usize::MAX, |node| positions[node.index()])
+        });
         for (new, old) in instances.iter().zip(sorted) {
             for (new, old) in new.iter().zip(old) {
                 origins[new.index()] = old.index();
@@ -39,8 +41,8 @@ pub(super) fn renumber(catalog: &Catalog, layout: &Layout) -> Vec<usize> {
 }
 
 /// A layout as the next decision finds it.
-pub(super) fn renumbered(catalog: &Catalog, layout: &Layout) -> Layout {
-    let origins = renumber(catalog, layout);
+pub(super) fn renumbered(catalog: &Catalog, positions: &[usize], layout: &Layout) -> Layout {
+    let origins = renumber(catalog, positions, layout);
     origins.into_iter().map(|it| layout[it]).collect()
 }
 

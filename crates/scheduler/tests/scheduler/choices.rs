@@ -15,7 +15,6 @@ use crate::cluster::NOW;
 fn options() -> Options {
     Options {
         now: NOW,
-        own_rules: true,
         ..Options::default()
     }
 }
@@ -151,11 +150,7 @@ fn a_long_chain_of_colocations_needs_no_deep_stack() {
     );
     let (cib, options) = (fresh(&ids.join(" "), &text), options());
     let catalog = resolve(&cib.configuration, NOW);
-    let desired = place(
-        &catalog,
-        &Situation::new(&catalog, &cib, &options).observed,
-        &options,
-    );
+    let desired = place(&catalog, &Situation::new(&catalog, &cib, &options).observed);
     assert!(
         desired
             .units
@@ -179,8 +174,8 @@ fn the_chosen_node_has_the_highest_total_of_its_sheet() {
     .expect("a node");
     let (catalog, options) = (resolve(&cib.configuration, NOW), options());
     let observed = Situation::new(&catalog, &cib, &options).observed;
-    let desired = place_with_sheets(&catalog, &observed, &options);
-    assert_eq!(desired.units, place(&catalog, &observed, &options).units);
+    let desired = place_with_sheets(&catalog, &observed);
+    assert_eq!(desired.units, place(&catalog, &observed).units);
     for (target, sheets) in desired.units.iter().zip(&desired.sheets) {
         let best = catalog.node_ids().map(|node| sheets.node.total(node)).max();
         assert_eq!(
@@ -222,11 +217,6 @@ fn a_container_is_not_stopped_for_the_utilization_of_its_primitive() {
     let text = format!("property placement-strategy=utilization\n{BUNDLE}");
     let cib = settle(&fresh("", &text), &options()).cib;
     assert_eq!(running(&cib), "box-0@a box-docker-0@a");
-    let pacemaker = Options {
-        own_rules: false,
-        ..options()
-    };
-    assert_eq!(running(&advance(&cib, &pacemaker).1), "");
 }
 
 #[test]

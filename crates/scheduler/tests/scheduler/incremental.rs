@@ -40,13 +40,10 @@ fn states(made: &Made, options: &Options) -> Vec<Cib> {
 /// Compares the plans for each state, and requires that some of them left components out.
 fn compare(clusters: impl Strategy<Value = Made>) {
     let partial = std::cell::Cell::new(0);
-    let inputs = (clusters, 0..24_usize, any::<bool>());
-    let result = TestRunner::new(config(48)).run(&inputs, |(made, bystanders, own_rules)| {
+    let inputs = (clusters, 0..24_usize);
+    let result = TestRunner::new(config(48)).run(&inputs, |(made, bystanders)| {
         let made = with_bystanders(made, bystanders);
-        let mut options = Options {
-            own_rules,
-            ..options()
-        };
+        let mut options = options();
         let memory = Memory::partial_from(0);
         for (n, cib) in states(&made, &options).iter().enumerate() {
             // Failures expire after a minute.

@@ -14,15 +14,17 @@ mod incremental;
 mod injections;
 mod interrupted;
 mod locks;
+mod mandatory;
 mod needs;
 mod observing;
-mod own_rules;
+
 mod placement;
 mod plans;
 mod played;
 mod reasons;
 mod remote;
 mod rules;
+mod safety;
 mod sequence;
 mod settling;
 mod times;

@@ -82,10 +82,9 @@ fn set_state(state: &mut NodeState, words: &str) {
     }
 }
 
-fn read(cib: &Cib, own_rules: bool) -> (Catalog, Observed) {
+fn read(cib: &Cib) -> (Catalog, Observed) {
     let options = Options {
         now: NOW,
-        own_rules,
         ..Options::default()
     };
     let catalog = resolve(&cib.configuration, NOW);
@@ -96,11 +95,7 @@ fn read(cib: &Cib, own_rules: bool) -> (Catalog, Observed) {
 /// The state of a primitive with these settings and histories, in a cluster that can fence.
 fn primitive(settings: &str, on_a: &str, on_b: &str) -> Observed {
     let configuration = format!("primitive p ocf:x:D {settings}\n{DEVICE}");
-    read(
-        &cluster(&configuration, [&[("p", on_a)], &[("p", on_b)]]),
-        false,
-    )
-    .1
+    read(&cluster(&configuration, [&[("p", on_a)], &[("p", on_b)]])).1
 }
 
 fn nodes(state: &UnitState) -> Vec<NodeId> {
@@ -150,6 +145,8 @@ fn on_fail_decides_what_a_failure_does() {
     assert!(ignored.unit(P).failure_ignored && !ignored.unit(P).failed);
     assert!(!after("block", "start monitor=1").unit(P).managed);
     assert!(after("block", "start monitor=1 stop").unit(P).managed);
+    let paused = after("ignore enabled=false", "start monitor=1");
+    assert!(paused.unit(P).failure_ignored && !paused.unit(P).failed);
     // These outlast the stop.
     let results = "start monitor=1 stop";
     assert_eq!(after("standby", results).node(A).standby_on_fail, Some(P));
@@ -193,7 +190,7 @@ fn only_an_unexpected_absence_is_fenced() {
             [&[("p", results)], &[]],
         );
         set_state(&mut cib.status.nodes[0], words);
-        let state = read(&cib, false).1.nodes.remove(0);
+        let state = read(&cib).1.nodes.remove(0);
         assert_eq!(
             (state.presence, state.unclean),
             (presence, unclean),
@@ -202,7 +199,7 @@ fn only_an_unexpected_absence_is_fenced() {
         assert_eq!(state.is_fenced, unclean.is_some(), "{words}");
         // Without quorum, only a member of the partition can be fenced.
         cib.attributes.clear();
-        let is_fenced = read(&cib, false).1.node(A).is_fenced;
+        let is_fenced = read(&cib).1.node(A).is_fenced;
         assert_eq!(
             is_fenced,
             unclean.is_some() && presence == Online,
@@ -255,17 +252,15 @@ fn an_expired_failure_lifts_its_ban_but_a_dead_resource_is_still_restarted() {
         cib.status.nodes[0].transient = counts.status.nodes.remove(0).transient;
         cib
     };
-    let fresh = read(&counted("1500"), false).1;
+    let fresh = read(&counted("1500")).1;
     assert_eq!(fresh.unit(P).bans[0].cause, BanCause::Threshold(P, 1));
     assert_eq!(fresh.recheck_at, Some(2_501));
-    for (own_rules, recovery) in [(false, Recovery::None), (true, Recovery::Restart)] {
-        let observed = read(&counted("500"), own_rules).1;
-        assert_eq!(observed.to_clear, [(P, A, Lapse::Expired)]);
-        assert_eq!(
-            (observed.unit(P).bans.len(), observed.unit(P).recovery),
-            (0, recovery)
-        );
-    }
+    let observed = read(&counted("500")).1;
+    assert_eq!(observed.to_clear, [(P, A, Lapse::Expired)]);
+    assert_eq!(
+        (observed.unit(P).bans.len(), observed.unit(P).recovery),
+        (0, Recovery::Restart)
+    );
 }
 
 #[test]
@@ -275,7 +270,7 @@ fn copies_of_an_anonymous_clone_get_instances_and_the_surplus_gets_orphans() {
     );
     let on_a = [("p:7", "start stop"), ("q", "start")];
     let on_b = [("q:3", "start"), ("p", "start"), ("old", "start")];
-    let (catalog, observed) = read(&cluster(&configuration, [&on_a, &on_b]), false);
+    let (catalog, observed) = read(&cluster(&configuration, [&on_a, &on_b]));
     let units = catalog.units.iter().zip(&observed.units);
     let active =
         units.filter_map(|(unit, state)| Some((unit.name.as_str(), state.node()?, unit.is_orphan)));
@@ -311,7 +306,7 @@ fn a_connection_waits_for_its_interval_and_for_the_fencing() {
             extra: vec![("node_fenced".to_owned(), fenced_at.to_string())],
             ..NodeState::default()
         });
-        let observed = read(&cib, false).1;
+        let observed = read(&cib).1;
         let is_banned = observed
             .unit(P)
             .bans

@@ -61,7 +61,6 @@ pub fn decide(text: &str, known: &Known) -> Plan {
     assert!(problems.is_empty(), "{text}{problems:?}");
     let options = Options {
         now: NOW,
-        own_rules: true,
         ..Options::default()
     };
     schedule(&cib(&document.into_configuration(), known), &options)

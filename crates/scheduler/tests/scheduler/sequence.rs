@@ -8,7 +8,6 @@ use crate::cluster::{Cluster, NOW, absent, dummy, history, meta, op, pair, runs}
 fn plan(cluster: &Cluster) -> Plan {
     let options = Options {
         now: NOW,
-        own_rules: true,
         ..Options::default()
     };
     schedule(&cluster.cib(), &options)
@@ -238,7 +237,6 @@ fn missed_operations_are_announced_in_one_notification_for_each_instance() {
     let options = Options {
         now: NOW,
         owed: vec![owed("a", &["a"]), owed("b", &[])],
-        own_rules: true,
         ..Options::default()
     };
     let plan = schedule(&cluster.cib(), &options);

@@ -1,7 +1,7 @@
 //! Every configuration either settles, or has constraints that [`conflict::find`] names.
 
 use proptest::prelude::*;
-use quorate_scheduler::Options;
+
 use quorate_scheduler::conflict::{self, Conflict};
 
 use crate::common::{config, options};
@@ -9,11 +9,8 @@ use crate::played::{any_small_cluster, come_to_rest};
 
 fn conflict_in(text: &str) -> Option<Conflict> {
     let configuration = quorate_model::crm::parse(text).0.into_configuration();
-    let options = Options {
-        own_rules: true,
-        ..options()
-    };
-    conflict::find(&configuration, &options)
+
+    conflict::find(&configuration, &options())
 }
 
 /// The application runs beside the promoted instance, and away from what the clone is ordered after.

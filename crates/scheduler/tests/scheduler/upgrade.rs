@@ -1,22 +1,15 @@
-//! States in which the first release leaves everything running.
+//! States in which nothing should be stopped or moved.
 
 use quorate_model::cib::Cib;
 use quorate_model::status::NodeState;
 use quorate_scheduler::converge::{all_up, settle};
 use quorate_scheduler::event::{Event, apply};
 use quorate_scheduler::plan::ActionKind;
-use quorate_scheduler::{Options, schedule};
+use quorate_scheduler::schedule;
 
 use crate::common::{NOW, options};
 
 const NODES: &str = "node a\nnode b\nproperty stonith-enabled=false\n";
-
-fn own_rules() -> Options {
-    Options {
-        own_rules: true,
-        ..options()
-    }
-}
 
 /// A cluster that has settled under `first`, has had these events, and is now configured as `later`.
 fn struck(first: &str, events: &[&str], later: &str) -> Cib {
@@ -27,7 +20,7 @@ fn struck(first: &str, events: &[&str], later: &str) -> Cib {
             ..Cib::default()
         })
     };
-    let mut cib = settle(&fresh(first), &own_rules()).cib;
+    let mut cib = settle(&fresh(first), &options()).cib;
     for event in events {
         apply(&mut cib, &Event::parse(event).expect("an event"), NOW).expect("it applies");
     }
@@ -41,7 +34,7 @@ fn actions(first: &str, events: &[&str], later: &str) -> Vec<String> {
 }
 
 fn keys(cib: &Cib) -> Vec<String> {
-    let actions = schedule(cib, &own_rules()).actions.into_iter();
+    let actions = schedule(cib, &options()).actions.into_iter();
     let real = actions.filter(|it| it.kind != ActionKind::Pseudo);
     real.map(|it| it.key).collect()
 }
@@ -109,7 +102,7 @@ fn nothing_that_may_run_in_a_guest_starts_while_its_machine_cannot_be_stopped() 
     let text = "primitive vm ocf:x:D meta remote-node=guest\nprimitive p ocf:x:D\nlocation inside p 100: guest\n";
     let events = ["guest fails", "stop of vm fails"];
     let mut cib = struck(text, &events, text);
-    cib = settle(&cib, &own_rules()).cib;
+    cib = settle(&cib, &options()).cib;
     let history = cib.status.nodes.iter().filter(|it| it.uname != "guest");
     let of_p = history
         .flat_map(|it| &it.resources)
@@ -131,10 +124,10 @@ fn a_container_on_a_remote_node_keeps_its_connection_if_that_node_follows_the_bu
 }
 
 #[test]
-fn an_exclusive_location_on_a_member_of_a_group_does_not_stop_it() {
+fn an_exclusive_location_confines_a_group_or_one_member() {
     let common = "primitive p ocf:x:D\nprimitive q ocf:x:D\ngroup g p q\nlocation here g inf: a\n";
     let later = format!("{common}location only q resource-discovery=exclusive 1: b\n");
-    assert_eq!(stops(common, &[], &later), [""; 0]);
+    assert_eq!(stops(common, &[], &later), ["q_stop_0", "p_stop_0"]);
     assert_eq!(
         stops(
             common,
@@ -149,7 +142,7 @@ fn an_exclusive_location_on_a_member_of_a_group_does_not_stop_it() {
 }
 
 #[test]
-fn clone_min_applies_to_an_order_of_two_resources_and_not_to_a_set() {
+fn clone_min_applies_to_a_pair_and_to_a_set() {
     let common = "primitive p ocf:x:D\nprimitive q ocf:x:D\nprimitive r ocf:x:D\nclone c p meta clone-min=3\n";
     let with = |order: &str| {
         stops(
@@ -159,7 +152,8 @@ fn clone_min_applies_to_an_order_of_two_resources_and_not_to_a_set() {
         )
     };
     assert_eq!(with("c q"), ["q_stop_0"]);
-    assert_eq!(with("c q r"), [""; 0]);
+    assert_eq!(with("c q r"), ["r_stop_0", "q_stop_0"]);
+    assert_eq!(with("[ c ] q"), ["q_stop_0"]);
 }
 
 /// Each file is a generated cluster that the first release has settled, reduced to what one rule needs.
@@ -184,7 +178,7 @@ fn nothing_starts_beside_a_blocked_resource_that_it_must_avoid() {
     let first = "primitive p ocf:x:D\nlocation p-a p inf: a\n";
     let later =
         format!("{first}primitive q ocf:x:D\ncolocation apart -inf: q p\nlocation q-a q 100: a\n");
-    let cib = settle(&struck(first, &["stop of p fails"], &later), &own_rules()).cib;
+    let cib = settle(&struck(first, &["stop of p fails"], &later), &options()).cib;
     let has_started = |node: &&NodeState| {
         let histories = node.resources.iter().filter(|it| it.id == "q");
         (histories.flat_map(|it| &it.operations)).any(|it| it.operation == "start")

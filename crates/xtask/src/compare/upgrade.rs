@@ -182,7 +182,6 @@ impl Upgrade {
 fn planned(cib: &Cib) -> Vec<String> {
     let options = Options {
         now: decision_time(cib, None, NOW).unwrap_or(NOW),
-        own_rules: true,
         ..Options::default()
     };
     let actions = schedule(cib, &options).actions.into_iter();

@@ -127,7 +127,6 @@ pub(super) fn is_left_without_node(
 fn options(world: &World<'_>) -> Options {
     Options {
         now: world.now.wall_ms / 1_000,
-        own_rules: true,
         ..Options::default()
     }
 }

@@ -1,7 +1,7 @@
 //! Order constraints: between single resources, of which several may be enough, and between clones.
 
 use super::{Event, Links, atom, inverse};
-use crate::resolve::{self, Need, NodeId, Order, OrderKind, Part, ScopeId, ScopeKind};
+use crate::resolve::{self, Need, NodeId, Order, OrderKind, Part, ScopeId};
 use crate::sequence::{Cause, Claim, Inputs, Phase, Relation};
 
 impl Links<'_> {
@@ -13,12 +13,8 @@ impl Links<'_> {
                 .copies()
                 .is_some_and(|it| it.promotable)
         };
-        match verb {
-            resolve::Verb::Start => Some((scope, Phase::Start)),
-            resolve::Verb::Stop => Some((scope, Phase::Stop)),
-            resolve::Verb::Promote => is_promotable().then_some((scope, Phase::Promote)),
-            resolve::Verb::Demote => is_promotable().then_some((scope, Phase::Demote)),
-        }
+        let needs_roles = matches!(verb, resolve::Verb::Promote | resolve::Verb::Demote);
+        (!needs_roles || is_promotable()).then_some((scope, verb.into()))
     }
 
     pub(super) fn order(&mut self, index: usize, order: &Order) {
@@ -39,47 +35,40 @@ impl Links<'_> {
                 self.link(inverse(then), inverse(first), relation, is_mandatory);
             }
         }
-        // A number of instances is required whatever the kind of the order.
-        let is_required = is_mandatory || matches!(order.need, Need::Instances(_));
-        let Some(first) = firsts.first().copied().filter(|_| is_required) else {
+        let Some(first) = firsts.first().copied().filter(|_| is_mandatory) else {
             return;
         };
-        // An earlier order of the same events that stops nothing takes precedence.
-        if is_mandatory && !order.symmetrical {
-            self.one_way.entry(then).or_default().push(first);
-        }
-        let is_one_way = (self.one_way.get(&then)).is_some_and(|it| it.contains(&first));
-        let is_symmetrical = is_mandatory && !is_one_way;
-        let copies = catalog.scope(first.0).copies();
+        let is_symmetrical = order.symmetrical;
         if order.need == Need::Any {
-            // A clone in such a set holds back what has not started yet, and stops nothing.
-            let has_clone = (firsts.iter()).any(|it| catalog.scope(it.0).copies().is_some());
-            self.quota(&firsts, 1, then, is_symmetrical && !has_clone, relation);
+            firsts.iter().for_each(|it| self.count_instances(*it));
+            self.quota(&firsts, 1, then, is_symmetrical, relation);
         } else if let Need::Instances(minimum) = order.need {
-            // An instance of a cloned group counts with its first member.
-            let counted = |instance: &ScopeId| match catalog.scope(*instance).kind {
-                ScopeKind::Group { .. } => Some(*catalog.scope(*instance).children.first()?),
-                _ => Some(*instance),
-            };
-            let instances = catalog.scope(first.0).children.iter().filter_map(counted);
-            let instances: Vec<_> = instances.map(|it| (it, first.1)).collect();
+            let instances = catalog.scope(first.0).children.iter();
+            let instances: Vec<_> = instances.map(|it| (*it, first.1)).collect();
             let minimum = minimum as usize;
             self.quota(&instances, minimum, then, is_symmetrical, relation);
         } else if is_symmetrical && !first.1.rises() && !then.1.rises() {
             // "Stop A, then stop B": B does not outlast A, but neither needs the other to start.
             self.require(first, then, relation);
             (self.rules).add(atom(first, Claim::Passes), atom(then, Claim::Due), relation);
-        } else if copies.is_some() && !first.1.rises() && then.1.rises() && !self.can_pass(first) {
-            // A clone without an instance in that role has no such action that could complete.
-            (self.rules.axioms).push((atom(then, Claim::Blocked), Cause::NoInstance(index)));
         } else {
             self.mandatory(index, first, then, is_symmetrical);
         }
     }
 
-    fn can_pass(&self, (scope, phase): Event) -> bool {
-        let mut units = self.inputs.catalog.scope(scope).units.iter();
-        units.any(|it| self.inputs.steps.course(*it).has(phase))
+    /// With fewer than `clone-min` instances, a clone does not count as a whole.
+    fn count_instances(&mut self, (clone, phase): Event) {
+        let scope = self.inputs.catalog.scope(clone);
+        let minimum = scope.copies().map_or(0, |it| it.min as usize);
+        if minimum == 0 || !phase.rises() {
+            return;
+        }
+        let too_many = (scope.children.len() + 1).saturating_sub(minimum);
+        for claim in [Claim::Unconfirmed, Claim::Unmet] {
+            let premises = scope.children.iter().map(|it| atom((*it, phase), claim));
+            let whole = atom((clone, phase), claim);
+            (self.rules).add_threshold(premises, too_many, whole, Relation::Within(clone));
+        }
     }
 
     /// `then` needs at least `minimum` of `firsts`. It is not restarted with any of them.
@@ -102,15 +91,9 @@ impl Links<'_> {
 
     fn mandatory(&mut self, index: usize, first: Event, then: Event, is_symmetrical: bool) {
         let relation = Relation::Order(index);
-        let Inputs {
-            catalog, options, ..
-        } = self.inputs;
+        let catalog = self.inputs.catalog;
         let copies = |event: Event| catalog.scope(event.0).copies();
         let dependent = copies(then).filter(|_| copies(first).is_some());
-        let is_paired = dependent.is_some() && copies(first).is_some_and(|it| it.interleave);
-        if is_paired && first.1.rises() && !then.1.rises() {
-            self.hold_back_unpaired(index, first, then.0);
-        }
         if dependent.is_some_and(|it| it.interleave) {
             return self.interleave(index, first, then, is_symmetrical);
         }
@@ -123,14 +106,9 @@ impl Links<'_> {
             return self.sustain(first, then, relation);
         }
         self.require(first, then, relation);
-        // Pacemaker lets a resource run on while all instances on other nodes restart.
-        let gone = if options.own_rules {
-            Claim::Interrupted
-        } else {
-            Claim::Unmet
-        };
         let due = atom(then, Claim::Due);
-        self.rules.add(atom(first, gone), due, relation);
+        self.rules
+            .add(atom(first, Claim::Interrupted), due, relation);
         // A clone that is not interleaved depends on every instance, and anything else on the instance beside it.
         if dependent.is_some() {
             return self.rules.add(atom(first, Claim::Passes), due, relation);
@@ -140,20 +118,17 @@ impl Links<'_> {
             self.rules
                 .add(atom((beside, first.1), Claim::Passes), due, relation);
         }
-    }
-
-    /// An instance that could never stop, because the partner that has to start first is missing, is not started.
-    fn hold_back_unpaired(&mut self, index: usize, first: Event, clone: ScopeId) {
-        for instance in self.inputs.catalog.scope(clone).children.iter().copied() {
-            let start = (instance, Phase::Start);
-            let node = self.location(instance, Phase::Start);
-            match node.and_then(|it| self.resident(first, it)) {
-                Some(it) => self.require((it, first.1), start, Relation::Order(index)),
-                None => {
-                    let blocked = atom(start, Claim::Blocked);
-                    self.rules.axioms.push((blocked, Cause::Unpaired(index)));
-                }
-            }
+        // The instances of an interleaved clone serve their own nodes, so what stays behind restarts when that one has left.
+        let left = node.filter(|it| {
+            self.location(then.0, Phase::Start) == Some(*it) && self.resident(first, *it).is_none()
+        });
+        if copies(first).is_some_and(|it| it.interleave)
+            && first.1 == Phase::Start
+            && let Some(beside) = left.and_then(|it| self.resident(inverse(first), it))
+        {
+            let leaving = (beside, Phase::Stop);
+            self.rules.add(atom(leaving, Claim::Passes), due, relation);
+            self.link(leaving, then, relation, false);
         }
     }
 
@@ -198,7 +173,7 @@ impl Links<'_> {
     }
 
     /// The node on which an instance would pass a phase. A replica is where its container is.
-    fn location(&self, instance: ScopeId, phase: Phase) -> Option<NodeId> {
+    pub(super) fn location(&self, instance: ScopeId, phase: Phase) -> Option<NodeId> {
         let Inputs { catalog, steps, .. } = self.inputs;
         let units = catalog.scope(instance).units.iter().copied();
         let mut units =

@@ -1,4 +1,4 @@
-//! Where more is kept than Pacemaker keeps: see `Options::own_rules`. Two nodes without fencing.
+//! Where the scheduler is stricter than Pacemaker. Two nodes without fencing.
 
 use quorate_model::cib::Cib;
 use quorate_model::xml::read::read;
@@ -67,7 +67,6 @@ fn plan(configuration: &str, nodes: &[(&str, &[Known<'_>])]) -> Plan {
     };
     let options = Options {
         now: 1_000_000,
-        own_rules: true,
         ..Options::default()
     };
     schedule(&cib, &options)
