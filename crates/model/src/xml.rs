@@ -10,9 +10,11 @@ pub mod read;
 mod read_status;
 mod tree;
 pub mod write;
+mod writer;
 
 pub use duplicates::duplicate_ids;
 pub use element::Element;
 pub use escape::{escape, escape_attribute};
 pub use import::import;
 pub(crate) use import::places;
+pub use writer::Writer;

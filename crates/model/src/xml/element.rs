@@ -2,9 +2,9 @@
 
 use std::fmt::Display;
 
+use super::Writer;
 use super::pull::{Pull, Step};
 use super::read::{ReadError, ReadResult, TEXT_BYTES_MAX};
-use super::{escape, escape_attribute};
 
 /// An element with its attributes and child elements. Reading keeps neither comments nor text.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -187,29 +187,24 @@ impl Element {
 
     /// The same for an element inside this many others.
     pub fn text_at(&self, depth: usize) -> String {
-        let mut text = String::new();
-        self.write(depth, &mut text);
-        text
+        let mut out = Writer::at_depth(depth);
+        self.write(&mut out);
+        out.finish()
     }
 
-    fn write(&self, depth: usize, text: &mut String) {
-        let indent = "  ".repeat(depth);
-        text.extend([&indent, "<", &self.name]);
-        for (name, value) in &self.attributes {
-            text.extend([" ", name, "=\"", &escape_attribute(value), "\""]);
+    fn write(&self, out: &mut Writer) {
+        let attributes = |out: &mut Writer| {
+            for (name, value) in &self.attributes {
+                out.attribute(name, value);
+            }
+        };
+        match &self.content {
+            Some(content) => out.element_with_text(&self.name, attributes, content),
+            None => out.element(&self.name, |out| {
+                attributes(out);
+                self.children.iter().for_each(|child| child.write(out));
+            }),
         }
-        if let Some(content) = &self.content {
-            return text.extend([">", &escape(content), "</", &self.name, ">\n"]);
-        }
-        if self.children.is_empty() {
-            text.push_str("/>\n");
-            return;
-        }
-        text.push_str(">\n");
-        for child in &self.children {
-            child.write(depth + 1, text);
-        }
-        text.extend([&indent, "</", &self.name, ">\n"]);
     }
 }
 

@@ -15,7 +15,10 @@ pub fn escape_attribute(value: &str) -> Cow<'_, str> {
 }
 
 fn replace<'t>(text: &'t str, special: &[char]) -> Cow<'t, str> {
-    if !text.contains(special) {
+    // Most values are names and numbers. Without an early exit, this loop checks many bytes at once.
+    let may_be_special = |byte: u8| (byte <= b'&') | (byte == b'<') | (byte == b'>');
+    let is_suspect = (text.bytes()).fold(false, |found, byte| found | may_be_special(byte));
+    if !is_suspect || !text.contains(special) {
         return Cow::Borrowed(text);
     }
     let mut escaped = String::new();

@@ -1,14 +1,15 @@
 //! The actions of a plan: as a transition graph in XML, for Graphviz, and as the list of what was executed.
 
+use std::borrow::Cow;
 use std::fmt::Write;
 
-use quorate_model::xml::Element;
+use quorate_model::xml::{Element, Writer};
 
 use super::DotDetail;
 use super::view::View;
 use crate::decision::Decision;
 use crate::plan::{Action, ActionKind, Plan};
-use crate::play::operation_of;
+use crate::play::{operation_of, variable};
 use crate::resolve::NodeId;
 use crate::sequence::Verb;
 
@@ -31,54 +32,53 @@ fn kind(action: &Action) -> (&'static str, &str) {
 }
 
 /// The key of an action. Barriers are told apart by their position.
-fn key(action: &Action, at: usize) -> String {
+fn key(action: &Action, at: usize) -> Cow<'_, str> {
     match action.key.as_str() {
-        "barrier" => format!("barrier_{at}"),
-        key => key.to_owned(),
+        "barrier" => format!("barrier_{at}").into(),
+        key => key.into(),
     }
 }
 
-/// The element by which others refer to an action.
-fn reference(view: View<'_>, action: &Action, at: usize) -> Element {
+/// Writes the element by which others refer to an action. `fill` adds its children.
+fn reference(
+    out: &mut Writer,
+    view: View<'_>,
+    (at, action): (usize, &Action),
+    fill: impl FnOnce(&mut Writer),
+) {
     let (name, operation) = kind(action);
-    let mut element = Element::new(name)
-        .with("id", (at + 1).to_string())
-        .with("operation", operation)
-        .with("operation_key", key(action, at));
-    if let Some(node) = &action.node {
-        let id = view
-            .catalog
-            .node_named(node)
-            .map(|it| view.catalog.node(it).id.as_str());
-        element = element
-            .with("on_node", node)
-            .with("on_node_uuid", id.unwrap_or(node));
-    }
-    if let Some(router) = action
-        .router
-        .as_ref()
-        .filter(|_| action.router != action.node)
-    {
-        element.set("router_node", router);
-    }
-    element
+    out.element(name, |out| {
+        out.number("id", at + 1);
+        out.attribute("operation", operation);
+        out.attribute("operation_key", &key(action, at));
+        if let Some(node) = &action.node {
+            let known = view.catalog.node_named(node);
+            let id = known.map(|it| view.catalog.node(it).id.as_str());
+            out.attribute("on_node", node);
+            out.attribute("on_node_uuid", id.unwrap_or(node));
+        }
+        if let Some(router) = &action.router
+            && action.router != action.node
+        {
+            out.attribute("router_node", router);
+        }
+        fill(out);
+    });
 }
 
 /// The nodes that an action is expected to take down. Fencing takes the guests of a node with it.
 fn downed(view: View<'_>, action: &Action) -> Vec<NodeId> {
-    let node = action
-        .node
-        .as_deref()
-        .and_then(|it| view.catalog.node_named(it));
+    let node = || view.catalog.node_named(action.node.as_deref()?);
     match action.kind {
         ActionKind::Fence => {
+            let node = node();
             let guests = view
                 .catalog
                 .node_ids()
                 .filter(|it| node.is_some() && view.observed.node(*it).host == node);
             node.into_iter().chain(guests).collect()
         }
-        ActionKind::Shutdown => Vec::from_iter(node),
+        ActionKind::Shutdown => Vec::from_iter(node()),
         ActionKind::Stop => {
             let unit = action
                 .resource
@@ -90,90 +90,105 @@ fn downed(view: View<'_>, action: &Action) -> Vec<NodeId> {
     }
 }
 
-fn full(view: View<'_>, action: &Action, at: usize) -> Element {
-    let mut element = reference(view, action, at);
+/// Writes the children of an action's element.
+fn details(out: &mut Writer, view: View<'_>, action: &Action) {
     if let Some(resource) = &action.resource {
-        let mut primitive = Element::new("primitive").with("id", &resource.instance);
-        if resource.id != resource.instance {
-            primitive.set("long-id", &resource.id);
-        }
-        primitive.set("class", &resource.class);
-        resource
-            .provider
-            .as_ref()
-            .inspect(|it| primitive.set("provider", *it));
-        element
-            .children
-            .push(primitive.with("type", &resource.agent));
+        out.element("primitive", |out| {
+            out.attribute("id", &resource.instance);
+            if resource.id != resource.instance {
+                out.attribute("long-id", &resource.id);
+            }
+            out.attribute("class", &resource.class);
+            if let Some(provider) = &resource.provider {
+                out.attribute("provider", provider);
+            }
+            out.attribute("type", &resource.agent);
+        });
     }
-    let variables = action
-        .meta
-        .iter()
-        .map(|it| (format!("CRM_meta_{}", it.0), it.1.clone()));
-    let mut attributes = Element::new("attributes");
-    for (name, value) in variables.chain(action.parameters.iter().cloned()) {
-        let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
-        match name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
-            && name.chars().all(is_allowed)
-        {
-            true => attributes.set(&name, value),
-            false => attributes.children.push(
-                Element::new("param")
-                    .with("name", name)
-                    .with("value", value),
-            ),
+    out.element("attributes", |out| environment(out, action));
+    let downed = downed(view, action);
+    if !downed.is_empty() {
+        out.element("downed", |out| {
+            for node in downed {
+                out.element("node", |out| {
+                    out.attribute("id", &view.catalog.node(node).id)
+                });
+            }
+        });
+    }
+}
+
+/// Writes an action's variables and parameters: as attributes, or as `param` elements if their names do not allow that.
+fn environment(out: &mut Writer, action: &Action) {
+    const META: &str = "CRM_meta_";
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-' | b'.');
+    let mut elements = Vec::new();
+    for (name, value) in &action.meta {
+        if !name.bytes().all(is_allowed) {
+            elements.push((format!("{META}{name}"), value));
+            continue;
+        }
+        // A parameter of the same name replaces the variable.
+        let mut parameters = action.parameters.iter();
+        let parameter = parameters.find(|it| it.0.strip_prefix(META) == Some(name));
+        out.prefixed_attribute(META, name, parameter.map_or(value, |it| &it.1));
+    }
+    for (name, value) in &action.parameters {
+        let begins_well = name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
+        if !begins_well || !name.bytes().all(is_allowed) {
+            elements.push((name.clone(), value));
+        } else if (name.strip_prefix(META)).is_none_or(|it| variable(action, it).is_none()) {
+            out.attribute(name, value);
         }
     }
-    element.children.push(attributes);
-    let downed = downed(view, action).into_iter();
-    let downed = Element::new("downed").containing(
-        downed.map(|it| Element::new("node").with("id", view.catalog.node(it).id.as_str())),
-    );
-    element
-        .children
-        .extend(Some(downed).filter(|it| !it.children.is_empty()));
-    element
+    for (name, value) in elements {
+        out.element("param", |out| {
+            out.attribute("name", &name);
+            out.attribute("value", value);
+        });
+    }
+}
+
+fn synapse(out: &mut Writer, view: View<'_>, plan: &Plan, at: usize) {
+    let action = &plan.actions[at];
+    out.number("id", at);
+    if action.priority > 0 {
+        out.number("priority", action.priority);
+    }
+    out.element("action_set", |out| {
+        reference(out, view, (at, action), |out| details(out, view, action));
+    });
+    out.element("inputs", |out| {
+        for at in action.inputs.iter().map(|it| it.0 as usize) {
+            let input = (at, &plan.actions[at]);
+            out.element("trigger", |out| reference(out, view, input, |_| {}));
+        }
+    });
 }
 
 pub(super) fn xml(view: View<'_>, plan: &Plan) -> String {
     let cluster = &view.catalog.cluster;
-    let synapses = plan.actions.iter().enumerate().map(|(at, action)| {
-        let inputs = action.inputs.iter().map(|it| it.0 as usize);
-        let triggers = inputs
-            .map(|at| Element::new("trigger").containing([reference(view, &plan.actions[at], at)]));
-        let mut synapse = Element::new("synapse").with("id", at.to_string());
-        if action.priority > 0 {
-            synapse.set("priority", action.priority.to_string());
+    let time = |name| cluster.get(name).unwrap_or("60s");
+    let start_offset = match cluster.start_failure_is_fatal {
+        true => "INFINITY",
+        false => "1",
+    };
+    let mut out = Writer::default();
+    out.element("transition_graph", |out| {
+        out.attribute("cluster-delay", time("cluster-delay"));
+        out.attribute("fencing-timeout", time("stonith-timeout"));
+        out.attribute("failed-stop-offset", "INFINITY");
+        out.attribute("failed-start-offset", start_offset);
+        out.attribute("transition_id", "1");
+        for name in ["batch-limit", "migration-limit"] {
+            let limit = cluster.get(name).filter(|it| crate::score::parse(it) > 0);
+            limit.inspect(|it| out.attribute(name, it));
         }
-        synapse.containing([
-            Element::new("action_set").containing([full(view, action, at)]),
-            Element::new("inputs").containing(triggers),
-        ])
+        for at in 0..plan.actions.len() {
+            out.element("synapse", |out| synapse(out, view, plan, at));
+        }
     });
-    let mut graph = Element::new("transition_graph")
-        .with(
-            "cluster-delay",
-            cluster.get("cluster-delay").unwrap_or("60s"),
-        )
-        .with(
-            "fencing-timeout",
-            cluster.get("stonith-timeout").unwrap_or("60s"),
-        )
-        .with("failed-stop-offset", "INFINITY")
-        .with(
-            "failed-start-offset",
-            if cluster.start_failure_is_fatal {
-                "INFINITY"
-            } else {
-                "1"
-            },
-        )
-        .with("transition_id", "1");
-    for name in ["batch-limit", "migration-limit"] {
-        let limit = cluster.get(name).filter(|it| crate::score::parse(it) > 0);
-        limit.inspect(|it| graph.set(name, *it));
-    }
-    graph.containing(synapses).text()
+    out.finish()
 }
 
 fn fencing_action(action: &Action) -> &str {
@@ -191,7 +206,7 @@ pub(super) fn dot(decision: &Decision<'_>, plan: &Plan, detail: DotDetail) -> St
             }
             ActionKind::Cancel => format!("Cancel {}", action.key),
             ActionKind::Shutdown => "do_shutdown".to_owned(),
-            _ => key(action, at),
+            _ => key(action, at).into_owned(),
         };
         let node = action.node.as_ref().map(|it| format!(" {it}"));
         (key + &node.unwrap_or_default()).replace('"', "\\\"")
