@@ -4,6 +4,7 @@
 
 mod cause;
 mod course;
+mod hosting;
 mod housekeeping;
 mod nodes;
 mod probes;
@@ -47,6 +48,7 @@ pub fn diff(catalog: &Catalog, observed: &Observed, desired: &Desired, options: 
     housekeeping::forget_stopped(inputs, &courses, &nodes, &mut chores);
     Steps {
         renames: housekeeping::renames(inputs, &courses),
+        places: nodes::places(inputs),
         courses,
         nodes,
         chores,

@@ -1,5 +1,6 @@
 //! Explains a decision by reading its score sheets and premises.
 
+mod unmet;
 mod verdict;
 
 use std::collections::BTreeSet;
@@ -138,9 +139,20 @@ fn explain_where(cib: &Cib, options: &Options, is_wanted: &dyn Fn(&str) -> bool)
     let reasons = Reasons::new(&decision);
     let mut plan = decision.plan_with(&reasons);
     let mut resources = Vec::new();
+    let unmet = unmet::find(&decision);
     for unit in catalog.unit_ids().filter(is_wanted) {
         let reader = Reader::new(&decision, &reasons, unit);
-        let verdict = reader.verdict();
+        let mut verdict = reader.verdict();
+        if let Some(first) = verdict.nodes.first_mut() {
+            for relation in unmet.get(&unit).into_iter().flatten() {
+                let reason = std::mem::take(&mut first.reason);
+                let (code, constraint) = (reason.code, reasons.relation(*relation));
+                first.reason = Reason {
+                    code,
+                    ..reason.joined("; it runs against the mandatory ", constraint)
+                };
+            }
+        }
         std::sync::Arc::make_mut(&mut plan.placements[unit.index()]).reason =
             reader.summary(&verdict.nodes).reason;
         resources.push(verdict);

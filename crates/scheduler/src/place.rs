@@ -8,6 +8,7 @@ mod capacity;
 mod colocation;
 mod desired;
 mod enforce;
+mod hosting;
 mod influence;
 mod instances;
 mod links;
@@ -25,7 +26,7 @@ pub use desired::{Cause, Desired, Sheet, Sheets, Target, Term, Tie};
 pub use scores::Scores;
 
 use crate::observe::Observed;
-use crate::resolve::{Catalog, NodeId, NodeKind, Role, ScopeId, UnitId};
+use crate::resolve::{Catalog, NodeId, Role, ScopeId, UnitId};
 use crate::score::Score;
 use enforce::Closed;
 use influence::Reach;
@@ -292,16 +293,6 @@ impl Placer<'_> {
         if let Some(remote) = unit.connects {
             self.connect(remote, node.is_some());
         }
-    }
-
-    /// A remote node is usable if its connection will run. A guest that has failed is usable again once its container has restarted.
-    fn connect(&mut self, node: NodeId, is_connected: bool) {
-        let state = self.observed.node(node);
-        let is_sound = state.unclean.is_none() || self.catalog.node(node).kind != NodeKind::Remote;
-        // The primitive of a replica has no other node, so it keeps this one and waits for the connection.
-        let is_connected = is_connected || self.catalog.node(node).kind == NodeKind::Bundle;
-        let is_willing = !state.standby && !state.maintenance && state.shutdown.is_none();
-        (self.room).set_usable(node, is_connected && is_sound && is_willing);
     }
 
     fn target(&self, unit: UnitId) -> Target {

@@ -9,6 +9,7 @@ mod changes;
 mod chores;
 mod facts;
 mod graph;
+mod hosting;
 mod layout;
 mod links;
 mod nodes;

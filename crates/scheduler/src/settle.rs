@@ -20,7 +20,7 @@ const ROUNDS_MAX: usize = 24;
 pub(crate) type Place = fn(&Catalog, &Observed) -> Desired;
 
 /// Where each unit is active, and in which role.
-type Layout = Vec<Option<(NodeId, Role)>>;
+pub(crate) type Layout = Vec<Option<(NodeId, Role)>>;
 
 /// A placement, the steps towards it, and what they achieve.
 struct Round {
@@ -116,7 +116,7 @@ fn keep_reasons(mut later: Desired, first: &Desired) -> Desired {
 }
 
 /// A layout after all steps have succeeded.
-fn outcome(catalog: &Catalog, mut layout: Layout, schedule: &Schedule) -> Layout {
+pub(crate) fn outcome(catalog: &Catalog, mut layout: Layout, schedule: &Schedule) -> Layout {
     for step in &schedule.steps {
         let (Work::Task(unit, node, Task::Change(phase)) | Work::Implied(unit, node, phase)) =
             step.work

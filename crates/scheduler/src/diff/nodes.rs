@@ -1,8 +1,12 @@
 //! Fencing, unfencing and shutdown of nodes.
 
+use std::collections::BTreeMap;
+
+use quorate_model::text::Text;
+
 use super::{Cause, Chore, Course, Fencing, Inputs, NodeCourse, Phase};
 use crate::definition;
-use crate::resolve::{NoQuorum, NodeId, NodeKind, Requires, UnitId};
+use crate::resolve::{NodeId, Requires, UnitId};
 
 pub(super) fn courses(inputs: Inputs<'_>, units: &[Course]) -> Vec<NodeCourse> {
     let Inputs {
@@ -24,50 +28,30 @@ pub(super) fn courses(inputs: Inputs<'_>, units: &[Course]) -> Vec<NodeCourse> {
         }
     };
     let mut nodes: Vec<_> = catalog.node_ids().map(of).collect();
-    let mut is_used = vec![false; nodes.len()];
-    for (node, _) in units.iter().filter(|it| it.managed).flat_map(|it| &it.from) {
-        is_used[node.index()] = true;
-    }
-    let cluster = &catalog.cluster;
-    let has_authority = observed.has_quorum || cluster.no_quorum == NoQuorum::Ignore;
-    let can_fence = cluster.fencing && cluster.has_fence_device && has_authority;
-    // Guests come last: their containers may run on remote nodes.
-    for node in catalog.node_ids() {
-        let entry = catalog.node(node);
-        let Some(connection) = entry.connection.filter(|_| entry.kind == NodeKind::Remote) else {
-            continue;
-        };
-        let connection = &units[connection.index()];
-        let is_cut = connection.failed || is_lost(connection, &nodes);
-        let own = &mut nodes[node.index()];
-        own.reachable &= !is_cut;
-        // Without a connection, only fencing can stop what is active there.
-        let is_closed = is_cut || observed.node(node).is_unconfirmed;
-        if is_closed && connection.to.is_none() && is_used[node.index()] && can_fence {
-            (own.fence).get_or_insert((Fencing::Device, Cause::Unreachable(node)));
-        }
-    }
-    for node in catalog.node_ids() {
-        let Some(container) = catalog.node(node).container else {
-            continue;
-        };
-        let course = &units[container.index()];
-        let connection = catalog.node(node).connection.map(|it| &units[it.index()]);
-        let is_cut = connection.is_some_and(|it| is_lost(it, &nodes));
-        let is_failed = observed.node(node).unclean.is_some() || is_lost(course, &nodes);
-        let own = &mut nodes[node.index()];
-        own.reachable &= !is_cut && !is_failed;
-        if is_failed && course.managed {
-            own.fence = Some((Fencing::Container(container), Cause::Unclean(node)));
-        }
-    }
+    super::hosting::cut_off(inputs, units, &mut nodes);
     nodes
 }
 
-/// Whether a unit is active on a node that is about to be fenced.
-fn is_lost(course: &Course, nodes: &[NodeCourse]) -> bool {
-    let mut active = course.from.iter();
-    active.any(|it| nodes[it.0.index()].fence.is_some())
+/// See [`super::Steps::places`].
+pub(super) fn places(inputs: Inputs<'_>) -> BTreeMap<Text, Vec<NodeId>> {
+    let mut places = BTreeMap::new();
+    for name in inputs
+        .catalog
+        .colocations
+        .iter()
+        .flat_map(|it| &it.attribute)
+    {
+        places.entry(name.clone()).or_insert_with(|| {
+            let mut first = BTreeMap::new();
+            let place = |node| {
+                *first
+                    .entry(inputs.observed.place(node, name))
+                    .or_insert(node)
+            };
+            inputs.catalog.node_ids().map(place).collect()
+        });
+    }
+    places
 }
 
 /// Unfences the nodes that need it before something is probed or started there. A node is unfenced again if the definition of

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::hosting::fits;
 use super::{Cause, Chore, Course, Inputs, NodeCourse, Phase, Task};
 use crate::observe::Presence;
 use crate::resolve::{NodeId, NodeKind, Part, Requires, UnitId};
@@ -159,23 +160,6 @@ fn sharing_history<'a>(inputs: Inputs<'a>, unit: &'a UnitId) -> Option<&'a [Unit
     }
     let instances = catalog.instances_named(&entry.spec.id)?;
     (instances.first() == Some(unit)).then_some(instances)
-}
-
-/// Whether a unit of this kind can be active on a node of that kind.
-fn fits(inputs: Inputs<'_>, unit: UnitId, node: NodeId) -> bool {
-    let (entry, there) = (inputs.catalog.unit(unit), inputs.catalog.node(node));
-    if entry.part == Some(Part::Primitive) || there.kind == NodeKind::Bundle {
-        let replica = |unit| inputs.catalog.scope(inputs.catalog.unit(unit).scope).parent;
-        return entry.part == Some(Part::Primitive)
-            && there
-                .connection
-                .is_some_and(|it| replica(it) == replica(unit));
-    }
-    let agent = &entry.spec.agent;
-    // Guests do not nest.
-    let is_guest = there.kind == NodeKind::Guest
-        && (entry.hosts.is_some() || entry.part == Some(Part::Container));
-    !there.kind.is_remote() || !(agent.is_fence_device() || agent.is_connection() || is_guest)
 }
 
 /// The probes that [`crate::Options::to_probe`] asks for, by the unit that is probed.

@@ -1,7 +1,11 @@
 //! The result of comparing the observed state with the desired one.
 
+use std::collections::BTreeMap;
+
+use quorate_model::text::Text;
+
 use super::{Cause, Phase, Task};
-use crate::resolve::{NodeId, Role, UnitId};
+use crate::resolve::{Colocation, NodeId, Role, UnitId};
 
 /// What each unit and node must go through, before their relations are considered.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -14,6 +18,8 @@ pub struct Steps {
     pub chores: Vec<Chore>,
     /// Removed resources that may be the same service as a new one.
     pub renames: Vec<Rename>,
+    /// By `node-attribute` of a colocation, and by [`NodeId`]: the first node with the same value.
+    pub places: BTreeMap<Text, Vec<NodeId>>,
 }
 
 impl Steps {
@@ -21,6 +27,16 @@ impl Steps {
     #[must_use]
     pub fn course(&self, unit: UnitId) -> &Course {
         &self.courses[unit.index()]
+    }
+
+    /// The node that stands for all those that a colocation regards as the same place as `node`.
+    #[must_use]
+    pub fn place(&self, colocation: &Colocation, node: NodeId) -> NodeId {
+        let places = colocation
+            .attribute
+            .as_ref()
+            .and_then(|it| self.places.get(it));
+        places.map_or(node, |it| it[node.index()])
     }
 
     /// The course of a node.

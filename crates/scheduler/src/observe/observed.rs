@@ -60,6 +60,13 @@ impl Observed {
         &self.nodes[id.index()]
     }
 
+    /// What a colocation with this `node-attribute` compares of a node.
+    #[must_use]
+    pub fn place(&self, node: NodeId, attribute: &str) -> Option<String> {
+        let value = self.node(node).attributes.get(attribute);
+        value.map(|it| it.to_ascii_lowercase())
+    }
+
     /// The state of a unit.
     #[must_use]
     #[inline]

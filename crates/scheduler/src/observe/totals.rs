@@ -7,9 +7,7 @@ use quorate_model::status::TicketState;
 use super::sighting::Sighting;
 use super::{Ban, BanCause, Observed, Presence, Ticket, Unclean, exit, seconds};
 
-use crate::resolve::{
-    Catalog, LossPolicy, MultipleActive, NoQuorum, NodeId, Requires, ScopeKind, UnitId,
-};
+use crate::resolve::{Catalog, LossPolicy, MultipleActive, NoQuorum, NodeId, Requires, UnitId};
 use crate::score::{self, Score, is_true};
 
 /// Bans the units that have reached `migration-threshold`. The failures of a resource count for its container too.
@@ -89,7 +87,7 @@ pub(super) fn find_multiple(catalog: &Catalog, observed: &mut Observed) {
                 // A group with that setting is blocked as a whole.
                 let parent = catalog.scope(unit.scope).parent.map(|it| catalog.scope(it));
                 let group = parent.filter(|it| {
-                    matches!(it.kind, ScopeKind::Group { .. })
+                    !it.members().is_empty()
                         && (it.meta.get("multiple-active"))
                             .is_some_and(|it| it.eq_ignore_ascii_case("block"))
                 });

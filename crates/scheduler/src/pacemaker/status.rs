@@ -87,7 +87,7 @@ fn resource(view: View<'_>, id: ScopeId) -> Item {
     ];
     let disabled = (View::is_disabled(scope), "disabled");
     let children = scope.children.iter().copied();
-    let (title, items) = match &scope.kind {
+    let (title, items) = match scope.displayed_kind() {
         ScopeKind::Unit(unit) => {
             let node = view.observed.unit(*unit).node();
             return Item::line(line(view, *unit, view.unit_name(*unit), node));

@@ -83,7 +83,7 @@ fn resource(view: View<'_>, scope: &Scope) -> Element {
         "failed",
         !scope.units.is_empty() && states().all(|it| it.failed),
     );
-    let element = match &scope.kind {
+    let element = match scope.displayed_kind() {
         ScopeKind::Unit(unit) => return primitive(view, *unit),
         ScopeKind::Replica => return replica(view, scope),
         ScopeKind::Group { .. } => {

@@ -7,7 +7,7 @@ use super::influence::{Reach, Strength};
 use super::links::Link;
 use super::tally::Tally;
 use super::{Cause, Placer, Scores};
-use crate::resolve::{NodeId, Part, ScopeId, ScopeKind, Strategy, UnitId, priority};
+use crate::resolve::{NodeId, Part, ScopeId, Strategy, UnitId, priority};
 use crate::score::{self, INF, Score};
 
 impl<'a> Placer<'a> {
@@ -45,10 +45,7 @@ impl<'a> Placer<'a> {
     /// shuffling"; then the one with the highest scores on the nodes in order.
     fn claim(&self, root: ScopeId, nodes: &[NodeId]) -> Option<(Score, Vec<Score>)> {
         let scope = self.catalog.scope(root);
-        let item = match scope.kind {
-            ScopeKind::Group { .. } => *scope.children.first()?,
-            _ => root,
-        };
+        let item = *self.catalog.placed_parts(&root).first()?;
         let mut tally = self.tallies[item.index()].clone();
         if scope.children.len() > 1 && item != root {
             let members = self.links.dependents(item).filter(|it| it.origin.is_none());
@@ -69,7 +66,7 @@ impl<'a> Placer<'a> {
             let written = link.origin.map(|it| self.catalog.colocations[it].primary);
             let group = written
                 .map(|it| self.catalog.scope(it))
-                .filter(|it| matches!(it.kind, ScopeKind::Group { .. }));
+                .filter(|it| !it.members().is_empty());
             // A group has only its locations, which its first member holds.
             let primary = group
                 .and_then(|it| it.children.first())
@@ -141,7 +138,7 @@ impl<'a> Placer<'a> {
         let mut seen = BTreeSet::from([open[0]]);
         // The colocations of an instance are those of its clone.
         let root = catalog.unit(id).root;
-        if counts_clones && matches!(catalog.scope(root).kind, ScopeKind::Clone(_)) {
+        if counts_clones && catalog.scope(root).direct_copies().is_some() {
             let dependents = self.links.dependents(root).filter(|it| it.shares_node());
             let waiting = dependents
                 .map(|it| it.dependent)

@@ -5,19 +5,10 @@ use std::collections::BTreeMap;
 use super::links::Link;
 use super::tally::Tally;
 use super::{Cause, Placer, Scores};
-use crate::resolve::{NodeId, Part, Role, ScopeId, ScopeKind, UnitId};
+use crate::resolve::{NodeId, Part, Role, ScopeId, UnitId};
 use crate::score::{self, INF, Score};
 
 impl Placer<'_> {
-    /// The node on which a unit counts for colocations: for the primitive of a bundle, the host of its container.
-    pub(super) fn site(&self, unit: UnitId) -> Option<NodeId> {
-        let node = self.chosen[unit.index()].node?;
-        match self.catalog.unit(unit).part {
-            Some(Part::Primitive) => self.chosen[self.catalog.node(node).container?.index()].node,
-            _ => Some(node),
-        }
-    }
-
     /// Where an item will be active in a role, with the score that it has there, in the order of choosing.
     pub(super) fn sites(&self, item: ScopeId, role: Option<Role>) -> Vec<(NodeId, Score)> {
         let scope = self.catalog.scope(item);
@@ -53,7 +44,7 @@ impl Placer<'_> {
             .children
             .iter()
             .map(|it| self.catalog.scope(*it));
-        let groups = instances.filter(|it| matches!(it.kind, ScopeKind::Group { .. }));
+        let groups = instances.filter(|it| !it.members().is_empty());
         let mut last = groups.filter_map(|it| it.units.last()).peekable();
         if last.peek().is_some() {
             let complete = Scores::only(last.filter_map(|it| self.site(*it)));
@@ -66,10 +57,7 @@ impl Placer<'_> {
         let Some(name) = &link.attribute else {
             return scores;
         };
-        let value = |node| {
-            let value = self.observed.node(node).attributes.get(name);
-            value.map(|it| it.to_ascii_lowercase())
-        };
+        let value = |node| self.observed.place(node, name);
         let mut best = BTreeMap::new();
         for node in self
             .catalog
@@ -172,19 +160,5 @@ impl Placer<'_> {
                 }
             }
         }
-    }
-
-    /// A connection cannot run on a remote node. If its container does, it runs beside the connection to that node.
-    fn relay(&self, link: &Link) -> Option<UnitId> {
-        let unit = |scope| {
-            self.catalog
-                .scope(scope)
-                .unit()
-                .filter(|_| link.origin.is_none())
-        };
-        self.catalog.unit(unit(link.dependent)?).connects?;
-        self.catalog
-            .node(self.site(unit(link.primary)?)?)
-            .connection
     }
 }

@@ -9,7 +9,7 @@ use quorate_model::text::Text;
 
 use crate::observe::Observed;
 use crate::resolve::{
-    Catalog, Colocation, Influence, OrderKind, Part, Role, ScopeId, ScopeKind, UnitId, precedence,
+    Catalog, Colocation, Influence, OrderKind, Role, ScopeId, UnitId, precedence,
 };
 use crate::score::{INF, Score};
 
@@ -65,10 +65,7 @@ impl Links {
                 dependents.truncate(1);
             }
             // Containers have no role, so all of them follow the primary's.
-            let is_bundle = matches!(
-                catalog.scope(written.dependent).kind,
-                ScopeKind::Bundle { .. }
-            );
+            let is_bundle = catalog.scope(written.dependent).has_containers();
             let dependent_role = (written.dependent_role)
                 .filter(|it| !is_bundle || *it == Role::Promoted || written.primary_role.is_none());
             for dependent in dependents {
@@ -170,13 +167,8 @@ impl Links {
         while let Some(todo) = open.pop() {
             match todo {
                 Todo::Root(root) if !std::mem::replace(&mut seen_roots[root.index()], true) => {
-                    let scope = catalog.scope(root);
-                    match scope.kind {
-                        ScopeKind::Group { .. } => {
-                            open.extend(scope.children.iter().rev().map(|it| Todo::Item(*it)));
-                        }
-                        _ => open.push(Todo::Item(root)),
-                    }
+                    let items = catalog.placed_parts(&root).iter();
+                    open.extend(items.rev().map(|it| Todo::Item(*it)));
                 }
                 Todo::Item(item) => {
                     // The parts of a replica are placed with their bundle.
@@ -209,30 +201,20 @@ impl Links {
 
 /// The items that stand for a resource in a colocation.
 fn items(catalog: &Catalog, id: ScopeId, complete: bool) -> Vec<ScopeId> {
-    let scope = catalog.scope(id);
-    let members = scope.children.iter().copied();
-    match scope.kind {
-        ScopeKind::Group {
-            colocated: false, ..
-        } => members.collect(),
-        ScopeKind::Group { .. } if complete => members.rev().take(1).collect(),
-        ScopeKind::Group { .. } => members.take(1).collect(),
-        _ => vec![id],
+    let parts = catalog.placed_parts(&id).iter().copied();
+    match (catalog.scope(id).keeps_together(), complete) {
+        (true, true) => parts.rev().take(1).collect(),
+        (true, false) => parts.take(1).collect(),
+        (false, _) => parts.collect(),
     }
 }
 
 /// Preferences reach the first member of a group through the later ones, and not through one with `critical=false`.
 fn is_open_to_influence(catalog: &Catalog, item: ScopeId, written: &Colocation) -> bool {
     let group = catalog.scope(written.primary);
-    let is_chain = matches!(
-        group.kind,
-        ScopeKind::Group {
-            colocated: true,
-            ..
-        }
-    );
+
     let mut later = group.units.iter().skip(1);
-    !is_chain
+    !group.keeps_together()
         || group.children.first() != Some(&item)
         || later.all(|it| catalog.unit(*it).spec.critical)
 }
@@ -247,13 +229,8 @@ fn inherited(catalog: &Catalog, observed: &Observed, link: &Link) -> Option<Link
         let managed = scope.units.iter().find(|it| observed.unit(**it).managed)?;
         heir = catalog.unit(*managed).scope;
     }
-    let applies = matches!(
-        scope.kind,
-        ScopeKind::Group {
-            colocated: true,
-            ..
-        }
-    ) && link.origin.is_some()
+    let applies = scope.keeps_together()
+        && link.origin.is_some()
         && heir != link.dependent
         && catalog.root_of(link.primary) != group;
     applies.then(|| Link {
@@ -284,10 +261,7 @@ fn implied(catalog: &Catalog, into: &mut Vec<Link>) {
         });
     };
     for (index, scope) in catalog.scopes.iter().enumerate() {
-        if let ScopeKind::Group {
-            colocated: true, ..
-        } = scope.kind
-        {
+        if scope.keeps_together() {
             for pair in scope.units.windows(2) {
                 link(
                     pair[1],
@@ -296,11 +270,9 @@ fn implied(catalog: &Catalog, into: &mut Vec<Link>) {
                     Influence::of(catalog.unit(pair[1]).spec.critical),
                 );
             }
-        } else if let ScopeKind::Replica = scope.kind {
-            let part = |part| catalog.part_of(ScopeId::at(index), part);
-            if let (Some(address), Some(container)) = (part(Part::Address), part(Part::Container)) {
-                link(address, container, INF, Influence::Always);
-            }
+        } else if let Some((address, container)) = catalog.address_and_container(ScopeId::at(index))
+        {
+            link(address, container, INF, Influence::Always);
         }
     }
     for (id, unit) in catalog.unit_ids().zip(&catalog.units) {

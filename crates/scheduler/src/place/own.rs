@@ -7,8 +7,8 @@ use super::tally::Tally;
 use super::{Cause, Scores};
 use crate::observe::{BanCause, Observed};
 use crate::resolve::{
-    Catalog, Discovery, Location, LossPolicy, NodeId, NodeKind, Part, Role, ScopeId, ScopeKind,
-    Selection, UnitId, Weight,
+    Catalog, Discovery, Location, LossPolicy, NodeId, Part, Role, ScopeId, Selection, UnitId,
+    Weight,
 };
 use crate::score::{self, INF, Score};
 
@@ -52,7 +52,7 @@ pub(super) fn score_at(
 
 /// The first terms of all items, and where units may be probed.
 pub(super) struct Own<'a> {
-    catalog: &'a Catalog,
+    pub catalog: &'a Catalog,
     observed: &'a Observed,
     /// By scope.
     pub tallies: Vec<Tally>,
@@ -86,17 +86,13 @@ impl<'a> Own<'a> {
         own
     }
 
-    fn add(&mut self, item: ScopeId, cause: Cause, scores: Scores) {
+    pub fn add(&mut self, item: ScopeId, cause: Cause, scores: Scores) {
         self.tallies[item.index()].add(cause, scores);
     }
 
     /// The items in a resource that a constraint can name.
     fn items(&self, id: ScopeId) -> Vec<ScopeId> {
-        let scope = self.catalog.scope(id);
-        match scope.kind {
-            ScopeKind::Group { .. } => scope.children.clone(),
-            _ => vec![id],
-        }
+        self.catalog.placed_parts(&id).to_vec()
     }
 
     fn locations(&mut self) {
@@ -117,13 +113,7 @@ impl<'a> Own<'a> {
             };
             let nodes = matched.iter().map(|it| it.0);
             let scope = catalog.scope(location.scope);
-            let is_chain = matches!(
-                scope.kind,
-                ScopeKind::Group {
-                    colocated: true,
-                    ..
-                }
-            );
+            let is_chain = scope.keeps_together();
             let scores = Scores::of(matched.iter().copied(), 0);
             for (position, item) in self.items(location.scope).into_iter().enumerate() {
                 // The members of a group add up their preferences, so only the first gets the group's. A member with a colocation
@@ -167,11 +157,8 @@ impl<'a> Own<'a> {
                 self.add(item, Cause::NotEnabled, Scores::only(nodes));
             }
             // Health counts once for every member of a group.
-            let instances = root
-                .children
-                .iter()
-                .filter(|_| matches!(root.kind, ScopeKind::Clone(_)));
-            let members = instances.flat_map(|it| catalog.scope(*it).children.iter().skip(1));
+            let instances = root.children.iter();
+            let members = instances.flat_map(|it| catalog.scope(*it).members().iter().skip(1));
             for item in members.copied().chain([item]) {
                 self.add(item, Cause::Health, health.clone());
             }
@@ -214,43 +201,6 @@ impl<'a> Own<'a> {
         Scores::of(scores, 0)
     }
 
-    /// Fence devices and connections need a member of the cluster, guests do not nest, and a bundle's node is for its primitive.
-    fn node_kinds(&mut self) {
-        let catalog = self.catalog;
-        let without = |kinds: &[NodeKind]| {
-            let nodes = (catalog.node_ids()).filter(|it| kinds.contains(&catalog.node(*it).kind));
-            Scores::of(nodes.map(|node| (node, -INF)), 0)
-        };
-        let anywhere = without(&[NodeKind::Bundle]);
-        let outside_guests = without(&[NodeKind::Bundle, NodeKind::Guest]);
-        let on_members = without(&[NodeKind::Bundle, NodeKind::Guest, NodeKind::Remote]);
-        for unit in &catalog.units {
-            let root = catalog.scope(unit.root);
-            let around = match unit.part {
-                Some(Part::Primitive) => (catalog.scope(unit.scope).parent)
-                    .and_then(|replica| catalog.part_of(replica, Part::Container)),
-                _ => unit.container.filter(|_| unit.connects.is_none()),
-            };
-            let scores = match around.and_then(|it| catalog.unit(it).hosts) {
-                Some(node) => Scores::only([node]),
-                None if unit.spec.agent.is_fence_device() || unit.spec.agent.is_connection() => {
-                    on_members.clone()
-                }
-                None if unit.hosts.is_some() && unit.part.is_none() => outside_guests.clone(),
-                None => anywhere.clone(),
-            };
-            if root
-                .units
-                .first()
-                .is_some_and(|it| catalog.unit(*it).scope == unit.scope)
-                && root.copies().is_some()
-            {
-                self.add(unit.root, Cause::NodeKind, scores.clone());
-            }
-            self.add(unit.scope, Cause::NodeKind, scores);
-        }
-    }
-
     fn tickets(&mut self) {
         for (index, dependency) in self.catalog.tickets.iter().enumerate() {
             let ticket = self.observed.tickets.get(&dependency.ticket);
@@ -274,8 +224,7 @@ impl<'a> Own<'a> {
 
     fn history(&mut self, id: UnitId) {
         let (unit, state) = (self.catalog.unit(id), self.observed.unit(id));
-        let is_anonymous =
-            matches!(&self.catalog.scope(unit.root).kind, ScopeKind::Clone(it) if !it.unique);
+        let is_anonymous = self.catalog.scope(unit.root).is_interchangeable();
         // The primitive of a replica has no other node, so an error from which it has recovered does not stop it.
         let has_recovered =
             unit.part == Some(Part::Primitive) && !state.failed && state.node().is_some();

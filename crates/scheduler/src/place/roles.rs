@@ -8,9 +8,7 @@ use super::promotion_scores::PromotionScores;
 use super::tally::Tally;
 use super::{Cause, Placer, Scores, Term};
 use crate::observe::Observed;
-use crate::resolve::{
-    Catalog, Copies, NoQuorum, NodeId, Requires, Role, ScopeId, ScopeKind, UnitId,
-};
+use crate::resolve::{Catalog, Copies, NoQuorum, NodeId, Requires, Role, ScopeId, UnitId};
 use crate::score::{self, INF, Score};
 
 /// An instance that has a node.
@@ -167,7 +165,7 @@ impl Placer<'_> {
     /// the promoted role.
     fn add_preferences(&self, root: ScopeId, contenders: &mut [Contender]) {
         let is_eligible = |it: &&mut Contender| it.merit.total.on(it.node) >= 0;
-        let is_bundle = matches!(self.catalog.scope(root).kind, ScopeKind::Bundle { .. });
+        let is_bundle = self.catalog.scope(root).has_containers();
         let of_clone = self.tallies[root.index()]
             .terms
             .iter()

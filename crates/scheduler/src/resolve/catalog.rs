@@ -169,8 +169,8 @@ pub enum Part {
 pub struct Scope {
     /// Its id; with `:N` inside a clone. A replica is named `BUNDLE-N`.
     pub name: Text,
-    /// What it is.
-    pub kind: ScopeKind,
+    /// The stages cannot read this. They ask how a scope behaves.
+    pub(super) kind: ScopeKind,
     /// The scope that holds it.
     pub parent: Option<ScopeId>,
     /// Members of a group, instances of a clone, replicas of a bundle or parts of a replica, in order.
@@ -209,6 +209,12 @@ pub enum ScopeKind {
 }
 
 impl Scope {
+    /// What it is called in the configuration, for status displays.
+    #[must_use]
+    pub fn displayed_kind(&self) -> &ScopeKind {
+        &self.kind
+    }
+
     /// The settings of a clone or bundle.
     #[must_use]
     pub fn copies(&self) -> Option<&Copies> {
@@ -216,6 +222,54 @@ impl Scope {
             ScopeKind::Clone(copies) | ScopeKind::Bundle { copies, .. } => Some(copies),
             _ => None,
         }
+    }
+
+    /// The parts that are placed one by one, and stand for the scope in a constraint: the members of a group.
+    #[must_use]
+    pub fn members(&self) -> &[ScopeId] {
+        match self.kind {
+            ScopeKind::Group { .. } => &self.children,
+            _ => &[],
+        }
+    }
+
+    /// Whether each member runs where the previous one does.
+    #[must_use]
+    pub fn keeps_together(&self) -> bool {
+        matches!(
+            self.kind,
+            ScopeKind::Group {
+                colocated: true,
+                ..
+            }
+        )
+    }
+
+    /// Whether each member needs the previous one to be running.
+    #[must_use]
+    pub fn builds_up(&self) -> bool {
+        matches!(self.kind, ScopeKind::Group { ordered: true, .. })
+    }
+
+    /// The settings of instances that run directly on the nodes that they are given, and not in containers of their own.
+    #[must_use]
+    pub fn direct_copies(&self) -> Option<&Copies> {
+        match &self.kind {
+            ScopeKind::Clone(copies) => Some(copies),
+            _ => None,
+        }
+    }
+
+    /// Whether each instance runs in a container of its own.
+    #[must_use]
+    pub fn has_containers(&self) -> bool {
+        matches!(self.kind, ScopeKind::Bundle { .. })
+    }
+
+    /// Whether any instance can stand for any other.
+    #[must_use]
+    pub fn is_interchangeable(&self) -> bool {
+        self.direct_copies().is_some_and(|it| !it.unique)
     }
 
     /// The unit, if the scope is a leaf.
@@ -320,6 +374,49 @@ impl Catalog {
     pub fn promotable_units(&self, instance: ScopeId) -> impl Iterator<Item = UnitId> + Clone + '_ {
         let units = self.scope(instance).units.iter().copied();
         units.filter(|unit| self.is_promotable(*unit))
+    }
+
+    /// What is placed for a resource: its members, or else the resource as a whole.
+    #[must_use]
+    pub fn placed_parts<'a>(&'a self, id: &'a ScopeId) -> &'a [ScopeId] {
+        match self.scope(*id).kind {
+            ScopeKind::Group { .. } => &self.scope(*id).children,
+            _ => std::slice::from_ref(id),
+        }
+    }
+
+    /// The instances of a resource. One that has no copies is its only instance.
+    #[must_use]
+    pub fn instances<'a>(&'a self, id: &'a ScopeId) -> &'a [ScopeId] {
+        match self.scope(*id).copies() {
+            Some(_) => &self.scope(*id).children,
+            None => std::slice::from_ref(id),
+        }
+    }
+
+    /// The parts of a scope that start one after another, and stop in reverse.
+    #[must_use]
+    pub fn in_sequence(&self, id: ScopeId) -> Cow<'_, [ScopeId]> {
+        let scope = self.scope(id);
+        match &scope.kind {
+            ScopeKind::Group { ordered: true, .. } => (&scope.children).into(),
+            ScopeKind::Clone(copies) if copies.ordered => (&scope.children).into(),
+            ScopeKind::Bundle { copies, .. } if copies.ordered => {
+                let replicas = scope.children.iter();
+                let units = replicas.filter_map(|it| self.part_of(*it, Part::Primitive));
+                units.map(|it| self.unit(it).scope).collect()
+            }
+            _ => Cow::Borrowed(&[]),
+        }
+    }
+
+    /// The address of a replica and the container that needs it, if the scope is a replica with both.
+    #[must_use]
+    pub fn address_and_container(&self, id: ScopeId) -> Option<(UnitId, UnitId)> {
+        if !matches!(self.scope(id).kind, ScopeKind::Replica) {
+            return None;
+        }
+        (self.part_of(id, Part::Address)).zip(self.part_of(id, Part::Container))
     }
 
     /// One part of a replica.

@@ -39,6 +39,12 @@ pub(super) fn add(layout: &mut Layout<'_>, links: &[Link]) -> Vec<(UnitId, Verte
             _ => {}
         }
     }
+    // A probe that finds another copy turns a reload into a restart.
+    for (unit, reload) in catalog.units.iter().zip(&reloads) {
+        if let Some((probed, reload)) = layout.probed[unit.scope.index()].zip(*reload) {
+            (layout.graph).edge_as(Firmness::Precaution, probed, reload, Relation::Probe);
+        }
+    }
     probes.precede_starts(layout);
     probes::precede_stops(layout, links);
     for link in links

@@ -5,7 +5,7 @@ use super::graph::{Firmness, Graph, Vertex};
 use super::links::{Event, Link};
 use super::{Cause, Claim, Inputs, Phase, Relation, Task, Work};
 use crate::diff::Migration;
-use crate::resolve::{NodeId, Part, Role, ScopeId, ScopeKind, UnitId};
+use crate::resolve::{NodeId, Role, ScopeId, UnitId};
 
 /// Where a phase of a scope begins and ends in the graph.
 #[derive(Debug, Clone, Copy)]
@@ -196,9 +196,9 @@ impl<'a> Layout<'a> {
 
     /// A scope completes each phase in all its parts before it begins the next.
     fn chain_phases(&mut self, scope: ScopeId) {
-        let (firmness, relation) = match self.inputs.catalog.scope(scope).kind {
-            ScopeKind::Unit(_) => (Firmness::Firm, Relation::Lifecycle),
-            _ => (Firmness::Advisory, Relation::Within(scope)),
+        let (firmness, relation) = match self.inputs.catalog.scope(scope).unit() {
+            Some(_) => (Firmness::Firm, Relation::Lifecycle),
+            None => (Firmness::Advisory, Relation::Within(scope)),
         };
         let spans = self.spans[scope.index()];
         let mut spans = spans.into_iter().flatten().peekable();
@@ -217,23 +217,8 @@ impl<'a> Layout<'a> {
 
     /// The members of a group and the instances of an ordered clone rise in order, and fall in reverse.
     fn chain_members(&mut self, id: ScopeId) {
-        let catalog = self.inputs.catalog;
-        let scope = catalog.scope(id);
-        let primitives: Vec<_>;
-        let members = match &scope.kind {
-            ScopeKind::Group { ordered: true, .. } => &scope.children,
-            ScopeKind::Clone(copies) if copies.ordered => &scope.children,
-            ScopeKind::Bundle { copies, .. } if copies.ordered => {
-                let units = scope
-                    .children
-                    .iter()
-                    .filter_map(|it| catalog.part_of(*it, Part::Primitive));
-                primitives = units.map(|it| catalog.unit(it).scope).collect();
-                &primitives
-            }
-            _ => return,
-        };
-        for phase in Phase::ALL {
+        let members = self.inputs.catalog.in_sequence(id);
+        for phase in Phase::ALL.into_iter().filter(|_| !members.is_empty()) {
             let mut previous = None;
             for member in members.iter().map(|it| (*it, phase)) {
                 if self.span(member).is_none() {

@@ -1,13 +1,14 @@
 //! Turns constraints, groups and hosting into rules between facts and links between phases.
 
 mod colocations;
+mod hosting;
 mod orders;
 
 use std::collections::BTreeMap;
 
 use super::facts::{Atom, Rules};
 use super::{Claim, Inputs, Phase, Relation};
-use crate::resolve::{NodeId, Part, ScopeId, ScopeKind, UnitId};
+use crate::resolve::{NodeId, ScopeId};
 
 /// A phase of a scope.
 pub(super) type Event = (ScopeId, Phase);
@@ -141,14 +142,11 @@ impl<'a> Links<'a> {
     fn members(&mut self, id: ScopeId) {
         let Inputs { catalog, steps, .. } = self.inputs;
         let (scope, relation) = (catalog.scope(id), Relation::Within(id));
-        if matches!(scope.kind, ScopeKind::Replica) {
-            let start = |part| Some((catalog.unit(catalog.part_of(id, part)?).scope, Phase::Start));
-            if let (Some(address), Some(container)) = (start(Part::Address), start(Part::Container))
-            {
-                self.depend(address, container, relation);
-            }
+        if let Some((address, container)) = catalog.address_and_container(id) {
+            let start = |unit| (catalog.unit(unit).scope, Phase::Start);
+            self.depend(start(address), start(container), relation);
         }
-        if !matches!(scope.kind, ScopeKind::Group { ordered: true, .. }) {
+        if !scope.builds_up() {
             return;
         }
         let is_promotable = scope
@@ -184,57 +182,6 @@ impl<'a> Links<'a> {
                 }
                 if is_active {
                     above = Some((member, own));
-                }
-            }
-        }
-    }
-
-    /// A unit depends on the container that it runs in, and on the connection to its node.
-    fn host(&mut self, unit: UnitId) {
-        let Inputs { catalog, steps, .. } = self.inputs;
-        let (entry, course) = (catalog.unit(unit), steps.course(unit));
-        let start = |unit| (catalog.unit(unit).scope, Phase::Start);
-        if let Some(container) = entry.container {
-            self.depend(start(container), start(unit), Relation::Host);
-            let cold = atom(start(unit), Claim::Cold);
-            (self.rules).add(
-                atom(start(container), Claim::Interrupted),
-                cold,
-                Relation::Host,
-            );
-        }
-        if let Some(node) = course.target().map(|it| catalog.node(it)) {
-            if let Some(container) = node.container {
-                self.sustain(start(container), start(unit), Relation::Host);
-            }
-            if let Some(connection) = node.connection {
-                let gone = atom(start(connection), Claim::Unmet);
-                for claim in [Claim::Blocked, Claim::Due] {
-                    self.rules
-                        .add(gone, atom(start(unit), claim), Relation::Host);
-                }
-            }
-        }
-        for (node, _) in course.from.iter().copied() {
-            let Some(connection) = catalog.node(node).connection else {
-                continue;
-            };
-            let (stop, own) = (inverse(start(unit)), steps.node(node));
-            match (own.fence, catalog.node(node).container) {
-                (Some(_), Some(container)) => {
-                    self.require(inverse(start(container)), stop, Relation::Host);
-                }
-                (Some(_), None) => {}
-                (None, _) if own.reachable => {
-                    self.pin(start(connection), start(unit), Relation::Host);
-                }
-                (None, _) => {
-                    self.require(start(connection), stop, Relation::Host);
-                    self.require(
-                        start(connection),
-                        (entry.scope, Phase::Demote),
-                        Relation::Host,
-                    );
                 }
             }
         }

@@ -5,7 +5,7 @@ use super::layout::Layout;
 use super::links::Link;
 use super::{Inputs, Phase, Relation};
 use crate::diff::Chore;
-use crate::resolve::{Catalog, NodeId, Part, ScopeId, ScopeKind, UnitId};
+use crate::resolve::{Catalog, NodeId, Part, ScopeId, UnitId};
 
 /// The probes in the graph.
 pub(super) struct Probes {
@@ -117,7 +117,7 @@ pub(super) fn precede_stops(layout: &mut Layout<'_>, links: &[Link]) {
         }
     }
     for root in catalog.roots.iter().map(|it| catalog.scope(*it)) {
-        if matches!(&root.kind, ScopeKind::Clone(it) if it.ordered) {
+        if root.direct_copies().is_some_and(|it| it.ordered) {
             in_reverse(layout, &root.children);
         }
     }
@@ -167,7 +167,7 @@ fn in_reverse(layout: &mut Layout<'_>, instances: &[ScopeId]) {
 /// The links between neighbours in ordered groups.
 fn within_groups(catalog: &Catalog) -> impl Iterator<Item = Link> {
     let scopes = catalog.scopes.iter().enumerate();
-    let groups = scopes.filter(|it| matches!(it.1.kind, ScopeKind::Group { ordered: true, .. }));
+    let groups = scopes.filter(|it| it.1.builds_up());
     groups.flat_map(|(index, group)| {
         let link = move |first, then, phase| Link {
             first: (first, phase),

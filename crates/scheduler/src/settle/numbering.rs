@@ -3,12 +3,12 @@
 
 use super::Layout;
 use crate::place::Desired;
-use crate::resolve::{Catalog, NodeId, ScopeKind, UnitId};
+use crate::resolve::{Catalog, NodeId, UnitId};
 
 /// The units of each configured instance, for each anonymous clone.
 fn clones(catalog: &Catalog) -> impl Iterator<Item = Vec<&[UnitId]>> {
     let roots = catalog.roots.iter().map(|it| catalog.scope(*it));
-    let anonymous = roots.filter(|it| matches!(&it.kind, ScopeKind::Clone(it) if !it.unique));
+    let anonymous = roots.filter(|it| it.is_interchangeable());
     anonymous.map(|clone| {
         let instances = clone
             .children

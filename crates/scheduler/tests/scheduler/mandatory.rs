@@ -7,6 +7,7 @@ use proptest::sample::select;
 use quorate_model::cib::Cib;
 use quorate_scheduler::converge::{Settled, settle};
 use quorate_scheduler::event::{Event, apply};
+use quorate_scheduler::explain::explain;
 use quorate_scheduler::plan::{ActionKind, Code, Plan};
 use quorate_scheduler::schedule;
 
@@ -42,6 +43,8 @@ type Side = (usize, Option<&'static str>);
 #[derive(Debug, Clone)]
 enum Constraint {
     Order(Side, Side),
+    /// The same, written as an order of the stops.
+    Reversed(Side, Side),
     OneWay(usize, usize),
     Chain([usize; 3]),
     AnyOf([usize; 3]),
@@ -100,7 +103,7 @@ fn constraint() -> impl Strategy<Value = Constraint> {
             Some("Unpromoted"),
         ])
     };
-    (0..11, ends, role(), role()).prop_map(|(form, ends, one, other)| {
+    (0..12, ends, role(), role()).prop_map(|(form, ends, one, other)| {
         let (a, b) = ((ends[0], one), (ends[1], other));
         match form {
             0..=2 => Constraint::Order(a, b),
@@ -110,7 +113,8 @@ fn constraint() -> impl Strategy<Value = Constraint> {
             6 | 7 => Constraint::Colocation("inf", a, b),
             8 => Constraint::Colocation("-inf", a, b),
             9 => Constraint::Colocation("100", a, b),
-            _ => Constraint::Colocation("-100", a, b),
+            10 => Constraint::Colocation("-100", a, b),
+            _ => Constraint::Reversed(a, b),
         }
     })
 }
@@ -215,6 +219,14 @@ impl Drawn {
             Constraint::Order(a, b) => {
                 format!("order k{at} Mandatory: {} {}", action(a), action(b))
             }
+            Constraint::Reversed(a, b) => {
+                let undo = |side| {
+                    action(side)
+                        .replace("start", "stop")
+                        .replace("promote", "demote")
+                };
+                format!("order k{at} Mandatory: {} {}", undo(b), undo(a))
+            }
             Constraint::OneWay(a, b) => {
                 format!("order k{at} Mandatory: r{a} r{b} symmetrical=false")
             }
@@ -287,7 +299,9 @@ impl Drawn {
         let mut leads = [[false; RESOURCES]; RESOURCES];
         for constraint in &self.constraints {
             match *constraint {
-                Constraint::Order((a, _), (b, _)) | Constraint::OneWay(a, b) => leads[a][b] = true,
+                Constraint::Order((a, _), (b, _))
+                | Constraint::Reversed((a, _), (b, _))
+                | Constraint::OneWay(a, b) => leads[a][b] = true,
                 Constraint::Chain([a, b, c]) => (leads[a][b], leads[b][c]) = (true, true),
                 Constraint::AnyOf([a, b, c]) => (leads[a][c], leads[b][c]) = (true, true),
                 Constraint::Colocation(..) => {}
@@ -304,7 +318,9 @@ impl Drawn {
 
     fn holds(&self, plan: &Plan, constraint: &Constraint) -> bool {
         match *constraint {
-            Constraint::Order(a, b) => self.is_in_order(plan, Self::ordered(a), Self::ordered(b)),
+            Constraint::Order(a, b) | Constraint::Reversed(a, b) => {
+                self.is_in_order(plan, Self::ordered(a), Self::ordered(b))
+            }
             Constraint::Chain(chain) => {
                 (chain.windows(2)).all(|it| self.is_in_order(plan, (it[0], None), (it[1], None)))
             }
@@ -338,6 +354,23 @@ fn change(before: &Made, after: &Made) -> Settled {
     )
 }
 
+/// Each primitive that `explain` reports as running against a constraint, with that constraint.
+fn named_as_broken(cib: &Cib) -> Vec<String> {
+    let mut named = Vec::new();
+    for verdict in explain(cib, &options()).resources {
+        let parts = verdict.nodes[0]
+            .reason
+            .text
+            .split("; it runs against the mandatory ");
+        named.extend(
+            parts
+                .skip(1)
+                .map(|it| format!("{}: {it}", verdict.primitive)),
+        );
+    }
+    named
+}
+
 proptest! {
     #![proptest_config(config(300))]
 
@@ -353,6 +386,8 @@ proptest! {
         for (at, constraint) in drawn.constraints.iter().enumerate() {
             prop_assert!(is_excused || drawn.holds(&settled.last, constraint), "k{} is broken:\n{}", at, state);
         }
+        let named = named_as_broken(&settled.cib);
+        prop_assert!(is_excused || named.is_empty(), "{:?}:\n{}", named, state);
     }
 }
 
@@ -492,4 +527,44 @@ fn an_instance_beyond_the_share_of_its_node_moves_to_an_empty_one() {
         .flat_map(|it| &it.now)
         .collect();
     assert_eq!(nodes, ["n1", "n2"]);
+}
+
+#[test]
+fn an_order_of_two_stops_makes_the_first_resource_need_the_second() {
+    let text = "order o Mandatory: app:stop db:stop";
+    assert_eq!(running("db app", text, &ban("db")), "");
+    assert_eq!(running("db app", text, &ban("app")), "db");
+}
+
+#[test]
+fn a_dependent_does_not_run_at_a_site_whose_instance_cannot_start() {
+    let text = "clone webs web\norder o Mandatory: gate webs symmetrical=false\n\
+                colocation c inf: vip webs node-attribute=site\nlocation only vip -inf: n1\n";
+    for (site, runs) in [("a", true), ("b", false)] {
+        let made = |more: String| {
+            let mut made = written("web vip gate", &format!("{text}{more}"));
+            made.statements[0] = format!(
+                "property stonith-enabled=false\nnode n1 attributes site=a\nnode n2 attributes site={site}"
+            );
+            made
+        };
+        // The instance on n1 runs on. The one on n2 waits for `gate`.
+        let before = made(ban("vip") + "location half webs -inf: n2");
+        let placements = change(&before, &made(ban("gate"))).last.placements;
+        let is_served = (placements.iter()).any(|it| it.resource == "vip" && !it.now.is_empty());
+        assert_eq!(is_served, runs, "{site}");
+    }
+}
+
+#[test]
+fn explain_names_the_constraints_that_an_unmanaged_resource_breaks() {
+    let text = "primitive app ocf:x:D\ncolocation c inf: app db\norder o Mandatory: db app\n";
+    let unmanaged = text.replace("x:D", "x:D meta is-managed=false");
+    let named =
+        |later: &str| named_as_broken(&change(&written("db", text), &written("db", later)).cib);
+    assert_eq!(named(&unmanaged), [""; 0]);
+    assert_eq!(
+        named(&(unmanaged + &ban("db"))),
+        ["app: colocation c", "app: order o"]
+    );
 }

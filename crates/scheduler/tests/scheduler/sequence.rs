@@ -249,3 +249,22 @@ fn missed_operations_are_announced_in_one_notification_for_each_instance() {
         [(Some("a"), Some("b")), (Some("b"), Some("a b"))]
     );
 }
+
+#[test]
+fn a_reload_waits_for_the_probes_on_other_nodes() {
+    let digests = r#"op-digest="other" op-force-restart="" op-restart-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8""#;
+    let cluster = Cluster::new()
+        .node(
+            "a",
+            "",
+            "",
+            &[runs("db").replace(r#"op-digest="""#, digests)],
+        )
+        .node("b", "", "", &[])
+        .resources(&dummy("db", ""));
+    assert!(waits(
+        &plan(&cluster),
+        "db_reload-agent_0@a",
+        "db_monitor_0@b"
+    ));
+}

@@ -3,16 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{Event, Links, atom};
-use crate::resolve::{Catalog, Colocation, NodeId, Role, ScopeId, UnitId, holds_role};
+use crate::resolve::{Colocation, NodeId, Role, ScopeId, UnitId, holds_role};
 use crate::sequence::{Claim, Inputs, Phase, Relation};
-
-/// The parts of a resource that each have one node.
-fn instances<'a>(catalog: &'a Catalog, scope: &'a ScopeId) -> &'a [ScopeId] {
-    match catalog.scope(*scope).copies() {
-        Some(_) => &catalog.scope(*scope).children,
-        None => std::slice::from_ref(scope),
-    }
-}
 
 impl Links<'_> {
     pub(super) fn colocation(&mut self, index: usize, colocation: &Colocation) {
@@ -21,8 +13,8 @@ impl Links<'_> {
             for pair in colocation.handovers() {
                 let [leaving, taking] = pair.map(|(scope, verb)| (scope, verb.into()));
                 self.link(leaving, taking, relation, false);
-                if colocation.attribute.is_none() && !leaving.1.rises() && taking.1.rises() {
-                    self.keep_apart(leaving, taking, relation);
+                if !leaving.1.rises() && taking.1.rises() {
+                    self.keep_apart(colocation, leaving, taking, relation);
                 }
             }
         } else if colocation.binds() {
@@ -30,21 +22,29 @@ impl Links<'_> {
         }
     }
 
-    /// Neither side takes its role on a node that the other cannot leave.
-    fn keep_apart(&mut self, leaving: Event, taking: Event, relation: Relation) {
-        let catalog = self.inputs.catalog;
-        let instances = instances(catalog, &leaving.0).iter().copied();
-        let residents: BTreeMap<_, _> = instances
-            .filter_map(|it| Some((self.location(it, leaving.1)?, it)))
-            .collect();
-        for instance in self::instances(catalog, &taking.0).iter().copied() {
-            if let Some(resident) = self
-                .location(instance, taking.1)
-                .and_then(|it| residents.get(&it))
-            {
+    /// Neither side takes its role in a place that the other cannot leave.
+    fn keep_apart(
+        &mut self,
+        colocation: &Colocation,
+        leaving: Event,
+        taking: Event,
+        relation: Relation,
+    ) {
+        let Inputs { catalog, steps, .. } = self.inputs;
+        let place = |links: &Self, instance, phase| {
+            Some(steps.place(colocation, links.location(instance, phase)?))
+        };
+        let mut residents = BTreeMap::<_, Vec<_>>::new();
+        for instance in catalog.instances(&leaving.0).iter().copied() {
+            if let Some(place) = place(self, instance, leaving.1) {
+                residents.entry(place).or_default().push(instance);
+            }
+        }
+        for instance in catalog.instances(&taking.0).iter().copied() {
+            let there = place(self, instance, taking.1).and_then(|it| residents.get(&it));
+            for resident in there.into_iter().flatten() {
                 let stays = atom((*resident, leaving.1), Claim::Unmet);
-                self.rules
-                    .add(stays, atom((instance, taking.1), Claim::Blocked), relation);
+                (self.rules).add(stays, atom((instance, taking.1), Claim::Blocked), relation);
             }
         }
     }
@@ -95,7 +95,7 @@ impl Links<'_> {
         }
     }
 
-    /// The instances of one side that are placed in its role, each with its node. The node is left out unless it tells
+    /// The instances of one side that are placed in its role, each with its place. The place is left out unless it tells
     /// which instance of the primary is meant.
     fn placed(
         &self,
@@ -104,7 +104,8 @@ impl Links<'_> {
         role: Option<Role>,
     ) -> Vec<(ScopeId, Option<NodeId>)> {
         let Inputs { catalog, steps, .. } = self.inputs;
-        let placed = instances(catalog, &side)
+        let placed = catalog
+            .instances(&side)
             .iter()
             .copied()
             .filter_map(|instance| {
@@ -113,9 +114,9 @@ impl Links<'_> {
                     .promotable_units(instance)
                     .filter_map(|it| steps.course(it).to);
                 let is_meant = roles.all(|it| holds_role(role, it.1));
-                let is_one_node = colocation.attribute.is_none()
-                    && catalog.scope(colocation.primary).copies().is_some();
-                is_meant.then_some((instance, is_one_node.then_some(node)))
+                let has_instances = catalog.scope(colocation.primary).copies().is_some();
+                let place = has_instances.then(|| steps.place(colocation, node));
+                is_meant.then_some((instance, place))
             });
         placed.collect()
     }

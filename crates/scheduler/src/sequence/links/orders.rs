@@ -48,7 +48,8 @@ impl Links<'_> {
             let minimum = minimum as usize;
             self.quota(&instances, minimum, then, is_symmetrical, relation);
         } else if is_symmetrical && !first.1.rises() && !then.1.rises() {
-            // "Stop A, then stop B": B does not outlast A, but neither needs the other to start.
+            // "Stop A, then stop B" is the reverse of "start B, then start A". In addition, B does not outlast a stop of A.
+            self.mandatory(index, inverse(then), inverse(first), true);
             self.require(first, then, relation);
             (self.rules).add(atom(first, Claim::Passes), atom(then, Claim::Due), relation);
         } else {
