@@ -89,9 +89,7 @@ impl Linter<'_> {
             }
             self.push(
                 diagnostic
-                    .because(
-                        "no resource can go first, so the scheduler drops an arbitrary ordering",
-                    )
+                    .because("no resource can go first, so they can be neither started nor stopped")
                     .help("remove one of the constraints, or set its kind to Optional")
                     .about(first),
             );
@@ -514,6 +512,12 @@ impl Graph {
         if let (Some(first), Some(then)) = (&order.first, &order.then) {
             if is_up(&order.first_action) && is_up(&order.then_action) {
                 self.before(first, then, &order.id);
+            }
+            // The reverse of two stops or demotions orders the starts.
+            let is_symmetrical = order.symmetrical.as_deref().and_then(parse_bool) != Some(false);
+            let then_action = order.then_action.clone().or(order.first_action.clone());
+            if is_symmetrical && !is_up(&order.first_action) && !is_up(&then_action) {
+                self.before(then, first, &order.id);
             }
             return;
         }

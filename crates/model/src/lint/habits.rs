@@ -330,6 +330,9 @@ impl Linter<'_> {
                         self.spans.get(id, ""),
                         "is-managed=false or maintenance=true",
                     )
+                    .because(
+                        "it also stays where it is if that breaks a mandatory order or colocation",
+                    )
                     .help("remove the setting when maintenance is complete")
                     .about(id.clone()),
                 );
