@@ -11,6 +11,8 @@ mod rules;
 /// Makes configurations.
 pub struct Maker<'d> {
     pub dice: &'d mut Dice,
+    /// Whether to make remote nodes, guest nodes and bundles.
+    pub makes_hosts: bool,
     /// Primitives that constraints may name, and their kinds' tops.
     tops: Vec<Top>,
     nodes: Vec<String>,
@@ -45,6 +47,7 @@ impl<'d> Maker<'d> {
     pub fn new(dice: &'d mut Dice) -> Self {
         Maker {
             dice,
+            makes_hosts: true,
             tops: Vec::new(),
             nodes: Vec::new(),
             remote: Vec::new(),
@@ -225,7 +228,7 @@ impl<'d> Maker<'d> {
             out.push(device);
         }
         for n in 0..1 + self.dice.below(4) {
-            match self.dice.below(23) {
+            match self.dice.below(if self.makes_hosts { 23 } else { 18 }) {
                 0..=7 => {
                     let id = format!("p{n}");
                     let mut primitive = self.primitive(&id, Kind::Plain);

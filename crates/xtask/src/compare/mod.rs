@@ -3,6 +3,9 @@
 //! A seed makes a configuration and then, several times, lets something happen to the cluster as it would be after
 //! the decision. Each state is decided by both. A state on which they differ is cut down to what the difference
 //! needs. With `--from` the clusters are recorded ones, and their configuration is changed, too. Where the installed version of the peer differs from its current one, so may we.
+//!
+//! Decisions are compared as `cargo xtask conformance` does: the summary without reasons, the executed actions, Pacemaker's orderings
+//! among them, and the resulting state. Pseudo actions and the numbers of instances do not count.
 
 mod alter;
 mod happen;
@@ -49,6 +52,9 @@ pub struct Compare {
     /// Begin with the information bases of that directory instead of made ones.
     #[arg(long, value_name = "DIRECTORY")]
     from: Option<PathBuf>,
+    /// Leave out remote nodes, guest nodes and bundles.
+    #[arg(long)]
+    no_remote: bool,
     /// Decide these files instead of random clusters.
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
@@ -179,7 +185,9 @@ impl Compare {
         worker: usize,
     ) -> Option<Element> {
         let Some(directory) = &self.from else {
-            let mut cib = make::Maker::new(dice).cib();
+            let mut maker = make::Maker::new(dice);
+            maker.makes_hosts = !self.no_remote;
+            let mut cib = maker.cib();
             cib.set("execution-date", NOW);
             happen::attributes(&mut cib, dice);
             return Some(cib);
@@ -188,7 +196,12 @@ impl Compare {
         let mut files: Vec<PathBuf> = entries.filter_map(|e| Some(e.ok()?.path())).collect();
         files.sort();
         let at = usize::try_from(seed).ok()? % files.len().max(1);
-        let mut cib = element(&std::fs::read_to_string(files.get(at)?).ok()?)?;
+        let text = std::fs::read_to_string(files.get(at)?).ok()?;
+        let hosts = ["<bundle", "type=\"remote\"", "\"remote-node\""];
+        if self.no_remote && hosts.iter().any(|it| text.contains(it)) {
+            return None;
+        }
+        let mut cib = element(&text)?;
         if cib.attribute("execution-date").is_none() {
             cib.set("execution-date", NOW);
         }
@@ -285,14 +298,14 @@ const SECTIONS: [(&str, &str); 4] = [
 ];
 
 impl Both {
-    /// The first section that differs, and its lines: what is decided before the words for it.
+    /// The first aspect that differs, and its lines.
     fn difference(&self) -> Option<(&'static str, Vec<String>)> {
         let (ours, theirs) = (sections(&self.ours), sections(&self.theirs));
-        let differs = |name: &'static str, plain: bool| {
+        let differs = |name: &'static str| {
             let sorted = |all: &BTreeMap<&str, Vec<String>>| {
                 let lines = all.get(name).into_iter().flatten();
-                let mut lines: Vec<String> = lines
-                    .map(|l| if plain { without_reason(l) } else { l.clone() })
+                let mut lines: Vec<_> = lines
+                    .map(|it| order::unnumbered(&without_reason(it)))
                     .collect();
                 lines.sort();
                 lines
@@ -300,7 +313,7 @@ impl Both {
             let (x, y) = (sorted(&ours), sorted(&theirs));
             (x != y).then(|| (name, apart(&x, &y)))
         };
-        let found = differs("status", false).or_else(|| differs("plan", true));
+        let found = differs("plan");
         if found.is_some() || self.circle {
             return found;
         }
@@ -308,41 +321,27 @@ impl Both {
         let some = |name, lines: &Vec<String>| (!lines.is_empty()).then(|| (name, lines.clone()));
         some("actions", actions)
             .or_else(|| some("order", order))
-            .or_else(|| differs("revised", false))
-            .or_else(|| differs("plan", false).map(|(_, lines)| ("reason", lines)))
-            .or_else(|| sequence(&ours, &theirs))
+            .or_else(|| differs("revised"))
     }
 }
 
 /// A line of the plan without what it is due to.
 fn without_reason(line: &str) -> String {
-    let blocked = if line.ends_with("(blocked)") {
+    let blocked = if line.ends_with(" (blocked)") || line.ends_with(" blocked") {
         " (blocked)"
     } else {
         ""
     };
     let cut = line.split(" due to ").next().unwrap_or(line);
-    let cut = cut.strip_suffix(" (blocked)").unwrap_or(cut);
+    let cut = cut
+        .trim_end_matches(" (blocked)")
+        .trim_end_matches(" blocked");
     let cut = if cut.starts_with("* Fence") {
         cut.split(" '").next().unwrap_or(cut)
     } else {
         cut
     };
     format!("{cut}{blocked}")
-}
-
-/// Where the same steps are taken in another sequence.
-fn sequence(
-    ours: &BTreeMap<&str, Vec<String>>,
-    theirs: &BTreeMap<&str, Vec<String>>,
-) -> Option<(&'static str, Vec<String>)> {
-    let (ours, theirs) = (ours.get("steps")?, theirs.get("steps")?);
-    let at = ours.iter().zip(theirs).position(|(a, b)| a != b)?;
-    let show = |mark: &str, list: &[String]| -> Vec<String> {
-        let lines = list.iter().skip(at).take(3);
-        lines.map(|l| format!("{mark}{l}")).collect()
-    };
-    Some(("sequence", [show("-", theirs), show("+", ours)].concat()))
 }
 
 /// Lines that only one side has; theirs with `-`.
@@ -435,7 +434,7 @@ fn decide(text: &str, scratch: &Path, worker: usize) -> Option<Both> {
     let Ok(simulation) = decided else {
         return Some(Both {
             circle,
-            ours: "Current cluster status:\nPANIC".to_owned(),
+            ours: "Transition Summary:\nPANIC".to_owned(),
             theirs,
             graph: Default::default(),
             after: None,

@@ -5,14 +5,30 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Forgetting failures.
 const FORGET: &str = "clear_failcount";
 
-/// Actions, each with all that must come before it, directly or not.
+/// The executed actions, each with all that must come before it, directly or not.
 pub type Before = BTreeMap<String, BTreeSet<String>>;
+
+/// A text without the numbers of clone instances.
+pub fn unnumbered(text: &str) -> String {
+    let mut parts = text.split(':');
+    let mut out = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let rest = part.trim_start_matches(|it: char| it.is_ascii_digit());
+        if rest.len() < part.len() && (rest.is_empty() || rest.starts_with(['_', ' '])) {
+            out.push_str(rest);
+        } else {
+            out.extend([":", part]);
+        }
+    }
+    out
+}
 
 /// Reads a graph in Pacemaker's XML form; nothing where it is none.
 pub fn read(text: &str) -> Option<Before> {
     let document = roxmltree::Document::parse(text).ok()?;
     let mut names: BTreeMap<&str, String> = BTreeMap::new();
     let mut direct: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    let mut executed = BTreeSet::new();
     for synapse in document.root_element().children() {
         let part = |name: &'static str| {
             let found = synapse.children().filter(move |c| c.has_tag_name(name));
@@ -34,12 +50,15 @@ pub fn read(text: &str) -> Option<Before> {
             while direct.contains_key(&name) {
                 name.push('+');
             }
+            if !action.has_tag_name("pseudo_event") {
+                executed.insert(name.clone());
+            }
             names.insert(get("id"), name.clone());
             direct.insert(name, inputs.clone());
         }
     }
     let mut out: Before = BTreeMap::new();
-    for start in direct.keys() {
+    for start in &executed {
         let mut seen = BTreeSet::new();
         let mut left = vec![start];
         while let Some(at) = left.pop() {
@@ -51,12 +70,13 @@ pub fn read(text: &str) -> Option<Before> {
                 }
             }
         }
-        out.insert(start.clone(), seen);
+        let earlier = seen.intersection(&executed).map(|it| unnumbered(it));
+        out.entry(unnumbered(start)).or_default().extend(earlier);
     }
     Some(out)
 }
 
-/// One line for each difference; theirs with `-`.
+/// The actions that only one side has, theirs with `-`, and their orderings that ours lacks.
 pub fn apart(ours: &Before, theirs: &Before) -> (Vec<String>, Vec<String>) {
     let mut actions = Vec::new();
     let mut order = Vec::new();
@@ -68,12 +88,11 @@ pub fn apart(ours: &Before, theirs: &Before) -> (Vec<String>, Vec<String>) {
             actions.push(format!("+{name}"));
             continue;
         };
-        let only = |mark: &str, a: &BTreeSet<String>, b: &BTreeSet<String>| -> Vec<String> {
-            let missing = a.difference(b);
-            missing.map(|m| format!("{mark}{m} -> {name}")).collect()
-        };
-        order.extend(only("-", other, before));
-        order.extend(only("+", before, other));
+        order.extend(
+            other
+                .difference(before)
+                .map(|it| format!("-{it} -> {name}")),
+        );
     }
     actions.truncate(4);
     order.truncate(6);
@@ -100,10 +119,14 @@ mod tests {
     }
 
     #[test]
-    fn an_order_too_many_is_told() {
+    fn only_a_missing_order_is_a_difference() {
         let ordered = graph("<trigger><rsc_op id=\"1\"/></trigger>");
-        let (actions, order) = apart(&ordered, &graph(""));
-        assert!(actions.is_empty());
-        assert_eq!(order, ["+a n  -> b n "]);
+        assert_eq!(apart(&ordered, &graph("")), Default::default());
+        assert_eq!(apart(&graph(""), &ordered).1, ["-a n  -> b n "]);
+    }
+
+    #[test]
+    fn instances_lose_their_numbers() {
+        assert_eq!(unnumbered("a:1_start_0 b:12 (x:y):"), "a_start_0 b (x:y):");
     }
 }
