@@ -151,3 +151,29 @@ fn every_node_shows_the_operations_in_progress() {
     cluster.run(5_000);
     assert_eq!(shown(&cluster), [None, None, None]);
 }
+
+/// Each change of the configuration replaces the transition while every node's window is full.
+#[test]
+fn a_replaced_transition_starts_nothing_twice() {
+    const COUNT: usize = 48;
+    for (stickiness, pause_ms) in [(0, 30), (1, 170)] {
+        let text = |round: u64| {
+            let options = format!("node-action-limit=4 cluster-delay={}s", 60 + round);
+            many(COUNT, "op monitor interval=1h", &options)
+                + &format!("rsc_defaults resource-stickiness={stickiness}\n")
+        };
+        let mut cluster = Cluster::new(&["n1", "n2", "n3"], &many(0, "", ""));
+        cluster.run(5_000);
+        let slow = [("start", 190), ("monitor", 20), ("r1 start", 900)];
+        cluster.slow.extend(slow);
+        for round in 0..8 {
+            apply(&mut cluster, text(round));
+            cluster.run(pause_ms);
+        }
+        let early = cluster.count(" start ");
+        assert!(early > 0, "no transition with starts was replaced");
+        cluster.run(10_000);
+        let counts = (cluster.count(" start "), cluster.count(" stop "));
+        assert_eq!(counts, (COUNT, 0), "{stickiness} {pause_ms}");
+    }
+}
