@@ -113,10 +113,10 @@ impl After<'_> {
                 first_action: order.then_action.opposite(),
                 then: *then,
                 then_action: order.first_action.opposite(),
-                need: Need::Whole,
+                need: Need::of(catalog, order.then),
                 ..order.clone()
             };
-            let firsts = order.first.iter().filter(|_| order.need == Need::Whole);
+            let firsts = order.first.iter().filter(|_| order.need != Need::Any);
             return firsts
                 .flat_map(|it| self.unsupported(&reverse(it)))
                 .collect();

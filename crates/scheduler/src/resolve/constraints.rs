@@ -336,8 +336,7 @@ impl<'c> Expansion<'c> {
                 (Some(false), Some(_)) => Need::Instances(1),
                 (Some(false), None) => Need::Any,
 
-                (_, Some(it)) if it.min > 0 => Need::Instances(it.min),
-                _ => Need::Whole,
+                _ => Need::of(self.catalog, first),
             }
         };
         let order = |first: &[ScopeId], then, (first_action, then_action), kind| Order {

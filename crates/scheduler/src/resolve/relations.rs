@@ -2,7 +2,7 @@
 
 use quorate_model::text::Text;
 
-use super::{Condition, NodeId, Role, ScopeId};
+use super::{Catalog, Condition, NodeId, Role, ScopeId};
 use crate::score::Score;
 
 /// A preference of one resource for some nodes.
@@ -83,6 +83,17 @@ pub enum Need {
     Any,
     /// This many instances of the clone (`clone-min`, or `require-all=false`).
     Instances(u32),
+}
+
+impl Need {
+    /// How much of a resource is enough by its own settings.
+    #[must_use]
+    pub fn of(catalog: &Catalog, scope: ScopeId) -> Self {
+        match catalog.scope(scope).copies() {
+            Some(copies) if copies.min > 0 => Self::Instances(copies.min),
+            _ => Self::Whole,
+        }
+    }
 }
 
 /// The actions that an order can name.

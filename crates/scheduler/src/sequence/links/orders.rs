@@ -39,22 +39,43 @@ impl Links<'_> {
             return;
         };
         let is_symmetrical = order.symmetrical;
+        // "Stop A, then stop B" is the reverse of "start B, then start A".
+        let is_reversed = is_symmetrical && !first.1.rises() && !then.1.rises();
+        if is_reversed && order.need != Need::Any {
+            let (needed, dependent) = (inverse(then), inverse(first));
+            match Need::of(catalog, needed.0) {
+                Need::Instances(minimum) => {
+                    self.instances(needed, minimum, dependent, true, relation)
+                }
+                _ => self.mandatory(index, needed, dependent, true),
+            }
+        }
         if order.need == Need::Any {
             firsts.iter().for_each(|it| self.count_instances(*it));
             self.quota(&firsts, 1, then, is_symmetrical, relation);
         } else if let Need::Instances(minimum) = order.need {
-            let instances = catalog.scope(first.0).children.iter();
-            let instances: Vec<_> = instances.map(|it| (*it, first.1)).collect();
-            let minimum = minimum as usize;
-            self.quota(&instances, minimum, then, is_symmetrical, relation);
-        } else if is_symmetrical && !first.1.rises() && !then.1.rises() {
-            // "Stop A, then stop B" is the reverse of "start B, then start A". In addition, B does not outlast a stop of A.
-            self.mandatory(index, inverse(then), inverse(first), true);
+            self.instances(first, minimum, then, is_symmetrical, relation);
+        } else if is_reversed {
+            // B does not outlast a stop of A.
             self.require(first, then, relation);
             (self.rules).add(atom(first, Claim::Passes), atom(then, Claim::Due), relation);
         } else {
             self.mandatory(index, first, then, is_symmetrical);
         }
+    }
+
+    /// `then` needs at least `minimum` instances of a clone.
+    fn instances(
+        &mut self,
+        (clone, phase): Event,
+        minimum: u32,
+        then: Event,
+        is_symmetrical: bool,
+        relation: Relation,
+    ) {
+        let instances = self.inputs.catalog.scope(clone).children.iter();
+        let instances: Vec<_> = instances.map(|it| (*it, phase)).collect();
+        self.quota(&instances, minimum as usize, then, is_symmetrical, relation);
     }
 
     /// With fewer than `clone-min` instances, a clone does not count as a whole.
