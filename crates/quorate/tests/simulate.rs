@@ -124,6 +124,15 @@ impl Answer {
             }
         }
         answer.executed.sort();
+        // The summary lists instances by number, and the instance on a lost node has the last number here.
+        let is_change =
+            |line: &String| line.starts_with("* Stop ") || line.starts_with("* Promote ");
+        for changes in answer
+            .lines
+            .chunk_by_mut(|a, b| is_change(a) && is_change(b))
+        {
+            changes.sort();
+        }
         answer
     }
 
