@@ -125,8 +125,12 @@ impl Answer {
         }
         answer.executed.sort();
         // The summary lists instances by number, and the instance on a lost node has the last number here.
-        let is_change =
-            |line: &String| line.starts_with("* Stop ") || line.starts_with("* Promote ");
+        let is_change = |line: &String| {
+            matches!(
+                line.trim_start_matches("* ").split(' ').next(),
+                Some("Stop" | "Promote")
+            )
+        };
         for changes in answer
             .lines
             .chunk_by_mut(|a, b| is_change(a) && is_change(b))
