@@ -53,12 +53,12 @@ impl Links<'_> {
         if order.need == Need::Any {
             firsts.iter().for_each(|it| self.count_instances(*it));
             self.quota(&firsts, 1, then, is_symmetrical, relation);
-        } else if let Need::Instances(minimum) = order.need {
-            self.instances(first, minimum, then, is_symmetrical, relation);
         } else if is_reversed {
             // B does not outlast a stop of A.
             self.require(first, then, relation);
             (self.rules).add(atom(first, Claim::Passes), atom(then, Claim::Due), relation);
+        } else if let Need::Instances(minimum) = order.need {
+            self.instances(first, minimum, then, is_symmetrical, relation);
         } else {
             self.mandatory(index, first, then, is_symmetrical);
         }
