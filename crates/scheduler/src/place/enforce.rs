@@ -68,7 +68,6 @@ fn unchecked<'a>(
         let is_early = turns[link.dependent.index()] < turns[link.primary.index()];
         // A link without influence only stands in for one of a later member of the group.
         link.is_mandatory()
-            && link.origin.is_some()
             && link.influence != Influence::Never
             && match link.dependent_role {
                 None => is_early && link.is_about_node(catalog),
