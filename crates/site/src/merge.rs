@@ -1,11 +1,10 @@
-//! A three-way merge of cluster configurations, statement by statement.
+//! The generated configuration on top of the cluster's.
 //!
 //! `up` changes only the statements that it generates differently than last time, so the operator's own statements and edits stay.
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
 
-use quorate_model::crm::{self, Document, Verb};
-use quorate_model::drbd;
+use quorate_model::{crm, drbd};
 
 /// The configuration to apply.
 #[derive(Debug, PartialEq, Eq)]
@@ -18,56 +17,30 @@ pub struct Merged {
     pub edited: Vec<String>,
 }
 
-type Key<'a> = (Verb, &'a str);
-
-fn statements(document: &Document) -> BTreeMap<Key<'_>, &str> {
-    let text = document.print();
-    let all = document.statements().iter();
-    all.map(|s| ((s.verb, s.id.as_str()), &text[s.span.start..s.span.end]))
-        .collect()
+/// The IDs of the constraints that DRBD's handler has placed.
+fn barriers(text: &str) -> Vec<String> {
+    let document = crm::parse(text).0;
+    Vec::from_iter(drbd::barriers(document.configuration()).map(|it| it.id.clone()))
 }
 
 /// Applies the differences between `before` and `wanted` to `live`, and restores wanted statements that `live` lacks.
 pub fn merge(live: &str, before: &str, wanted: &str) -> Merged {
-    let documents = [live, before, wanted].map(|text| crm::parse(text).0);
-    let [present, old, new] = documents.each_ref().map(statements);
-    let (mut text, mut replaced, mut edited) = (String::new(), Vec::new(), Vec::new());
-    let placed = Vec::from_iter(drbd::barriers(documents[0].configuration()).map(|it| &it.id));
-    let mut copied = 0;
-    for statement in documents[0].statements() {
-        let key = (statement.verb, statement.id.as_str());
-        let (current, old, new) = (present.get(&key), old.get(&key), new.get(&key));
-        // Only DRBD's handler changes or removes its constraint.
-        if old == new || current == new || placed.contains(&&statement.id) {
-            continue;
-        }
-        replaced.push(statement.id.clone());
-        if current != old {
-            edited.push(statement.id.clone());
-        }
-        text += &live[copied..statement.span.start];
-        text += new.unwrap_or(&"");
-        copied = statement.span.end;
-        if new.is_none() && live[copied..].starts_with('\n') {
-            copied += 1;
-        }
-    }
-    text += &live[copied..];
-    // An imported constraint of DRBD's handler is applied once. When the handler has removed it, it must not return.
-    let lifted = Vec::from_iter(drbd::barriers(documents[1].configuration()).map(|it| &it.id));
-    for statement in documents[2].statements() {
-        if present.contains_key(&(statement.verb, statement.id.as_str()))
-            || lifted.contains(&&statement.id)
-        {
-            continue;
-        }
-        if !text.is_empty() && !text.ends_with('\n') {
-            text.push('\n');
-        }
-        let start = statement.comment.unwrap_or(statement.span).start;
-        text += &wanted[start..statement.span.end];
-        text.push('\n');
-    }
+    let (placed, lifted) = (barriers(live), barriers(before));
+    let (mut replaced, mut edited) = (Vec::new(), Vec::new());
+    let text = crm::merge([before, wanted, live], |versions| {
+        let chosen = match (versions.id.map(str::to_owned), versions.theirs) {
+            // Only DRBD's handler changes or removes its constraint. An imported one is applied once, and must not return.
+            (Some(id), Some(_)) if placed.contains(&id) => versions.theirs,
+            (Some(id), None) => versions.ours.filter(|_| !lifted.contains(&id)),
+            (Some(id), Some(_)) if versions.preferring_ours() != versions.theirs => {
+                edited.extend(versions.is_conflict().then(|| id.clone()));
+                replaced.push(id);
+                versions.ours
+            }
+            _ => versions.preferring_ours(),
+        };
+        chosen.map(Cow::Borrowed)
+    });
     Merged {
         text,
         replaced,
