@@ -243,7 +243,7 @@ impl Site {
     }
 
     pub(crate) fn databases_of<'a>(&'a self, service: &'a str) -> Vec<&'a str> {
-        let recipe = openstack::component(service).map(|it| it.recipe());
+        let recipe = openstack::component(service).map(openstack::Component::recipe);
         match (&self.services[service].databases, recipe) {
             (Some(listed), _) => listed.iter().map(String::as_str).collect(),
             (None, Some(recipe)) => recipe.databases.to_vec(),
