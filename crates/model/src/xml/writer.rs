@@ -64,7 +64,7 @@ impl Writer {
     }
 
     /// The same for a number.
-    pub fn number(&mut self, name: &str, value: impl Display + TryInto<i64>) {
+    pub fn number(&mut self, name: &str, value: impl Display + TryInto<i64> + Copy) {
         self.attribute_name("", name);
         let _ = write!(self.text, "{value}\"");
     }

@@ -111,7 +111,7 @@ fn details(out: &mut Writer, view: View<'_>, action: &Action) {
         out.element("downed", |out| {
             for node in downed {
                 out.element("node", |out| {
-                    out.attribute("id", &view.catalog.node(node).id)
+                    out.attribute("id", &view.catalog.node(node).id);
                 });
             }
         });

@@ -45,7 +45,7 @@ impl Links<'_> {
             let (needed, dependent) = (inverse(then), inverse(first));
             match Need::of(catalog, needed.0) {
                 Need::Instances(minimum) => {
-                    self.instances(needed, minimum, dependent, true, relation)
+                    self.instances(needed, minimum, dependent, true, relation);
                 }
                 _ => self.mandatory(index, needed, dependent, true),
             }
