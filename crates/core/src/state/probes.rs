@@ -1,6 +1,6 @@
 //! Whether the state of a resource on a node is known, or needs a probe.
 //!
-//! [`unknown`] is the only place that answers this, and `apply/probes.rs` the only one where an entry makes a known state unknown. An
+//! `unknown` is the only place that answers this, and `apply/probes.rs` the only one where an entry makes a known state unknown. An
 //! intent does so for its own action, and a result ends it.
 
 use std::collections::BTreeSet;
