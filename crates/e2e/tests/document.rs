@@ -159,7 +159,7 @@ fn the_document_runs_as_it_stands() {
         return;
     }
     // It was asked for: what is missing is a failure.
-    let text = quorate_testing::document("ms ms-galera galera").expect("the document is there");
+    let text = quorate_testing::document("ms ms-galera galera").expect("the seed document exists");
     let program = program().expect("the program was built (cargo build -p quorate)");
     let mut options = LabOptions::new(
         "test-document",

@@ -60,7 +60,7 @@ impl Data {
     }
 }
 
-/// The text of the document that contains `mark`. Without one, the running test is reported as skipped.
+/// The text of the seed document that contains the string `mark`. If there is none, the running test is reported as skipped.
 #[must_use]
 pub fn document(mark: &str) -> Option<String> {
     let found = files(&Data::Documents.or_skip()?)

@@ -10,7 +10,7 @@ pub use site::Site;
 pub use crate::agents::Agents;
 use crate::client::Target;
 
-/// The hosts with a database, under the names of the document that the examples follow.
+/// The database hosts, named as in the examples.
 pub const CONTROLLERS: [&str; 2] = ["controller01", "controller02"];
 
 /// The third voter.

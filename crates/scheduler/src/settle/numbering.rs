@@ -1,4 +1,4 @@
-//! The instances of an anonymous clone get their numbers anew in each decision: the active ones first, in the order of the status section.
+//! Each decision renumbers the instances of an anonymous clone: the active ones first, in the order of the status section.
 //! Ties depend on those numbers, so a look ahead has to use the ones that the next decision will.
 
 use super::Layout;

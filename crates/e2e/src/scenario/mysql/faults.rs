@@ -169,7 +169,7 @@ pub(crate) fn firsts(second: Fault, has_witness: bool) -> Vec<Fault> {
         Fault::ThenPowerLoss => {
             has_witness || !matches!(first, Fault::FrozenHost | Fault::AllLinksLost)
         }
-        // Of two, who starts anew when the other one is gone already, and not fenced yet, waits for it (R7).
+        // In a pair, a daemon that restarts while its peer is down and not yet fenced waits for that peer (R7).
         Fault::ThenDaemonKilled => {
             let is_gone = matches!(
                 first,
