@@ -15,7 +15,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no quorum. `quorate status` shows how to restore it."
       - alert: QuorateBlocked
-        expr: max without (instance) (quorate_blocked unless on (instance, code) quorate_galera_problem)
+        expr: max without (instance) (quorate_blocked unless on (instance, code) (quorate_galera_problem or quorate_backup_problem))
         for: 1m
         labels: {severity: critical}
         annotations:

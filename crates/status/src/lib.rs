@@ -8,6 +8,7 @@
 mod named;
 
 pub mod activity;
+pub mod backup;
 mod cause;
 pub mod duration;
 pub mod explanation;

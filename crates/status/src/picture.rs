@@ -11,6 +11,7 @@ use quorate_scheduler::standing::{self, Standing};
 use serde::Serialize;
 
 use super::activity::{self, Pending, Role};
+use super::backup::Backups;
 use super::cause::{Attempts, Cause};
 use super::failed::{CallStatus, ExitCode};
 use super::galera::Galera;
@@ -61,6 +62,9 @@ pub struct Picture {
     /// The clusters of `ocf:quorate:galera`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub galera: Vec<Galera>,
+    /// The database's backups, if the cluster makes any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backups: Option<Backups>,
     /// Tickets, bans and `stop-all-resources`.
     #[serde(flatten)]
     pub controls: Controls,
@@ -268,6 +272,8 @@ impl Picture {
         super::failed::add_exit_reasons(&mut blocked, &failures);
         let galera = Galera::all(state, &standing, local.has_quorum);
         blocked.splice(0..0, galera.iter().flat_map(|it| it.blocked.clone()));
+        let backups = Backups::of(state, local.wall_ms);
+        blocked.extend(backups.iter().flat_map(|it| it.blocked.clone()));
         Self {
             cluster: state.cluster.clone(),
             at_ms: local.wall_ms,
@@ -281,6 +287,7 @@ impl Picture {
             },
             blocked,
             galera,
+            backups,
             resources,
             failures,
             moves: moves(state, local.wall_ms),
@@ -301,7 +308,8 @@ impl Picture {
     /// A service cannot work. Less redundancy does not count: it can be what the operator has asked for.
     pub fn has_outage(&self) -> bool {
         let problems = self.galera.iter().flat_map(|it| &it.problems);
-        self.blocked.len() > problems.filter(|it| !it.stops_writes).count()
+        let backups = self.backups.as_ref().map_or(0, |it| it.blocked.len());
+        self.blocked.len() > backups + problems.filter(|it| !it.stops_writes).count()
     }
 
     /// Something needs an operator.

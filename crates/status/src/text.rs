@@ -23,6 +23,9 @@ pub fn status(picture: &Picture, zone: &TimeZone) -> String {
             out += "  Without quorum, the other nodes' lines are their last known state.\n";
         }
     }
+    if let Some(backups) = &picture.backups {
+        out += &format!("\n{}", backups.summary(picture.at_ms));
+    }
     failures(&mut out, picture);
     moves(&mut out, picture);
     tickets(&mut out, picture);

@@ -1,5 +1,6 @@
 //! The cluster's state in Prometheus' text format.
 
+mod backup;
 mod own;
 mod pacemaker;
 
@@ -22,6 +23,9 @@ pub fn text(current: Option<(&ClusterState, &LocalView)>) -> String {
         };
         let report = Report::new(state, local, &selection);
         own::write(&mut page, &report, local);
+        if let Some(backups) = &report.picture.backups {
+            backup::write(&mut page, backups);
+        }
         pacemaker::write(&mut page, &report);
     }
     page.text
