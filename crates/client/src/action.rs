@@ -1,19 +1,25 @@
 //! What an operator can do from a live display.
 
+use std::time::Duration;
+
 use quorate_core::api::admin::{FenceAction, Lifetime, Request, Response, Switch};
-use quorate_core::base::ids::NodeName;
+use quorate_core::base::ids::{Boot, NodeName};
 use quorate_core::manager::requests::preview;
 use quorate_core::state::facts::member_named;
+use quorate_core::state::running::switched;
+use quorate_node::remote::role::Role;
+use quorate_status::galera::roster::Roster;
 use serde::{Deserialize, Serialize};
 
-use crate::configure::{Current, Impact, backups};
+use crate::configure::{Current, Impact, backups, restart_impact};
 use crate::connection::{Client, accepted, unexpected};
 use crate::context::Context;
 use crate::error::{Error, ErrorCode, Result};
 use crate::fence::{self, HANDOVER, hand_over_lead};
+use crate::{power, switchover};
 
 /// An action, in the form in which the web page sends it.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(tag = "action", rename_all = "lowercase", deny_unknown_fields)]
 pub enum Action {
     /// Puts a node in standby, or takes it out.
@@ -52,7 +58,54 @@ pub enum Action {
         /// The node.
         node: String,
     },
+    /// Switches a node's power on.
+    #[serde(rename = "power-on")]
+    PowerOn {
+        /// The node.
+        node: String,
+    },
+    /// Declares that a lost node is off.
+    Confirm {
+        /// The node.
+        node: String,
+        /// The boot that the operator saw as lost. It is text, because JavaScript would round the number.
+        boot: String,
+    },
+    /// Lets a resource run.
+    Start {
+        /// The resource.
+        resource: String,
+    },
+    /// Stops a resource until it is started.
+    Stop {
+        /// The resource.
+        resource: String,
+    },
+    /// Stops a resource and starts it again.
+    Restart {
+        /// The resource.
+        resource: String,
+        /// None for all its instances.
+        node: Option<String>,
+    },
+    /// Forbids a resource on a node.
+    Ban {
+        /// The resource.
+        resource: String,
+        /// The node.
+        node: String,
+    },
+    /// Makes another Galera server the writer.
+    Switchover {
+        /// The `galera` resource.
+        resource: String,
+        /// The new writer.
+        node: String,
+    },
 }
+
+/// How long a switchover waits for a lock or a long write. The operator sees no progress meanwhile.
+const SWITCHOVER_WAIT: Duration = Duration::from_secs(10);
 
 /// What an action would do.
 #[derive(Debug, Clone, Serialize)]
@@ -66,8 +119,13 @@ pub struct Preview {
 }
 
 impl Action {
-    /// The request that carries it out in the name of `who`.
-    pub fn request(&self, who: &str) -> Request {
+    /// The least role that may preview and perform it.
+    pub fn role(&self) -> Role {
+        Role::needed(&self.request(""))
+    }
+
+    /// The request that carries it out in the name of `who`. Of an action with several requests, the one that needs the greatest role.
+    fn request(&self, who: &str) -> Request {
         let who = who.to_owned();
         let switch = |is_on| if is_on { Switch::On } else { Switch::Off };
         match self.clone() {
@@ -99,6 +157,35 @@ impl Action {
                 who,
             },
             Self::Fence { node } => Request::fence(NodeName(node), FenceAction::Reboot, who),
+            Self::PowerOn { node } => Request::fence(NodeName(node), FenceAction::On, who),
+            Self::Confirm { node, boot } => Request::ConfirmFenced {
+                node: NodeName(node),
+                who,
+                // What is not a number names no boot, and is refused.
+                boot: Some(Boot(boot.parse().unwrap_or(u64::MAX))),
+            },
+            Self::Start { resource } => Request::Run {
+                resource,
+                switch: Switch::On,
+                who,
+            },
+            Self::Stop { resource } => Request::Run {
+                resource,
+                switch: Switch::Off,
+                who,
+            },
+            Self::Restart { resource, node } => Request::Restart {
+                resource,
+                node: node.map(NodeName),
+                who,
+            },
+            Self::Ban { resource, node } => Request::Ban {
+                resource,
+                node: Some(NodeName(node)),
+                expires_ms: None,
+                who,
+            },
+            Self::Switchover { resource, node } => switchover::request(&resource, &node, &who),
         }
     }
 
@@ -129,12 +216,43 @@ impl Action {
                 format!("Fence {node}?"),
                 "The node is powered off without warning, then powered on.\n",
             ),
+            Self::PowerOn { node } => (
+                format!("Power {node} on?"),
+                "Its fence devices switch it on. Resources can move to it once it has joined.\n",
+            ),
+            Self::Confirm { node, .. } => (
+                format!("Is {node} powered off?"),
+                "Confirm only if it is unplugged, or its management console shows it as off. Being unreachable is not enough.\n\
+                 If it is still running, its services will be active on two nodes, and data on shared disks will be destroyed.\n\
+                 This is refused if a fence device reports the power as on.\n",
+            ),
+            Self::Start { resource } => (format!("Start {resource}?"), ""),
+            Self::Stop { resource } => (
+                format!("Stop {resource}?"),
+                "It stays stopped until it is started again.\n",
+            ),
+            Self::Restart { resource, node } => (
+                format!(
+                    "Restart {resource} on {}?",
+                    or(node, "every node that runs it")
+                ),
+                "",
+            ),
+            Self::Ban { resource, node } => (
+                format!("Ban {resource} from {node}?"),
+                "The ban stays in force until it is cleared.\n",
+            ),
+            Self::Switchover { node, .. } => (
+                format!("Make {node} the writer?"),
+                "Open sessions get a moment to end and are then closed. New connections wait until the new writer is ready.\n",
+            ),
         }
     }
 
     /// Asks the scheduler what would follow. An action that the cluster would refuse is an error.
     pub fn preview(&self, current: &Current) -> Result<Preview> {
-        if !current.local.has_quorum {
+        // In a pair, the confirmation is what restores quorum.
+        if !current.local.has_quorum && !matches!(self, Self::Confirm { .. }) {
             return Err(Error::new(
                 ErrorCode::NoQuorum,
                 "the cluster has no quorum",
@@ -142,12 +260,46 @@ impl Action {
             ));
         }
         let state = &current.state;
+        let member = |node: &str| {
+            let unknown =
+                || Error::new(ErrorCode::UnknownNode, format!("unknown node `{node}`"), "");
+            member_named(state, node).ok_or_else(unknown)
+        };
+        let logged = |request| {
+            preview(state, &current.local, request)
+                .or_else(|response| accepted(*response).map(|_| state.clone()))
+        };
         let after = match self {
             Self::Fence { node } => {
-                let node = member_named(state, node).ok_or_else(|| {
-                    Error::new(ErrorCode::UnknownNode, format!("unknown node `{node}`"), "")
-                })?;
-                return Ok(self.described(&fence::effect(current, node), true));
+                return Ok(self.described(&fence::effect(current, member(node)?), true));
+            }
+            Self::PowerOn { node } => return member(node).map(|_| self.described("", false)),
+            Self::Confirm { node, .. } => {
+                return Ok(self.described(&Impact::of_fencing(current, member(node)?).text(), true));
+            }
+            Self::Restart { resource, node } => {
+                let node = node.as_deref().map(member).transpose()?;
+                return Ok(self.described(&restart_impact(current, resource, node)?.text(), true));
+            }
+            Self::Start { resource } | Self::Stop { resource } => {
+                let switch = if matches!(self, Self::Start { .. }) {
+                    Switch::On
+                } else {
+                    Switch::Off
+                };
+                let told = switched(&current.text, resource, switch)?;
+                let impact = Impact::of(current, told.text.as_ref().unwrap_or(&current.text));
+                let text = (told.notes.iter()).fold(impact.text(), |text, note| text + note + "\n");
+                return Ok(self.described(&text, impact.interrupts()));
+            }
+            Self::Switchover { resource, node } => {
+                let roster = roster(current, resource)?;
+                let cluster = switchover::cluster_of(&roster, state, &current.local);
+                let (writer, node) = switchover::choose(&roster, state, &cluster, Some(node))?;
+                if !switchover::server(&cluster, node)?.is_serving() {
+                    return Err(switchover::refused(format!("{node} is not synced")));
+                }
+                logged(switchover::request(writer, node, ""))?
             }
             // Forgetting a failure also forgets that the resource runs, until the probe.
             Self::Cleanup { resource } => {
@@ -159,8 +311,7 @@ impl Action {
                 }
                 after
             }
-            _ => preview(state, &current.local, self.request(""))
-                .or_else(|response| accepted(*response).map(|_| state.clone()))?,
+            _ => logged(self.request(""))?,
         };
         let impact = Impact::after(current, after);
         Ok(self.described(&impact.text(), impact.interrupts()))
@@ -187,7 +338,31 @@ impl Action {
                     HANDOVER,
                 )?;
             }
-            Self::Maintenance { node: None, .. } if context.remote.is_none() => {
+            Self::Switchover { resource, node } => {
+                let roster = roster(&Current::fetch_or_time_out(context)?, resource)?;
+                return switchover::run(
+                    context,
+                    &roster,
+                    Some(node),
+                    SWITCHOVER_WAIT,
+                    (who, &|_| {}),
+                );
+            }
+            Self::Confirm { node, .. } => {
+                let state = Current::fetch_or_time_out(context)?.state;
+                let node = member_named(&state, node)
+                    .cloned()
+                    .unwrap_or_else(|| node.as_str().into());
+                let way_out = |_: &str| {
+                    format!(
+                        "fence it; if the device is wrong, run `quorate fence confirm {node} --force`"
+                    )
+                };
+                power::heard(&state, &node, power::read(context, &state, &node), &way_out)?;
+            }
+            Self::Maintenance { node: None, .. } | Self::Start { .. } | Self::Stop { .. }
+                if context.remote.is_none() =>
+            {
                 if let Err(reason) = backups::keep(&Current::fetch_or_time_out(context)?) {
                     warning = format!(" (cannot back up the configuration: {reason})");
                 }
@@ -199,4 +374,11 @@ impl Action {
             other => Err(unexpected(&other)),
         }
     }
+}
+
+fn roster(current: &Current, resource: &str) -> Result<Roster> {
+    Roster::named(&current.state, resource).ok_or_else(|| {
+        let reason = format!("`{resource}` is not a resource of the agent ocf:quorate:galera");
+        Error::new(ErrorCode::UnknownResource, reason, "")
+    })
 }

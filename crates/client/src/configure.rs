@@ -37,7 +37,7 @@ use crate::host::facts;
 use crate::reader::{self, unmarked};
 pub use impact::Impact;
 pub use question::{EFFECT_CHANGED, confirm_effect, confirm_shown};
-pub use running::{Wait, restart, switch};
+pub use running::{Wait, restart, restart_impact, switch};
 
 /// How long a display waits for the daemon.
 pub const SILENCE_MAX: Duration = Duration::from_secs(2);

@@ -24,3 +24,5 @@ pub mod live_cib;
 pub mod power;
 mod progress;
 pub mod reader;
+pub mod readings;
+pub mod switchover;

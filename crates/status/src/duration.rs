@@ -36,6 +36,15 @@ pub fn parse(text: &str) -> Result<u64, String> {
     }
 }
 
+/// The same, but to a tenth of a second below a minute: `0.3 s`, `12.5 s`.
+pub fn brief(ms: u64) -> String {
+    match (ms + 50) / 100 {
+        0 => format!("{ms} ms"),
+        tenths @ ..600 => format!("{}.{} s", tenths / 10, tenths % 10),
+        _ => show(ms),
+    }
+}
+
 /// `2 h`, `1 min 30 s`, `250 ms`.
 pub(crate) fn show(ms: u64) -> String {
     if ms < 1000 {

@@ -1,5 +1,6 @@
 //! Failed calls in words: what failed alike in several places is said once.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use quorate_core::base::ids::base;
@@ -7,6 +8,7 @@ use quorate_scheduler::pacemaker::{exit_word, status_word};
 use serde::{Serialize, Serializer};
 
 use super::picture::{Blocked, Failure};
+use crate::operation::{self, Operation};
 use crate::when;
 
 /// An agent's exit code. It is shown in Pacemaker's words, such as `not running`.
@@ -17,9 +19,15 @@ pub struct ExitCode(pub i32);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CallStatus(pub i32);
 
-impl CallStatus {
-    /// The agent exited by itself.
-    const COMPLETE: Self = Self(0);
+impl Failure {
+    /// What failed.
+    pub fn operation(&self) -> Operation<'_> {
+        Operation {
+            resource: &self.resource,
+            name: &self.operation,
+            interval_ms: self.interval_ms,
+        }
+    }
 }
 
 impl fmt::Display for ExitCode {
@@ -49,14 +57,14 @@ impl Serialize for CallStatus {
 /// One sentence for each kind of failure, in the order in which they began.
 pub fn lines(failures: &[Failure], now_ms: i64) -> Vec<String> {
     struct Group<'a> {
-        key: &'a str,
+        key: String,
         words: String,
         nodes: Vec<&'a str>,
         at_ms: i64,
     }
     let mut groups: Vec<Group<'_>> = Vec::new();
     for failure in failures {
-        let (key, words) = (failure.key.as_str(), words(failure));
+        let (key, words) = (failure.operation().to_string(), words(failure));
         let known = groups.iter_mut().find(|g| g.key == key && g.words == words);
         let Some(group) = known else {
             groups.push(Group {
@@ -86,7 +94,7 @@ pub fn lines(failures: &[Failure], now_ms: i64) -> Vec<String> {
         .collect()
 }
 
-/// Adds to each blocked resource the exit reason of its latest failure that has one. `failures` are sorted by time.
+/// Begins the reason of each blocked resource with the exit reason of its latest failure that has one. `failures` are sorted by time.
 pub(crate) fn add_exit_reasons(blocked: &mut [Blocked], failures: &[Failure]) {
     for blocked in blocked {
         // The leader lists what its plan blocks under its own name, as `RESOURCE: reason`.
@@ -97,24 +105,23 @@ pub(crate) fn add_exit_reasons(blocked: &mut [Blocked], failures: &[Failure]) {
             is_its && !failure.exit_reason.is_empty()
         });
         if let Some(failure) = latest.filter(|it| !blocked.why.contains(&it.exit_reason)) {
-            let (key, node, reason) = (&failure.key, &failure.node, &failure.exit_reason);
-            blocked.why += &format!("; {key} on {node} reported: {reason}");
+            let reason = &failure.exit_reason;
+            let alike = failures
+                .iter()
+                .filter(|it| it.key == failure.key && it.exit_reason == *reason);
+            let nodes = BTreeSet::from_iter(alike.map(|it| it.node.as_str()));
+            let (operation, nodes) = (failure.operation(), Vec::from_iter(nodes).join(", "));
+            blocked.why = format!("{reason} (from {operation} on {nodes}); {}", blocked.why);
         }
     }
 }
 
+/// The agent's own message comes first.
 fn words(failure: &Failure) -> String {
-    let is_complete = failure.status == CallStatus::COMPLETE;
-    let code = format!("({})", failure.rc);
-    if failure.exit_reason.contains(&code) {
-        return failure.exit_reason.clone();
+    let result = operation::result(failure.rc, failure.status.0);
+    match failure.exit_reason.as_str() {
+        "" => result,
+        reason if reason.contains(&result) => reason.to_owned(),
+        reason => format!("{reason} ({result})"),
     }
-    let mut words = format!("{} {code}", failure.result);
-    if !is_complete {
-        words.push_str(&format!(", {}", failure.status.to_string().to_lowercase()));
-    }
-    if !failure.exit_reason.is_empty() {
-        words.push_str(&format!(": {}", failure.exit_reason));
-    }
-    words
 }

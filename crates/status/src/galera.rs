@@ -6,13 +6,13 @@ pub mod roster;
 use std::fmt::Write as _;
 
 use quorate_core::state::ClusterState;
-use quorate_galera::{Cluster, Data, Member, Outcome, Phase, Problem};
+use quorate_galera::{Cluster, Data, Kind, Member, Outcome, Phase, Problem};
 use quorate_scheduler::standing::Standing;
 use serde::Serialize;
 
 use super::picture::Blocked;
 use super::resources::is_instance;
-use crate::galera::roster::{Roster, TIMEOUT_DEFAULT};
+use crate::galera::roster::{Load, Roster, TIMEOUT_DEFAULT};
 
 /// One Galera cluster.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -65,6 +65,29 @@ pub struct MemberLine {
     pub data: Option<DataState>,
     /// The members of its last primary view.
     pub last_view: Vec<String>,
+    /// Its queue, if it is a server that runs and reports one.
+    pub load: Option<Load>,
+    /// Its part in a lasting flow control, if it is a server that runs.
+    pub flow_control: Option<FlowControl>,
+}
+
+named! {
+    /// Whether flow control holds a server's writes.
+    pub enum FlowControl {
+        /// It does not.
+        Off = "off",
+        /// This server is behind, and has paused all others.
+        Requested = "requested",
+        /// Another server has paused this one.
+        Paused = "paused",
+    }
+}
+
+impl MemberLine {
+    /// `synced`, `donor` and so on.
+    pub fn state_name(&self) -> String {
+        state_name(self.state)
+    }
 }
 
 fn state_name(phase: Phase) -> String {
@@ -115,7 +138,17 @@ impl Galera {
             };
             let recovered = member.health.recovered.as_ref();
             let position = recovered.or(member.record.position.as_ref());
+            let is_serving = phase.is_serving() && index < cluster.servers.len();
+            let has = |kind| member.health.find(kind).is_some();
             MemberLine {
+                load: roster.load(state, &member.name).filter(|_| is_serving),
+                flow_control: is_serving.then(|| {
+                    match (has(Kind::FlowControl), has(Kind::Throttled)) {
+                        (true, _) => FlowControl::Requested,
+                        (_, true) => FlowControl::Paused,
+                        _ => FlowControl::Off,
+                    }
+                }),
                 node: member.name.clone(),
                 state: phase,
                 seqno: if phase.is_serving() {

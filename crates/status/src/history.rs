@@ -1,4 +1,5 @@
-//! What happened, newest last: incidents with their timelines, transitions with reasons, fencing, operators' changes.
+//! The log's records, newest last: failures with their timelines, transitions with reasons, fencing, operators' changes.
+//! [`crate::incidents`] combines them by cause.
 
 use jiff::tz::TimeZone;
 use quorate_core::api::evidence::{Evidence, FenceOutcome};
@@ -12,6 +13,7 @@ use serde::Serialize;
 
 use super::when;
 use crate::galera::notice::Notice;
+use crate::operation::{self, Operation};
 
 /// Lines of a failed call's output that are shown.
 const LAST_WORDS_MAX: usize = 10;
@@ -75,9 +77,7 @@ pub struct Milestone {
 /// All that the replicated state remembers.
 pub fn all(state: &ClusterState) -> Vec<Happening> {
     let mut list: Vec<Happening> = Vec::new();
-    // Logs of earlier versions have the hosts' own notes among the changes.
-    let changes = state.changes.iter().filter(|c| !c.what.starts_with('#'));
-    list.extend(changes.filter_map(change));
+    list.extend(state.changes.iter().filter_map(change));
     list.extend(state.incidents.iter().map(incident));
     list.extend(state.fencing.iter().map(fencing));
     list.extend(watchdogs(state));
@@ -88,7 +88,11 @@ pub fn all(state: &ClusterState) -> Vec<Happening> {
     list
 }
 
-fn change(record: &ChangeRecord) -> Option<Happening> {
+pub(crate) fn change(record: &ChangeRecord) -> Option<Happening> {
+    // Logs of earlier versions have the hosts' own notes among the changes.
+    if record.what.starts_with('#') {
+        return None;
+    }
     let event = ChangeEvent::read(&record.what);
     let (code, text) = match Notice::read(&record.what, &record.who) {
         Some(it) => (it.notice.code(), it.notice.text(it.node, it.reason?)),
@@ -105,7 +109,7 @@ fn change(record: &ChangeRecord) -> Option<Happening> {
 }
 
 /// The waits for the watchdogs of nodes that are still away. No fence device acts for them, so there is no record of a fencing.
-fn watchdogs(state: &ClusterState) -> impl Iterator<Item = Happening> {
+pub(crate) fn watchdogs(state: &ClusterState) -> impl Iterator<Item = Happening> {
     state.nodes.iter().filter_map(|(name, node)| {
         let (code, text) = match node.presence {
             Presence::Lost => {
@@ -130,7 +134,7 @@ fn watchdogs(state: &ClusterState) -> impl Iterator<Item = Happening> {
     })
 }
 
-fn incident(incident: &Incident) -> Happening {
+pub(crate) fn incident(incident: &Incident) -> Happening {
     let milestone = |(name, after_ms): &(String, u64)| Milestone {
         name: name.clone(),
         after_ms: *after_ms,
@@ -258,16 +262,18 @@ fn is_end(key: &str) -> bool {
         .any(|word| key.contains(word))
 }
 
+/// Whether a text has one of these names as a word, or in the key of an operation.
+pub(crate) fn names_one_of(text: &str, names: &[String]) -> bool {
+    let mut words = text.split(|c: char| !c.is_alphanumeric() && !"-_.".contains(c));
+    words.any(|word| {
+        let resource = Operation::of_key(word).map_or(word, |it| it.resource);
+        names.iter().any(|name| name == word || name == resource)
+    })
+}
+
 /// What concerns one of these names: of a transition only the lines that do.
 pub fn about(list: Vec<Happening>, names: &[String]) -> Vec<Happening> {
-    let is_meant = |text: &str| {
-        text.split(|c: char| !c.is_alphanumeric() && !"-_.".contains(c))
-            .any(|word| {
-                names
-                    .iter()
-                    .any(|name| word == name || word.starts_with(&format!("{name}_")))
-            })
-    };
+    let is_meant = |text: &str| names_one_of(text, names);
     list.into_iter()
         .filter_map(|mut h| {
             let is_told = is_meant(&h.text);
@@ -295,8 +301,14 @@ pub fn operations(state: &ClusterState) -> Vec<Happening> {
                 },
 
                 text: format!(
-                    "{} of {resource} on {node} returned {} after {} ms",
-                    one.key, one.rc, one.took_ms
+                    "{} on {node}: {}, after {} ms",
+                    Operation {
+                        resource,
+                        name: &one.operation,
+                        interval_ms: one.interval_ms
+                    },
+                    operation::result(one.rc, one.status),
+                    one.took_ms
                 ),
                 details: last_words(one),
                 about: vec![resource.clone(), node.0.clone(), one.operation.clone()],
@@ -317,14 +329,23 @@ fn last_words(one: &OpRecord) -> Vec<String> {
     lines[last..].iter().map(|line| mask_inline(line)).collect()
 }
 
+impl Happening {
+    /// Its text and details for people. Those of a transition have the keys of operations, which programs may rely on.
+    pub fn lines(&self) -> impl Iterator<Item = String> {
+        let lines = std::iter::once(&self.text).chain(&self.details);
+        lines.map(|line| match self.kind {
+            Kind::Transition => operation::in_words(line),
+            _ => line.clone(),
+        })
+    }
+}
+
 /// As text.
 pub fn text(list: &[Happening], zone: &TimeZone) -> String {
     let mut out = String::new();
     for h in list {
-        out.push_str(&format!("{}  {}\n", when::date(h.at_ms, zone), h.text));
-        for detail in &h.details {
-            out.push_str(&format!("                       {detail}\n"));
-        }
+        let lines = Vec::from_iter(h.lines()).join("\n                       ");
+        out.push_str(&format!("{}  {lines}\n", when::date(h.at_ms, zone)));
     }
     out
 }

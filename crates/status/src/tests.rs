@@ -292,7 +292,7 @@ fn what_failed_alike_on_several_nodes_is_said_once() {
     }
     let said = text::status(&picture((state, local)), &TimeZone::UTC);
     assert!(
-        said.contains("  old-p_start_0 on n1, n2, 1 min ago: error (1): no such disk\n"),
+        said.contains("  the start of old-p on n1, n2, 1 min ago: no such disk (error)\n"),
         "{said}"
     );
     assert_eq!(said.matches("no such disk").count(), 1, "{said}");
@@ -318,7 +318,7 @@ fn history_tells_reasons() {
     let text = history::text(&history::all(&state), &TimeZone::UTC);
     assert!(text.contains("detected after 1.010 s"), "{text}");
     assert!(
-        text.contains("stonith-n1-reboot on n1: node n1 was lost"),
+        text.contains("the fencing of n1: node n1 was lost"),
         "{text}"
     );
     assert!(text.contains("FAILED: Connection timed out"), "{text}");
@@ -350,18 +350,21 @@ fn history_leaves_out_looks_hosts_notes_and_what_was_not_asked_for() {
     });
     let all = history::text(&history::all(&state), &TimeZone::UTC);
     assert!(
-        !all.contains("host-facts") && !all.contains("db_monitor_0"),
+        !all.contains("host-facts") && !all.contains("probe"),
         "{all}"
     );
     assert!(all.contains("replaced after 5 ms"), "{all}");
     // What is taken away comes first.
-    assert!(all.find("db_stop_0") < all.find("db_start_0"), "{all}");
+    assert!(
+        all.find("stop of db on").unwrap() < all.find("start of db on").unwrap(),
+        "{all}"
+    );
     let of_db = history::text(
         &history::about(history::all(&state), &["db".to_owned()]),
         &TimeZone::UTC,
     );
     assert!(
-        of_db.contains("db_start_0") && !of_db.contains("db-fs_start_0"),
+        of_db.contains("start of db on") && !of_db.contains("db-fs"),
         "{of_db}"
     );
 }

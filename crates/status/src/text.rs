@@ -91,7 +91,8 @@ fn head(out: &mut String, picture: &Picture, zone: &TimeZone) {
         );
     }
     if !picture.running.is_empty() {
-        put!(out, "In progress: {}", picture.running.join(", "));
+        let running = crate::operation::in_words(&picture.running.join(", "));
+        put!(out, "In progress: {running}");
     }
 }
 

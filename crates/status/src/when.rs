@@ -17,7 +17,7 @@ pub fn formatted(wall_ms: i64, zone: &TimeZone, format: &str) -> String {
 }
 
 /// How long ago, in one or two units.
-pub(crate) fn ago(now_ms: i64, then_ms: i64) -> String {
+pub fn ago(now_ms: i64, then_ms: i64) -> String {
     let ms = u64::try_from(now_ms - then_ms).unwrap_or(0);
     crate::duration::show(ms / 1000 * 1000).replace("0 ms", "0 s")
 }

@@ -73,14 +73,30 @@ pub fn restart(context: &Context, resource: &str, node: Option<&str>, wait: Wait
         let member = member_named(&current.state, node);
         member.cloned().unwrap_or_else(|| NodeName::from(node))
     });
-    let what = to_restart(&current.state, resource, node.as_ref())?;
-    let impact_in = |current: &Current| -> Result<Impact> {
-        let what = to_restart(&current.state, resource, node.as_ref())?;
-        let mut state = current.state.clone();
-        ask_for_restart(&mut state, &what, &who());
-        Ok(Impact::after(current, state))
+    let impact_in = |current: &Current| restart_impact(current, resource, node.as_ref());
+    ask(context, resource, &impact_in(&current)?, impact_in)?;
+    // It may have moved while the question was open.
+    let state = crate::connection::fetch(context)?.0;
+    let goal = Goal::Anew(calls(&state, &to_restart(&state, resource, node.as_ref())?));
+    let request = Request::Restart {
+        resource: resource.to_owned(),
+        node,
+        who: who(),
     };
-    let impact = impact_in(&current)?;
+    let (said, index) = send(context, &request)?;
+    end(context, resource, &goal, index, &said, wait)
+}
+
+/// What a restart would do. It is an error if the cluster would not restart all of the resource.
+pub fn restart_impact(
+    current: &Current,
+    resource: &str,
+    node: Option<&NodeName>,
+) -> Result<Impact> {
+    let what = to_restart(&current.state, resource, node)?;
+    let mut state = current.state.clone();
+    ask_for_restart(&mut state, &what, &who());
+    let impact = Impact::after(current, state);
     if !what.iter().all(|(node, id)| impact.stops(node, id)) {
         return Err(Error::new(
             ErrorCode::Unmanaged,
@@ -92,17 +108,7 @@ pub fn restart(context: &Context, resource: &str, node: Option<&str>, wait: Wait
             ),
         ));
     }
-    ask(context, resource, &impact, impact_in)?;
-    // It may have moved while the question was open.
-    let state = crate::connection::fetch(context)?.0;
-    let goal = Goal::Anew(calls(&state, &to_restart(&state, resource, node.as_ref())?));
-    let request = Request::Restart {
-        resource: resource.to_owned(),
-        node,
-        who: who(),
-    };
-    let (said, index) = send(context, &request)?;
-    end(context, resource, &goal, index, &said, wait)
+    Ok(impact)
 }
 
 /// Says what happens to the services; where one that runs is interrupted, the operator has to agree.

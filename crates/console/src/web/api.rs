@@ -41,7 +41,7 @@ impl Call {
             Self::Explain(_) | Self::Operations(_) | Self::Faults {} | Self::Configuration {} => {
                 Role::Read
             }
-            Self::Preview(action) | Self::Perform(action) => Role::needed(&action.request("")),
+            Self::Preview(action) | Self::Perform(action) => action.role(),
             // A plan runs agents, and shows whether a guessed secret is the configured one.
             Self::Plan(_) | Self::Apply(_) => Role::Configure,
         }

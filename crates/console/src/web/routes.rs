@@ -10,6 +10,7 @@ use hyper::header::{HeaderValue, SET_COOKIE};
 use hyper::{HeaderMap, Request, StatusCode};
 use quorate_client::configure::Current;
 use quorate_client::error::{Error, ErrorCode, Exit};
+use quorate_client::readings;
 use quorate_node::remote::role::{Operator, Role};
 use quorate_status::metrics;
 use serde::Deserialize;
@@ -221,7 +222,11 @@ async fn log_in(logins: &access::Logins, login: Login) -> Outcome {
 async fn metrics(server: Arc<Server>) -> Outcome {
     let text = spawn_blocking(move || {
         let current = Current::fetch_or_time_out(&server.context).ok();
-        metrics::text(current.as_ref().map(|it| (&it.state, &it.local)))
+        let readings = current
+            .as_ref()
+            .map(|it| readings::take(&server.context, it));
+        let current = current.as_ref().map(|it| (&it.state, &it.local));
+        metrics::text(current, &readings.unwrap_or_default())
     });
     Ok(page(
         "text/plain; version=0.0.4; charset=utf-8",

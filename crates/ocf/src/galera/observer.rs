@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
 use quorate_galera::{Cluster, Diagnosis, Disk, Observation, Phase, Role, Sample, Session};
+use quorate_status::galera::roster::Load;
 
 use super::files;
 use super::worker::{Pending, Worker, millis};
@@ -25,7 +26,8 @@ const SAMPLE_EVERY: Duration = Duration::from_secs(1);
 
 const STATUS: &str = "SHOW GLOBAL STATUS WHERE Variable_name IN \
     ('wsrep_cluster_status', 'wsrep_local_state', 'wsrep_cluster_state_uuid', 'wsrep_last_committed', 'wsrep_evs_evict_list', \
-    'wsrep_ready', 'wsrep_local_recv_queue', 'wsrep_flow_control_active', 'wsrep_flow_control_requested', 'threads_connected')";
+    'wsrep_ready', 'wsrep_local_recv_queue', 'wsrep_flow_control_active', 'wsrep_flow_control_requested', \
+    'wsrep_flow_control_paused_ns', 'threads_connected')";
 const VARIABLES: &str = "SHOW GLOBAL VARIABLES WHERE Variable_name IN \
     ('wsrep_on', 'wsrep_reject_queries', 'wsrep_desync', 'read_only', 'tx_read_only', 'transaction_read_only', 'max_connections', \
     'bind_address', 'port')";
@@ -90,6 +92,8 @@ pub struct Observer {
     pub seen: Observation,
     /// The state UUID and the last transaction.
     pub position: Option<(String, i64)>,
+    /// Its queue and flow control, for display.
+    pub load: Load,
     /// The last request that the server refused, until one succeeds.
     pub refusal: Option<String>,
     /// The filter for `ss` that matches its clients' connections.
@@ -118,6 +122,7 @@ impl Observer {
                 ..Observation::default()
             },
             position: None,
+            load: Load::default(),
             refusal: None,
             socket_filter: None,
             pending: None,
@@ -234,6 +239,11 @@ impl Observer {
                 Err(_) if was_serving => {}
                 Err(error) => return Err(error),
             }
+            let number = |name| value(name).parse::<u64>().unwrap_or(0);
+            self.load = Load {
+                queue: number("wsrep_local_recv_queue"),
+                paused_ms: number("wsrep_flow_control_paused_ns") / 1_000_000,
+            };
             let seqno = value("wsrep_last_committed").parse().ok();
             self.position =
                 seqno.map(|seqno| (value("wsrep_cluster_state_uuid").to_owned(), seqno));

@@ -15,7 +15,7 @@ use crate::call::{Failure, Outcome, write_file};
 use crate::sql::Database;
 use crate::{daemon, sessions};
 
-/// How often a changing seqno is reported.
+/// How often a changing seqno or load is reported.
 const REPORT_EVERY: Duration = Duration::from_secs(5);
 /// How long after an attempt to make the server read-only the next one begins. A new sample has shown its effect by then.
 const READ_ONLY_EVERY: Duration = Duration::from_secs(3);
@@ -34,7 +34,8 @@ pub struct Running<'s, 'c> {
     has_served: bool,
     /// When the eviction list last had an entry.
     evicted_at: Option<Instant>,
-    reported: Option<(i64, Instant)>,
+    /// The seqno and the load, as they were last reported.
+    reported: [Option<(String, Instant)>; 2],
     socket_filter: Option<String>,
 }
 
@@ -52,7 +53,7 @@ impl<'s, 'c> Running<'s, 'c> {
             new_history,
             has_served: false,
             evicted_at: None,
-            reported: None,
+            reported: [None, None],
             socket_filter: None,
         })
     }
@@ -87,7 +88,7 @@ impl<'s, 'c> Running<'s, 'c> {
             let offer = (self.candidacy).decide(now_ms, (&cluster, &name), findings, limits);
             self.supervisor.own.offers_to_write = offer == Offer::Made;
             if cluster.has_quorum && self.supervisor.own.publish().is_ok() {
-                self.report_seqno();
+                self.report_figures();
             }
             if let Offer::GivenUp(symptom) = offer {
                 (self.supervisor).announce(Notice::WriterMoved, &symptom.explained(&name).1);
@@ -223,22 +224,23 @@ impl<'s, 'c> Running<'s, 'c> {
         Ok(())
     }
 
-    fn report_seqno(&mut self) {
+    fn report_figures(&mut self) {
         let Some((_, seqno)) = self.observer.position else {
             return;
         };
-        if self
-            .reported
-            .is_none_or(|(known, at)| known != seqno && at.elapsed() >= REPORT_EVERY)
-        {
-            let own = &self.supervisor.own;
-            let _ = daemon::set(
-                &own.name,
-                &own.roster.seqno_attribute(),
-                &seqno.to_string(),
-                Lifetime::Private,
-            );
-            self.reported = Some((seqno, Instant::now()));
+        let own = &self.supervisor.own;
+        let load = serde_json::json!(self.observer.load).to_string();
+        let figures = [
+            (own.roster.seqno_attribute(), seqno.to_string()),
+            (own.roster.load_attribute(), load),
+        ];
+        for ((name, value), reported) in figures.into_iter().zip(&mut self.reported) {
+            let is_due =
+                |(known, at): &(String, Instant)| *known != value && at.elapsed() >= REPORT_EVERY;
+            if reported.as_ref().is_none_or(is_due) {
+                let _ = daemon::set(&own.name, &name, &value, Lifetime::Private);
+                *reported = Some((value, Instant::now()));
+            }
         }
     }
 }

@@ -1,17 +1,16 @@
 //! `quorate galera report|switchover|bootstrap`.
 
-mod switchover;
-
 use std::time::Duration;
 
 use quorate_client::connection::{self, Client, who};
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
-use quorate_core::api::admin::{Access, Lifetime, LocalView, Request};
+use quorate_client::switchover::{self, cluster_of, refused, server};
+use quorate_core::api::admin::{Access, Lifetime, Request};
 use quorate_core::state::ClusterState;
-use quorate_galera::{Cluster, Member, Outcome, Phase};
+use quorate_galera::{Cluster, Outcome, Phase};
 use quorate_status::galera::Galera;
-use quorate_status::galera::roster::{Roster, standing};
+use quorate_status::galera::roster::Roster;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -52,10 +51,6 @@ fn parse_wait(text: &str) -> std::result::Result<Duration, String> {
     }
 }
 
-fn cluster_of(roster: &Roster, state: &ClusterState, local: &LocalView) -> Cluster {
-    roster.cluster(state, &standing(state, local), local.has_quorum)
-}
-
 /// Runs it.
 pub fn run(args: Args, context: &Context) -> Result {
     let (state, local) = connection::fetch(context)?;
@@ -76,7 +71,15 @@ pub fn run(args: Args, context: &Context) -> Result {
             })
         }
         Action::Switchover { node, wait } => {
-            switchover::run(context, &roster, node.as_deref(), wait)
+            let note = |text: &str| context.note(text);
+            context.say(&switchover::run(
+                context,
+                &roster,
+                node.as_deref(),
+                wait,
+                (&who(), &note),
+            )?);
+            Ok(Exit::Done)
         }
         Action::Bootstrap { node, accept_loss } => {
             bootstrap(context, &roster, &cluster, &report, (&node, accept_loss))
@@ -105,29 +108,6 @@ fn choose(state: &ClusterState, name: Option<&str>) -> Result<Roster> {
         )
         .exit(Exit::Usage)),
     }
-}
-
-fn server<'c>(cluster: &'c Cluster, node: &str) -> Result<&'c Member> {
-    cluster
-        .servers
-        .iter()
-        .find(|server| server.name == node)
-        .ok_or_else(|| {
-            let names = Vec::from_iter(cluster.servers.iter().map(|server| server.name.as_str()));
-            Error::new(
-                ErrorCode::UnknownNode,
-                format!("`{node}` is not a Galera server"),
-                format!("the servers are: {}", names.join(", ")),
-            )
-        })
-}
-
-fn refused(reason: String) -> Error {
-    Error::new(
-        ErrorCode::GaleraState,
-        reason,
-        "`quorate galera report` shows each server's state",
-    )
 }
 
 fn bootstrap(

@@ -4,7 +4,7 @@ use quorate_client::context::Context;
 use quorate_client::error::{Exit, Result};
 use quorate_client::{clock, connection};
 use quorate_core::state::view::leaves;
-use quorate_status::{duration, history};
+use quorate_status::{duration, history, incidents};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -17,7 +17,7 @@ pub struct Args {
     /// Show at most this many of the newest events.
     #[arg(long, short = 'n', default_value_t = 20)]
     number: usize,
-    /// Also show the latest run of each agent operation, with its duration.
+    /// Show the single records in place of incidents: every transition, and the latest run of each agent operation.
     #[arg(long)]
     operations: bool,
 }
@@ -28,25 +28,37 @@ pub fn run(args: Args, context: &Context) -> Result {
     let from_ms = args.since.map_or(0, |ms| {
         local.wall_ms - i64::try_from(ms).unwrap_or(i64::MAX)
     });
-    let mut all = history::all(&state);
+    // A group's history is that of its members.
+    let names = args
+        .about
+        .map(|about| [leaves(&state.configuration, &about), vec![about]].concat());
+    let mut incidents = incidents::all(&state);
+    let mut records = history::all(&state);
     if args.operations {
-        all.extend(history::operations(&state));
-        all.sort_by_key(|h| h.at_ms);
+        records.extend(history::operations(&state));
+        records.sort_by_key(|record| record.at_ms);
     }
-    if let Some(about) = args.about {
-        // A group's history is that of its members.
-        let mut names = leaves(&state.configuration, &about);
-        names.push(about);
-        all = history::about(all, &names);
+    if let Some(names) = &names {
+        incidents = incidents::about(incidents, names);
+        records = history::about(records, names);
     }
-    let mut list: Vec<_> = all.into_iter().filter(|h| h.at_ms >= from_ms).collect();
-    list.drain(..list.len().saturating_sub(args.number));
+    incidents.retain(|incident| incident.at_ms >= from_ms);
+    incidents.drain(..incidents.len().saturating_sub(args.number));
+    records.retain(|record| record.at_ms >= from_ms);
+    records.drain(..records.len().saturating_sub(args.number));
+    let text = match args.operations {
+        true => history::text(&records, &clock::zone()),
+        false => incidents::text(&incidents, &clock::zone()),
+    };
     if context.json {
-        println!("{}", serde_json::json!({ "history": list }));
-    } else if list.is_empty() {
+        println!(
+            "{}",
+            serde_json::json!({ "history": records, "incidents": incidents })
+        );
+    } else if text.is_empty() {
         println!("No matching events are recorded.");
     } else {
-        print!("{}", history::text(&list, &clock::zone()));
+        print!("{text}");
     }
     Ok(Exit::Done)
 }

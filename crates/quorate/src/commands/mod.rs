@@ -90,7 +90,7 @@ verbs! {
     Status => status;
     /// Explain why a resource runs where it does, or why it is not running.
     Explain => explain;
-    /// Show recent changes, failures, fencing and transitions.
+    /// Show recent incidents: the cause, what the cluster did, and each outage.
     History => history;
     /// Watch and operate the cluster in a full-screen terminal view.
     Top => top;

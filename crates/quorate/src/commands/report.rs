@@ -13,7 +13,7 @@ use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_model::crm::{self, MASK};
 use quorate_site::host::Remote;
-use quorate_status::{duration, history};
+use quorate_status::{duration, history, incidents};
 use serde_json::json;
 
 use crate::site_files::{AccessArgs, site_error};
@@ -75,11 +75,17 @@ pub fn run(args: Args, context: &Context) -> Result {
     let remote = Remote::new(args.access.into()).map_err(site_error)?;
     let mut events = history::all(&current.state);
     events.retain(|event| (from_ms..=to_ms).contains(&event.at_ms));
+    let mut incidents = incidents::all(&current.state);
+    incidents.retain(|incident| (from_ms..=to_ms).contains(&incident.at_ms));
     let mut entries = vec![
         ("configuration.crm".to_owned(), crm::mask(&current.text)),
         (
             "history.txt".to_owned(),
             history::text(&events, &clock::zone()),
+        ),
+        (
+            "incidents.txt".to_owned(),
+            incidents::text(&incidents, &clock::zone()),
         ),
         (
             "history.json".to_owned(),

@@ -137,7 +137,11 @@ fn a_killed_daemon_finds_its_resource_again_and_a_stopped_one_hands_it_over() {
             .good(&["explain", "d1"])
             .contains("d1 (ocf:heartbeat:Dummy): Started on")
     );
-    assert!(nodes[other].good(&["history", "d1"]).contains("d1_start_0"));
+    assert!(
+        nodes[other]
+            .good(&["history", "d1"])
+            .contains("d1 moved from")
+    );
     every_single_fault_on_paper(&nodes[other]);
     assert!(
         nodes[other]

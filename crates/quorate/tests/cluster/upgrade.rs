@@ -64,7 +64,7 @@ fn assert_nothing_is_lost(node: &Node) {
     ]);
     assert_eq!(rack.trim(), "7");
     let history = node.good(&["history"]);
-    for text in ["d2_start_0", "d2_stop_0", "root@n1"] {
+    for text in ["d2 started on n1", "d2 stopped on n1", "root@n1"] {
         assert!(history.contains(text), "{text}: {history}");
     }
     let cib = node.good(&["tool", "cibadmin", "-Q"]);

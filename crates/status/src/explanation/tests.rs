@@ -94,7 +94,7 @@ fn without_quorum_it_is_said_to_stop_and_why() {
     let said = if_happened("db", "quorum lost");
     assert!(said.contains("now db on a; then db nowhere"), "{said}");
     assert!(
-        said.contains("db_stop_0 on a: the cluster has no quorum (no-quorum-policy=stop)"),
+        said.contains("the stop of db on a: the cluster has no quorum (no-quorum-policy=stop)"),
         "{said}"
     );
     assert_eq!(said.matches("bring enough nodes back").count(), 1, "{said}");

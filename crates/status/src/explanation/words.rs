@@ -9,6 +9,7 @@ use quorate_scheduler::score::{self, INF};
 
 use super::{Because, Deciding, OnNode, Part, Report, WhatIf, Why};
 use crate::activity::Role;
+use crate::operation::in_words;
 use crate::{failed, when};
 
 impl Report {
@@ -36,10 +37,15 @@ impl Report {
                     .as_deref()
                     .map(|n| format!(" on {n}"))
                     .unwrap_or_default();
-                let _ = writeln!(out, "  {}{node}: {}", step.action, step.why.text);
+                let _ = writeln!(out, "  {}{node}: {}", in_words(&step.action), step.why.text);
                 rests(&mut out, "      ", &step.why.because_of);
                 for after in &step.after {
-                    let _ = writeln!(out, "      after {}: {}", after.action, after.why.text);
+                    let _ = writeln!(
+                        out,
+                        "      after {}: {}",
+                        in_words(&after.action),
+                        after.why.text
+                    );
                     rests(&mut out, "          ", &after.why.because_of);
                 }
             }
@@ -54,10 +60,8 @@ impl Report {
         if !self.history.is_empty() {
             let _ = writeln!(out, "Recent events:");
             for h in &self.history {
-                let _ = writeln!(out, "  {}  {}", when::date(h.at_ms, zone), h.text);
-                for detail in &h.details {
-                    let _ = writeln!(out, "    {detail}");
-                }
+                let lines = Vec::from_iter(h.lines()).join("\n    ");
+                let _ = writeln!(out, "  {}  {lines}", when::date(h.at_ms, zone));
             }
         }
         out

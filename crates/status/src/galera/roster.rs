@@ -7,6 +7,7 @@
 //! | `ID-accept-loss` | permanent | the epoch in which an operator has chosen this server |
 //! | `ID-synced` | until a reboot | 1 while the server can be the writer |
 //! | `ID-seqno` | private | its last transaction, for display |
+//! | `#ID-load` | private | its [`Load`], for display |
 //! | `#ID-health` | private | the member's [`Health`] |
 //! | `#ID-inspect` | private | on the next writer: a switchover's request for an inspection |
 //! | `#ID-route` | private | the result of HAProxy's check, while it takes the writer for dead |
@@ -41,6 +42,16 @@ pub struct WriterMark {
     pub since: u64,
     /// Its last transaction, if it has stopped being the writer.
     pub stopped_at: Option<i64>,
+}
+
+/// How far a server is behind the others.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Load {
+    /// Transactions that it has received and not yet applied (`wsrep_local_recv_queue`).
+    pub queue: u64,
+    /// For how long flow control has paused it since it started (`wsrep_flow_control_paused_ns`).
+    pub paused_ms: u64,
 }
 
 /// A `galera` resource and its nodes.
@@ -79,7 +90,7 @@ fn is_disabled(standing: &Standing, resource: &str) -> bool {
 }
 
 /// The primitives that use one of Quorate's agents.
-fn primitives<'s>(state: &'s ClusterState, agent: &str) -> Vec<&'s Primitive> {
+pub(crate) fn primitives<'s>(state: &'s ClusterState, agent: &str) -> Vec<&'s Primitive> {
     let mut found = Vec::new();
     quorate_scheduler::source::each_primitive(&state.configuration, &mut |primitive| {
         if primitive.provider.as_deref() == Some("quorate")
@@ -91,7 +102,7 @@ fn primitives<'s>(state: &'s ClusterState, agent: &str) -> Vec<&'s Primitive> {
     found
 }
 
-fn parameter<'p>(primitive: &'p Primitive, name: &str) -> &'p str {
+pub(crate) fn parameter<'p>(primitive: &'p Primitive, name: &str) -> &'p str {
     let sets = primitive
         .sets
         .iter()
@@ -236,6 +247,22 @@ impl Roster {
     /// The name of the attribute that holds a server's last transaction.
     pub fn seqno_attribute(&self) -> String {
         format!("{}-seqno", self.id)
+    }
+
+    /// The name of the attribute that holds a server's [`Load`].
+    pub fn load_attribute(&self) -> String {
+        format!("#{}-load", self.id)
+    }
+
+    /// The load that a running server has reported.
+    pub fn load(&self, state: &ClusterState, node: &str) -> Option<Load> {
+        serde_json::from_str(
+            state
+                .node(&node.into())?
+                .private
+                .get(&self.load_attribute())?,
+        )
+        .ok()
     }
 
     /// The last transaction that a running server has reported.

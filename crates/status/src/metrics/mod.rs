@@ -3,6 +3,7 @@
 mod backup;
 mod own;
 mod pacemaker;
+mod site;
 
 use std::fmt::{Display, Write as _};
 
@@ -10,9 +11,10 @@ use quorate_core::api::admin::LocalView;
 use quorate_core::state::ClusterState;
 
 use crate::report::{Report, Section, Selection};
+use crate::site::Readings;
 
 /// All metrics. Without an answer from the daemon there is only `quorate_up`.
-pub fn text(current: Option<(&ClusterState, &LocalView)>) -> String {
+pub fn text(current: Option<(&ClusterState, &LocalView)>, readings: &Readings) -> String {
     let mut page = Page::default();
     page.gauge("quorate_up", "Whether the daemon answered.")
         .add(&[], u8::from(current.is_some()));
@@ -26,6 +28,7 @@ pub fn text(current: Option<(&ClusterState, &LocalView)>) -> String {
         if let Some(backups) = &report.picture.backups {
             backup::write(&mut page, backups);
         }
+        site::write(&mut page, &report.picture.galera, readings);
         pacemaker::write(&mut page, &report);
     }
     page.text

@@ -11,7 +11,7 @@ use crate::links;
 use crate::report::Report;
 
 #[allow(clippy::cast_precision_loss, reason = "exact for 285,000 years")]
-fn seconds(ms: u64) -> f64 {
+pub(super) fn seconds(ms: u64) -> f64 {
     ms as f64 / 1000.0
 }
 

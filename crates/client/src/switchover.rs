@@ -1,16 +1,15 @@
-//! `quorate galera switchover`: waits until nothing is in the way, moves the writer, and checks the result.
+//! A Galera switchover: waits until nothing is in the way, moves the writer, and checks the result.
 
 use std::time::{Duration, Instant};
 
-use quorate_client::connection::{self, Client, who};
-use quorate_client::context::Context;
-use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_core::api::admin::{Access, Lifetime, LocalView, Request};
 use quorate_core::state::ClusterState;
 use quorate_galera::{Cluster, Kind, Member, Phase};
-use quorate_status::galera::roster::Roster;
+use quorate_status::galera::roster::{Roster, standing};
 
-use super::{cluster_of, refused, server};
+use crate::connection::{self, Client};
+use crate::context::Context;
+use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// How long the move may take. Its preference for the new node ends by itself after this.
 const MOVE_LIMIT: Duration = Duration::from_secs(120);
@@ -18,10 +17,47 @@ const MOVE_LIMIT: Duration = Duration::from_secs(120);
 const INSPECTION_LIMIT: Duration = Duration::from_secs(3);
 const RETRY_EVERY: Duration = Duration::from_secs(1);
 
-pub fn run(context: &Context, roster: &Roster, node: Option<&str>, wait: Duration) -> Result {
-    let (state, local) = connection::fetch(context)?;
-    let cluster = cluster_of(roster, &state, &local);
-    let Some(resource) = roster.writer_resource(&state) else {
+/// Who asks for it, and what shows them why it waits.
+pub type Caller<'a> = (&'a str, &'a dyn Fn(&str));
+
+/// The members of a roster, as a node sees them.
+pub fn cluster_of(roster: &Roster, state: &ClusterState, local: &LocalView) -> Cluster {
+    roster.cluster(state, &standing(state, local), local.has_quorum)
+}
+
+/// The server on a node.
+pub fn server<'c>(cluster: &'c Cluster, node: &str) -> Result<&'c Member> {
+    cluster
+        .servers
+        .iter()
+        .find(|server| server.name == node)
+        .ok_or_else(|| {
+            let names = Vec::from_iter(cluster.servers.iter().map(|server| server.name.as_str()));
+            Error::new(
+                ErrorCode::UnknownNode,
+                format!("`{node}` is not a Galera server"),
+                format!("the servers are: {}", names.join(", ")),
+            )
+        })
+}
+
+/// An error about the state of the servers.
+pub fn refused(reason: String) -> Error {
+    Error::new(
+        ErrorCode::GaleraState,
+        reason,
+        "`quorate galera report` shows each server's state",
+    )
+}
+
+/// The writer's resource, and the server that it would move to: the one on `node`, or else the best other one.
+pub fn choose<'a>(
+    roster: &Roster,
+    state: &'a ClusterState,
+    cluster: &'a Cluster,
+    node: Option<&str>,
+) -> Result<(&'a str, &'a str)> {
+    let Some(resource) = roster.writer_resource(state) else {
         return Err(Error::new(
             ErrorCode::UnknownResource,
             format!("{} has no galera-writer resource", roster.id),
@@ -36,41 +72,68 @@ pub fn run(context: &Context, roster: &Roster, node: Option<&str>, wait: Duratio
         )
     };
     let target = match node {
-        Some(node) => server(&cluster, node)?,
+        Some(node) => server(cluster, node)?,
         None => (others.filter(|it| it.is_serving()).min_by_key(rank))
             .ok_or_else(|| refused("no other server is synced".to_owned()))?,
     };
-    let name = &target.name;
-    if Some(name) == cluster.writer.as_ref() {
-        context.say(&format!("{name} is already the writer."));
-        return Ok(Exit::Done);
-    }
-    if !cluster.is_writer_managed || !target.is_managed {
+    let is_move = Some(&target.name) != cluster.writer.as_ref();
+    if is_move && (!cluster.is_writer_managed || !target.is_managed) {
         return Err(Error::new(
             ErrorCode::GaleraState,
             "the writer cannot move during maintenance",
             "`quorate status` shows what is unmanaged or in maintenance",
         ));
     }
-    wait_until_clear(context, roster, name, wait)?;
-    let after = move_writer(context, roster, resource, name)?;
+    Ok((resource, &target.name))
+}
+
+/// The request that moves the writer.
+pub fn request(resource: &str, node: &str, who: &str) -> Request {
+    Request::Move {
+        resource: resource.to_owned(),
+        node: Some(node.into()),
+        expires_ms: u64::try_from(MOVE_LIMIT.as_millis()).ok(),
+        who: who.to_owned(),
+    }
+}
+
+/// Moves the writer, after waiting at most `wait` for what is in the way. Returns the result as a sentence.
+pub fn run(
+    context: &Context,
+    roster: &Roster,
+    node: Option<&str>,
+    wait: Duration,
+    caller: Caller<'_>,
+) -> Result<String> {
+    let (state, local) = connection::fetch(context)?;
+    let cluster = cluster_of(roster, &state, &local);
+    let (resource, name) = choose(roster, &state, &cluster, node)?;
+    if Some(name) == cluster.writer.as_deref() {
+        return Ok(format!("{name} is already the writer."));
+    }
+    wait_until_clear(context, roster, name, wait, caller)?;
+    let after = move_writer(context, roster, resource, name, caller.0)?;
     if let Some(flaw) = flaw(&cluster, &after, name) {
         let help = "`quorate status` shows the next step";
         return Err(Error::new(ErrorCode::GaleraState, flaw, help).exit(Exit::Attention));
     }
-    context.say(&format!("{name} is the writer."));
-    Ok(Exit::Done)
+    Ok(format!("{name} is the writer."))
 }
 
 /// The cluster after the writer and `target` have listed the statements that they run now.
-fn inspect(context: &Context, roster: &Roster, target: &str) -> Result<(Cluster, String, bool)> {
+fn inspect(
+    context: &Context,
+    roster: &Roster,
+    target: &str,
+    who: &str,
+) -> Result<(Cluster, String, bool)> {
     let id = data_encoding::HEXLOWER.encode(&quorate_node::pki::random::<8>());
     let request = Request::Attribute {
         node: target.into(),
         name: roster.inspection_attribute(),
         access: Access::Set(id.clone()),
         lifetime: Lifetime::Private,
-        who: who(),
+        who: who.to_owned(),
     };
     // A role that may move resources need not be allowed to set attributes. The published symptoms are then all that counts.
     if Client::connect(context)?.ask(&request).is_ok() {
@@ -90,10 +153,11 @@ fn wait_until_clear(
     roster: &Roster,
     target: &str,
     wait: Duration,
+    (who, note): Caller<'_>,
 ) -> Result<()> {
     let (began, mut shown) = (Instant::now(), String::new());
     loop {
-        let (cluster, inspection, is_candidate) = inspect(context, roster, target)?;
+        let (cluster, inspection, is_candidate) = inspect(context, roster, target, who)?;
         let member = server(&cluster, target)?;
         if !member.is_serving() {
             return Err(refused(format!("{target} is not synced")));
@@ -108,24 +172,25 @@ fn wait_until_clear(
             return Err(Error::new(
                 ErrorCode::GaleraState,
                 format!("the writer was not moved: {obstacle}"),
-                "retry when that has ended, or wait longer with --wait",
+                "retry when that has ended, or wait longer with `quorate galera switchover --wait`",
             ));
         }
         if shown != obstacle {
-            context.note(&format!("Waiting, because {obstacle}."));
+            note(&format!("Waiting, because {obstacle}."));
             shown = obstacle;
         }
         std::thread::sleep(RETRY_EVERY);
     }
 }
 
-fn move_writer(context: &Context, roster: &Roster, resource: &str, name: &str) -> Result<Cluster> {
-    Client::connect(context)?.ask(&Request::Move {
-        resource: resource.to_owned(),
-        node: Some(name.into()),
-        expires_ms: u64::try_from(MOVE_LIMIT.as_millis()).ok(),
-        who: who(),
-    })?;
+fn move_writer(
+    context: &Context,
+    roster: &Roster,
+    resource: &str,
+    name: &str,
+    who: &str,
+) -> Result<Cluster> {
+    Client::connect(context)?.ask(&request(resource, name, who))?;
     let is_done = |state: &ClusterState, local: &LocalView| {
         let mut holders = state.holders.values().flat_map(|it| it.values());
         let is_busy = holders.any(|holder| holder.is_open);
@@ -135,7 +200,7 @@ fn move_writer(context: &Context, roster: &Roster, resource: &str, name: &str) -
     let cleared = Client::connect(context)?.ask(&Request::Clear {
         resource: resource.to_owned(),
         node: Some(name.into()),
-        who: who(),
+        who: who.to_owned(),
     });
     if done.is_none() {
         return Err(Error::new(
@@ -146,7 +211,7 @@ fn move_writer(context: &Context, roster: &Roster, resource: &str, name: &str) -
         .exit(Exit::Attention));
     }
     cleared?;
-    Ok(inspect(context, roster, name)?.0)
+    Ok(inspect(context, roster, name, who)?.0)
 }
 
 /// Why a finished move is not what was asked for.

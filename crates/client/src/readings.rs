@@ -1,0 +1,69 @@
+//! Reads the figures of this host's HAProxy and RabbitMQ. Both queries are read-only, take milliseconds and have a time limit.
+
+use std::io::{self, Read, Write};
+use std::os::unix::net::UnixStream;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use quorate_status::site::{self, Readings, Sources};
+
+use crate::configure::Current;
+use crate::context::Context;
+
+const LIMIT_S: u64 = 2;
+const ANSWER_BYTES_MAX: u64 = 4 << 20;
+/// Where `erl_call` finds the brokers' cookie.
+const BROKER_HOME: &str = "/var/lib/rabbitmq";
+
+/// What can be read from here. A remote client can read nothing.
+pub fn sources(
+    context: &Context,
+    state: &quorate_core::state::ClusterState,
+    node: &str,
+) -> Sources {
+    match context.remote {
+        None => Sources::on(state, node),
+        Some(_) => Sources::default(),
+    }
+}
+
+/// Reads what runs on the node that `current` comes from.
+pub fn take(context: &Context, current: &Current) -> Readings {
+    of(&sources(context, &current.state, &current.local.name))
+}
+
+/// Reads these sources.
+pub fn of(sources: &Sources) -> Readings {
+    let back_ends = |socket: &String| {
+        let answer = statistics(socket).map_err(|error| format!("{socket}: {error}"))?;
+        site::back_ends(&answer)
+    };
+    Readings {
+        back_ends: sources.haproxy.as_ref().map(back_ends),
+        alarms: sources.has_broker.then(|| site::alarms(&alarms()?)),
+    }
+}
+
+fn statistics(socket: &str) -> io::Result<String> {
+    let mut stream = UnixStream::connect(socket)?;
+    stream.set_read_timeout(Some(Duration::from_secs(LIMIT_S)))?;
+    stream.write_all(b"show stat\n")?;
+    io::read_to_string(stream.take(ANSWER_BYTES_MAX))
+}
+
+/// RabbitMQ's own tools start an Erlang system, which takes a second of processor time. `erl_call` is a small C program.
+fn alarms() -> Result<String, String> {
+    let output = Command::new("erl_call")
+        .args(["-sname", "rabbit", "-R", "-a", "rabbit_alarm get_alarms []"])
+        .args(["-timeout", &LIMIT_S.to_string()])
+        .env("HOME", BROKER_HOME)
+        .stdin(Stdio::null())
+        .output()
+        .map_err(|error| format!("cannot run erl_call: {error}"))?;
+    let text = |bytes| String::from_utf8_lossy(bytes).trim().to_owned();
+    match (output.status.success(), text(&output.stderr)) {
+        (true, _) => Ok(text(&output.stdout)),
+        (false, error) if error.is_empty() => Err("the broker did not answer".to_owned()),
+        (false, error) => Err(error),
+    }
+}
