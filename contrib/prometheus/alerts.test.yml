@@ -143,3 +143,66 @@ tests:
         exp_alerts:
           - exp_labels: {node: "n1", severity: "info"}
             exp_annotations: {summary: "There was a failover from n1. `quorate history` has the details."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_galera_receive_queue{instance="n1",node="n2"}', values: 0 500x40}
+    alert_rule_test:
+      - {alertname: QuorateGaleraQueue, eval_time: 0m}
+      - alertname: QuorateGaleraQueue
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {node: "n2", severity: "warning"}
+            exp_annotations: {summary: "The Galera server on n2 applies transactions too slowly. Check its disk and load."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_galera_flow_control_paused_seconds_total{instance="n1",node="n2",resource="db"}', values: 0+30x40}
+    alert_rule_test:
+      - {alertname: QuorateGaleraFlowControl, eval_time: 0m}
+      - alertname: QuorateGaleraFlowControl
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {resource: "db", severity: "warning"}
+            exp_annotations: {summary: "Flow control pauses the writes of db for more than 10 % of the time. The server with the longest queue is the cause."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_rabbitmq_alarm{instance="n1",node="n2",kind="disk"}', values: _ 1x40}
+    alert_rule_test:
+      - {alertname: QuorateRabbitmqAlarm, eval_time: 0m}
+      - alertname: QuorateRabbitmqAlarm
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {node: "n2", kind: "disk", severity: "critical"}
+            exp_annotations: {summary: "The broker on n2 has a disk alarm, so all publishers are blocked."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_backend_state{instance="n1",service="nova",server="n2",state="down"}', values: 0 1x40}
+      - {series: 'quorate_backend_state{instance="n1",service="galera",server="n2",state="disabled"}', values: 1x40}
+    alert_rule_test:
+      - {alertname: QuorateBackendDown, eval_time: 0m}
+      - alertname: QuorateBackendDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {service: "nova", server: "n2", severity: "warning"}
+            exp_annotations: {summary: "nova on n2 fails HAProxy's health check."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_backend_state{instance="n1",service="nova",server="n1",state="up"}', values: 1 0x40}
+      - {series: 'quorate_backend_state{instance="n1",service="galera",server="n1",state="up"}', values: 0x40}
+      - {series: 'quorate_backend_state{instance="n1",service="galera",server="n2",state="up"}', values: 1x40}
+    alert_rule_test:
+      - {alertname: QuorateServiceDown, eval_time: 0m}
+      - alertname: QuorateServiceDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {service: "nova", severity: "critical"}
+            exp_annotations: {summary: "HAProxy has no working server for nova."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_service_readable{instance="n1",service="rabbitmq"}', values: 1 0x40}
+    alert_rule_test:
+      - {alertname: QuorateServiceUnreadable, eval_time: 0m}
+      - alertname: QuorateServiceUnreadable
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: "n1", service: "rabbitmq", severity: "warning"}
+            exp_annotations: {summary: "n1 cannot read the state of rabbitmq, so its alerts cannot fire. The Site view of the web page shows why."}

@@ -32,6 +32,42 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The redundancy of {{ $labels.resource }} is reduced or at risk. `quorate status` shows the cause and the fix."
+      - alert: QuorateGaleraQueue
+        expr: max without (instance) (quorate_galera_receive_queue) > 100
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The Galera server on {{ $labels.node }} applies transactions too slowly. Check its disk and load."
+      - alert: QuorateGaleraFlowControl
+        expr: max without (instance, node) (rate(quorate_galera_flow_control_paused_seconds_total[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Flow control pauses the writes of {{ $labels.resource }} for more than 10 % of the time. The server with the longest queue is the cause."
+      - alert: QuorateRabbitmqAlarm
+        expr: max without (instance) (quorate_rabbitmq_alarm)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The broker on {{ $labels.node }} has a {{ $labels.kind }} alarm, so all publishers are blocked."
+      - alert: QuorateBackendDown
+        expr: max without (instance, state) (quorate_backend_state{state="down"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.service }} on {{ $labels.server }} fails HAProxy's health check."
+      - alert: QuorateServiceDown
+        expr: max without (instance, server, state) (quorate_backend_state{state="up"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "HAProxy has no working server for {{ $labels.service }}."
+      - alert: QuorateServiceUnreadable
+        expr: quorate_service_readable == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read the state of {{ $labels.service }}, so its alerts cannot fire. The Site view of the web page shows why."
       - alert: QuorateNodeOffline
         expr: min without (instance, status, type) (ha_cluster_pacemaker_nodes{status="online"}) == 0
         for: 10m
