@@ -63,8 +63,8 @@ fn assert_nothing_is_lost(node: &Node) {
         "-q",
     ]);
     assert_eq!(rack.trim(), "7");
-    let history = node.good(&["history"]);
-    for text in ["d2 started on n1", "d2 stopped on n1", "root@n1"] {
+    let history = node.good(&["history", "--operations", "-n", "200"]);
+    for text in ["the start of d2", "the stop of d2", "root@n1"] {
         assert!(history.contains(text), "{text}: {history}");
     }
     let cib = node.good(&["tool", "cibadmin", "-Q"]);
