@@ -37,17 +37,20 @@ pub const PACKAGES: [&str; 28] = [
 ];
 
 /// Packages for Galera and the load balancer before it, and for `quorate up`, which sets them up over ssh.
-pub const GALERA_PACKAGES: [&str; 10] = [
+pub const GALERA_PACKAGES: [&str; 13] = [
+    "age",
     "galera-4",
     "galera-arbitrator-4",
     "haproxy",
     "libxml2-utils",
+    "logrotate",
     "mariadb-backup",
     "openssh-client",
     "openssh-server",
     "psmisc",
     "rsync",
     "socat",
+    "zstd",
 ];
 
 /// Keystone, Nova and their clients.

@@ -182,7 +182,15 @@ impl Workstation {
     pub fn fit_to_lab(&self, detection_ms: u64) -> Result<(), LabError> {
         let detection = format!("detection_ms = {detection_ms}");
         self.edit("site.toml", "detection_ms = 1000", &detection)?;
+        self.remove_backups()?;
         self.edit("site.toml", "\nrun = true", "\nrun = true\nworkers = 1")
+    }
+
+    /// Removes `[backup]` from `site.toml`. A first backup and its restore test would take processor time from the faults.
+    pub fn remove_backups(&self) -> Result<(), LabError> {
+        let text = self.read("site.toml")?;
+        let tables = text.split("\n\n").filter(|it| !it.starts_with("[backup]"));
+        self.write("site.toml", &Vec::from_iter(tables).join("\n\n"))
     }
 
     /// A value from the site's secrets file, as `quorate` generated it.

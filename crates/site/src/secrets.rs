@@ -6,7 +6,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 use serde::Deserialize;
 
 use crate::file::Site;
-use crate::services::{self, rabbitmq};
+use crate::services::{self, backup, rabbitmq};
 use crate::{Problem, Result, line_number, quote};
 
 /// The password of the BMCs. `fencing.HOST` overrides it for one host.
@@ -62,6 +62,10 @@ impl Secrets {
                     value.chars().all(|c| c.is_ascii_alphanumeric()),
                     "must consist of letters and digits",
                 ),
+                backup::KEY_SECRET => (
+                    backup::key::is_valid(&value),
+                    "must be a key from age-keygen, or several with one space between them",
+                ),
                 _ => (
                     !value.contains(char::is_control),
                     "must not contain a control character",
@@ -83,7 +87,10 @@ impl Secrets {
         let mut lines = String::new();
         for name in services::of(site).iter().flat_map(|it| it.secrets(site)) {
             self.0.entry(name).or_insert_with_key(|name| {
-                let value = data_encoding::HEXLOWER.encode(&random::<20>());
+                let value = match name.as_str() {
+                    backup::KEY_SECRET => backup::key::encode(&random()),
+                    _ => data_encoding::HEXLOWER.encode(&random::<20>()),
+                };
                 lines += &line(name, &value);
                 value
             });
@@ -105,6 +112,12 @@ impl Secrets {
 
     pub(crate) fn get(&self, name: &str) -> &str {
         self.0.get(name).map_or("", String::as_str)
+    }
+
+    /// The secrets whose names have a prefix, by the rest of their names.
+    pub(crate) fn below(&self, prefix: &str) -> impl Iterator<Item = (&str, &str)> {
+        let all = self.0.iter();
+        all.filter_map(move |(name, value)| Some((name.strip_prefix(prefix)?, value.as_str())))
     }
 
     pub(crate) fn fencing(&self, host: &str) -> &str {

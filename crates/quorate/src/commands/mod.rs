@@ -20,6 +20,7 @@ pub mod client;
 pub mod clustercheck;
 pub mod completions;
 pub mod configure;
+pub mod database;
 pub mod directories;
 pub mod drill;
 pub mod edit;
@@ -126,6 +127,8 @@ verbs! {
     Fence => fence;
     /// Show a Galera cluster's state, switch its writer, or force a bootstrap.
     Galera => galera;
+    /// Back up the database, check its backups, or restore it to a point in time.
+    Database => database;
     /// Grant, revoke or list the tickets that resources depend on.
     Ticket => ticket;
     /// Run a resource's agent manually, as the cluster would.
@@ -144,9 +147,9 @@ verbs! {
     Configure => configure;
     /// Show or set cluster options.
     Property => property;
-    /// Back up the configuration to a file.
+    /// Back up the configuration to a file. For the data, see `quorate database`.
     Backup => backup;
-    /// Restore an earlier configuration.
+    /// Restore an earlier configuration. For the data, see `quorate database`.
     Restore => restore;
     /// Show what the scheduler would do for a CIB, like `crm_simulate`.
     Simulate => simulate;

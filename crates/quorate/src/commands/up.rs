@@ -28,6 +28,10 @@ pub struct Args {
     /// Erase this shared disk although it is not empty. A disk that `up` has already prepared is left as it is.
     #[arg(long, value_name = "WWID")]
     format: Vec<String>,
+    /// Rebuild a lost site on new hosts from the backups at its destination: up to the last archived transaction, or with
+    /// `--restore=POINT` up to a time or a GTID.
+    #[arg(long, value_name = "POINT", num_args = 0..=1, require_equals = true, default_missing_value = "latest", value_parser = super::database::portable_target)]
+    restore: Option<String>,
     #[command(flatten)]
     access: AccessArgs,
 }
@@ -56,6 +60,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         adopts: args.adopt,
         imported,
         format: args.format,
+        restore: args.restore,
         program,
     };
     let terminal = Terminal {

@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::distribution::{self, Distribution};
 use crate::services::shared_disk::Storage;
-use crate::services::{fencing, galera, openstack, rabbitmq};
+use crate::services::{backup, fencing, galera, openstack, rabbitmq};
 pub(crate) use source::Source;
 
 /// A validated site file.
@@ -43,6 +43,7 @@ pub struct Site {
     pub hosts: BTreeMap<String, Host>,
     pub(crate) fencing: Option<fencing::Settings>,
     pub(crate) storage: Option<Storage>,
+    pub(crate) backup: Option<backup::Settings>,
     #[serde(default)]
     pub(crate) mariadb: BTreeMap<String, toml::Value>,
     #[serde(default)]

@@ -1,5 +1,6 @@
 //! The services that `up` sets up. Each has a folder with its settings, templates, scripts, steps and snapshots.
 
+pub mod backup;
 mod endpoint;
 pub mod fencing;
 pub mod galera;
@@ -29,6 +30,9 @@ pub static COMPONENTS: [&dyn openstack::Component; 2] = [&keystone::Keystone, &n
 /// A site's services, each after those that it needs.
 pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
     let mut services: Vec<Box<dyn Service>> = vec![Box::new(fencing::Fencing)];
+    if let Some(settings) = &site.backup {
+        services.push(Box::new(backup::Destination(settings)));
+    }
     match site.kind() {
         Kind::Cluster => {}
         Kind::SharedDisk(storage) => services.push(Box::new(shared_disk::SharedDisk(storage))),
@@ -41,6 +45,9 @@ pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
                 services.push(Box::new(service));
             }
         }
+    }
+    if let Some(settings) = &site.backup {
+        services.push(Box::new(backup::Backup(settings)));
     }
     services
 }

@@ -22,6 +22,8 @@ pub fn inputs(text: &str) -> (Site, Secrets) {
     let plain = generated.map(|name| (name.clone(), format!("secret{}", name.replace('.', ""))));
     let mut values = BTreeMap::from_iter(plain);
     values.extend(awkward.map(|name| (name.to_owned(), PASSWORD.to_owned())));
+    values.insert(backup::KEY_SECRET.into(), backup::key::encode(&[0x42; 32]));
+    values.insert("backup.rclone.secret_access_key".into(), PASSWORD.into());
     let lines = values
         .iter()
         .map(|(name, value)| crate::secrets::line(name, value));
@@ -37,7 +39,7 @@ pub fn every_fencing_level() -> String {
 }
 
 /// Together they take every branch of the templates.
-fn examples() -> [(&'static str, String); 7] {
+fn examples() -> [(&'static str, String); 9] {
     let other = example()
         .replace("\"tiebreaker\"", "\"controller\"")
         .replace("\"quorum\"", "\"mirrored\"")
@@ -54,6 +56,15 @@ fn examples() -> [(&'static str, String); 7] {
         (
             "shared disk on openSUSE",
             every_fencing_level().replace("debian-12", "opensuse"),
+        ),
+        (
+            "backups with rclone",
+            example().replace("/var/backups/quorate", "offsite:bucket/site")
+                + "[backup.rclone]\ntype = \"s3\"\n",
+        ),
+        (
+            "backups on a controller",
+            example().replace("[backup]", "[backup]\nhost = \"c1\""),
         ),
     ]
 }

@@ -155,6 +155,8 @@ pub struct Run<'a> {
     pub is_plan: bool,
     /// The WWIDs of shared disks that may be erased.
     pub erasable: &'a [String],
+    /// The point to which a new site's database is restored.
+    pub restores: Option<&'a str>,
     operator: &'a dyn Operator,
     changes: Mutex<Vec<Change>>,
     /// With `--plan`: hosts and units that the planned file changes would restart.
@@ -174,6 +176,7 @@ impl<'a> Run<'a> {
             hosts,
             is_plan: false,
             erasable: &[],
+            restores: None,
             operator,
             changes: Mutex::default(),
             planned_restarts: Mutex::default(),

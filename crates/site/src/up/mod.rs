@@ -38,6 +38,8 @@ pub struct Options {
     pub imported: Option<String>,
     /// The WWIDs of shared disks that may be erased.
     pub format: Vec<String>,
+    /// Rebuild a lost site from its backups, up to this point.
+    pub restore: Option<String>,
     /// The executable to copy to hosts that do not have Quorate.
     pub program: PathBuf,
 }
@@ -65,10 +67,17 @@ pub fn up(
             help,
         ));
     }
+    if options.restore.is_some() && (site.backup.is_none() || site.storage.is_some()) {
+        return Err(Problem::input(
+            "--restore needs a site with controllers and [backup]",
+            "with [storage], run `quorate up` and then `quorate database restore` on the active server",
+        ));
+    }
     let remote = Remote::new(options.access.clone())?;
     let connected = Connected { site, remote };
     let mut run = Run::new(site, secrets, &connected, operator);
     (run.is_plan, run.erasable) = (options.is_plan, &options.format);
+    run.restores = options.restore.as_deref();
     let all = site.all_hosts();
     let parts = render::parts(site, secrets, own_configuration);
     let facts = run.each(&all, |host| hosts::inspect(&run, host, options.adopts))?;
@@ -138,6 +147,7 @@ fn build(run: &Run<'_>, lead: &str, facts: &[hosts::Facts], parts: &[Part]) -> R
     each_service(run, |service| service.prepare(run, lead))?;
     members::form(run, lead, facts)?;
     each_service(run, |service| service.joined(run, lead))?;
+    services::backup::remove(run, lead)?;
     configuration::apply(run, lead, &parts[0])?;
     each_service(run, |service| service.refresh(run, lead))?;
     // Before the waits: a changed file may be what a service needs in order to start.

@@ -67,6 +67,7 @@ impl<'a> Site<'a> {
         for (old, new) in FOR_THE_LAB {
             workstation.edit("site.toml", old, new)?;
         }
+        workstation.remove_backups()?;
         let text = workstation.read("site.toml")?;
         Ok(Self {
             lab,

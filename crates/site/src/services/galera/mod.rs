@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::json;
 
+pub use steps::{BOOTSTRAPPING, PREPARED};
+
 use super::mariadb::accounts::{self, Passwords};
 use super::mariadb::{self, CHECK_USER, ERROR_LOG};
 use super::{Balancing, Endpoint, Reach, Service, unit_clone};
@@ -26,7 +28,7 @@ pub const WRITER: &str = "galera-writer";
 const CHECK_UNIT: &str = "galera-python-clustercheck";
 /// The unit that comes with the arbitrator's package.
 const ARBITRATOR_UNIT: &str = "garb";
-const DATA_DIRECTORY: &str = "/var/lib/mysql";
+pub const DATA_DIRECTORY: &str = "/var/lib/mysql";
 
 const REPLICATION: Endpoint = Endpoint::new(4567, "Galera's replication", Reach::Hosts);
 const BETWEEN_MEMBERS: [Endpoint; 3] = [

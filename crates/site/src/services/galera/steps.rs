@@ -10,9 +10,9 @@ use crate::steps::{Change, Run, Step, mark, require};
 const SCRIPTS: &str = include_str!("scripts.sh");
 
 /// The mark of a controller whose data directory belongs to this site.
-const PREPARED: &str = "database";
+pub const PREPARED: &str = "database";
 /// The mark of the controller from which the database is being bootstrapped.
-const BOOTSTRAPPING: &str = "database.bootstrap";
+pub const BOOTSTRAPPING: &str = "database.bootstrap";
 
 fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
     let ports = Endpoint::open_between_hosts(&BETWEEN_MEMBERS);

@@ -20,7 +20,7 @@ const ADMIN: &str = "admin";
 const SERVICE_PROJECT: &str = "service";
 
 /// The mark of a controller that has the site's token and credential keys.
-const KEYS: &str = "keystone.keys";
+pub const KEYS: &str = "keystone.keys";
 
 pub static RECIPE: Recipe = Recipe {
     name: "keystone",

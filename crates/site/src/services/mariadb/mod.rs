@@ -74,13 +74,14 @@ pub fn installation(site: &Site) -> Installation {
     }
 }
 
-fn normalized(option: &str) -> String {
+pub fn normalized(option: &str) -> String {
     option.to_lowercase().replace('-', "_")
 }
 
 /// The site's options, and the defaults that it does not override.
 pub fn options(site: &Site, defaults: &[(&str, &str)]) -> BTreeMap<String, String> {
-    let defaults = defaults.iter();
+    let for_backups = super::backup::server_options(site);
+    let defaults = defaults.iter().chain(&for_backups);
     let defaults = defaults.map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
     // Of two spellings of one option, the first applies.
     let own = site.mariadb.iter().rev();

@@ -14,6 +14,8 @@ use crate::steps::files::File;
 use crate::steps::restart::Unit;
 use crate::template::template;
 
+pub use steps::import;
+
 const SCRIPTS: &str = include_str!("scripts.sh");
 
 /// The name of the resource and of the unit.
@@ -65,6 +67,20 @@ impl Default for Settings {
 impl Settings {
     pub fn is_mirrored(&self) -> bool {
         self.queues == Queues::Mirrored
+    }
+
+    /// The command that prints the definitions, without the script files.
+    pub fn export_command(&self) -> Vec<String> {
+        let own = self.installed_in.iter().flat_map(|prefix| {
+            let user = "setpriv --reuid rabbitmq --regid rabbitmq --init-groups env";
+            (user.split(' ').map(str::to_owned)).chain([
+                format!("HOME={HOME}"),
+                format!("PATH={prefix}/bin:{prefix}/sbin:/usr/bin:/bin"),
+                "RABBITMQ_CONF_ENV_FILE=/etc/rabbitmq/rabbitmq-env.conf".to_owned(),
+            ])
+        });
+        let export = ["rabbitmqctl", "-q", "export_definitions", "-"];
+        Vec::from_iter(own.chain(export.map(str::to_owned)))
     }
 }
 

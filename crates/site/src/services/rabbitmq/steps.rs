@@ -235,11 +235,13 @@ pub fn definitions(run: &Run<'_>, lead: &str) -> Result<()> {
                 &format!("set {}", names.join(", ")),
             ))
         },
-        || {
-            let document = missing()?.1.to_string();
-            run.execute(lead, &sh!(import_definitions, prefix(run), document))
-        },
+        || import(run, lead, &missing()?.1.to_string()),
     )
+}
+
+/// Adds the definitions in a JSON document.
+pub fn import(run: &Run<'_>, host: &str, document: &str) -> Result<()> {
+    run.execute(host, &sh!(import_definitions, prefix(run), document))
 }
 
 /// A quorum queue does not extend itself to a new broker, and keeps counting a departed one.

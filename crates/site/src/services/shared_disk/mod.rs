@@ -23,7 +23,7 @@ use settings::{device, reservation_key};
 
 /// The resources of the volume group and of the database.
 const VOLUME_GROUP: &str = "db-lvm";
-const DATABASE: &str = "db-mysql";
+pub const DATABASE: &str = "db-mysql";
 
 const MULTIPATH_UNIT: &str = "multipathd";
 const SBD_UNIT: &str = "quorate-sbd";

@@ -1,0 +1,237 @@
+//! The service that takes base backups, tests restores, removes what has expired and does the housekeeping. The cluster runs it on
+//! one server. What is due follows from the destination, so a move to another server neither repeats nor skips a job.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use quorate_status::backup::{Backup, Contents, Job, JobsReport};
+
+use crate::archive::Archive;
+use crate::catalog::{self, Catalog, Name};
+use crate::config::Config;
+use crate::{Error, Result, base, log, now_ms, plan, site, tool, verify};
+
+/// How often the destination is listed, and how often it is read although it lists the same, in its intervals.
+const LIST_INTERVALS: u32 = 4;
+const READ_INTERVALS: u32 = 60;
+/// The pause after a job's first failure. It doubles with each further one, up to an hour.
+const FIRST_PAUSE: Duration = Duration::from_secs(5);
+const PAUSE_MAX: Duration = Duration::from_secs(3600);
+const HOUSEKEEPING_EVERY_S: u32 = 86_400;
+const HOUSEKEEPING_LIMIT_S: u32 = 3600;
+
+struct Failed {
+    message: String,
+    at: Instant,
+    pause: Duration,
+}
+
+struct Runner<'a> {
+    config: &'a Config,
+    archive: Archive,
+    failures: BTreeMap<Job, Failed>,
+    contents: Option<Contents>,
+    /// The site's files when they were last saved, or when the service started.
+    site_version: Vec<u8>,
+}
+
+/// Runs for ever. `report` gets the state after each round.
+pub fn run(config: &Config, report: &dyn Fn(&JobsReport)) -> Result {
+    let mut runner = Runner {
+        config,
+        archive: Archive::open(&config.destination, &config.key_file)?,
+        failures: BTreeMap::new(),
+        contents: None,
+        site_version: Vec::new(),
+    };
+    let interval = runner.archive.store.interval();
+    loop {
+        let catalog = runner.archive.catalog();
+        runner.note(Job::Read, catalog.as_ref().map(drop).map_err(Error::clone));
+        runner.contents = catalog.as_ref().ok().map(contents).or(runner.contents);
+        report(&runner.report());
+        let Ok(catalog) = catalog else {
+            std::thread::sleep(interval * LIST_INTERVALS);
+            continue;
+        };
+        if !runner.work(&catalog) {
+            runner.wait_for_change(&catalog, interval);
+        }
+    }
+}
+
+fn contents(catalog: &Catalog) -> Contents {
+    let gap = plan::current_base(catalog)
+        .is_none()
+        .then(|| verify::gaps(catalog).pop());
+    Contents {
+        last_backup: catalog.bases().next_back().map(|base| Backup {
+            at_ms: base.finished_ms,
+            timeline: base.timeline,
+            gtid: base.gtid(base.last).to_string(),
+            node: base.host.clone(),
+            bytes: base.file.bytes,
+            took_ms: (base.finished_ms - base.began_ms).try_into().unwrap_or(0),
+        }),
+        restorable_from_ms: plan::spans(catalog).last().map(|span| span.from_ms),
+        last_test: catalog.jobs.proven.clone(),
+        test_failure: catalog.jobs.failure.as_ref().map(|it| it.reason.clone()),
+        damage: gap.flatten().or_else(|| catalog.damage.last().cloned()),
+    }
+}
+
+impl Runner<'_> {
+    fn report(&self) -> JobsReport {
+        let errors = self.failures.iter();
+        JobsReport {
+            at_ms: 0,
+            every_s: self.config.schedule.every_s,
+            test_every_s: self.config.schedule.test_every_s,
+            contents: self.contents.clone(),
+            errors: errors.map(|(job, it)| (*job, it.message.clone())).collect(),
+        }
+    }
+
+    fn note(&mut self, job: Job, result: Result) {
+        let before = self.failures.remove(&job);
+        if let Err(Error { message, .. }) = result {
+            if before.as_ref().is_none_or(|it| it.message != message) {
+                log(format!("{}: {message}.", job.failure()));
+            }
+            let pause = before.map_or(FIRST_PAUSE, |it| PAUSE_MAX.min(it.pause * 2));
+            let at = Instant::now();
+            self.failures.insert(job, Failed { message, at, pause });
+        }
+    }
+
+    /// Runs the first job that is due. Returns whether there was one.
+    fn work(&mut self, catalog: &Catalog) -> bool {
+        let (config, schedule, now) = (self.config, self.config.schedule, now_ms());
+        let expired = plan::expired(catalog, now - i64::from(schedule.retention_s) * 1000, now);
+        let reason = plan::backup_reason(catalog, schedule, now);
+        let (base, site_version) = (plan::current_base(catalog), site::version(config));
+        let saved_ms = catalog.site_files().pop();
+        let has_site = !config.site.paths.is_empty() || !config.site.exports.is_empty();
+        let is_site_due = site_version != self.site_version
+            || self.failures.contains_key(&Job::Site)
+            || base.is_some_and(|base| saved_ms < Some(base.began_ms));
+        let is_housekeeping_due = (catalog.jobs.housekeeping_ms)
+            .is_none_or(|at| plan::has_passed(HOUSEKEEPING_EVERY_S, schedule.offset_s, at, now));
+        // The retention comes first: it may free the space that a backup needs.
+        let jobs = [
+            (Job::Retention, !expired.is_empty()),
+            (Job::Backup, reason.is_some()),
+            (Job::Site, base.is_some() && has_site && is_site_due),
+            (Job::Test, plan::is_test_due(catalog, schedule, now)),
+            (
+                Job::Housekeeping,
+                base.is_some() && !config.housekeeping.is_empty() && is_housekeeping_due,
+            ),
+        ];
+        for (job, _) in jobs.iter().filter(|(_, is_due)| !is_due) {
+            self.failures.remove(job);
+        }
+        let may_run = |job: &Job| {
+            self.failures
+                .get(job)
+                .is_none_or(|it| it.at.elapsed() >= it.pause)
+        };
+        let Some((job, _)) = jobs
+            .into_iter()
+            .find(|(job, is_due)| *is_due && may_run(job))
+        else {
+            return false;
+        };
+        let result = match job {
+            Job::Backup => self.backup(reason.unwrap_or_default()),
+            Job::Site => self.save_site(site_version),
+            Job::Test => self.test(),
+            Job::Housekeeping => self.housekeeping(),
+            Job::Retention | Job::Read => self.remove(&expired),
+        };
+        self.note(job, result);
+        true
+    }
+
+    /// A store that ignores the request must not keep the other jobs from running.
+    fn remove(&self, names: &[String]) -> Result {
+        self.archive.store.remove(names)?;
+        let files = self.archive.list()?;
+        match names.iter().find(|name| files.contains_key(*name)) {
+            Some(name) => Err(Error::failed(format!("the destination still has {name}"))),
+            None => Ok(()),
+        }
+    }
+
+    fn backup(&self, reason: &str) -> Result {
+        log(format!("Taking a base backup, because {reason}."));
+        let base = base::take(self.config, &self.archive, &|_| {})?;
+        log(format!(
+            "Stored {} at {}.",
+            base.data(),
+            base.gtid(base.last)
+        ));
+        Ok(())
+    }
+
+    fn save_site(&mut self, version: Vec<u8>) -> Result {
+        let failures = site::save(self.config, &self.archive)?;
+        self.site_version = version;
+        failures.first().map_or(Ok(()), |it| Err(Error::failed(it)))
+    }
+
+    fn test(&self) -> Result {
+        let test = verify::restore_test(self.config, &self.archive, &|_| {})?;
+        log(format!(
+            "A restore to {} took {} ms, and its {} tables equal the live ones.",
+            test.gtid, test.restore_ms, test.tables
+        ));
+        Ok(())
+    }
+
+    fn housekeeping(&self) -> Result {
+        for (name, words) in &self.config.housekeeping {
+            tool::output(&mut site::limited(HOUSEKEEPING_LIMIT_S, words)).map_err(|error| {
+                Error::failed(format!(
+                    "{name}: {}",
+                    error.message.replacen("timeout", "the command", 1)
+                ))
+            })?;
+            log(format!("Housekeeping done: {name}."));
+        }
+        let mut jobs = self.archive.catalog()?.jobs;
+        jobs.housekeeping_ms = Some(now_ms());
+        self.archive.put_json(&Name::Jobs, &jobs)
+    }
+
+    /// Returns when the destination has other files than new logs, when a failed job may run again, or after some time.
+    fn wait_for_change(&self, catalog: &Catalog, interval: Duration) {
+        let outline = |files: &crate::store::Listing| {
+            let names =
+                catalog::names(files).filter(|it| !matches!(it, Name::Log(..) | Name::Partial(..)));
+            (
+                Vec::from_iter(names),
+                files.get(&Name::Jobs.to_string()).copied(),
+            )
+        };
+        let pauses = self
+            .failures
+            .values()
+            .map(|it| it.pause.saturating_sub(it.at.elapsed()));
+        let period = Duration::from_secs(self.config.schedule.every_s.into());
+        let limit = pauses.fold(period.min(interval * READ_INTERVALS), Duration::min);
+        let (began, known) = (Instant::now(), outline(&catalog.files));
+        loop {
+            std::thread::sleep(interval * LIST_INTERVALS);
+            if began.elapsed() >= limit
+                || self
+                    .archive
+                    .list()
+                    .ok()
+                    .is_none_or(|it| outline(&it) != known)
+            {
+                return;
+            }
+        }
+    }
+}

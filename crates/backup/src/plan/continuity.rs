@@ -1,0 +1,135 @@
+//! Whether a server's binary log continues the archive.
+//!
+//! Consecutive transactions need not have consecutive numbers: with Galera, a schema change that fails uses one up. A running server
+//! logs all that it commits, so such a hole is accepted. After a start it is a gap, because the server may have lost or replaced logs.
+
+use crate::binlog::{Gtid, Item};
+use crate::catalog::Head;
+
+/// Each timeline begins at a multiple of this, so a GTID never has two meanings.
+const TIMELINE_STEP: u64 = 1_000_000_000;
+
+/// The number of a new timeline's first transaction, given the highest one that the server or the archive has had.
+pub fn first_number(highest: u64) -> u64 {
+    (highest / TIMELINE_STEP + 1).saturating_mul(TIMELINE_STEP)
+}
+
+/// What to do with an item of the log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Verdict {
+    /// The archive has it, or does not need it.
+    Skip,
+    /// It is the archive's next transaction.
+    Take,
+    /// The timeline cannot continue from this server, for this reason.
+    Gap(String),
+}
+
+/// Follows a server's log from a file that begins before the archive's end.
+#[derive(Debug, Clone)]
+pub struct Continuity {
+    /// The archive's last transaction.
+    last: Gtid,
+    /// Its fingerprint; `None` if it is the first one of a new timeline, and is not archived yet.
+    fingerprint: Option<u32>,
+    /// Other domains have writes that Galera does not replicate.
+    ignores_other_domains: bool,
+    /// The log has reached `last`.
+    is_located: bool,
+    /// The server has started since its last transaction.
+    has_started: bool,
+}
+
+impl Continuity {
+    /// For a timeline with this head. One whose `last` is below its `first` has no log yet.
+    pub fn new(head: &Head) -> Self {
+        Self {
+            last: head.gtid(head.last.max(head.first)),
+            fingerprint: (head.last >= head.first).then_some(head.fingerprint),
+            ignores_other_domains: !head.origin.is_empty(),
+            is_located: false,
+            has_started: false,
+        }
+    }
+
+    /// The number that a file's beginning must be below, for the file to have the archive's last transaction.
+    pub fn wanted(&self) -> u64 {
+        self.last.number
+    }
+
+    /// The number of the last transaction before a file.
+    pub fn before(&self, list: &[Gtid]) -> u64 {
+        let own = list.iter().filter(|it| it.domain == self.last.domain);
+        own.map(|it| it.number).max().unwrap_or(0)
+    }
+
+    /// Judges the next item.
+    pub fn judge(&mut self, item: &Item) -> Verdict {
+        let last = self.last;
+        let lacks = || {
+            Verdict::Gap(format!(
+                "the server's binary log lacks the transactions after {last}"
+            ))
+        };
+        let differs = || {
+            Verdict::Gap(format!(
+                "the server's history differs from the archive at {last}"
+            ))
+        };
+        let transaction = match item {
+            Item::Transaction(transaction) => transaction,
+            Item::Format(has_started) => {
+                self.has_started |= has_started;
+                return Verdict::Skip;
+            }
+            Item::Before(list) if self.before(list) > last.number => return lacks(),
+            // After a state transfer, only the number is left to compare.
+            Item::Before(list) => {
+                self.is_located |= self.before(list) == last.number && self.fingerprint.is_some();
+                return Verdict::Skip;
+            }
+            Item::Incident if self.is_located => {
+                return Verdict::Gap(format!("the server could not log a change after {last}"));
+            }
+            Item::Incident => return Verdict::Skip,
+        };
+        let gtid = transaction.gtid;
+        if gtid.domain != last.domain {
+            return match self.ignores_other_domains || !self.is_located {
+                true => Verdict::Skip,
+                false => Verdict::Gap(format!(
+                    "the transaction {gtid} is in another domain than {last}"
+                )),
+            };
+        }
+        let has_started = std::mem::take(&mut self.has_started);
+        if !self.is_located {
+            self.is_located = gtid.number == last.number;
+            match self.fingerprint {
+                _ if gtid.number < last.number => return Verdict::Skip,
+                None if self.is_located => {}
+                Some(it) if self.is_located && it == transaction.fingerprint => {
+                    return Verdict::Skip;
+                }
+                _ => return differs(),
+            }
+        } else if gtid.number <= last.number {
+            return differs();
+        } else if has_started && gtid.number != last.number + 1 {
+            return lacks();
+        }
+        (self.last, self.fingerprint) = (gtid, Some(transaction.fingerprint));
+        Verdict::Take
+    }
+
+    /// Judges the end of the log of a server that has applied all of the cluster's transactions.
+    pub fn judge_end(&self) -> Verdict {
+        match self.is_located {
+            true => Verdict::Skip,
+            false => Verdict::Gap(format!(
+                "the server does not have the archived transaction {}",
+                self.last
+            )),
+        }
+    }
+}

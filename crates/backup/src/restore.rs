@@ -1,0 +1,397 @@
+//! Builds a data directory from a base backup and the logs after it, and puts it in the place of a stopped server's.
+
+use std::io::{BufWriter, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use crate::archive::Archive;
+use crate::binlog::{Gtid, MAGIC, Transaction};
+use crate::catalog::{Base, Catalog, Log, stamp};
+use crate::config::Config;
+use crate::plan::{self, Target};
+use crate::scratch::{self, Scratch, USER};
+use crate::tool::{self, Tool};
+use crate::{Error, ErrorKind, Progress, Result, cannot, disk, now_ms, size};
+
+/// How many of the transactions after the target are named.
+const PREVIEW_COUNT: usize = 5;
+/// What a scratch server needs beside the data: its redo log and its temporary tablespace.
+const OVERHEAD_BYTES: u64 = 128 << 20;
+/// A replay checks the free space after this much.
+const CHECK_BYTES: u64 = 4 << 20;
+
+/// A target as a transaction.
+#[derive(Debug, Clone)]
+pub struct Point {
+    /// Where the restore begins.
+    pub base: Base,
+    /// The number of its last transaction.
+    pub last: u64,
+    /// How many transactions are replayed.
+    pub count: u64,
+    /// The last one of them.
+    pub kept: Option<Transaction>,
+    /// The first ones that are left out, as far as they can be read.
+    pub following: Vec<Transaction>,
+}
+
+impl Point {
+    /// Reads and authenticates the logs up to the target.
+    pub fn find(
+        archive: &Archive,
+        catalog: &Catalog,
+        target: Target,
+        base: Option<&str>,
+        progress: Progress<'_>,
+    ) -> Result<Self> {
+        let plan::Choice { base, limit } = plan::choose(catalog, target, base)?;
+        let (mut kept, mut count) = (None::<Transaction>, 0);
+        let range = Log {
+            after: base.last,
+            last: limit,
+        };
+        archive.scan(base.timeline, range, |transaction| {
+            let is_included = target.includes(&transaction);
+            if is_included {
+                if count % 1000 == 0 {
+                    progress(&format!("checking the logs: at {}", transaction.gtid));
+                }
+                (kept, count) = (Some(transaction), count + 1);
+            }
+            is_included
+        })?;
+        let after = kept.as_ref().map_or(base.last, |it| it.gtid.number);
+        let (last, mut following) = (
+            plan::last_known(&catalog.timelines[&base.timeline]),
+            Vec::new(),
+        );
+        // The restore does not need these.
+        let _ = archive.scan(base.timeline, Log { after, last }, |transaction| {
+            following.push(transaction);
+            following.len() < PREVIEW_COUNT
+        });
+        Ok(Self {
+            base,
+            last: after,
+            count,
+            kept,
+            following,
+        })
+    }
+
+    /// The last transaction.
+    pub fn gtid(&self) -> Gtid {
+        self.base.gtid(self.last)
+    }
+}
+
+/// A directory that is removed unless it is kept.
+pub struct Restored {
+    directory: PathBuf,
+    /// The directory existed before, so only its content is removed.
+    existed: bool,
+    is_kept: bool,
+}
+
+impl Drop for Restored {
+    fn drop(&mut self) {
+        if !self.is_kept {
+            let depth = if self.existed { "1" } else { "0" };
+            let mut find = tool::command(&["find"]);
+            let _ = tool::output(find.arg(&self.directory).args([
+                "-mindepth",
+                depth,
+                "!",
+                "-name",
+                "lost+found",
+                "-delete",
+            ]));
+        }
+    }
+}
+
+/// The entries of a directory, apart from the file system's own.
+fn entries(directory: &Path) -> Result<Vec<PathBuf>> {
+    let all = std::fs::read_dir(directory).and_then(Iterator::collect::<std::io::Result<Vec<_>>>);
+    let paths = all
+        .map_err(cannot("list", directory))?
+        .into_iter()
+        .map(|it| it.path());
+    Ok(paths.filter(|path| !path.ends_with("lost+found")).collect())
+}
+
+/// A path with something appended to its last part.
+fn beside(directory: &Path, suffix: &str) -> PathBuf {
+    let mut path = directory.components().as_path().as_os_str().to_owned();
+    path.push(suffix);
+    path.into()
+}
+
+/// The series of a version, such as `10.11`.
+fn series(version: &str) -> Option<String> {
+    let is_version =
+        |word: &&str| word.contains("MariaDB") && word.starts_with(|it: char| it.is_ascii_digit());
+    let mut parts = version.split_whitespace().find(is_version)?.split('.');
+    Some(format!("{}.{}", parts.next()?, parts.next()?))
+}
+
+/// Another series may fail to apply the redo log, or apply it wrongly.
+fn check_version(base: &Base) -> Result {
+    let installed = Tool::spawn(&mut tool::command(&[
+        "mariadb-backup",
+        "--no-defaults",
+        "--version",
+    ]))?
+    .finish()?;
+    match series(&installed).zip(series(&base.version)) {
+        Some((installed, needed)) if installed != needed => Err(Error::failed(format!(
+            "the backup is from MariaDB {needed}, and this host has {installed}"
+        ))
+        .help(format!("restore it on a host with MariaDB {needed}"))),
+        _ => Ok(()),
+    }
+}
+
+impl Restored {
+    /// Restores into a directory that is new or empty, leaves a server running there, and returns its socket.
+    pub fn serve(
+        archive: &Archive,
+        point: &Point,
+        directory: &Path,
+        progress: Progress<'_>,
+    ) -> Result<PathBuf> {
+        let mut restored = Self::unpack(archive, point, directory, progress)?;
+        // The replay has a server of its own, so an interruption leaves none that has only a part of the data.
+        if point.count > 0 {
+            restored.replay(archive, point, progress)?.stop()?;
+        }
+        let socket = Scratch::start(&restored.directory, &point.base, true)?.detach()?;
+        restored.is_kept = true;
+        Ok(socket)
+    }
+
+    /// Starts a server on the base backup, and applies the logs.
+    pub(crate) fn replay(
+        &self,
+        archive: &Archive,
+        point: &Point,
+        progress: Progress<'_>,
+    ) -> Result<Scratch> {
+        progress("starting a scratch server");
+        let scratch = Scratch::start(&self.directory, &point.base, false)?;
+        if point.count > 0 {
+            apply_logs(archive, point, &self.directory, progress)?;
+        }
+        Ok(scratch)
+    }
+
+    /// Extracts and prepares the base backup in a directory that is new or empty.
+    pub(crate) fn unpack(
+        archive: &Archive,
+        point: &Point,
+        directory: &Path,
+        progress: Progress<'_>,
+    ) -> Result<Self> {
+        let (base, existed) = (&point.base, directory.exists());
+        let directory = std::path::absolute(directory).map_err(cannot("find", directory))?;
+        scratch::socket(&directory)?;
+        if existed && !entries(&directory)?.is_empty() {
+            return Err(
+                Error::failed(format!("{} is not empty", directory.display()))
+                    .help("name a new or empty directory"),
+            );
+        }
+        check_version(base)?;
+        std::fs::create_dir_all(&directory).map_err(cannot("create", &directory))?;
+        let restored = Self {
+            directory,
+            existed,
+            is_kept: false,
+        };
+        let directory = &restored.directory;
+        std::fs::set_permissions(directory, PermissionsExt::from_mode(0o700))
+            .map_err(cannot("change", directory))?;
+        disk::require_room(directory, base.data_bytes + OVERHEAD_BYTES)?;
+        extract(archive, base, directory, progress)?;
+        progress("preparing the base backup");
+        let target = format!("--target-dir={}", directory.display());
+        tool::output(&mut tool::command(&[
+            "mariadb-backup",
+            "--no-defaults",
+            "--prepare",
+            &target,
+            &format!("--tmpdir={}", directory.display()),
+        ]))?;
+        tool::output(tool::command(&["chown", "-R", &format!("{USER}:")]).arg(directory))?;
+        Ok(restored)
+    }
+
+    /// Builds the files of a cleanly stopped server beside the data directory. The lock must be held until they are installed.
+    pub fn build_beside(
+        config: &Config,
+        archive: &Archive,
+        point: &Point,
+        progress: Progress<'_>,
+    ) -> Result<(Self, std::fs::File)> {
+        let lock = disk::lock(&config.work_directory, "restore")?;
+        let directory = beside(&config.database.directory, ".restore");
+        disk::remove_directory(&directory)?;
+        let restored = Self::unpack(archive, point, &directory, progress)?;
+        restored.replay(archive, point, progress)?.stop()?;
+        // On another file system, the files are copied when they are installed, and the present ones are copied here.
+        let device = |path: &Path| {
+            path.metadata()
+                .ok()
+                .map(|it| std::os::unix::fs::MetadataExt::dev(&it))
+        };
+        if device(&config.database.directory).is_some_and(|it| Some(it) != device(&directory)) {
+            let (total, free) = disk::space(&config.database.directory)?;
+            disk::require_room(&directory, total.saturating_sub(free))?;
+        }
+        Ok((restored, lock))
+    }
+
+    /// Replaces the content of the data directory of a stopped server, and returns where the former content is, if it had any.
+    ///
+    /// The system database leaves first and arrives last, so an interruption leaves nothing that a server would start on.
+    pub fn install(self, data: &Path) -> Result<Option<PathBuf>> {
+        for path in entries(&self.directory)?.iter().filter(|it| it.is_file()) {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            let is_of_backup = ["backup-my.cnf", "xtrabackup_", "mariadb_backup_"]
+                .iter()
+                .any(|it| name.starts_with(it));
+            if is_of_backup || scratch::FILES.contains(&&*name) {
+                std::fs::remove_file(path).map_err(cannot("remove", path))?;
+            }
+        }
+        let flush = |path: &Path| tool::output(tool::command(&["sync", "-f"]).arg(path)).map(drop);
+        let move_into = |paths: &[PathBuf], target: &Path| {
+            for path in paths {
+                tool::output(tool::command(&["mv", "-t"]).arg(target).arg(path))?;
+            }
+            flush(target)
+        };
+        let is_system = |path: &PathBuf| path.ends_with("mysql") || path.ends_with("grastate.dat");
+        let create = |path: &Path, mode| {
+            tool::output(
+                tool::command(&["install", "-d", "-o", USER, "-g", USER, "-m", mode]).arg(path),
+            )
+        };
+        if !data.exists() {
+            create(data, "755")?;
+        }
+        let (first, rest): (Vec<_>, Vec<_>) = entries(data)?.into_iter().partition(is_system);
+        let aside = beside(data, &format!(".before-restore.{}", stamp(now_ms())));
+        let aside = (first.len() + rest.len() > 0).then_some(aside);
+        if let Some(aside) = &aside {
+            create(aside, "700")?;
+            move_into(&first, aside)?;
+            move_into(&rest, aside)?;
+        }
+        let (last, rest): (Vec<_>, Vec<_>) =
+            entries(&self.directory)?.into_iter().partition(is_system);
+        move_into(&rest, data)?;
+        move_into(&last, data)?;
+        Ok(aside)
+    }
+}
+
+fn extract(archive: &Archive, base: &Base, directory: &Path, progress: Progress<'_>) -> Result {
+    let count = |bytes| {
+        progress(&format!(
+            "unpacking the base backup: {} of {}",
+            size(bytes),
+            size(base.file.bytes)
+        ))
+    };
+    archive.get_data(base, &count, |output| {
+        let mut expand = Tool::filter(&["zstd", "--decompress", "--quiet"], output)?;
+        let extract = Tool::spawn(
+            tool::command(&["mbstream", "-x", "-C"])
+                .arg(directory)
+                .stdin(expand.stdout()),
+        )?;
+        extract.finish()?;
+        expand.finish().map(drop)
+    })
+}
+
+/// Sends the transactions to the scratch server through `mariadb-binlog`, as one log.
+fn apply_logs(
+    archive: &Archive,
+    point: &Point,
+    directory: &Path,
+    progress: Progress<'_>,
+) -> Result {
+    let socket = format!("--socket={}", scratch::socket(directory)?.display());
+    let mut decode = Tool::filter(&["mariadb-binlog", "--no-defaults", "-"], Stdio::piped())?;
+    let client = [
+        "mariadb",
+        "--no-defaults",
+        "--user=root",
+        "--binary-mode",
+        "--max-allowed-packet=1G",
+        "--skip-reconnect",
+        &socket,
+    ];
+    let apply = Tool::spawn(tool::command(&client).stdin(decode.stdout()))?;
+    let mut input = BufWriter::with_capacity(1 << 16, decode.stdin());
+    let (mut known_format, mut unchecked, mut is_refused, mut count) = (Vec::new(), 0, false, 0);
+    let mut send = |_: &Transaction, format: &[u8], event: &[u8]| {
+        let mut write = |bytes: &[u8]| {
+            input
+                .write_all(bytes)
+                .inspect_err(|_| is_refused = true)
+                .map_err(Error::failed)
+        };
+        if known_format.is_empty() {
+            write(MAGIC)?;
+        }
+        if known_format != format {
+            known_format = format.to_vec();
+            write(format)?;
+        }
+        unchecked += event.len() as u64;
+        if unchecked >= CHECK_BYTES {
+            unchecked = 0;
+            disk::require_room(directory, 0)?;
+        }
+        write(event)
+    };
+    let range = Log {
+        after: point.base.last,
+        last: point.last,
+    };
+    let sent =
+        archive.read_transactions(point.base.timeline, range, &mut send, &mut |transaction| {
+            count += u64::from(transaction.gtid.number <= point.last);
+            if count % 100 == 1 {
+                progress(&format!(
+                    "replaying the logs: {count} of {} transactions",
+                    point.count
+                ));
+            }
+            true
+        });
+    if !is_refused {
+        sent.clone()?;
+    }
+    let flushed = input.flush().map_err(Error::failed);
+    drop(input);
+    apply
+        .finish()
+        .and_then(|_| decode.finish())
+        .map_err(|error| {
+            Error::new(
+                ErrorKind::Damaged,
+                format!("the logs do not apply to the base backup: {error}"),
+            )
+            .help("choose an earlier point, or another --base from `quorate database list`")
+        })?;
+    sent.and(flushed)?;
+    match count == point.count {
+        true => Ok(()),
+        false => Err(Error::damaged("the logs have changed during the restore")),
+    }
+}

@@ -1,0 +1,197 @@
+//! `quorate database backup|list|verify|restore`.
+
+mod list;
+mod replace;
+mod restore;
+mod service;
+
+use std::path::{Path, PathBuf};
+
+use quorate_backup::archive::Archive;
+use quorate_backup::catalog::stamp;
+use quorate_backup::config::{self, Config, Destination};
+use quorate_backup::{ErrorKind, base, site, size, verify};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use serde_json::json;
+
+use crate::cli::ticker::Ticker;
+pub use restore::portable_target;
+
+/// Arguments.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// The backup settings of this host, as written by `quorate up`.
+    #[arg(long, global = true, value_name = "FILE", default_value = config::CONFIG)]
+    config: PathBuf,
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Action {
+    /// Take a base backup of this host's server now.
+    Backup,
+    /// Show the spans of time that can be restored, and the base backups.
+    List(list::Args),
+    /// Read and authenticate every file of the backups.
+    Verify {
+        /// Also restore the present into a scratch directory, and compare it with the live data.
+        #[arg(long, conflicts_with = "from")]
+        restore: bool,
+        #[command(flatten)]
+        source: Source,
+    },
+    /// Restore the database to a time or a transaction, in place or into a directory.
+    Restore(restore::Args),
+    /// Run one of the backup services in the foreground.
+    #[command(hide = true)]
+    Run {
+        #[arg(value_enum)]
+        service: service::Service,
+    },
+}
+
+/// Where to read backups, if not at the site's destination.
+#[derive(Debug, clap::Args)]
+struct Source {
+    /// Read this copy of a destination. With --key-file, the host need not belong to a site.
+    #[arg(long, value_name = "DIRECTORY")]
+    from: Option<PathBuf>,
+    /// A file with the value of `backup.key` from the secrets file.
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+}
+
+impl Source {
+    fn open(&self, config: &Path) -> Result<Archive> {
+        let copy = self
+            .from
+            .clone()
+            .map(|path| Destination::Directory { path });
+        let (destination, key_file) = match (copy, self.key_file.clone()) {
+            (Some(destination), Some(key_file)) => (destination, key_file),
+            (copy, key_file) => {
+                let own = read_config(config)?;
+                (
+                    copy.unwrap_or(own.destination),
+                    key_file.unwrap_or(own.key_file),
+                )
+            }
+        };
+        Archive::open(&destination, &key_file).map_err(failed)
+    }
+}
+
+fn failed(error: quorate_backup::Error) -> Error {
+    let code = match error.kind {
+        ErrorKind::Damaged => ErrorCode::InvalidFile,
+        ErrorKind::WrongKey => ErrorCode::Credentials,
+        ErrorKind::NotCovered => ErrorCode::NoBackup,
+        ErrorKind::Failed => ErrorCode::ProgramFailed,
+    };
+    Error::new(code, error.message, error.help)
+}
+
+fn read_config(path: &Path) -> Result<Config> {
+    if path.try_exists().is_ok_and(|exists| !exists) {
+        return Err(Error::new(
+            ErrorCode::NoBackup,
+            format!("this host has no backup settings ({})", path.display()),
+            "run this on a database server of a site with [backup]; elsewhere, pass --from and --key-file",
+        ));
+    }
+    config::read(path).map_err(failed)
+}
+
+/// Runs a long step, and shows its stages.
+fn with_progress<T>(
+    step: impl FnOnce(quorate_backup::Progress<'_>) -> quorate_backup::Result<T>,
+) -> Result<T> {
+    let ticker = Ticker::start("reading the destination");
+    step(&|stage| ticker.stage(stage)).map_err(failed)
+}
+
+/// Runs it.
+pub fn run(args: Args, context: &Context) -> Result {
+    if context.remote.is_some() {
+        let help = "log in to a database server, and run it there";
+        return Err(Error::new(
+            ErrorCode::Usage,
+            "`quorate database` does not work with --remote",
+            help,
+        )
+        .exit(Exit::Usage));
+    }
+    match args.action {
+        Action::Backup => backup(&read_config(&args.config)?, context),
+        Action::List(list) => list::run(&list, &args.config, context),
+        Action::Verify { restore, source } => {
+            let live = restore.then(|| read_config(&args.config)).transpose()?;
+            check(&source.open(&args.config)?, live.as_ref(), context)
+        }
+        Action::Restore(restore) => restore::run(&restore, &args.config, context),
+        Action::Run { service } => service::run(service, &args.config, context),
+    }
+}
+
+fn backup(config: &Config, context: &Context) -> Result {
+    let archive = Archive::open(&config.destination, &config.key_file).map_err(failed)?;
+    let base = with_progress(|progress| base::take(config, &archive, progress))?;
+    for failure in site::save(config, &archive).unwrap_or_else(|error| vec![error.message]) {
+        eprintln!("warning: the site's files were not saved completely: {failure}");
+    }
+    if context.json {
+        println!("{}", list::base_json(&base));
+        return Ok(Exit::Done);
+    }
+    println!(
+        "Stored the base backup {} at {}: {} in {:.1} s.",
+        stamp(base.began_ms),
+        base.gtid(base.last),
+        size(base.file.bytes),
+        (base.finished_ms - base.began_ms) as f64 / 1000.0
+    );
+    Ok(Exit::Done)
+}
+
+fn check(archive: &Archive, live: Option<&Config>, context: &Context) -> Result {
+    let catalog = with_progress(|_| archive.catalog())?;
+    let mut problems = with_progress(|progress| verify::files(archive, &catalog, progress))?;
+    if catalog.bases().next().is_none() {
+        problems.push("the destination has no base backup".to_owned());
+    }
+    if problems.is_empty() {
+        let bytes = catalog.files.values().sum();
+        context.note(&format!(
+            "All {} files ({}) are intact, and no log is missing.",
+            catalog.files.len(),
+            size(bytes)
+        ));
+    }
+    for problem in &problems {
+        context.note(&format!("PROBLEM: {problem}"));
+    }
+    let test = live
+        .map(|config| with_progress(|progress| verify::restore_test(config, archive, progress)));
+    let test = test.transpose()?;
+    if let Some(test) = &test {
+        context.note(&format!(
+            "A restore to {} took {:.1} s. Its {} tables equal the live ones.",
+            test.gtid,
+            test.restore_ms as f64 / 1000.0,
+            test.tables
+        ));
+    }
+    if context.json {
+        println!(
+            "{}",
+            json!({"files": catalog.files.len(), "problems": problems, "test": test})
+        );
+    }
+    Ok(if problems.is_empty() {
+        Exit::Done
+    } else {
+        Exit::Attention
+    })
+}

@@ -1,0 +1,109 @@
+//! `quorate database run`: the backup services, and their reports to the cluster.
+
+use std::path::Path;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::time::{Duration, Instant};
+
+use quorate_backup::{archiver, config, guard, jobs, now_ms, store};
+use quorate_client::connection::{self, Client};
+use quorate_client::context::Context;
+use quorate_client::error::{Exit, Result};
+use quorate_core::api::admin::{Access, Lifetime, Request};
+use quorate_status::backup::{ARCHIVE_ATTRIBUTE, ArchiveReport, JOBS_ATTRIBUTE, JobsReport};
+use serde_json::json;
+
+use super::{failed, read_config};
+
+/// How often the archive's progress is written to the cluster's log. Other changes are written at once.
+const PROGRESS_EVERY: Duration = Duration::from_secs(10);
+const RETRY_EVERY: Duration = Duration::from_secs(2);
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+pub enum Service {
+    /// Archive the binary log.
+    Archive,
+    /// Run the scheduled jobs.
+    Jobs,
+    /// Keep binary logs from filling the disk.
+    Guard,
+    /// Serve the destination's directory.
+    Store,
+}
+
+/// A report, and the part of it whose change must be published at once.
+struct Report {
+    text: String,
+    essence: String,
+}
+
+pub fn run(service: Service, path: &Path, context: &Context) -> Result {
+    let publisher = |attribute, lifetime| {
+        let ((sender, reports), context) = (mpsc::channel(), context.clone());
+        std::thread::spawn(move || publish(&reports, attribute, lifetime, &context));
+        move |text, essence| drop(sender.send(Report { text, essence }))
+    };
+    let ended = match service {
+        Service::Store => config::read(path).and_then(|it| store::serve(&it)),
+        Service::Guard => guard::run(&read_config(path)?),
+        Service::Archive => {
+            let send = publisher(ARCHIVE_ATTRIBUTE, Lifetime::Private);
+            archiver::run(&read_config(path)?, &|it: &ArchiveReport| {
+                send(
+                    json!(it).to_string(),
+                    json!([it.timeline, it.error]).to_string(),
+                );
+            })
+        }
+        Service::Jobs => {
+            let send = publisher(JOBS_ATTRIBUTE, Lifetime::Forever);
+            jobs::run(&read_config(path)?, &|it| {
+                let dated = JobsReport {
+                    at_ms: now_ms(),
+                    ..it.clone()
+                };
+                send(json!(dated).to_string(), json!(it).to_string());
+            })
+        }
+    };
+    ended.map(|()| Exit::Done).map_err(failed)
+}
+
+/// A daemon that is unreachable or has no quorum must not hold up the backups, so this has its own thread.
+fn publish(reports: &Receiver<Report>, attribute: &str, lifetime: Lifetime, context: &Context) {
+    let set = |value: &str| -> Result<()> {
+        let node = connection::node_or_own(context, None)?;
+        let mut client = Client::connect(context)?;
+        client.timeout(Some(PROGRESS_EVERY));
+        let request = Request::Attribute {
+            who: format!("agent@{node}"),
+            node,
+            name: attribute.to_owned(),
+            access: Access::Set(value.to_owned()),
+            lifetime,
+        };
+        client.ask(&request).map(drop)
+    };
+    let (mut pending, mut published) = (None, None::<(String, Instant)>);
+    loop {
+        match reports.recv_timeout(RETRY_EVERY) {
+            Ok(report) => pending = reports.try_iter().last().or(Some(report)),
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => return,
+        }
+        let is_due = |report: &&Report| {
+            published.as_ref().is_none_or(|(essence, at)| {
+                *essence != report.essence
+                    || lifetime == Lifetime::Private && at.elapsed() >= PROGRESS_EVERY
+            })
+        };
+        if pending
+            .as_ref()
+            .filter(is_due)
+            .is_some_and(|it| set(&it.text).is_ok())
+        {
+            published = pending.take().map(|it| (it.essence, Instant::now()));
+            // An error whose text keeps changing must not flood the cluster's log.
+            std::thread::sleep(RETRY_EVERY);
+        }
+    }
+}

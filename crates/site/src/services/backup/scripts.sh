@@ -1,0 +1,44 @@
+# shellcheck shell=dash
+
+# is_backup_unit_current UNIT MARK
+is_backup_unit_current() {
+    ! is_marked "$2" && is_enabled_and_active "$1"
+}
+
+start_backup_unit() {
+    systemctl -q enable "$1"
+    systemctl restart "$1"
+    unmark "$2"
+}
+
+is_backup_unit_off() {
+    ! systemctl -q is-enabled "$1" && ! systemctl -q is-active "$1"
+}
+
+# explain_backup_error COMMAND...: after a failure, lists the backups again for a message in plain text.
+explain_backup_error() {
+    local output
+    output=$("$@") || { quorate database list; exit 1; }
+    printf %s "$output"
+}
+
+# install_saved_keys SAVED MARK DIRECTORY...: sets the mark if the lost site had Keystone's keys.
+install_saved_keys() {
+    local saved="$1" name="$2" directory
+    shift 2
+    for directory; do
+        has_content "$saved$directory" || return 0
+    done
+    for directory; do
+        set_aside "$directory"
+        mkdir -p "$directory"
+        cp -a "$saved$directory/." "$directory"
+        sync -f "$directory"
+    done
+    mark "$name"
+}
+
+# The first backup of a large database takes long.
+has_no_failed_backup() {
+    ! quorate --json status | grep -q -e backup-failed -e backup-destination -e backup-archive-behind
+}

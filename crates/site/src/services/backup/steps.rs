@@ -1,0 +1,204 @@
+//! The steps of backups: the hosts' own services, rebuilding a lost site, and the first backup.
+
+use super::{
+    ARCHIVE, BROKER_EXPORT, CLUSTER_EXPORT, GUARD, JOBS, KEY_FILE, KEY_SECRET, KEYSTONE_KEYS,
+    STORE, Settings, database_hosts,
+};
+use crate::file::Kind;
+use crate::host::{cmd, sh};
+use crate::services::{galera, keystone, rabbitmq};
+use crate::steps::restart::Unit;
+use crate::steps::{Change, Run, Step, insist, items, mark, require};
+use crate::{Problem, Result};
+
+const SCRIPTS: &str = include_str!("scripts.sh");
+
+/// The mark of the controller on which `up --restore` has restored the database.
+const RESTORED: &str = "backup.restored";
+/// Its mark until the brokers have their definitions too.
+const REBUILDING: &str = "backup.rebuilding";
+
+/// Where the site's files are unpacked.
+fn saved_files(settings: &Settings) -> String {
+    format!("{}/restored-site", settings.work_directory)
+}
+
+fn has_database(run: &Run<'_>) -> Result<bool> {
+    Ok(run
+        .marked(&run.site.controllers(), galera::PREPARED)?
+        .is_some())
+}
+
+/// A deleted line in the secrets file gets a new value, with which the existing backups could not be read.
+pub fn inspect(run: &Run<'_>) -> Result<()> {
+    let keys = Vec::from_iter(run.secrets.get(KEY_SECRET).split(' '));
+    run.each(&database_hosts(run.site), |host| {
+        let present = run.sh(host, &cmd!["read_if_present", KEY_FILE])?;
+        insist(
+            present.is_empty() || present.lines().any(|key| keys.contains(&key)),
+            format!(
+                "{host}: `{KEY_SECRET}` lacks the key that the existing backups are encrypted to"
+            ),
+            &format!(
+                "add the key from {KEY_FILE} on {host} to the secret, after the new key and a space"
+            ),
+        )
+    })?;
+    let is_own_rebuild =
+        || Ok::<_, Problem>(run.marked(&run.site.controllers(), REBUILDING)?.is_some());
+    insist(
+        run.restores.is_none() || !has_database(run)? || is_own_rebuild()?,
+        "--restore is for new hosts, and this site has a database",
+        "run `quorate up` without it; `quorate database restore` on a controller restores a running site",
+    )
+}
+
+/// Runs the guard and the store where `settings` need them, and nowhere else.
+pub fn host_services(run: &Run<'_>, settings: Option<&Settings>) -> Result<()> {
+    let site = run.site;
+    let on_host = |host: &str| {
+        let store = settings.filter(|it| it.host(site) == Some(host));
+        if let Some(Settings { destination, .. }) = store {
+            let create = cmd!["install", "-d", "-m", "700", destination];
+            let step = Step::new(host, "backup directory");
+            run.ensure_that(
+                &step,
+                &cmd!["test", "-d", destination],
+                "create it",
+                &create,
+            )?;
+        }
+        let has_guard = settings.is_some() && database_hosts(site).contains(&host);
+        for (name, is_wanted) in [(STORE, store.is_some()), (GUARD, has_guard)] {
+            let (step, outdated) = (
+                Step::new(host, name).journal(&[name]),
+                Unit::systemd(name).mark(),
+            );
+            if is_wanted {
+                let is_current = sh!(is_backup_unit_current, name, outdated);
+                run.ensure_that(
+                    &step,
+                    &is_current,
+                    "start it",
+                    &sh!(start_backup_unit, name, outdated),
+                )?;
+            } else if run.holds(host, &cmd!["systemctl", "-q", "is-enabled", name])? {
+                let stop = cmd!["systemctl", "-q", "disable", "--now", name];
+                run.ensure_that(&step, &sh!(is_backup_unit_off, name), "stop it", &stop)?;
+            }
+        }
+        Ok(())
+    };
+    run.each(&site.all_hosts(), on_host).map(drop)
+}
+
+/// Before Galera's first start: restores the database, or makes sure that nothing waits to be restored.
+pub fn prepare_new_site(run: &Run<'_>, settings: &Settings) -> Result<()> {
+    if !matches!(run.site.kind(), Kind::ControlPlane) || has_database(run)? {
+        return Ok(());
+    }
+    let host = run.site.controllers()[0];
+    let step = Step::new(host, "backup destination").hint("check [backup] in the site file");
+    let list = || {
+        run.json(
+            host,
+            &cmd!["quorate", "--json", "database", "list"]
+                .allowing(6)
+                .under(sh!(explain_backup_error)),
+        )
+    };
+    run.wait(&step.patience_s(10), || list().map(drop))?;
+    let Some(target) = run.restores else {
+        // An empty site would back itself up there, and the lost site's backups would expire.
+        return insist(
+            run.is_plan || run.is_marked(host, RESTORED)? || items(&list()?["bases"]).is_empty(),
+            format!(
+                "{} has backups, and the hosts have no database",
+                settings.destination
+            ),
+            "pass --restore to rebuild the site from them, or choose another destination for a new site",
+        );
+    };
+    let files = saved_files(settings);
+    let restore = cmd![
+        "quorate",
+        "database",
+        "restore",
+        "--to",
+        target,
+        "--new-site",
+        files
+    ];
+    let script = (restore.quietly())
+        .then(sh!(
+            install_saved_keys,
+            files,
+            keystone::KEYS,
+            KEYSTONE_KEYS
+        ))
+        .then(mark(galera::BOOTSTRAPPING))
+        .then(mark(REBUILDING))
+        .then(mark(RESTORED));
+    let step = Step::new(host, "restore")
+        .hint("`quorate database list` on this host shows what can be restored");
+    run.ensure_that(
+        &step,
+        &cmd!["is_marked", RESTORED],
+        &format!("restore the database and Keystone's keys to {target}"),
+        &script,
+    )
+}
+
+/// Gives the brokers their saved definitions. Users and permissions that exist have just been set from the secrets file, and stay.
+pub fn finish_rebuild(run: &Run<'_>, settings: &Settings) -> Result<()> {
+    let Some(host) = run.marked(&run.site.controllers(), REBUILDING)? else {
+        return Ok(());
+    };
+    let exports = format!("{}/exports", saved_files(settings));
+    let summary = format!(
+        "import the saved ones; the former cluster configuration is in {exports}/{CLUSTER_EXPORT}"
+    );
+    let check = || Ok(Change::unless(!run.is_marked(host, REBUILDING)?, &summary));
+    run.ensure(&Step::new(host, "saved broker definitions"), check, || {
+        let text = run.sh(
+            host,
+            &cmd!["read_if_present", format!("{exports}/{BROKER_EXPORT}")],
+        )?;
+        if let Ok(serde_json::Value::Object(mut saved)) = serde_json::from_str(&text) {
+            saved.remove("global_parameters");
+            if let Some(serde_json::Value::Array(users)) = saved.get_mut("users") {
+                users.retain(|user| user["name"] != run.site.rabbitmq.user);
+            }
+            rabbitmq::import(run, host, &serde_json::Value::Object(saved).to_string())?;
+        } else {
+            require(
+                text.is_empty(),
+                format!("{exports}/{BROKER_EXPORT} is not valid JSON"),
+            )?;
+        }
+        run.execute(host, &cmd!["unmark", REBUILDING])
+    })
+}
+
+/// Waits until the present could be restored.
+pub fn wait_for_backup(run: &Run<'_>, lead: &str) -> Result<()> {
+    let step = Step::new(lead, "first backup")
+        .hint(format!(
+            "`journalctl -u {ARCHIVE} -u {JOBS}` on the database servers has the cause"
+        ))
+        .patience_s(120)
+        .longer_while(sh!(has_no_failed_backup));
+    run.wait(&step, || {
+        let status = run.status(lead)?;
+        let is_fatal = |it: &&serde_json::Value| {
+            ["backup-archive-behind", "backup-missing"]
+                .contains(&it["code"].as_str().unwrap_or_default())
+        };
+        let problems = items(&status["backups"]["blocked"]);
+        let reasons = Vec::from_iter(problems.iter().filter_map(|it| it["why"].as_str()));
+        require(
+            status["backups"].is_object() && !problems.iter().any(|it| is_fatal(&it)),
+            reasons.join("; "),
+        )
+    })
+}
