@@ -129,6 +129,11 @@ impl Client {
         lock(&self.shared.record).acknowledged.len()
     }
 
+    /// The acknowledged rows in order, each with its time.
+    pub(crate) fn acknowledged_rows(&self) -> Vec<(u64, Instant)> {
+        lock(&self.shared.record).acknowledged.clone()
+    }
+
     /// When the last row was acknowledged.
     #[must_use]
     pub fn last_success(&self) -> Option<Instant> {

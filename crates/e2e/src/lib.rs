@@ -4,6 +4,7 @@
 //! service with its set-up, its workload and its checks, and the [`driver`] runs a fault on a scenario.
 
 pub mod agents;
+pub mod backup;
 mod bench;
 mod client;
 pub mod cluster;

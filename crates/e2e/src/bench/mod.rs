@@ -50,6 +50,8 @@ enum What {
     Resources(resources::Resources),
     /// Time and memory of `quorate simulate`, beside those of `crm_simulate`.
     Policy(policy::Policy),
+    /// Time and memory of a database backup and a restore, beside the same tools run by hand.
+    Backup(crate::backup::bench::Backup),
 }
 
 /// Outages of the demo's database.
@@ -126,6 +128,7 @@ impl Bench {
             What::Members(members) => members.measure(),
             What::Resources(resources) => resources.measure(),
             What::Policy(policy) => policy.measure(),
+            What::Backup(backup) => backup.measure(),
         };
         match done {
             Ok(()) => ExitCode::SUCCESS,

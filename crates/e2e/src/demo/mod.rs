@@ -12,12 +12,13 @@ use quorate_lab::{Lab, down_on_interrupt, state_dir};
 
 use self::web::WebPage;
 use crate::agents::Agents;
+use crate::backup;
 use crate::cluster::NEXT_VERSION;
 use crate::driver::{self, Context, Event, Plan, Played, Step};
 use crate::fault::Fault;
 use crate::galera::Setup;
 use crate::galera::stock::{self, Entry, Sst, Timers};
-use crate::program::{build, build_both};
+use crate::program::{Profile, build, build_both};
 use crate::rabbitmq::{self, Agent};
 use crate::scenario::StoragePlan;
 use crate::scenario::galera::GaleraPlan;
@@ -50,6 +51,9 @@ pub struct Demo {
     /// MariaDB on LVM, multipath and DRBD in virtual machines, with fencing through the disks. It takes most of an hour.
     #[arg(long, conflicts_with_all = ["two_node", "galera", "rabbitmq", "openstack", "peer", "web", "detection_ms"])]
     storage: bool,
+    /// Backups of Galera through failovers and a state transfer, the restore of a dropped table, and the rebuilding of a lost site.
+    #[arg(long, conflicts_with_all = ["two_node", "galera", "rabbitmq", "openstack", "storage", "peer", "web", "faults"])]
+    backup: bool,
     /// Use the RabbitMQ installed under this prefix, which must be below /usr or /var/lib.
     #[arg(long, requires = "openstack", value_name = "DIRECTORY")]
     rabbitmq_in: Option<String>,
@@ -74,11 +78,11 @@ pub struct Demo {
     /// Only these faults.
     #[arg(long = "fault", value_name = "NAME", value_parser = Fault::names(|fault| !fault.is_second()))]
     faults: Vec<String>,
-    /// Milliseconds without an answer after which a node counts as lost; 3000 with --openstack, whose hosts are busy.
+    /// Milliseconds without an answer after which a node counts as lost; 3000 with --openstack or --backup, whose hosts are busy.
     #[arg(
         long,
         default_value_t = 1000,
-        default_value_if("openstack", "true", "3000")
+        default_value_ifs([("openstack", "true", "3000"), ("backup", "true", "3000")])
     )]
     detection_ms: u64,
     /// Run the peer (Pacemaker) instead, with its own idea of the same faults.
@@ -101,7 +105,11 @@ pub struct Demo {
 impl Demo {
     /// Runs it.
     pub fn run(&self) -> ExitCode {
-        match self.play(&*self.plan()) {
+        let played = match self.backup {
+            true => self.play_backup(),
+            false => self.play(&*self.plan()),
+        };
+        match played {
             Ok(true) => ExitCode::SUCCESS,
             Ok(false) => ExitCode::FAILURE,
             Err(error) => {
@@ -221,17 +229,39 @@ impl Demo {
             drop(lab);
         }
         let played = played.map_err(describe)?;
-        self.report(plan, &played)?;
+        self.conclude(plan, plan.title(), played)
+    }
+
+    fn play_backup(&self) -> Result<bool, String> {
+        // It needs the packages of the OpenStack demo.
+        OpenStackPlan::default().install(false)?;
+        let program = self
+            .program
+            .clone()
+            .map_or_else(|| build(Profile::Dev), Ok)?;
+        down_on_interrupt(state_dir(), self.name.clone());
+        let demo = backup::demo::Demo {
+            name: &self.name,
+            program: &program,
+            detection_ms: self.detection_ms,
+            keeps_lab: self.keep,
+            say: &|text| self.say(text),
+        };
+        self.conclude(&GaleraPlan(Setup::Site), backup::demo::TITLE, demo.play())
+    }
+
+    fn conclude(&self, plan: &dyn Plan, title: &str, played: Played) -> Result<bool, String> {
+        self.report(plan, title, &played)?;
         match played.stuck {
             Some(error) => Err(describe(error)),
             None => Ok(played.results.iter().all(|it| it.problems.is_empty())),
         }
     }
 
-    fn report(&self, plan: &dyn Plan, played: &Played) -> Result<(), String> {
+    fn report(&self, plan: &dyn Plan, title: &str, played: &Played) -> Result<(), String> {
         let results = &played.results;
         let manager = if self.peer { "Pacemaker" } else { "Quorate" };
-        let title = format!("{manager}: {}, {} faults", plan.title(), results.len());
+        let title = format!("{manager}: {title}, {} faults", results.len());
         let page = report::html(&title, results, played.acknowledged, plan.noun());
         if let Some(directory) = self.report.parent() {
             std::fs::create_dir_all(directory)
