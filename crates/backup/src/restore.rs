@@ -303,7 +303,7 @@ fn extract(archive: &Archive, base: &Base, directory: &Path, progress: Progress<
             "unpacking the base backup: {} of {}",
             size(bytes),
             size(base.file.bytes)
-        ))
+        ));
     };
     archive.get_data(base, &count, |output| {
         let mut expand = Tool::filter(&["zstd", "--decompress", "--quiet"], output)?;

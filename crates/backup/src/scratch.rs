@@ -15,6 +15,8 @@ pub(crate) const USER: &str = "mysql";
 pub(crate) const FILES: [&str; 3] = [SOCKET, LOG, "scratch.pid"];
 const SOCKET: &str = "scratch.sock";
 const LOG: &str = "scratch.log";
+/// The server listens before it has recovered its tables, and answers afterwards.
+const START_LIMIT: Duration = Duration::from_secs(3600);
 /// The longest path of a socket.
 const SOCKET_BYTES_MAX: usize = 107;
 
@@ -111,7 +113,7 @@ impl Scratch {
     }
 
     pub(crate) fn connect(&self) -> Result<Server> {
-        Server::connect(&socket(&self.directory)?)
+        Server::connect_within(&socket(&self.directory)?, START_LIMIT)
     }
 
     /// Shuts it down cleanly.

@@ -42,12 +42,16 @@ pub(crate) fn literal(text: &str) -> String {
 impl Server {
     /// Connects.
     pub fn connect(socket: &Path) -> Result<Self> {
+        Self::connect_within(socket, CONNECT_LIMIT)
+    }
+
+    pub(crate) fn connect_within(socket: &Path, limit: Duration) -> Result<Self> {
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         let runtime = runtime.enable_all().build().map_err(Error::failed)?;
         let options = OptsBuilder::default().user(Some("root"));
         let options = options.socket(Some(socket.to_string_lossy()));
         let options = options.init(vec!["SET wsrep_sync_wait = 0, max_statement_time = 0"]);
-        let connect = async { tokio::time::timeout(CONNECT_LIMIT, Conn::new(options)).await };
+        let connect = async { tokio::time::timeout(limit, Conn::new(options)).await };
         let cause = match runtime.block_on(connect) {
             Ok(Ok(connection)) => {
                 let connection = Some(connection);

@@ -52,7 +52,7 @@ pub fn save(config: &Config, archive: &Archive) -> Result<Vec<String>> {
     for (name, words) in &config.site.exports {
         match tool::output(&mut limited(120, words)) {
             Ok(bytes) => {
-                std::fs::write(exports.join(name), bytes).map_err(cannot("write to", &exports))?
+                std::fs::write(exports.join(name), bytes).map_err(cannot("write to", &exports))?;
             }
             Err(error) => failures.push(format!(
                 "cannot export {name}: {}",

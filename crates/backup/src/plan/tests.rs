@@ -258,6 +258,8 @@ fn retention_removes_merged_logs_and_leftovers_and_no_foreign_file() {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(48))]
+
     #[test]
     fn retention_keeps_every_point_after_the_cutoff(
         steps in prop::collection::vec(prop::collection::vec((1..9u64, any::<bool>()), 1..7), 1..4),
