@@ -38,8 +38,13 @@ pub fn every_fencing_level() -> String {
         .replace("# watchdog = ", "watchdog = ")
 }
 
+pub fn without_backups(text: &str) -> String {
+    let tables = text.split("\n\n").filter(|it| !it.starts_with("[backup]"));
+    Vec::from_iter(tables).join("\n\n")
+}
+
 /// Together they take every branch of the templates.
-fn examples() -> [(&'static str, String); 9] {
+fn examples() -> [(&'static str, String); 11] {
     let other = example()
         .replace("\"tiebreaker\"", "\"controller\"")
         .replace("\"quorum\"", "\"mirrored\"")
@@ -56,6 +61,11 @@ fn examples() -> [(&'static str, String); 9] {
         (
             "shared disk on openSUSE",
             every_fencing_level().replace("debian-12", "opensuse"),
+        ),
+        ("no backups", without_backups(&example())),
+        (
+            "shared disk, no backups",
+            without_backups(&shared_disk_example()),
         ),
         (
             "backups with rclone",

@@ -202,3 +202,52 @@ pub fn wait_for_backup(run: &Run<'_>, lead: &str) -> Result<()> {
         )
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::blueprint::tests::example;
+    use crate::host::scripted::Scripted;
+    use crate::services::backup::{key, remove};
+    use crate::services::tests::{inputs, without_backups};
+
+    #[test]
+    fn a_secret_that_has_none_of_the_keys_in_use_is_refused() {
+        let (own, other) = (key::encode(&[0x42; 32]), key::encode(&[7; 32]));
+        let inputs = inputs(&example());
+        for (present, is_accepted) in [
+            (String::new(), true),
+            (format!("{own}\n{other}\n"), true),
+            (other, false),
+        ] {
+            let hosts = Scripted::default().on("c2: read_if_present", &present);
+            assert_eq!(
+                inspect(&hosts.run(&inputs)).is_ok(),
+                is_accepted,
+                "{present}"
+            );
+        }
+    }
+
+    #[test]
+    fn restore_is_refused_on_a_site_with_a_database_unless_it_continues_a_rebuild() {
+        let inputs = inputs(&example());
+        for is_rebuilding in ["", "yes"] {
+            let hosts = Scripted::default()
+                .on("c1: holds is_marked database", "yes")
+                .on("c1: holds is_marked backup.rebuilding", is_rebuilding);
+            let mut run = hosts.run(&inputs);
+            run.restores = Some("latest");
+            assert_eq!(inspect(&run).is_ok(), is_rebuilding == "yes");
+            prepare_new_site(&run, inputs.0.backup.as_ref().unwrap()).unwrap();
+            assert!(hosts.calls("database restore").is_empty());
+        }
+    }
+
+    #[test]
+    fn a_site_that_never_had_backups_is_not_touched() {
+        let (inputs, hosts) = (inputs(&without_backups(&example())), Scripted::default());
+        remove(&hosts.run(&inputs), "c1").unwrap();
+        assert!(hosts.calls("systemctl").is_empty() && hosts.calls("quorate ").is_empty());
+    }
+}
