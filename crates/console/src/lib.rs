@@ -6,7 +6,10 @@
 #[macro_use]
 extern crate quorate_client;
 
+mod offers;
 mod overview;
+mod panels;
+mod sampler;
 pub mod top;
 pub mod web;
 
@@ -16,11 +19,13 @@ use quorate_client::configure::SILENCE_MAX;
 use quorate_client::connection::{self, Client};
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Result};
+use quorate_client::readings;
 use quorate_core::api::admin::Request;
 use quorate_core::state::ClusterState;
 use quorate_status::history;
 
 use overview::{Health, Overview, Resource};
+use sampler::Sampler;
 
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
@@ -33,19 +38,20 @@ fn operations(state: &ClusterState, name: &str) -> Vec<history::Happening> {
 
 /// Calls `show` after each change, and every few seconds without one, until it returns false. A hung daemon is an error too.
 fn follow(context: &Context, mut show: impl FnMut(Result<Overview>) -> bool) {
-    let next = |client: &mut Client| -> Result<Overview> {
+    let mut sampler = Sampler::default();
+    let mut next = |client: &mut Client| -> Result<Overview> {
         let (state, local) = connection::decode(client.receive()?)?;
-        Ok(Overview::new(&state, &local))
-    };
-    let open = || -> Result<(Client, Overview)> {
-        let mut client = Client::connect(context)?;
-        client.timeout(Some(SILENCE_MAX));
-        client.send(&Request::Watch)?;
-        let first = next(&mut client)?;
-        Ok((client, first))
+        let readings = sampler.readings(readings::sources(context, &state, &local.name));
+        Ok(Overview::new(&state, &local, readings))
     };
     loop {
-        match open() {
+        let opened = Client::connect(context).and_then(|mut client| {
+            client.timeout(Some(SILENCE_MAX));
+            client.send(&Request::Watch)?;
+            let first = next(&mut client)?;
+            Ok((client, first))
+        });
+        match opened {
             Ok((mut client, first)) => {
                 let later = std::iter::from_fn(|| next(&mut client).ok());
                 if !std::iter::once(first)

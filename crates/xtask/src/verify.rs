@@ -68,7 +68,7 @@ pub fn test(arguments: &Test) -> ExitCode {
     let mut packages = [
         &install::PACKAGES[..],
         &install::GALERA_PACKAGES,
-        &["mypy", "shellcheck"],
+        &["mypy", "node-typescript", "shellcheck"],
     ]
     .concat();
     if arguments.all {
@@ -104,6 +104,9 @@ pub fn test(arguments: &Test) -> ExitCode {
         "contrib/salt/_states/quorate.py",
     ]);
     before.count(step("Python types", mypy));
+    let mut tsc = Command::new("/usr/bin/tsc");
+    tsc.args(["--project", "crates/console/src/web/assets"]);
+    before.count(step("JavaScript types", tsc));
     let mut shellcheck = Command::new("find");
     shellcheck.args([
         "crates/site",

@@ -48,17 +48,15 @@ impl Look {
         Span::styled(mark, self.style(health))
     }
 
-    fn row(self, health: Health, cells: [&str; 3]) -> Row<'static> {
-        let [name, middle, last] = cells.map(plain);
-        let last = Span::styled(last, self.style(health));
-        Row::new([
-            Cell::from(self.mark(health)),
-            name.into(),
-            middle.into(),
-            last.into(),
-        ])
+    fn cell(self, health: Health, text: &str) -> Cell<'static> {
+        Span::styled(plain(text), self.style(health)).into()
     }
 }
+
+/// The longest state of an instance is `Unpromoted`.
+const NODE_COLUMN: u16 = 10;
+/// What the other columns need.
+const BESIDE_NODES: u16 = 36;
 
 pub fn screen(frame: &mut Frame<'_>, screen: &mut Screen, has_colour: bool) {
     let Some(overview) = &screen.overview else {
@@ -111,42 +109,19 @@ pub fn screen(frame: &mut Frame<'_>, screen: &mut Screen, has_colour: bool) {
     );
     frame.render_widget(Paragraph::new(notices), notice_area);
 
-    let nodes = overview
-        .nodes
-        .iter()
-        .map(|node| [node.name.clone(), node.state.clone(), node.remarks.clone()]);
-    let nodes = Vec::from_iter(overview.nodes.iter().map(|node| node.health).zip(nodes));
-    let resources = Vec::from_iter(screen.shown_resources().into_iter().map(|it| {
-        let state = match it.remarks.as_str() {
-            "" => it.state.clone(),
-            remarks => format!("{} ({remarks})", it.state),
-        };
-        (
-            it.health,
-            [
-                format!("{}{}", " ".repeat(it.depth), it.id),
-                it.kind.rsplit(':').next().unwrap_or_default().to_owned(),
-                state,
-            ],
-        )
-    }));
-    let title = match screen.filter.as_str() {
-        "" => format!("Resources ({}) ", resources.len()),
-        filter => format!("Resources ({} match /{filter}) ", resources.len()),
-    };
+    let nodes = nodes(overview, look, area.width);
+    let resources = resources(screen, overview, look, area.width);
     table(
         frame,
         node_area,
-        ("Nodes ", &nodes),
+        nodes,
         (&mut screen.nodes, screen.is_on_nodes),
-        look,
     );
     table(
         frame,
         resource_area,
-        (&title, &resources),
+        resources,
         (&mut screen.resources, !screen.is_on_nodes),
-        look,
     );
     frame.render_widget(
         Paragraph::new(keys(screen)).style(Style::new().reversed()),
@@ -178,7 +153,7 @@ fn notices(overview: &Overview, look: Look, width: usize) -> Vec<Line<'static>> 
     if let Some(transition) = &overview.transition {
         lines.push(Line::from(plain(&format!(
             "> In progress: {}",
-            transition.running.join(", ")
+            transition.steps.join(", ")
         ))));
     }
     for item in &overview.attention {
@@ -198,44 +173,114 @@ fn notices(overview: &Overview, look: Look, width: usize) -> Vec<Line<'static>> 
     lines
 }
 
+/// A column as wide as its longest text, but at most a third of the screen.
+fn fitting<'a>(texts: impl Iterator<Item = &'a String>, width: u16) -> Constraint {
+    let widest = texts.map(|it| it.chars().count()).max().unwrap_or(0);
+    Constraint::Length(u16::try_from(widest).unwrap_or(u16::MAX).min(width / 3))
+}
+
+fn titled(title: &str) -> Block<'static> {
+    Block::new().borders(Borders::TOP).title(plain(title))
+}
+
+fn nodes(overview: &Overview, look: Look, width: u16) -> Table<'static> {
+    let nodes = || overview.nodes.iter();
+    let rows = nodes().map(|it| {
+        Row::new([
+            look.mark(it.health).into(),
+            plain(&it.name).into(),
+            look.cell(it.health, &it.state),
+            plain(&it.remarks).into(),
+        ])
+    });
+    let (names, states) = (nodes().map(|it| &it.name), nodes().map(|it| &it.state));
+    let widths = [
+        Constraint::Length(1),
+        fitting(names, width),
+        fitting(states, width),
+        Constraint::Fill(1),
+    ];
+    Table::new(rows, widths).block(titled("Nodes "))
+}
+
+/// A column for each node that can run resources, if they fit. Otherwise a row lists its instances.
+fn resources(screen: &Screen, overview: &Overview, look: Look, width: u16) -> Table<'static> {
+    let shown = screen.shown_resources();
+    let mut columns = Vec::from_iter(
+        overview
+            .nodes
+            .iter()
+            .filter(|it| !it.is_witness || it.instances > 0),
+    );
+    let room = width.saturating_sub(BESIDE_NODES)
+        / u16::try_from(columns.len().max(1)).unwrap_or(u16::MAX);
+    if room <= NODE_COLUMN {
+        columns.clear();
+    }
+    let names = Vec::from_iter(shown.iter().map(|it| {
+        let folded = if screen.folded.contains(&it.id) && !it.kind.contains(':') {
+            " ..."
+        } else {
+            ""
+        };
+        format!("{}{}{folded}", " ".repeat(it.depth), it.id)
+    }));
+    let rows = shown.iter().zip(&names).map(|(row, name)| {
+        let instances =
+            columns.iter().map(
+                |node| match row.cells.iter().find(|it| it.node == node.name) {
+                    Some(cell) => look.cell(cell.health, &cell.state),
+                    None => look.cell(Health::Idle, "."),
+                },
+            );
+        let state = if columns.is_empty() {
+            &row.state
+        } else {
+            &row.summary
+        };
+        let last = look.cell(
+            row.health,
+            [&**state, &row.remarks].join(", ").trim_end_matches(", "),
+        );
+        Row::new(
+            [look.mark(row.health).into(), plain(name).into()]
+                .into_iter()
+                .chain(instances)
+                .chain([last]),
+        )
+    });
+    let mut widths = vec![Constraint::Length(1), fitting(names.iter(), width)];
+    widths.extend(columns.iter().map(|it| {
+        let name = u16::try_from(it.name.chars().count()).unwrap_or(u16::MAX);
+        Constraint::Length(name.clamp(NODE_COLUMN, room - 1))
+    }));
+    widths.push(Constraint::Fill(1));
+    let header = ["", ""]
+        .into_iter()
+        .chain(columns.iter().map(|it| &*it.name))
+        .chain(["State"]);
+    let title = match screen.filter.as_str() {
+        "" => format!("Resources ({}) ", overview.resources.len()),
+        filter => format!("Resources ({} for /{filter}) ", shown.len()),
+    };
+    Table::new(rows, widths)
+        .header(Row::new(header.map(plain)).style(Style::new().bold()))
+        .block(titled(&title))
+}
+
 fn table(
     frame: &mut Frame<'_>,
     area: Rect,
-    (title, rows): (&str, &[(Health, [String; 3])]),
+    table: Table<'_>,
     (state, has_focus): (&mut TableState, bool),
-    look: Look,
 ) {
-    let column = |index: usize| {
-        let widest = rows
-            .iter()
-            .map(|(_, cells)| cells[index].chars().count())
-            .max()
-            .unwrap_or(0);
-        Constraint::Length(
-            u16::try_from(widest + 1)
-                .unwrap_or(u16::MAX)
-                .min(area.width / 3),
-        )
-    };
-    let cells = rows
-        .iter()
-        .map(|(health, cells)| look.row(*health, cells.each_ref().map(String::as_str)));
-    let table = Table::new(
-        cells,
-        [
-            Constraint::Length(1),
-            column(0),
-            column(1),
-            Constraint::Fill(1),
-        ],
-    )
-    .block(Block::new().borders(Borders::TOP).title(plain(title)))
-    .highlight_symbol(if has_focus { "> " } else { "  " })
-    .row_highlight_style(if has_focus {
-        Style::new().bold()
-    } else {
-        Style::new()
-    });
+    let table = table
+        .highlight_symbol(if has_focus { "> " } else { "  " })
+        .row_highlight_style(if has_focus {
+            Style::new().bold()
+        } else {
+            Style::new()
+        });
     state.select(state.selected().or(Some(0)));
     frame.render_stateful_widget(table, area, state);
 }
@@ -244,12 +289,12 @@ fn keys(screen: &Screen) -> String {
     match screen.dialog.as_ref().map(|dialog| &dialog.choice) {
         _ if screen.is_typing => return format!(" Filter: {}_", plain(&screen.filter)),
         Some(Choice::Confirm(..)) => " y yes, do it   any other key: cancel",
-        Some(Choice::OneOf(_)) => " Press the key before a line   Esc cancel",
+        Some(Choice::OneOf(_)) => " Press the key before an action   Up, Down scroll   Esc close",
         Some(Choice::None) => " Up, Down scroll   any other key: close",
         None if screen.is_on_nodes => {
-            " s standby  n maintenance  F fence  o output  Tab resources  ? keys  q quit"
+            " Enter view  x actions  s standby  Tab resources  h history  ? keys  q quit"
         }
-        None => " e explain  o output  m move  u unmove  c cleanup  Tab nodes  ? keys  q quit",
+        None => " Enter view  x actions  e explain  Tab nodes  i site  h history  ? keys  q quit",
     }
     .to_owned()
 }
@@ -286,4 +331,58 @@ fn dialog(frame: &mut Frame<'_>, area: Rect, dialog: &mut Dialog) {
     let shown = Vec::from_iter(lines.into_iter().skip(dialog.scroll).map(Line::from));
     frame.render_widget(Clear, area);
     frame.render_widget(Paragraph::new(shown).block(block.title_bottom(more)), area);
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_core::state::document::derive;
+    use quorate_fixtures::{cluster, node, op, started};
+    use ratatui::Terminal;
+    use ratatui::backend::TestBackend;
+
+    use super::*;
+
+    #[test]
+    fn a_promotable_clone_on_three_nodes_fits_80_by_24() {
+        let (mut state, local) = cluster();
+        state.configuration = derive(
+            "primitive rabbitmq-server-ha ocf:rabbitmq:rabbitmq-server-ha\nclone cl-rabbitmq-server-ha rabbitmq-server-ha meta promotable=true\n",
+        );
+        let member = state.members.pop_first().unwrap().1;
+        (state.members, state.nodes) = Default::default();
+        for number in 1..=3 {
+            let (mut status, mut record) =
+                (node(quorate_core::state::Presence::Online), started("ocf"));
+            if number == 2 {
+                record
+                    .operations
+                    .insert("last".into(), op("promote", 9, 0, 0).into());
+            }
+            status
+                .resources
+                .insert("rabbitmq-server-ha".into(), record.into());
+            let name = format!("controller-{number}");
+            state.members.insert(name.as_str().into(), member.clone());
+            state.nodes.insert(name.as_str().into(), status);
+        }
+        let overview = Some(Box::new(Overview::new(&state, &local, &Default::default())));
+        let mut shown = Screen {
+            overview,
+            ..Screen::default()
+        };
+        let mut terminal = Terminal::new(TestBackend::new(80, 24)).unwrap();
+        terminal
+            .draw(|frame| screen(frame, &mut shown, false))
+            .unwrap();
+        let text = terminal.backend().to_string();
+        let words = Vec::from_iter(text.split_whitespace()).join(" ");
+        assert!(
+            words.contains("controller-1 controller-2 controller-3 State"),
+            "{text}"
+        );
+        assert!(
+            words.contains("+ rabbitmq-server-ha Unpromoted Promoted Unpromoted 3 running"),
+            "{text}"
+        );
+    }
 }

@@ -2,6 +2,7 @@
 
 mod draw;
 mod screen;
+mod text;
 
 use std::io;
 use std::sync::mpsc::{self, Sender};
@@ -84,6 +85,10 @@ fn carry_out(job: Job, context: &Context) -> Result<Dialog> {
                 format!("Operations of {name}, with the output of failures"),
                 history::text(&operations, &clock::zone()),
             )
+        }
+        Job::Details(subject) => {
+            let details = subject.details(&Current::fetch_or_time_out(context)?)?;
+            Dialog::text(subject.name(), text::details(&details))
         }
         Job::Preview(action) => {
             let preview = action.preview(&Current::fetch_or_time_out(context)?)?;

@@ -1,31 +1,57 @@
 //! What the terminal view shows, and what each key does. No I/O.
 
+use std::collections::BTreeSet;
+
 use quorate_client::action::{Action, Preview};
 use quorate_client::clock;
 use quorate_client::error::Result;
-use quorate_status::history;
+use quorate_status::incidents;
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use ratatui::widgets::TableState;
 
+use super::text;
+use crate::offers::{self, Offer};
+use crate::panels::Subject;
 use crate::{Overview, Resource};
 
 const PAGE: isize = 10;
 
 const HELP: &str = "Up, Down, j, k, PgUp, PgDn   select, or scroll
-Tab                          switch between nodes and resources
-/                            filter the resources
-a                            everything that needs attention, with its fix
-h                            failovers and recent events
-e, Enter                     explain where the resource runs
-o                            operations, and the output of failed ones
-m, u                         move the resource; undo its moves and bans
-c                            clear the resource's failures
-s                            standby of the node, on or off
-n, M                         maintenance of the node, of the cluster
-F                            fence the node
-q, Esc                       close, or quit
+Tab   nodes or resources     /   filter the resources    Space   fold a group
+Enter   the view of the selected node or resource        o   its operations
+x   all actions on it        a   problems, with their fixes
+h   incidents                i   the site, with switchover
+M   maintenance of the cluster                           q, Esc   close, or quit
+
+On a resource                          On a node
+  e   explain where it runs              s   standby, on or off
+  s   start        S   stop              n   maintenance, on or off
+  r   restart      c   clean up          F   fence
+  m   move         b   ban               C   confirm that it is off
+  u   clear its moves and bans           P   power on
 
 Every action shows its effect on services and asks first.";
+
+/// The keys of a list of choices. `j` and `k` scroll, `q` closes, and `y` confirms.
+const CHOICE_KEYS: &str = "0123456789abcdefghilmoprstuvwxzABCDEFGHIJKLMNOPQRSTUVWXZ";
+
+/// Whether a key stands for an action.
+fn is_key_of(key: char, action: &Action) -> bool {
+    key == match action {
+        Action::Standby { .. } | Action::Start { .. } => 's',
+        Action::Maintenance { .. } => 'n',
+        Action::Fence { .. } => 'F',
+        Action::Confirm { .. } => 'C',
+        Action::PowerOn { .. } => 'P',
+        Action::Stop { .. } => 'S',
+        Action::Restart { .. } => 'r',
+        Action::Move { .. } => 'm',
+        Action::Ban { .. } => 'b',
+        Action::Clear { .. } => 'u',
+        Action::Cleanup { .. } => 'c',
+        Action::Switchover { .. } => return false,
+    }
+}
 
 pub enum Input {
     Update(Result<Box<Overview>>),
@@ -41,6 +67,7 @@ pub enum Input {
 pub enum Job {
     Explain(String),
     Operations(String),
+    Details(Subject),
     Preview(Action),
     /// With the effect that the operator has agreed to.
     Perform(Action, String),
@@ -53,7 +80,7 @@ pub enum Choice {
     None,
     /// `y` performs it, if it still has this effect.
     Confirm(Action, String),
-    /// A digit previews one.
+    /// One of [`CHOICE_KEYS`] previews one.
     OneOf(Vec<Action>),
 }
 
@@ -75,6 +102,26 @@ impl Dialog {
         }
     }
 
+    /// A text below a list of actions, each with its key.
+    fn offering(
+        title: impl Into<String>,
+        offers: impl IntoIterator<Item = Offer>,
+        text: &str,
+    ) -> Self {
+        let (mut list, mut actions) = (String::new(), Vec::new());
+        for (key, offer) in CHOICE_KEYS.chars().zip(offers) {
+            list += &format!("{key}  {}\n", offer.label());
+            actions.push(offer.action);
+        }
+        match actions.is_empty() {
+            true => Self::text(title, text),
+            false => Self {
+                choice: Choice::OneOf(actions),
+                ..Self::text(title, format!("{list}\n{text}"))
+            },
+        }
+    }
+
     pub fn confirm(preview: Preview, action: Action) -> Self {
         Self {
             choice: Choice::Confirm(action, preview.effect.clone()),
@@ -93,6 +140,8 @@ pub struct Screen {
     pub nodes: TableState,
     pub resources: TableState,
     pub filter: String,
+    /// The groups and clones whose members are hidden.
+    pub folded: BTreeSet<String>,
     pub is_typing: bool,
     pub dialog: Option<Dialog>,
     /// Only the answer to the latest job is shown.
@@ -100,19 +149,26 @@ pub struct Screen {
 }
 
 impl Screen {
-    /// The resources that match the filter.
+    /// The resources that match the filter, with their members and with what contains them. Without a filter, all that are not folded away.
     pub fn shown_resources(&self) -> Vec<&Resource> {
+        let all = self.overview.as_ref().map_or(&[][..], |it| &it.resources);
         let filter = self.filter.to_lowercase();
-        let matches = |it: &&Resource| {
+        let matches = |it: &Resource| {
             [&it.id, &it.kind, &it.state]
                 .iter()
                 .any(|text| text.to_lowercase().contains(&filter))
         };
-        self.overview
-            .iter()
-            .flat_map(|overview| &overview.resources)
-            .filter(matches)
-            .collect()
+        let (mut shown, mut path) = (BTreeSet::new(), Vec::<usize>::new());
+        for (index, row) in all.iter().enumerate() {
+            path.truncate(row.depth);
+            let is_folded =
+                filter.is_empty() && path.iter().any(|it| self.folded.contains(&all[*it].id));
+            path.push(index);
+            if !is_folded && path.iter().any(|it| matches(&all[*it])) {
+                shown.extend(&path);
+            }
+        }
+        shown.into_iter().map(|index: usize| &all[index]).collect()
     }
 
     pub fn handle(&mut self, input: Input) -> Option<Job> {
@@ -181,9 +237,9 @@ impl Screen {
             (Choice::Confirm(action, effect), KeyCode::Char('y')) => {
                 Some(Job::Perform(action, effect))
             }
-            (Choice::OneOf(actions), KeyCode::Char(digit)) => actions
+            (Choice::OneOf(actions), KeyCode::Char(key)) => actions
                 .into_iter()
-                .nth(digit.to_digit(36)? as usize)
+                .nth(CHOICE_KEYS.find(key)?)
                 .map(Job::Preview),
             _ => None,
         }
@@ -197,101 +253,79 @@ impl Screen {
             KeyCode::Char('/') => (self.is_typing, self.is_on_nodes) = (true, false),
             KeyCode::Char('?') => self.dialog = Some(Dialog::text("Keys", HELP)),
             KeyCode::Char('a') => {
-                let items = self.overview.as_ref()?.attention.iter();
-                let text: String = items
-                    .map(|item| format!("{}: {}\n  -> {}\n", item.what, item.why, item.fix))
-                    .collect();
-                self.dialog = Some(Dialog::text(
+                let items = &self.overview.as_ref()?.attention;
+                let offers = items.iter().flat_map(|it| it.offers.clone());
+                self.dialog = Some(Dialog::offering(
                     "Needs attention",
-                    if text.is_empty() { "Nothing." } else { &text },
+                    offers,
+                    &text::attention(items),
                 ));
+            }
+            KeyCode::Char('i') => {
+                let panels = &self.overview.as_ref()?.site;
+                let offers = panels.iter().flat_map(|it| it.offers.clone());
+                self.dialog = Some(Dialog::offering("Site", offers, &text::panels(panels)));
             }
             KeyCode::Char('h') => {
-                let overview = self.overview.as_ref()?;
-                let text = history::text(&overview.failovers, &clock::zone())
-                    + "\n"
-                    + &history::text(&overview.events, &clock::zone());
-                self.dialog = Some(Dialog::text(
-                    "Failovers and events, newest first",
-                    text.trim_start(),
-                ));
+                let text = incidents::text(&self.overview.as_ref()?.incidents, &clock::zone());
+                self.dialog = Some(Dialog::text("Incidents, newest first", text));
             }
             KeyCode::Char('M') => {
-                return Some(Job::Preview(Action::Maintenance {
-                    node: None,
-                    is_on: !self.overview.as_ref()?.is_maintenance,
-                }));
+                let offer = offers::maintenance(None, self.overview.as_ref()?.is_maintenance);
+                return Some(Job::Preview(offer.action));
             }
-            _ if self.is_on_nodes => return self.node_command(key),
-            _ => return self.resource_command(key),
+            _ => return self.command_on_selection(key),
         }
         None
     }
 
-    fn node_command(&self, key: KeyCode) -> Option<Job> {
-        let selected = self
-            .overview
-            .as_ref()?
-            .nodes
-            .get(self.nodes.selected().unwrap_or(0))?;
-        let node = selected.name.clone();
-        Some(match key {
-            KeyCode::Char('o') => Job::Operations(node),
-            KeyCode::Char('s') => Job::Preview(Action::Standby {
-                node,
-                is_on: !selected.is_standby,
-            }),
-            KeyCode::Char('n') => Job::Preview(Action::Maintenance {
-                node: Some(node),
-                is_on: !selected.is_maintenance,
-            }),
-            KeyCode::Char('F') => Job::Preview(Action::Fence { node }),
-            _ => return None,
-        })
+    fn selection(&self) -> Option<(Subject, Vec<Offer>)> {
+        let overview = self.overview.as_ref()?;
+        if self.is_on_nodes {
+            let node = overview.nodes.get(self.nodes.selected().unwrap_or(0))?;
+            return Some((
+                Subject::Node(node.name.clone()),
+                offers::for_node(overview, node),
+            ));
+        }
+        let row = *self
+            .shown_resources()
+            .get(self.resources.selected().unwrap_or(0))?;
+        Some((
+            Subject::Resource(row.id.clone()),
+            offers::for_resource(overview, row),
+        ))
     }
 
-    fn resource_command(&mut self, key: KeyCode) -> Option<Job> {
-        let resource = self
-            .shown_resources()
-            .get(self.resources.selected().unwrap_or(0))?
-            .id
-            .clone();
-        Some(match key {
-            KeyCode::Char('e') | KeyCode::Enter => Job::Explain(resource),
-            KeyCode::Char('o') => Job::Operations(resource),
-            KeyCode::Char('c') => Job::Preview(Action::Cleanup { resource }),
-            KeyCode::Char('u') => Job::Preview(Action::Clear { resource }),
-            KeyCode::Char('m') => {
-                let nodes = self
-                    .overview
-                    .as_ref()?
-                    .nodes
-                    .iter()
-                    .map(|node| Some(node.name.clone()));
-                let keys = (0..).map_while(|number| char::from_digit(number, 36));
-                // j and k scroll.
-                let targets = Vec::from_iter(
-                    keys.take_while(|key| *key < 'j')
-                        .zip(std::iter::once(None).chain(nodes)),
-                );
-                let text: String = targets
-                    .iter()
-                    .map(|(key, node)| {
-                        format!("{key}  {}\n", node.as_deref().unwrap_or("any other node"))
-                    })
-                    .collect();
-                let actions = targets.into_iter().map(|(_, node)| Action::Move {
-                    resource: resource.clone(),
-                    node,
-                });
-                self.dialog = Some(Dialog {
-                    choice: Choice::OneOf(actions.collect()),
-                    ..Dialog::text(format!("Move {resource} to"), text)
-                });
+    fn command_on_selection(&mut self, key: KeyCode) -> Option<Job> {
+        let (subject, mut offers) = self.selection()?;
+        let name = subject.name().to_owned();
+        match key {
+            KeyCode::Enter => return Some(Job::Details(subject)),
+            KeyCode::Char('o') => return Some(Job::Operations(name)),
+            KeyCode::Char('e') if !self.is_on_nodes => return Some(Job::Explain(name)),
+            KeyCode::Char(' ') if !self.is_on_nodes => {
+                if !self.folded.remove(&name) {
+                    self.folded.insert(name);
+                }
                 return None;
             }
+            KeyCode::Char('x') => {}
+            KeyCode::Char(key) if "snFCPSrmbuc".contains(key) => {
+                offers.retain(|it| is_key_of(key, &it.action));
+                if let [only] = &offers[..] {
+                    return Some(Job::Preview(only.action.clone()));
+                }
+            }
             _ => return None,
-        })
+        }
+        let none = if offers.is_empty() {
+            "That action does not apply now. x lists those that do."
+        } else {
+            ""
+        };
+        self.dialog = Some(Dialog::offering(name, offers, none));
+        None
     }
 }
 
@@ -303,10 +337,14 @@ mod tests {
     fn a_late_preview_cannot_replace_the_question_on_the_screen() {
         let (state, local) = quorate_fixtures::bad_day();
         let mut screen = Screen::default();
-        screen.handle(Input::Update(Ok(Box::new(Overview::new(&state, &local)))));
+        screen.handle(Input::Update(Ok(Box::new(Overview::new(
+            &state,
+            &local,
+            &Default::default(),
+        )))));
         let mut press = |key: KeyCode| (screen.handle(Input::Key(key.into())), screen.job_number);
         press(KeyCode::Tab);
-        let (Some(Job::Preview(fence)), abandoned) = press(KeyCode::Char('F')) else {
+        let (Some(Job::Preview(fence)), abandoned) = press(KeyCode::Char('C')) else {
             panic!()
         };
         press(KeyCode::Esc);

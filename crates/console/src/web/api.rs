@@ -8,22 +8,27 @@ use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_client::{explain, inputs};
 use quorate_core::api::admin::{Request, Response};
 use quorate_model::crm;
-use quorate_model::diag::{Severity, without_repeats};
+use quorate_model::diag::{Diagnostic, Severity, without_repeats};
 use quorate_node::remote::role::Role;
 use quorate_scheduler::faults::{Depth, matrix_with_progress};
 use quorate_status::matrix;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::panels::Subject;
+
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
 pub enum Call {
     Explain(String),
     Operations(String),
+    Details(Subject),
     Faults {},
     Configuration {},
     Preview(Action),
     Perform(Action),
+    /// The findings about an edited configuration, without running agents.
+    Check(String),
     Plan(Draft),
     Apply(Draft),
 }
@@ -38,12 +43,14 @@ pub struct Draft {
 impl Call {
     pub fn needed_role(&self) -> Role {
         match self {
-            Self::Explain(_) | Self::Operations(_) | Self::Faults {} | Self::Configuration {} => {
-                Role::Read
-            }
+            Self::Explain(_)
+            | Self::Operations(_)
+            | Self::Details(_)
+            | Self::Faults {}
+            | Self::Configuration {} => Role::Read,
             Self::Preview(action) | Self::Perform(action) => action.role(),
             // A plan runs agents, and shows whether a guessed secret is the configured one.
-            Self::Plan(_) | Self::Apply(_) => Role::Configure,
+            Self::Check(_) | Self::Plan(_) | Self::Apply(_) => Role::Configure,
         }
     }
 
@@ -54,6 +61,7 @@ impl Call {
             Self::Operations(name) => {
                 json!({"operations": crate::operations(&current.state, &name)})
             }
+            Self::Details(subject) => json!(subject.details(&current)?),
             Self::Faults {} => {
                 let inputs = inputs::live(context)?;
                 matrix::json(&matrix_with_progress(
@@ -69,9 +77,18 @@ impl Call {
             }
             Self::Preview(action) => json!(action.preview(&current)?),
             Self::Perform(action) => json!({"done": action.perform(context, who)?}),
-            Self::Plan(draft) => plan(&current, &draft.change(&current)?),
+            Self::Check(text) => {
+                let revision = current.state.document.revision;
+                let draft = Draft { text, revision };
+                let change = Change {
+                    no_host: true,
+                    ..draft.change(&current)?
+                };
+                json!({"findings": draft.findings(&current, &change).0})
+            }
+            Self::Plan(draft) => plan(&current, &draft, &draft.change(&current)?),
             Self::Apply(draft) => {
-                json!({"done": apply(context, &current, &draft.change(&current)?, who)?})
+                json!({"done": apply(context, &current, &draft, who)?})
             }
         })
     }
@@ -97,24 +114,60 @@ impl Draft {
         configure::barriers::keep(&current.text, &mut change)?;
         Ok(change)
     }
+
+    /// The new warnings and errors without secrets, and whether there is an error.
+    fn findings(&self, current: &Current, change: &Change) -> (Vec<Value>, bool) {
+        let found = configure::new_findings(current, change);
+        let secrets = [
+            crm::secret_values(&current.text),
+            crm::secret_values(&change.text),
+        ]
+        .concat();
+        let masked = |text: &str| crm::mask_values(&crm::mask_quoted(text), secrets.clone());
+        let shown = |finding: &Diagnostic| {
+            let place = finding
+                .span
+                .and_then(|span| self.place(&change.text, span.start, span.end));
+            json!({
+                "severity": finding.severity.as_str(),
+                "line": place.map(|(line, _)| line),
+                "columns": place.and_then(|(_, columns)| columns),
+                "message": masked(&finding.message),
+                "help": masked(&finding.help.join("; ")),
+            })
+        };
+        let distinct = without_repeats(&found);
+        let findings = distinct
+            .iter()
+            .filter(|it| it.severity > Severity::Note)
+            .map(shown);
+        (
+            findings.collect(),
+            found.iter().any(|it| it.severity == Severity::Error),
+        )
+    }
+
+    /// The line of a part of the unmasked text, and its columns in the editor, which counts UTF-16 units. A mask shifts the columns.
+    fn place(&self, text: &str, start: usize, end: usize) -> Option<(usize, Option<[usize; 2]>)> {
+        let (earlier, part) = (text.get(..start)?, text.get(start..end)?);
+        let (index, before) = earlier.split('\n').enumerate().last()?;
+        let part = part.split('\n').next()?;
+        let is_same = self
+            .text
+            .split('\n')
+            .nth(index)
+            .is_some_and(|line| line.starts_with(&format!("{before}{part}")));
+        let from = before.encode_utf16().count();
+        Some((
+            index + 1,
+            (is_same && !part.is_empty()).then(|| [from, from + part.encode_utf16().count()]),
+        ))
+    }
 }
 
-fn plan(current: &Current, change: &Change) -> Value {
-    let found = configure::new_findings(current, change);
+fn plan(current: &Current, draft: &Draft, change: &Change) -> Value {
+    let (findings, has_errors) = draft.findings(current, change);
     let impact = Impact::of(current, &change.text);
-    let secrets = [
-        crm::secret_values(&current.text),
-        crm::secret_values(&change.text),
-    ]
-    .concat();
-    let masked = |text: &str| crm::mask_values(&crm::mask_quoted(text), secrets.clone());
-    let findings = Vec::from_iter(without_repeats(&found).iter().filter(|it| it.severity > Severity::Note).map(|finding| {
-        let line = finding.span.map(|span| 1 + change.text.bytes().take(span.start).filter(|byte| *byte == b'\n').count());
-        json!({"severity": finding.severity.as_str(), "line": line, "message": masked(&finding.message), "help": masked(&finding.help.join("; "))})
-    }));
-    let has_errors = found
-        .iter()
-        .any(|finding| finding.severity == Severity::Error);
     json!({
         "diff": configure::masked_diff(&current.text, &change.text),
         "effect": change.notes.iter().fold(impact.text(), |text, note| text + note + "\n"),
@@ -124,8 +177,9 @@ fn plan(current: &Current, change: &Change) -> Value {
     })
 }
 
-fn apply(context: &Context, current: &Current, change: &Change, who: &str) -> Result<String> {
-    if plan(current, change)["can_apply"] != true {
+fn apply(context: &Context, current: &Current, draft: &Draft, who: &str) -> Result<String> {
+    let change = &draft.change(current)?;
+    if plan(current, draft, change)["can_apply"] != true {
         return Err(Error::new(
             ErrorCode::InvalidConfiguration,
             "nothing was loaded: the plan has errors or no changes",

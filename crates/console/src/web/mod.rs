@@ -2,13 +2,16 @@
 
 mod access;
 mod api;
+mod connections;
 mod routes;
 pub mod users;
 
 use std::convert::Infallible;
+use std::io::Write;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hyper::body::Bytes;
@@ -23,11 +26,14 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::json;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
-const CONNECTIONS_MAX: usize = 256;
+use connections::{Connections, HasSpoken};
+
+/// The answer to a connection beyond the limit, where there is no TLS.
+const BUSY: &[u8] = b"HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 21\r\nRetry-After: 1\r\n\r\ntoo many connections\n";
 /// Threads for planning and for waiting on the daemon.
 const WORKERS_MAX: usize = 8;
 /// For a handshake, and for each part of a request.
@@ -139,18 +145,26 @@ async fn accept(
         true => println!("{}", json!({ "url": url })),
         false => println!("Serving {url}"),
     }
-    let slots = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let mut connections = Connections::default();
     loop {
-        let slot = Arc::clone(&slots).acquire_owned().await;
         let Ok((stream, _)) = listener.accept().await else {
             tokio::time::sleep(IDLE_POLL).await;
             continue;
         };
-        let (acceptor, server) = (acceptor.clone(), Arc::clone(&server));
-        tokio::spawn(async move {
-            connection(stream, acceptor, server).await;
-            drop(slot);
-        });
+        if !connections.make_room() {
+            if acceptor.is_none() {
+                let _ = stream.into_std().and_then(|mut stream| stream.write(BUSY));
+            }
+            continue;
+        }
+        let has_spoken = HasSpoken::default();
+        let served = connection(
+            stream,
+            acceptor.clone(),
+            Arc::clone(&server),
+            Arc::clone(&has_spoken),
+        );
+        connections.add(tokio::spawn(served).abort_handle(), has_spoken);
     }
 }
 
@@ -158,17 +172,18 @@ async fn connection(
     stream: TcpStream,
     acceptor: Option<TlsAcceptor>,
     server: Arc<Server>,
+    has_spoken: HasSpoken,
 ) -> Option<()> {
     let _ = stream.set_nodelay(true);
     let Some(acceptor) = acceptor else {
         let local = access::local_operator(stream.peer_addr().ok()?, stream.local_addr().ok()?);
-        return converse(Box::new(stream), local, server).await;
+        return converse(Box::new(stream), local, server, has_spoken).await;
     };
     let stream = timeout(PATIENCE, acceptor.accept(stream))
         .await
         .ok()?
         .ok()?;
-    converse(Box::new(stream), None, server).await
+    converse(Box::new(stream), None, server, has_spoken).await
 }
 
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -178,8 +193,10 @@ async fn converse(
     stream: Box<dyn Stream>,
     local: Option<Operator>,
     server: Arc<Server>,
+    has_spoken: HasSpoken,
 ) -> Option<()> {
     let service = service_fn(|request| {
+        has_spoken.store(true, Ordering::Relaxed);
         let (server, local) = (Arc::clone(&server), local.clone());
         // A task of its own, so that a client that hangs up cannot cut the delay after a wrong password short.
         let answer = tokio::spawn(routes::respond(server, local, request));

@@ -31,7 +31,7 @@ const LOGIN_BYTES_MAX: usize = 4 << 10;
 const EVENT_INTERVAL: Duration = Duration::from_millis(200);
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
-const ASSETS: [(&str, &str, &str); 8] = [
+const ASSETS: [(&str, &str, &str); 11] = [
     (
         "/",
         "text/html; charset=utf-8",
@@ -51,7 +51,10 @@ const ASSETS: [(&str, &str, &str); 8] = [
     ("/base.js", SCRIPT, include_str!("assets/base.js")),
     ("/overview.js", SCRIPT, include_str!("assets/overview.js")),
     ("/history.js", SCRIPT, include_str!("assets/history.js")),
-    ("/planning.js", SCRIPT, include_str!("assets/planning.js")),
+    ("/actions.js", SCRIPT, include_str!("assets/actions.js")),
+    ("/panels.js", SCRIPT, include_str!("assets/panels.js")),
+    ("/whatif.js", SCRIPT, include_str!("assets/whatif.js")),
+    ("/editor.js", SCRIPT, include_str!("assets/editor.js")),
 ];
 
 fn response(

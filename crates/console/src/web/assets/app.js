@@ -1,17 +1,31 @@
 // The session, the live connection and the views.
 
-import { $, h, prose, request, time } from "./base.js";
+import { $, closeDialog, h, prose, request, time } from "./base.js";
+import { showConfiguration, showRevision } from "./editor.js";
 import { showHistory } from "./history.js";
 import { showOverview } from "./overview.js";
-import { showConfiguration, showFaults, showRevision } from "./planning.js";
+import { refreshDetails, showDetails, showSite } from "./panels.js";
+import { showFaults } from "./whatif.js";
 
 /** The server sends an event at least every 4 s. */
 const SILENCE_MAX_MS = 6000;
 const RETRY_MS = 1000;
-const VIEWS = { overview() {}, history() {}, faults: showFaults, configuration: showConfiguration };
+const VIEWS = ["overview", "site", "history", "faults", "configuration"];
 
-let source, timer, lastLive, lastHeard;
+const user = $("[name=user]", HTMLInputElement);
+const password = $("[name=password]", HTMLInputElement);
 
+/** @type {EventSource | undefined} */
+let source;
+let timer = 0;
+let lastLive = 0;
+let lastHeard = Date.now();
+
+/**
+ * @param {"live" | "lost" | "no-quorum"} state
+ * @param {string} label
+ * @param {string} [why]
+ */
 function showLiveness(state, label, why) {
   document.body.classList.toggle("stale", state !== "live");
   document.body.classList.toggle("lost", state === "lost");
@@ -22,11 +36,13 @@ function showLiveness(state, label, why) {
   if (alarm.textContent !== $("#alarm").textContent) $("#alarm").replaceChildren(alarm);
 }
 
+/** @param {Failure} error */
 function showLost({ reason, help }) {
   const since = lastLive ? `This is the state of ${time(lastLive)}. ` : "";
   showLiveness("lost", "Not live", `${since}Cause: ${reason}.${help ? ` Fix: ${help}.` : ""}`);
 }
 
+/** @param {{ overview: Overview, error?: Failure }} event */
 function show({ overview, error }) {
   if (error) return showLost(error);
   lastLive = Date.now();
@@ -34,10 +50,13 @@ function show({ overview, error }) {
   if (overview.has_quorum) showLiveness("live", `Live from ${overview.seen_from}`);
   else showLiveness("no-quorum", "No quorum", `${overview.seen_from} is not part of a majority, so the cluster may differ from what is shown.`);
   showOverview(overview);
+  showSite(overview);
   showHistory(overview);
+  refreshDetails();
   showRevision(overview.revision);
 }
 
+/** @param {Failure} error */
 function reconnect(error = { reason: "the web server does not answer" }) {
   source?.close();
   clearTimeout(timer);
@@ -54,25 +73,25 @@ function heard() {
 function showLogin() {
   source?.close();
   clearTimeout(timer);
-  $("dialog").close();
+  closeDialog();
   $("main").hidden = $("#alarm").hidden = $("#logout").hidden = true;
   $("#user").textContent = "";
   Object.assign($("#liveness"), { className: "pill idle", textContent: "Logged out" });
   $("#login").hidden = false;
-  $("#login").user.focus();
+  user.focus();
 }
 
 async function connect() {
   let session;
   try {
     session = await request("session");
-  } catch (error) {
+  } catch (/** @type {any} */ error) {
     return error.status === 401 ? showLogin() : reconnect(error);
   }
   for (const role of ["read", "operate", "configure"]) document.body.classList.toggle(`role-${role}`, role === session.role);
   $("#user").textContent = `${session.name} (${session.role})`;
   $("#logout").hidden = !session.has_login;
-  $("#editor").readOnly = session.role !== "configure";
+  $("#editor", HTMLTextAreaElement).readOnly = session.role !== "configure";
   $("#login").hidden = true;
   if ($("main").hidden) {
     $("main").hidden = false;
@@ -88,32 +107,47 @@ async function connect() {
   heard();
 }
 
-function showView() {
-  const wanted = location.hash.slice(1);
-  const current = Object.hasOwn(VIEWS, wanted) ? wanted : "overview";
-  for (const name of Object.keys(VIEWS)) {
-    $(`#view-${name}`).hidden = name !== current;
-    $(`nav [href="#${name}"]`).ariaCurrent = name === current ? "page" : null;
+/** @param {string} text */
+function decoded(text) {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
   }
-  if (!$("main").hidden) VIEWS[current]();
+}
+
+/** The address is `#VIEW`, `#node/NAME` or `#resource/NAME`. */
+function showView() {
+  const [wanted, name] = location.hash.slice(1).split("/").map(decoded);
+  const subject = !name ? undefined : wanted === "node" ? { node: name } : wanted === "resource" ? { resource: name } : undefined;
+  const current = VIEWS.includes(wanted) ? wanted : "overview";
+  for (const view of VIEWS) {
+    $(`#view-${view}`).hidden = view !== current || subject !== undefined;
+    $(`nav [href="#${view}"]`).ariaCurrent = view === current ? "page" : null;
+  }
+  $("#view-details").hidden = !subject;
+  if ($("main").hidden) return;
+  showDetails(subject);
+  if (subject) scrollTo(0, 0);
+  if (current === "faults") showFaults();
+  if (current === "configuration") showConfiguration();
 }
 
 $("#login").onsubmit = async (event) => {
   event.preventDefault();
-  const { user, password } = event.target;
   try {
     await request("login", { name: user.value, password: password.value });
     password.value = $("#login-error").textContent = "";
     connect();
-  } catch (error) {
+  } catch (/** @type {any} */ error) {
     $("#login-error").textContent = error.reason;
   }
 };
 $("#logout").onclick = () => request("logout", {}).then(() => location.reload(), showLost);
-$("#close").onclick = () => $("dialog").close();
+$("#close").onclick = closeDialog;
 addEventListener("hashchange", showView);
 addEventListener("keydown", (event) => {
-  if (event.key !== "/" || event.target.matches("input, textarea") || $("#view-overview").hidden) return;
+  if (event.key !== "/" || document.activeElement?.matches("input, textarea") || $("#view-overview").hidden) return;
   event.preventDefault();
   $("#filter").focus();
 });

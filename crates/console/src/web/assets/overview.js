@@ -1,95 +1,136 @@
-// What needs attention, the running transition, nodes and resources, and the actions on them.
+// The first screen: what needs attention, the running transition, and the grid of resources by node.
 
-import { $, button, call, confirmDialog, h, keyed, notice, openDialog, showList } from "./base.js";
-import { eventRow } from "./history.js";
+import { actions } from "./actions.js";
+import { $, button, h, keyed, link, notice, showList } from "./base.js";
 
+/** With more rows than this, groups begin folded. */
+const UNFOLDED_ROWS_MAX = 60;
+const STEPS_MAX = 6;
+
+const filter = $("#filter", HTMLInputElement);
+const problemsOnly = $("#problems-only", HTMLInputElement);
+/**
+ * The groups and clones that the operator has folded or unfolded.
+ * @type {Map<string, boolean>}
+ */
+const folded = new Map();
+/** @type {Overview} */
 let latest;
 
-function preview(label, action) {
-  const render = ({ question, effect }) => [h("h3", question), h("pre", effect)];
-  confirmDialog({ title: label, label, preview: { preview: action }, perform: { perform: action }, render });
+/** @typedef {{ resource: Resource, isFolded?: boolean, closed: string[], columns: string[] }} Row */
+
+/** @param {ClusterNode} node */
+function nodeHeader({ name, health, state, remarks }) {
+  return cell("columnheader", `div.node.${health}`, link({ node: name }), h(`span.state.${health}`, state.replace(" (offline)", "")), h("span.quiet", remarks));
 }
 
-function actionButton(label, action) {
-  return keyed(`${action.action} ${action.node}`, button(label, () => preview(label, action), ".operate"));
+/**
+ * @param {string} role
+ * @param {string} tag
+ * @param {Child[]} children
+ */
+function cell(role, tag, ...children) {
+  const element = h(tag, ...children);
+  element.setAttribute("role", role);
+  return element;
 }
 
-function maintenanceButton(node, isOn) {
-  return actionButton(isOn ? "End maintenance" : node ? "Maintenance" : "Cluster maintenance", { action: "maintenance", node, is_on: !isOn });
-}
-
-function nodeCard(node) {
-  const count = `${node.instances} ${node.instances === 1 ? "resource" : "resources"}`;
-  return h(
-    `div.card.node.${node.health}`,
-    h("div.heading", h("h3", node.name), h(`span.state.${node.health}`, node.state)),
-    h("p.quiet", [count, node.remarks].filter((text) => text).join(", ")),
-    h(
-      "div.actions",
-      actionButton(node.is_standby ? "End standby" : "Standby", { action: "standby", node: node.name, is_on: !node.is_standby }),
-      maintenanceButton(node.name, node.is_maintenance),
-      actionButton("Fence", { action: "fence", node: node.name }),
-    ),
-  );
-}
-
-function explain({ id: resource, is_moved }) {
-  openDialog(resource, async () => {
-    const [{ text }, { operations }] = await Promise.all([call({ explain: resource }), call({ operations: resource })]);
-    const target = h("select.operate", new Option("to any other node", ""), latest.nodes.map(({ name }) => new Option(`to ${name}`, name)));
-    target.ariaLabel = "Where to move it";
-    const move = () => preview("Move", { action: "move", resource, node: target.value || null });
-    return [
-      h(
-        "div.actions",
-        button("Move", move, ".operate"),
-        target,
-        is_moved && actionButton("Clear moves", { action: "clear", resource }),
-        actionButton("Clean up", { action: "cleanup", resource }),
-      ),
-      h("h3", "Why it is where it is"),
-      h("pre", text),
-      h("h3", "Latest operations"),
-      h("div.card", operations.reverse().slice(0, 100).map(eventRow)),
-    ];
+/** @param {Row} row */
+function resourceRow({ resource, isFolded, closed, columns }) {
+  const { id, depth, kind, health, summary, remarks, cells } = resource;
+  const toggle = () => (folded.set(id, !isFolded), showResources());
+  const fold = isFolded === undefined ? h("span.fold") : keyed(`fold ${id}`, button("", toggle, ".fold"));
+  if (isFolded !== undefined) Object.assign(fold, { ariaExpanded: String(!isFolded), ariaLabel: `Members of ${id}` });
+  const instances = columns.map((node) => {
+    const found = cells.find((it) => it.node === node);
+    const chip = found && h(`span.chip.state.${found.health}${found.state === "Promoted" ? ".promoted" : ""}`, h("span", found.state));
+    if (chip) chip.title = `${id} on ${node}: ${found.state}`;
+    return cell("cell", closed.includes(node) ? "div.slot.closed" : "div.slot", chip);
   });
-}
-
-function resourceRow(resource) {
-  return h(
-    "div.row",
-    keyed(resource.id, button(resource.id, () => explain(resource), `.link.depth-${resource.depth}`)),
-    h("span.quiet.kind", resource.kind),
-    h("span", h(`span.state.${resource.health}`, resource.state), resource.remarks && h("span.quiet", ` (${resource.remarks})`)),
+  const type = Object.assign(h("span.quiet.kind", kind.replace(/^ocf:[^:]*:|^stonith:/, "")), { title: kind });
+  return cell(
+    "row",
+    "div.line",
+    cell("rowheader", `div.name.depth-${depth}`, fold, link({ resource: id }), type),
+    cell("cell", "div.summary", h(`span.${health}`, summary), remarks && h("span.quiet", remarks)),
+    ...instances,
   );
 }
 
-function transitionCard({ done, total, running }) {
-  const more = running.length > 8 ? `, and ${running.length - 8} more` : "";
-  const card = notice("busy", total ? `In progress: ${done} of ${total} actions done` : "In progress", running.slice(0, 8).join(", ") + more);
+/**
+ * Which rows a filter keeps: each that matches, with its members and with the groups and clones that contain it.
+ * @param {Resource[]} all
+ * @param {(resource: Resource) => boolean} matches
+ */
+function kept(all, matches) {
+  const found = new Set();
+  /** @type {{ resource: Resource, isMatch: boolean }[]} */
+  const path = [];
+  for (const resource of all) {
+    path.length = resource.depth;
+    const isMatch = path.at(-1)?.isMatch || matches(resource);
+    path.push({ resource, isMatch });
+    if (isMatch) path.forEach((step) => found.add(step.resource));
+  }
+  return all.filter((resource) => found.has(resource));
+}
+
+function showResources() {
+  const [all, text] = [latest.resources, filter.value.trim().toLowerCase()];
+  /** @param {{ health: Health }} it */
+  const isUnwell = ({ health }) => health === "bad" || health === "warning";
+  const named = kept(all, ({ id, kind, state, summary }) => `${id} ${kind} ${state} ${summary}`.toLowerCase().includes(text));
+  const shown = problemsOnly.checked ? kept(named, (it) => isUnwell(it) || it.cells.some(isUnwell)) : named;
+  const columns = latest.nodes.map(({ name }) => name);
+  const closed = latest.nodes.filter((node) => !node.is_online || node.is_standby).map(({ name }) => name);
+  /** @type {Row[]} */
+  const rows = [];
+  let hiddenBelow = Infinity;
+  shown.forEach((resource, index) => {
+    if (resource.depth > hiddenBelow) return;
+    const [first, second] = [1, 2].map((step) => shown[index + step]?.depth > resource.depth);
+    // The row of a clone with one primitive shows everything already.
+    const isFoldedAtFirst = !text && (shown.length > UNFOLDED_ROWS_MAX || (resource.kind === "clone" && !second));
+    const isFolded = first ? folded.get(resource.id) ?? isFoldedAtFirst : undefined;
+    hiddenBelow = isFolded ? resource.depth : Infinity;
+    rows.push({ resource, isFolded, closed, columns });
+  });
+  $("#resource-count").textContent = shown.length < all.length ? `${shown.length} of ${all.length}` : `${all.length}`;
+  $("#no-resources").textContent = rows.length ? "" : all.length ? "Nothing matches the filter." : "No resource is configured yet.";
+  showList($("#resources"), rows, resourceRow);
+}
+
+/** @param {Transition} transition */
+function transitionCard({ done, total, steps }) {
+  const more = steps.length > STEPS_MAX ? `, and ${steps.length - STEPS_MAX} more` : "";
+  const now = steps.length ? `Waiting for ${steps.slice(0, STEPS_MAX).join(", ")}${more}` : "";
+  const card = notice("busy", total ? `In progress: ${done} of ${total} actions done` : "In progress", now);
   card.append(Object.assign(h("progress"), total ? { max: total, value: done } : {}));
   return card;
 }
 
-function showResources() {
-  const filter = $("#filter").value.toLowerCase();
-  const all = latest.resources;
-  const shown = all.filter(({ id, kind, state }) => `${id} ${kind} ${state}`.toLowerCase().includes(filter));
-  $("#resource-count").textContent = filter ? `${shown.length} of ${all.length}` : all.length;
-  const none = () => h("p.notice.quiet", all.length ? "Nothing matches the filter." : "None is configured yet.");
-  showList($("#resources"), shown.length ? shown : [all.length], shown.length ? resourceRow : none);
+/** @param {Attention} item */
+function attentionCard({ health, what, why, fix, offers }) {
+  const card = notice(health, what, why, fix && `Fix: ${fix}`);
+  if (offers.length) card.append(actions(offers));
+  return card;
 }
 
+/** @param {Overview} overview */
 export function showOverview(overview) {
   latest = overview;
-  const calm = overview.has_quorum && !overview.attention.length;
-  showList($("#attention"), calm ? [null] : overview.attention, (item) =>
-    item ? notice(item.health, item.what, item.why, item.fix && `Fix: ${item.fix}`) : notice("good", "Nothing needs attention"),
-  );
-  showList($("#transition"), overview.transition ? [overview.transition] : [], transitionCard);
-  showList($("#cluster-actions"), [overview.is_maintenance], (isOn) => maintenanceButton(null, isOn));
-  showList($("#nodes"), overview.nodes, nodeCard);
+  const { attention, nodes, transition } = overview;
+  const online = `${nodes.filter((node) => node.is_online).length} of ${nodes.length} nodes are online`;
+  if (overview.has_quorum && !attention.length) showList($("#attention"), [online], (text) => notice("good.calm", "Nothing needs attention", text));
+  else showList($("#attention"), attention, attentionCard);
+  showList($("#transition"), transition ? [transition] : [], transitionCard);
+  showList($("#cluster-actions"), [overview.offers], actions);
+  $("#grid").style.setProperty("--nodes", `${nodes.length}`);
+  showList($("#nodes"), nodes, nodeHeader);
   showResources();
 }
 
-$("#filter").oninput = () => latest && showResources();
+filter.oninput = problemsOnly.onchange = () => {
+  folded.clear();
+  if (latest) showResources();
+};

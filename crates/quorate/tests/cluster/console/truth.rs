@@ -132,7 +132,11 @@ fn passwords_in_urls_and_options_are_shown_nowhere_and_survive_an_edit() {
     let login = with_login(&node);
     let (_server, url) = web(&node, &login.each_ref().map(String::as_str));
     let reader = ["-u", "read:it's a password"];
-    for body in [json!({"configuration": {}}), json!({"operations": "app"})] {
+    for body in [
+        json!({"configuration": {}}),
+        json!({"operations": "app"}),
+        json!({"details": {"resource": "app"}}),
+    ] {
         let (status, answer) = call(&url, &body, &reader);
         assert_eq!(status, 200);
         seen.push(answer.to_string());

@@ -21,13 +21,21 @@ pub struct Browser {
 
 impl Browser {
     pub fn start(profile: &Path) -> Self {
+        Self::start_in(None, profile)
+    }
+
+    /// In the network namespace of a process, such as the init of a lab's host.
+    pub fn start_in(process: Option<u32>, profile: &Path) -> Self {
         let mut command = Command::new("sh");
         command.args([
             "-c",
             "exec \"$@\" 3<&0 4>&1 </dev/null >/dev/null 2>&1",
             "sh",
-            CHROMIUM,
         ]);
+        if let Some(process) = process {
+            command.args(["nsenter", &format!("--net=/proc/{process}/ns/net")]);
+        }
+        command.arg(CHROMIUM);
         command.args([
             "--headless",
             "--no-sandbox",

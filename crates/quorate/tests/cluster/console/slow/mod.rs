@@ -3,4 +3,5 @@
 mod browser;
 mod page;
 mod prometheus;
+mod site;
 mod terminal;

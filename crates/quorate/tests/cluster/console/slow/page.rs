@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use super::browser::{Browser, CHROMIUM};
 use crate::console::can_run;
 use crate::console::{MARKUP, SECRET, cluster, eventually, web, with_login};
-use crate::daemons::{alone, where_is};
+use crate::daemons::{Node, alone, where_is};
 
-const FITS: &str = "document.documentElement.scrollWidth <= visualViewport.width";
+pub const FITS: &str = "document.documentElement.scrollWidth <= visualViewport.width";
 
 #[test]
 fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
@@ -23,7 +23,7 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
     let mut browser = Browser::start(&root.path().join("profile"));
     browser.display(1100, 760, "light");
     browser.send("Page.navigate", &json!({ "url": url }));
-    browser.sees("#resources", "Started on n1");
+    browser.sees("#resources [title='mysql on n1: Started']", "");
     browser.sees("#liveness.good", "n3");
     browser.activate("[href='#faults']");
     browser.sees("#matrix table", "n1");
@@ -41,6 +41,11 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
             .contains(SECRET)
     );
     browser.evaluate("editor.setSelectionRange(0, 0)");
+    browser.type_into("#editor", "# größe\nlocation nowhere nothing 1: n1\n");
+    browser.sees("#findings", "Line 2");
+    browser.sees("#marks .bad u", "nothing");
+    browser.screenshot("editor");
+    browser.evaluate("editor.setSelectionRange(0, editor.value.indexOf(': n1') + 5)");
     browser.type_into("#editor", "rsc_defaults resource-stickiness=50\n");
     browser.activate("#plan");
     browser.sees("#dialog-body", "+rsc_defaults");
@@ -52,6 +57,9 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
     );
 
     browser.activate("[href='#overview']");
+    stops_starts_restarts_and_bans(&mut browser, &nodes[2]);
+    browser.activate("#nodes [data-key='node n1']");
+    browser.sees("#details-panels", "fence_dummy");
     browser.activate("[data-key='standby n1']");
     browser.sees("#dialog-body", "mysql moves from n1");
     browser.screenshot("preview");
@@ -69,17 +77,18 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
         "n1"
     );
 
+    browser.activate("[href='#overview']");
     nodes[0].kill();
-    browser.sees("#transition", "mysql_start_0");
-    browser.sees("#resources", "Starting on n");
-    browser.screenshot("failover");
+    browser.sees("#transition", "the start of mysql");
+    browser.sees("#resources", "Starting");
+    browser.screenshot("starting");
     browser.activate("[href='#history']");
-    browser.sees("#failovers .failover:first-child .legend .good", "");
-    browser.sees("#failovers .failover:first-child .legend .bad", "");
-    browser.display(1100, 420, "dark");
-    browser.screenshot("history");
+    browser.sees("#incidents .failure:first-child .legend .good", "");
+    browser.sees("#incidents .failure:first-child .legend .bad", "");
+    browser.sees("#incidents .failure:first-child", "mysql moved from n1");
+    browser.screenshot("incidents");
     browser.display(390, 760, "dark");
-    for view in ["configuration", "faults", "history", "overview"] {
+    for view in ["configuration", "site", "faults", "history", "overview"] {
         browser.activate(&format!("[href='#{view}']"));
         browser.sees(&format!("#view-{view}"), "");
         assert_eq!(browser.evaluate(FITS), true, "{view}");
@@ -89,8 +98,10 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
     browser.display(1100, 720, "light");
     fs::write(root.path().join("backups.fail"), "").unwrap();
     browser.sees("#attention", MARKUP);
-    browser.activate("[data-key=backups]");
-    browser.sees("#dialog-body", "login ");
+    browser.activate("[data-key='resource backups']");
+    browser.sees("#details-panels", "login ");
+    browser.sees("#details-panels", "password");
+    browser.sees("#explanation", "runs on");
     assert_eq!(
         browser.evaluate("document.querySelectorAll('img').length"),
         1
@@ -102,7 +113,8 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
             .contains(SECRET)
     );
     browser.screenshot("explain");
-    browser.activate("[data-key='cleanup undefined']");
+    browser.activate("[href='#overview']");
+    browser.activate("#attention [data-key=cleanup]");
     browser.activate("#confirm");
     eventually(
         || nodes[2].status().unwrap()["failures"].clone(),
@@ -120,6 +132,34 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
     drop(server);
     browser.sees(".lost #alarm", "");
     assert_eq!(browser.problems, Vec::<Value>::new());
+}
+
+fn stops_starts_restarts_and_bans(browser: &mut Browser, node: &Node) {
+    browser.activate("[data-key='fold database']");
+    assert_eq!(browser.evaluate("resources.children.length"), 3);
+    browser.activate("[data-key='fold database']");
+    browser.activate("[data-key='resource address']");
+    browser.sees("#details-panels", "prefer-n1");
+    for (keys, effect, result) in [
+        (&["stop"][..], "address stops", "address stopped on n1"),
+        (&["start"], "address starts", "address started on n1"),
+        (&["restart"], "address restarts", "address restarted on n1"),
+        (
+            &["Ban", "ban n2"],
+            "No running service",
+            "banned address from n2",
+        ),
+        (&["clear"], "No running service", "cleared the ban"),
+    ] {
+        for key in keys {
+            browser.activate(&format!("#details-actions [data-key='{key}']"));
+        }
+        browser.sees("#dialog-body", effect);
+        browser.activate("#confirm");
+        browser.sees("#details-incidents > :first-child", result);
+    }
+    assert_eq!(where_is(&node.status().unwrap(), "address").unwrap(), "n1");
+    browser.activate("[href='#overview']");
 }
 
 #[test]
@@ -164,6 +204,12 @@ fn a_reader_logs_in_and_filters_a_thousand_resources() {
     );
     browser.type_into("#filter", "APP12");
     assert_eq!(browser.evaluate("resources.children.length"), 10);
+    // A group keeps its members, and a member its group.
+    for (text, rows) in [("database", 4), ("filesystem", 2)] {
+        browser.evaluate("filter.select()");
+        browser.type_into("#filter", text);
+        assert_eq!(browser.evaluate("resources.children.length"), rows);
+    }
     node.good(&["web", "remove-user", "read", &options[2]]);
     browser.sees("#login", "");
     assert_eq!(browser.problems, Vec::<Value>::new());

@@ -11,6 +11,27 @@ use crate::daemons::alone;
 
 const CONTRIB: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../contrib");
 
+/// The dashboard's panels from this id on are about a site's services.
+const FIRST_SITE_PANEL: u64 = 100;
+
+fn queries(ids: impl std::ops::RangeBounds<u64>) -> Vec<String> {
+    let dashboard: Value =
+        serde_json::from_slice(&fs::read(format!("{CONTRIB}/grafana/quorate.json")).unwrap())
+            .unwrap();
+    let panels = dashboard["panels"].as_array().unwrap().iter();
+    let panels = panels.filter(|it| ids.contains(&it["id"].as_u64().unwrap()));
+    let query = |panel: &Value| {
+        let text = panel["targets"][0]["expr"].as_str().unwrap();
+        text.replace("$job", "quorate")
+            .replace("$__rate_interval", "1m")
+    };
+    panels.map(query).collect()
+}
+
+pub fn site_queries() -> Vec<String> {
+    queries(FIRST_SITE_PANEL..)
+}
+
 #[test]
 fn the_alert_rules_pass_their_tests() {
     if can_run(&["/usr/bin/promtool"]) {
@@ -86,17 +107,12 @@ fn prometheus_scrapes_a_failover_and_every_panel_has_data() {
     has_data(r#"quorate_operation_duration_seconds{resource="mysql",operation="start"} >= 2"#);
     has_data(r#"ALERTS{alertname="QuorateFailover",alertstate="firing"}"#);
     has_data("quorate_commit_seconds_sum > 0");
-    let dashboard: Value =
-        serde_json::from_slice(&fs::read(format!("{CONTRIB}/grafana/quorate.json")).unwrap())
-            .unwrap();
-    for panel in dashboard["panels"].as_array().unwrap() {
-        has_data(
-            &panel["targets"][0]["expr"]
-                .as_str()
-                .unwrap()
-                .replace("$job", "quorate")
-                .replace("$__rate_interval", "1m"),
-        );
+    for query in queries(..FIRST_SITE_PANEL) {
+        has_data(&query);
+    }
+    // This cluster has no data for them, but they must be valid.
+    for query in site_queries() {
+        has_data(&format!("({query}) or vector(1)"));
     }
     let mut check = Command::new("promtool");
     fs::write(root.path().join("metrics"), nodes[2].good(&["metrics"])).unwrap();

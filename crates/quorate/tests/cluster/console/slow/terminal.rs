@@ -78,7 +78,7 @@ fn top_explains_acts_and_follows_a_failover_without_colour() {
     let mut nodes = cluster(root.path(), &["n1", "n2", "n3"]);
     assert_eq!(nodes[2].quorate(&["top"]).status.code(), Some(2));
     let terminal = Terminal::open(&nodes[2], "top", "quorate top; echo exit=$?; read line");
-    terminal.sees("Started on n1");
+    terminal.sees("Running");
     terminal.press(&["Down", "e"]);
     terminal.sees("prefer-n1");
     terminal.press(&["q", "m", "2"]);
@@ -100,10 +100,27 @@ fn top_explains_acts_and_follows_a_failover_without_colour() {
     assert!(!terminal.sees("[2Jlogin").contains(SECRET));
     terminal.press(&["q", "a"]);
     terminal.sees(&MARKUP[..4]);
+    terminal.press(&["0"]);
+    terminal.sees("Clear the failures of backups");
+    for (key, effect, result) in [
+        ("S", "backups stops", "Stopped"),
+        ("s", "backups starts", "Running"),
+    ] {
+        terminal.press(&["q", key]);
+        terminal.sees(effect);
+        terminal.press(&["y"]);
+        terminal.sees("Done");
+        terminal.press(&["q"]);
+        terminal.sees(result);
+        terminal.press(&["Enter"]);
+        terminal.sees("Parameters");
+    }
+    terminal.press(&["q", "h"]);
+    terminal.sees("backups stopped on");
     terminal.press(&["q", "/", "Escape"]);
 
     nodes[1].kill();
-    terminal.sees("mysql_start_0");
+    terminal.sees("the start of mysql");
     let styled = terminal.tmux(&["capture-pane", "-p", "-e"]);
     assert!(
         (1..=8).all(|colour| !styled.contains(&format!("\x1b[3{colour}"))),
@@ -127,7 +144,7 @@ fn top_and_the_command_line_ask_again_if_the_effect_has_changed() {
     let root = tempfile::tempdir().unwrap();
     let nodes = cluster(root.path(), &["n1", "n2", "n3"]);
     let top = Terminal::open(&nodes[2], "top", "quorate top");
-    top.sees("Started on n1");
+    top.sees("Running");
     top.press(&["Tab", "s"]);
     top.sees("mysql moves from n1");
     let shells = ["fence n1", "stop mysql"].map(|command| {

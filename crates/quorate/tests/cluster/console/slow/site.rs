@@ -1,0 +1,186 @@
+//! A site that `quorate up` has built, operated from the web page alone. The manual's pictures come from here.
+
+use std::path::Path;
+
+use quorate_e2e::galera::{CONTROLLERS, Site, TIEBREAKER};
+use quorate_lab::{BmcMode, Host, Lab, LabOptions};
+use serde_json::Value;
+
+use super::browser::{Browser, CHROMIUM};
+use super::page::FITS;
+use super::prometheus::site_queries;
+use crate::console::{can_run, eventually};
+use crate::daemons::alone;
+
+const NEEDED: [&str; 6] = [
+    CHROMIUM,
+    "/usr/bin/garbd",
+    "/usr/bin/keystone-manage",
+    "/usr/sbin/haproxy",
+    "/usr/sbin/rabbitmq-server",
+    "/usr/sbin/sshd",
+];
+const UNIT: &str = include_str!("../../../../../../packaging/systemd/quorate-web.service");
+const URL: &str = "http://127.0.0.1:5408/";
+const WIDTH: u32 = 1180;
+
+#[test]
+fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
+    if !can_run(&NEEDED) {
+        return;
+    }
+    let _alone = alone();
+    let hosts = [CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER];
+    let lab = match Lab::up(&LabOptions::new("console-test", &hosts)) {
+        Err(error) if error.is_about_the_machine() => return eprintln!("SKIPPED: {error}"),
+        other => other.unwrap(),
+    };
+    let site = Site::write(&lab, Path::new(env!("CARGO_BIN_EXE_quorate")), 3000).unwrap();
+    let keystone = "[services.keystone]\ndatabases = [\"keystone\"]\nrun = true\nworkers = 1\n";
+    let text = site.workstation.read("site.toml").unwrap() + keystone;
+    site.workstation.write("site.toml", &text).unwrap();
+    site.up().unwrap();
+    let writer = || {
+        site.sql("SELECT @@wsrep_node_name")
+            .unwrap_or_default()
+            .trim()
+            .to_owned()
+    };
+    let own = lab.host(&writer()).unwrap();
+    let other = CONTROLLERS.into_iter().find(|name| *name != own.name());
+    let other = lab.host(other.unwrap()).unwrap();
+
+    // As the package runs it, with the unit's restrictions.
+    own.write("/etc/systemd/system/quorate-web.service", UNIT)
+        .unwrap();
+    own.shell("systemctl daemon-reload && systemctl start quorate-web")
+        .unwrap();
+    eventually(|| metrics(own), |text| text.contains("quorate_up 1"));
+    let profile = tempfile::tempdir().unwrap();
+    let mut browser = Browser::start_in(own.init(), profile.path());
+    browser.display(WIDTH, 720, "light");
+    browser.send("Page.navigate", &serde_json::json!({ "url": URL }));
+    browser.sees("#attention", "Nothing needs attention");
+    browser.screenshot("overview");
+
+    browser.activate("[href='#site']");
+    browser.activate(&format!(
+        "#view-site [data-key='switchover {}']",
+        other.name()
+    ));
+    browser.sees(
+        "#dialog-body",
+        &format!(
+            "galera-writer moves from {} to {}",
+            own.name(),
+            other.name()
+        ),
+    );
+    browser.screenshot("switchover");
+    browser.activate("#confirm");
+    browser.sees("#toast", &format!("{} is the writer", other.name()));
+    eventually(writer, |name| name == other.name());
+
+    shows_the_services_own_figures(&mut browser, own);
+    recovers_when_fencing_fails(&mut browser, other);
+    eventually(writer, |name| name == own.name());
+    site.sql("INSERT INTO rows_written (n) VALUES (7)").unwrap();
+    other.set_bmc_mode(BmcMode::Honest).unwrap();
+    browser.activate(&format!(
+        "#attention [data-key='power-on {}']",
+        other.name()
+    ));
+    browser.activate("#confirm");
+    browser.sees("#attention", "Nothing needs attention");
+
+    browser.activate(&format!("#nodes [data-key='node {}']", other.name()));
+    browser.sees("#details-panels", "fence_ipmilan");
+    browser.sees("#details-panels", " ms");
+    browser.screenshot("node");
+    every_view_fits_a_phone(&mut browser);
+    assert_eq!(browser.problems, Vec::<Value>::new());
+}
+
+fn metrics(host: &Host) -> String {
+    let curl = ["curl", "-s", "--noproxy", "*", &format!("{URL}metrics")];
+    host.run(curl).unwrap_or_default()
+}
+
+fn shows_the_services_own_figures(browser: &mut Browser, host: &Host) {
+    browser.sees("#view-site", "2 of 2 services served");
+    browser.sees("#view-site", "3 of 3 running");
+    browser.evaluate("toast.replaceChildren()");
+    browser.screenshot("site");
+    host.run(["rabbitmqctl", "set_disk_free_limit", "100000GB"])
+        .unwrap();
+    browser.sees("#view-site", "publishers are blocked");
+    let text = metrics(host);
+    let alarm = format!(
+        "quorate_rabbitmq_alarm{{kind=\"disk\",node=\"{}\"}} 1",
+        host.name()
+    );
+    assert!(text.contains(&alarm), "{text}");
+    for query in site_queries() {
+        let mut names = query.split(|it: char| !it.is_alphanumeric() && it != '_');
+        let name = names.find(|it| it.starts_with("quorate_")).unwrap();
+        assert!(
+            text.lines().any(|line| line.starts_with(name)),
+            "{name}: {text}"
+        );
+    }
+    host.run(["rabbitmqctl", "set_disk_free_limit", "50MB"])
+        .unwrap();
+    browser.sees("#view-site", "3 of 3 running");
+}
+
+/// The writer's host loses its power together with its BMC, so only an operator can tell that it is off.
+fn recovers_when_fencing_fails(browser: &mut Browser, victim: &Host) {
+    let name = victim.name();
+    victim.set_bmc_mode(BmcMode::WrongPassword).unwrap();
+    victim.power_off().unwrap();
+    browser.activate("[href='#overview']");
+    browser.sees("#attention", "fencing failed");
+    browser.sees("#resources .chip.bad", "UNCLEAN");
+    browser.display(WIDTH, 860, "light");
+    browser.screenshot("failover");
+    browser.display(390, 844, "light");
+    browser.screenshot("phone-failover");
+    browser.display(WIDTH, 720, "dark");
+    browser.activate(&format!("#attention [data-key='confirm {name}']"));
+    browser.sees("#dialog-body", &format!("galera-writer moves from {name}"));
+    browser.screenshot("confirm");
+    browser.activate("#confirm");
+    browser.activate("[href='#history']");
+    let newest = "#incidents .incident:first-child";
+    for text in [
+        &format!("{name} was lost"),
+        "was declared off",
+        "down for",
+        "Recovered after",
+    ] {
+        browser.sees(newest, text);
+    }
+    browser.evaluate("toast.replaceChildren()");
+    browser.screenshot("history");
+    browser.activate("[href='#overview']");
+}
+
+fn every_view_fits_a_phone(browser: &mut Browser) {
+    for (view, selector, text) in [
+        ("resource/galera-writer", "#explanation", "runs on"),
+        ("faults", "#matrix table", "galera"),
+        ("configuration", "#numbers", "20"),
+        ("history", "#incidents", "joined"),
+        ("site", "#view-site", "writer"),
+        ("overview", "#resources", "galera-writer"),
+    ] {
+        let name = view.split('/').next().unwrap();
+        browser.evaluate(&format!("location.hash = '{view}'"));
+        browser.display(WIDTH, 860, "dark");
+        browser.sees(selector, text);
+        browser.screenshot(&format!("dark-{name}"));
+        browser.display(390, 844, "dark");
+        assert_eq!(browser.evaluate(FITS), true, "{view}");
+        browser.screenshot(&format!("phone-{name}"));
+    }
+}
