@@ -11,6 +11,7 @@ use quorate_core::state::{ChangeRecord, ClusterState, FenceRecord, Incident, Tra
 use quorate_model::crm::mask_inline;
 
 use crate::duration;
+use crate::galera::notice::Notice;
 use crate::history::{self, Milestone};
 use crate::operation::{Operation, in_words};
 
@@ -42,6 +43,8 @@ pub(super) struct Cause {
     pub transitions: Vec<usize>,
     /// Until when the leader was measuring its recovery.
     open_until_ms: i64,
+    /// The number of failed fencings, and the place of their one line in `details`.
+    failed_fencings: Option<(usize, usize)>,
 }
 
 impl Cause {
@@ -51,6 +54,31 @@ impl Cause {
             code,
             text,
             ..Self::default()
+        }
+    }
+
+    /// Failed attempts share a line, which has the last error.
+    fn add_fencing(&mut self, record: &FenceRecord) {
+        let line = fenced(record);
+        match (&record.outcome, &mut self.failed_fencings) {
+            (FenceOutcome::Failed(_), Some((count, place))) => {
+                *count += 1;
+                self.details[*place] = format!("{line} (the last of {count} attempts)");
+            }
+            (FenceOutcome::Failed(_), none) => {
+                *none = Some((1, self.details.len()));
+                self.details.push(line);
+            }
+            _ => self.add(line),
+        }
+    }
+
+    /// The leader does not measure a fencing that an operator confirms.
+    fn add_fenced_milestone(&mut self, wall_ms: i64) {
+        let after_ms = u64::try_from(wall_ms - self.at_ms).unwrap_or(0);
+        if !self.milestones.is_empty() && self.milestones.iter().all(|it| it.name != "fenced") {
+            let name = "fenced".to_owned();
+            self.milestones.insert(1, Milestone { name, after_ms });
         }
     }
 
@@ -155,6 +183,15 @@ impl<'s> Sweep<'s> {
             return self.fresh.push((index, record.wall_ms));
         }
         let cause = Cause::new(record.wall_ms, shown.code, shown.text);
+        // These report what a member does by itself. No plan follows from them.
+        let reports = [
+            Notice::DataReplaced,
+            Notice::SessionsClosed,
+            Notice::MadeReadOnly,
+        ];
+        if reports.iter().any(|it| it.code() == cause.code) {
+            return self.causes.push(cause);
+        }
         self.last_change = Some((record, self.begin(cause, record.wall_ms)));
     }
 
@@ -220,7 +257,7 @@ impl<'s> Sweep<'s> {
             self.begin(Cause::new(began_ms, reason.code(), text), record.wall_ms)
         });
         let cause = &mut self.causes[index];
-        cause.add(fenced(record));
+        cause.add_fencing(record);
         if let FenceCause::Lost { event } = FenceCause::read(&record.reason) {
             describe_loss(cause, &record.target, &event);
         }
@@ -228,6 +265,7 @@ impl<'s> Sweep<'s> {
             cause.node.get_or_insert_with(|| record.target.clone());
             if matches!(record.outcome, FenceOutcome::Confirmed(_)) {
                 cause.fenced_ms = cause.fenced_ms.max(Some(record.wall_ms));
+                cause.add_fenced_milestone(record.wall_ms);
             }
             self.losses.insert(record.target.clone(), index);
         }

@@ -185,7 +185,11 @@ fn newly_blocked(state: &ClusterState, cause: &Cause) -> Option<String> {
         0 => String::new(),
         count => format!(" (and {count} more)"),
     };
-    Some(format!("{what}: {}{more}", operation::in_words(why)))
+    let why = operation::in_words(why);
+    Some(match why.starts_with(what) {
+        true => format!("{why}{more}"),
+        false => format!("{what}: {why}{more}"),
+    })
 }
 
 /// The incidents that concern one of these nodes or resources. Unless the cause itself does, only the services that do are kept.

@@ -70,7 +70,7 @@ impl Moves {
         let mut arrived = list(self.started.difference(&self.stopped).collect());
         let mut phrases = Vec::new();
         let mut add = |words: &str, nodes: String| {
-            phrases.extend((!nodes.is_empty()).then(|| format!("{words} {nodes}")))
+            phrases.extend((!nodes.is_empty()).then(|| format!("{words} {nodes}")));
         };
         add("failed to start on", all(&self.failed));
         add(

@@ -285,3 +285,20 @@ fn a_node_that_cannot_be_fenced_is_not_called_recovered() {
         ["n2 FAILED to fence n1: Connection timed out"]
     );
 }
+
+#[test]
+fn failed_fencings_share_a_line_and_a_confirmation_ends_their_phase() {
+    let mut log = Log::new();
+    log.failure(0, "n1 was lost", &[("detected", 1000), ("started", 9000)]);
+    for at_ms in [2000, 4000, 8000] {
+        log.fencing(at_ms, "it was lost", false);
+    }
+    for record in log.0.fencing.iter_mut().take(2) {
+        record.outcome = FenceOutcome::Failed(format!("error at {}", record.wall_ms - NOW));
+    }
+    let incident = all(&log.0).remove(0);
+    assert_eq!(incident.details.len(), 2);
+    assert!(incident.details[0].ends_with("error at 4000 (the last of 2 attempts)"));
+    let phases = Vec::from_iter(incident.milestones.iter().map(|it| it.after_ms));
+    assert_eq!(phases, [1000, 8000, 9000]);
+}
