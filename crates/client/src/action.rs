@@ -16,6 +16,7 @@ use crate::connection::{Client, accepted, unexpected};
 use crate::context::Context;
 use crate::error::{Error, ErrorCode, Result};
 use crate::fence::{self, HANDOVER, hand_over_lead};
+use crate::host::job;
 use crate::{power, switchover};
 
 /// An action, in the form in which the web page sends it.
@@ -95,6 +96,8 @@ pub enum Action {
         /// The node.
         node: String,
     },
+    /// Takes a base backup of the database server on this host.
+    Backup {},
     /// Makes another Galera server the writer.
     Switchover {
         /// The `galera` resource.
@@ -121,14 +124,16 @@ pub struct Preview {
 impl Action {
     /// The least role that may preview and perform it.
     pub fn role(&self) -> Role {
-        Role::needed(&self.request(""))
+        self.request("")
+            .map_or(Role::Operate, |it| Role::needed(&it))
     }
 
-    /// The request that carries it out in the name of `who`. Of an action with several requests, the one that needs the greatest role.
-    fn request(&self, who: &str) -> Request {
+    /// The request that carries it out in the name of `who`, or the main one of several. A backup needs none.
+    fn request(&self, who: &str) -> Option<Request> {
         let who = who.to_owned();
         let switch = |is_on| if is_on { Switch::On } else { Switch::Off };
-        match self.clone() {
+        Some(match self.clone() {
+            Self::Backup {} => return None,
             Self::Standby { node, is_on } => Request::Standby {
                 node: NodeName(node),
                 switch: switch(is_on),
@@ -186,7 +191,7 @@ impl Action {
                 who,
             },
             Self::Switchover { resource, node } => switchover::request(&resource, &node, &who),
-        }
+        })
     }
 
     /// The question, and a consequence that the scheduler's plan does not show.
@@ -225,6 +230,10 @@ impl Action {
                 "Confirm only if it is unplugged, or its management console shows it as off. Being unreachable is not enough.\n\
                  If it is still running, its services will be active on two nodes, and data on shared disks will be destroyed.\n\
                  This is refused if a fence device reports the power as on.\n",
+            ),
+            Self::Backup {} => (
+                "Back up the database now?".to_owned(),
+                "A base backup is taken from the server on this node, which loads its disk. No service is stopped or moved.\n",
             ),
             Self::Start { resource } => (format!("Start {resource}?"), ""),
             Self::Stop { resource } => (
@@ -311,7 +320,10 @@ impl Action {
                 }
                 after
             }
-            _ => logged(self.request(""))?,
+            _ => match self.request("") {
+                Some(request) => logged(request)?,
+                None => return Ok(self.described("", false)),
+            },
         };
         let impact = Impact::after(current, after);
         Ok(self.described(&impact.text(), impact.interrupts()))
@@ -369,7 +381,15 @@ impl Action {
             }
             _ => {}
         }
-        match Client::connect(context)?.ask(&self.request(who))? {
+        let Some(request) = self.request(who) else {
+            return job::run(
+                context,
+                "quorate-database-backup",
+                &["database", "backup"],
+                who,
+            );
+        };
+        match Client::connect(context)?.ask(&request)? {
             Response::Done { text, .. } => Ok(text + &warning),
             other => Err(unexpected(&other)),
         }

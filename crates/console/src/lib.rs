@@ -19,6 +19,7 @@ use quorate_client::configure::SILENCE_MAX;
 use quorate_client::connection::{self, Client};
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Result};
+use quorate_client::host::job;
 use quorate_client::readings;
 use quorate_core::api::admin::Request;
 use quorate_core::state::ClusterState;
@@ -42,7 +43,12 @@ fn follow(context: &Context, mut show: impl FnMut(Result<Overview>) -> bool) {
     let mut next = |client: &mut Client| -> Result<Overview> {
         let (state, local) = connection::decode(client.receive()?)?;
         let readings = sampler.readings(readings::sources(context, &state, &local.name));
-        Ok(Overview::new(&state, &local, readings))
+        Ok(Overview::new(
+            &state,
+            &local,
+            readings,
+            job::is_possible(context),
+        ))
     };
     loop {
         let opened = Client::connect(context).and_then(|mut client| {

@@ -89,15 +89,16 @@ pub fn power(node: &Node) -> Vec<Offer> {
     let offers = [
         (
             may_run && node.has_fence_device,
-            Offer::new("Fence", Action::Fence { node: name() }),
+            Offer::new("Fence", Action::Fence { node: name() }).at(name()),
         ),
         (
             node.is_unclean,
-            Offer::new("Confirm off", Action::Confirm { node: name(), boot }),
+            Offer::new("Confirm", Action::Confirm { node: name(), boot })
+                .at(format!("that {} is off", node.name)),
         ),
         (
             !may_run && node.has_power_switch,
-            Offer::new("Power on", Action::PowerOn { node: name() }),
+            Offer::new("Power on", Action::PowerOn { node: name() }).at(name()),
         ),
     ];
     Vec::from_iter(

@@ -1,6 +1,7 @@
 //! The facts about this machine that every change of the configuration is checked against.
 
 pub mod facts;
+pub mod job;
 mod storage;
 
 /// The host's name.

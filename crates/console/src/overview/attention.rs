@@ -45,8 +45,12 @@ pub fn all(
     local: &LocalView,
     readings: &Readings,
 ) -> Vec<Attention> {
-    let mut all = Vec::from_iter(picture.blocked.iter().map(|it| blocked(picture, nodes, it)));
-    all.extend(of_nodes(picture, nodes));
+    let own = picture
+        .blocked
+        .iter()
+        .filter(|it| !follows_from_node(picture, it));
+    let mut all = of_nodes(picture, nodes);
+    all.extend(own.map(|it| blocked(picture, nodes, it)));
     let mut failures: BTreeMap<&str, Vec<Failure>> = BTreeMap::new();
     for failure in &picture.failures {
         failures
@@ -75,13 +79,33 @@ pub fn all(
     all.extend(of_cluster(picture));
     let mut all = merged(all);
     let mut offered = Vec::new();
-    all.sort_by_key(|item| std::cmp::Reverse(item.health));
+    // A node is usually the cause, and its resources the effect.
+    all.sort_by_key(|item| {
+        (
+            std::cmp::Reverse(item.health),
+            !item.what.starts_with("node"),
+        )
+    });
     for item in &mut all {
         item.offers
             .retain(|it| it.is_possible(picture.has_quorum) && !offered.contains(&it.action));
         offered.extend(item.offers.iter().map(|it| it.action.clone()));
     }
     all
+}
+
+/// Whether a problem of Galera only repeats that a node is offline.
+fn follows_from_node(picture: &Picture, blocked: &Blocked) -> bool {
+    let is_offline = |name: &String| {
+        picture
+            .nodes
+            .iter()
+            .any(|it| it.name == *name && !it.is_online)
+    };
+    let mut problems = picture.galera.iter().flat_map(|it| &it.problems);
+    problems.any(|it| {
+        it.why == blocked.why && !it.stops_writes && it.node.as_ref().is_some_and(is_offline)
+    })
 }
 
 /// The node or resource that is blocked. The leader lists what its plan blocks under its own name, as `RESOURCE: reason`.
@@ -106,7 +130,7 @@ fn blocked(picture: &Picture, nodes: &[Node], blocked: &Blocked) -> Attention {
         let is_it = what.strip_prefix("node ") == Some(&node.name)
             || advises(&format!("fence confirm {}", node.name));
         if node.is_unclean && is_it {
-            offers.extend(offers::power(node).into_iter().map(|it| it.at(&node.name)));
+            offers.extend(offers::power(node));
         }
         if node.is_standby && advises("online") {
             offers.push(offers::standby(node).at(format!("of {}", node.name)));
@@ -127,15 +151,19 @@ fn blocked(picture: &Picture, nodes: &[Node], blocked: &Blocked) -> Attention {
         && problem.node.is_some()
         && problem.node == galera.writer
     {
-        offers.extend(site::switchovers(galera));
+        offers.extend(site::switchovers(galera, picture));
     }
+    let is_of_backups = picture
+        .backups
+        .iter()
+        .any(|it| it.blocked.contains(blocked));
     let why = operation::in_words(&blocked.why.replacen(
         &format!("{what}: "),
         "",
         usize::from(what != blocked.what),
     ));
     Attention {
-        health: if problem.is_some_and(|it| !it.stops_writes) {
+        health: if is_of_backups || problem.is_some_and(|it| !it.stops_writes) {
             Health::Warning
         } else {
             Health::Bad
@@ -156,7 +184,7 @@ fn of_nodes(picture: &Picture, nodes: &[Node]) -> Vec<Attention> {
         {
             continue;
         }
-        let offers = Vec::from_iter(offers::power(node).into_iter().map(|it| it.at(&node.name)));
+        let offers = offers::power(node);
         if node.is_unclean {
             let item = warning(
                 line.code,

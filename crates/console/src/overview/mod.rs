@@ -96,7 +96,12 @@ pub struct Overview {
 }
 
 impl Overview {
-    pub fn new(state: &ClusterState, local: &LocalView, readings: &Readings) -> Self {
+    pub fn new(
+        state: &ClusterState,
+        local: &LocalView,
+        readings: &Readings,
+        runs_jobs: bool,
+    ) -> Self {
         let picture = Picture::new(state, local);
         let newest_first = history::all(state).into_iter().rev();
         let (failovers, mut events): (Vec<_>, Vec<_>) =
@@ -122,7 +127,7 @@ impl Overview {
             resources: grid::rows(state, &picture),
             nodes,
             offers: Vec::from_iter(offers),
-            site: panels::site::all(state, &picture, local, readings),
+            site: panels::site::all(state, &picture, local, readings, runs_jobs),
             incidents: Vec::from_iter(incidents::all(state).into_iter().rev().take(EVENTS_MAX)),
             failovers,
             events,

@@ -6,7 +6,7 @@ use quorate_status::site::Alarm;
 use super::*;
 
 fn overview((state, local): &(ClusterState, LocalView)) -> Overview {
-    Overview::new(state, local, &Readings::default())
+    Overview::new(state, local, &Readings::default(), false)
 }
 
 fn row<'o>(overview: &'o Overview, id: &str) -> &'o Resource {
@@ -54,7 +54,7 @@ fn a_committed_start_shows_as_starting() {
 fn a_fix_is_offered_once_and_without_quorum_only_a_confirmation_is() {
     let (state, mut local) = bad_day();
     let actions = |local: &LocalView| {
-        let all = Overview::new(&state, local, &Readings::default()).attention;
+        let all = Overview::new(&state, local, &Readings::default(), false).attention;
         Vec::from_iter(all.into_iter().flat_map(|it| it.offers).map(|it| it.action))
     };
     let is_confirmation = |it: &Action| matches!(it, Action::Confirm { node, .. } if node == "n1");
@@ -92,7 +92,7 @@ fn nodes_with_the_same_problem_share_an_entry() {
         alarms: Some(Ok(alarms)),
         ..Readings::default()
     };
-    let all = Overview::new(&state, &local, &readings).attention;
+    let all = Overview::new(&state, &local, &readings, false).attention;
     let of = |code| Vec::from_iter(all.iter().filter(|it| it.code == code).map(|it| &*it.what));
     assert_eq!(of("node-shut-down"), ["nodes n2, w"]);
     assert_eq!(of("rabbitmq-alarm"), ["nodes n1, n2", "node w"]);

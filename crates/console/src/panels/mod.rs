@@ -5,7 +5,9 @@ pub mod resource;
 pub mod site;
 
 use quorate_client::configure::Current;
+use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Result};
+use quorate_client::host::job;
 use quorate_status::incidents::{self, Incident};
 use quorate_status::site::Readings;
 use serde::{Deserialize, Serialize};
@@ -66,9 +68,10 @@ fn state(health: Health, text: impl Into<String>) -> Value {
 }
 
 fn link(subject: Subject) -> Value {
+    let name = plain(subject.name());
     Value {
-        link: Some(subject.clone()),
-        ..plain(subject.name())
+        link: Some(subject),
+        ..name
     }
 }
 
@@ -120,8 +123,13 @@ impl Subject {
         name
     }
 
-    pub fn details(&self, current: &Current) -> Result<Details> {
-        let overview = Overview::new(&current.state, &current.local, &Readings::default());
+    pub fn details(&self, context: &Context, current: &Current) -> Result<Details> {
+        let overview = Overview::new(
+            &current.state,
+            &current.local,
+            &Readings::default(),
+            job::is_possible(context),
+        );
         let name = self.name();
         let mut names = quorate_core::state::view::leaves(&current.state.configuration, name);
         names.push(name.to_owned());

@@ -3,7 +3,7 @@
 use quorate_client::configure::Current;
 use quorate_core::base::ids::base;
 use quorate_core::state::OpRecord;
-use quorate_model::cib::{Constraint, SetKind};
+use quorate_model::cib::{self, Constraint, SetKind};
 use quorate_model::crm::{self, Body, Document, mask_inline};
 use quorate_status::operation::{self, Operation};
 use quorate_status::{duration, when};
@@ -88,7 +88,7 @@ fn parameters(document: &Document, id: &str, primitives: &[String]) -> Panel {
             } else {
                 ""
             };
-            let row = |it: &quorate_model::cib::Pair| {
+            let row = |it: &cib::Pair| {
                 vec![
                     code(&it.name),
                     code(it.value.as_deref().unwrap_or_default()),
@@ -122,11 +122,11 @@ fn constraints(document: &Document, overview: &Overview, id: &str) -> Panel {
         .resources
         .iter()
         .find(|it| it.ids().any(|own| own == id));
-    let mut ids = Vec::from_iter(whole.into_iter().flat_map(|it| it.ids()));
+    let mut ids = Vec::from_iter(whole.into_iter().flat_map(cib::Resource::ids));
     ids.extend(
         whole
             .into_iter()
-            .flat_map(|it| it.primitives())
+            .flat_map(cib::Resource::primitives)
             .filter_map(|it| it.template.as_deref()),
     );
     let tags = (configuration.tags.iter())

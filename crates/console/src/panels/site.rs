@@ -1,4 +1,4 @@
-//! The view of a site: the database, the brokers, the back ends of each API, and the certificate.
+//! The view of a site: the database, the brokers, the back ends of each API, the backups and the certificate.
 
 use quorate_client::action::Action;
 use quorate_core::api::admin::LocalView;
@@ -21,10 +21,12 @@ pub fn all(
     picture: &Picture,
     local: &LocalView,
     readings: &Readings,
+    runs_jobs: bool,
 ) -> Vec<Panel> {
     let mut all = Vec::from_iter(picture.galera.iter().map(|it| database(it, picture)));
     all.extend(brokers(cluster, picture, readings));
     all.extend(back_ends(cluster, picture, readings));
+    all.extend(backups(picture, runs_jobs));
     all.extend(certificates(local));
     for panel in &mut all {
         panel.offers.retain(|it| it.is_possible(picture.has_quorum));
@@ -36,21 +38,28 @@ fn node(name: &str) -> Value {
     link(Subject::Node(name.to_owned()))
 }
 
-/// To each synchronized server but the writer.
-pub fn switchovers(galera: &Galera) -> impl Iterator<Item = Offer> {
-    let others = galera.members.iter().filter(|it| {
-        galera
-            .writer
-            .as_ref()
-            .is_some_and(|writer| *writer != it.node)
-    });
-    others.filter(|it| it.state == Phase::Synced).map(|it| {
-        let action = Action::Switchover {
-            resource: galera.resource.clone(),
-            node: it.node.clone(),
-        };
-        Offer::new("Switch over", action).at(format!("to {}", it.node))
-    })
+/// To each synchronized server but the writer. A writer that is lost cannot hand over.
+pub fn switchovers(galera: &Galera, picture: &Picture) -> Vec<Offer> {
+    let is_online = |name: &String| {
+        picture
+            .nodes
+            .iter()
+            .any(|it| it.name == *name && it.is_online)
+    };
+    let Some(writer) = galera.writer.as_ref().filter(|it| is_online(it)) else {
+        return Vec::new();
+    };
+    let others = (galera.members.iter()).filter(|it| it.node != *writer && is_online(&it.node));
+    others
+        .filter(|it| it.state == Phase::Synced)
+        .map(|it| {
+            let action = Action::Switchover {
+                resource: galera.resource.clone(),
+                node: it.node.clone(),
+            };
+            Offer::new("Switch over", action).at(format!("to {}", it.node))
+        })
+        .collect()
 }
 
 fn database(galera: &Galera, picture: &Picture) -> Panel {
@@ -108,7 +117,7 @@ fn database(galera: &Galera, picture: &Picture) -> Panel {
             Some(writer) => state(health, format!("writer {writer}")),
             None => state(health.max(Health::Warning), "no writer"),
         }),
-        offers: switchovers(galera).collect(),
+        offers: switchovers(galera, picture),
         ..Panel::new(
             format!("Database ({})", galera.resource),
             &columns,
@@ -233,6 +242,25 @@ fn back_ends(cluster: &ClusterState, picture: &Picture, readings: &Readings) -> 
             ),
         },
         ..Panel::new("Back ends", &columns, all.iter().map(row))
+    })
+}
+
+fn backups(picture: &Picture, runs_jobs: bool) -> Option<Panel> {
+    let backups = picture.backups.as_ref()?;
+    let rows = backups
+        .lines(picture.at_ms)
+        .map(|(label, text)| vec![plain(label), plain(text)]);
+    let mut members = picture.galera.iter().flat_map(|it| &it.members);
+    let has_server = members.any(|it| it.node == picture.seen_from && it.state.is_serving());
+    Some(Panel {
+        summary: Some(match backups.blocked.is_empty() {
+            true => state(Health::Good, "up to date"),
+            false => state(Health::Warning, "need attention"),
+        }),
+        offers: Vec::from_iter(
+            (runs_jobs && has_server).then(|| Offer::new("Back up now", Action::Backup {})),
+        ),
+        ..Panel::new("Backups", &[], rows)
     })
 }
 

@@ -365,7 +365,12 @@ mod tests {
             state.members.insert(name.as_str().into(), member.clone());
             state.nodes.insert(name.as_str().into(), status);
         }
-        let overview = Some(Box::new(Overview::new(&state, &local, &Default::default())));
+        let overview = Some(Box::new(Overview::new(
+            &state,
+            &local,
+            &Default::default(),
+            false,
+        )));
         let mut shown = Screen {
             overview,
             ..Screen::default()

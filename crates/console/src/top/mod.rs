@@ -87,7 +87,7 @@ fn carry_out(job: Job, context: &Context) -> Result<Dialog> {
             )
         }
         Job::Details(subject) => {
-            let details = subject.details(&Current::fetch_or_time_out(context)?)?;
+            let details = subject.details(context, &Current::fetch_or_time_out(context)?)?;
             Dialog::text(subject.name(), text::details(&details))
         }
         Job::Preview(action) => {

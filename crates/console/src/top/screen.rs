@@ -20,7 +20,7 @@ const HELP: &str = "Up, Down, j, k, PgUp, PgDn   select, or scroll
 Tab   nodes or resources     /   filter the resources    Space   fold a group
 Enter   the view of the selected node or resource        o   its operations
 x   all actions on it        a   problems, with their fixes
-h   incidents                i   the site, with switchover
+h   incidents                i   the site, with switchover and backup
 M   maintenance of the cluster                           q, Esc   close, or quit
 
 On a resource                          On a node
@@ -49,7 +49,7 @@ fn is_key_of(key: char, action: &Action) -> bool {
         Action::Ban { .. } => 'b',
         Action::Clear { .. } => 'u',
         Action::Cleanup { .. } => 'c',
-        Action::Switchover { .. } => return false,
+        Action::Switchover { .. } | Action::Backup {} => return false,
     }
 }
 
@@ -341,6 +341,7 @@ mod tests {
             &state,
             &local,
             &Default::default(),
+            false,
         )))));
         let mut press = |key: KeyCode| (screen.handle(Input::Key(key.into())), screen.job_number);
         press(KeyCode::Tab);

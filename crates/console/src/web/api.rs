@@ -61,7 +61,7 @@ impl Call {
             Self::Operations(name) => {
                 json!({"operations": crate::operations(&current.state, &name)})
             }
-            Self::Details(subject) => json!(subject.details(&current)?),
+            Self::Details(subject) => json!(subject.details(context, &current)?),
             Self::Faults {} => {
                 let inputs = inputs::live(context)?;
                 matrix::json(&matrix_with_progress(

@@ -65,6 +65,7 @@ async function load() {
   try {
     const { text, revision } = await call({ configuration: {} });
     editor.value = text;
+    editor.setSelectionRange(0, 0);
     loaded = { text: editor.value, revision };
     showRevision(revision);
     mark([]);

@@ -17,7 +17,7 @@ function panelCard({ title, summary, columns, rows, note, offers }) {
   const head = columns.length > 0 && h("thead", h("tr", columns.map((name) => h("th", name))));
   const body = h("tbody", rows.map((row) => h("tr", row.map((it) => h("td", value(it))))));
   return h(
-    columns.length > 4 ? "section.card.panel.wide" : "section.card.panel",
+    columns.length > 4 || rows[0]?.length === 1 ? "section.card.panel.wide" : "section.card.panel",
     h("div.heading", h("h3", title), summary && value(summary), actions(offers)),
     rows.length > 0 && h("div.scroll", h("table", head, body)),
     note && h("p.quiet", prose(note)),

@@ -91,6 +91,12 @@ fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
         other.name()
     ));
     browser.activate("#confirm");
+    browser.sees("#toast", other.name());
+    // The device's monitor may have failed meanwhile.
+    browser.activate(&format!("[data-key='resource fence-{}']", other.name()));
+    browser.activate("#details-actions [data-key=cleanup]");
+    browser.activate("#confirm");
+    browser.activate("[href='#overview']");
     browser.sees("#attention", "Nothing needs attention");
 
     browser.activate(&format!("#nodes [data-key='node {}']", other.name()));
