@@ -37,3 +37,28 @@ impl Connections {
         self.0.push_back((task, Instant::now(), has_spoken));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_connection_that_has_stayed_silent_gives_way() {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .build()
+            .unwrap();
+        let mut connections = Connections::default();
+        for _ in 0..CONNECTIONS_MAX {
+            assert!(connections.make_room());
+            let task = runtime.spawn(std::future::pending::<()>());
+            connections.add(task.abort_handle(), Arc::new(true.into()));
+        }
+        for (_, since, _) in &mut connections.0 {
+            *since -= SILENCE_MAX;
+        }
+        assert!(!connections.make_room());
+        connections.0[7].2.store(false, Ordering::Relaxed);
+        assert!(connections.make_room());
+        assert_eq!(connections.0.len(), CONNECTIONS_MAX - 1);
+    }
+}

@@ -10,8 +10,8 @@ use std::convert::Infallible;
 use std::io::Write;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use hyper::body::Bytes;
@@ -20,7 +20,6 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
-use quorate_node::remote::role::Operator;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::json;
@@ -176,8 +175,8 @@ async fn connection(
 ) -> Option<()> {
     let _ = stream.set_nodelay(true);
     let Some(acceptor) = acceptor else {
-        let local = access::local_operator(stream.peer_addr().ok()?, stream.local_addr().ok()?);
-        return converse(Box::new(stream), local, server, has_spoken).await;
+        let ends = (stream.peer_addr().ok()?, stream.local_addr().ok()?);
+        return converse(Box::new(stream), Some(ends), server, has_spoken).await;
     };
     let stream = timeout(PATIENCE, acceptor.accept(stream))
         .await
@@ -189,15 +188,19 @@ async fn connection(
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
+/// `loopback` has the peer's address and our own, for a connection without TLS.
 async fn converse(
     stream: Box<dyn Stream>,
-    local: Option<Operator>,
+    loopback: Option<(SocketAddr, SocketAddr)>,
     server: Arc<Server>,
     has_spoken: HasSpoken,
 ) -> Option<()> {
+    // Finding the user reads the kernel's whole table of sockets, which an idle connection must not cause.
+    let local =
+        LazyLock::new(|| loopback.and_then(|(peer, own)| access::local_operator(peer, own)));
     let service = service_fn(|request| {
         has_spoken.store(true, Ordering::Relaxed);
-        let (server, local) = (Arc::clone(&server), local.clone());
+        let (server, local) = (Arc::clone(&server), (*local).clone());
         // A task of its own, so that a client that hangs up cannot cut the delay after a wrong password short.
         let answer = tokio::spawn(routes::respond(server, local, request));
         async { Ok::<_, Infallible>(answer.await.unwrap_or_else(|_| routes::internal_error())) }

@@ -1,13 +1,11 @@
 //! Who may do what through the web server.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::{SECRET, cluster, curl, eventually, web, with_login};
+use super::{SECRET, cluster, curl, web, with_login};
 use crate::console::can_run;
 use crate::daemons::{Node, alone, state_of};
 
@@ -40,7 +38,6 @@ fn the_web_server_checks_origin_user_and_role_and_keeps_secrets() {
     let (_server, url) = web(&node, &[]);
     refuses_strangers(&node, &url);
     edits_the_configuration(&node, &url);
-    limits_connections(&url);
     keeps_to_roles(&node);
 }
 
@@ -123,31 +120,6 @@ fn edits_the_configuration(node: &Node, url: &str) {
         events.starts_with("data: {\"overview\"") && !events.contains(SECRET),
         "{events}"
     );
-}
-
-/// The server has 256 places.
-fn limits_connections(url: &str) {
-    let connect =
-        || TcpStream::connect(url.trim_start_matches("http://").trim_end_matches('/')).unwrap();
-    let status = |mut stream: &TcpStream| {
-        let _ = stream.write_all(b"HEAD /none HTTP/1.1\r\nHost: localhost\r\n\r\n");
-        let mut line = [0; 12];
-        stream
-            .read_exact(&mut line)
-            .map_or(0, |()| String::from_utf8_lossy(&line[9..]).parse().unwrap())
-    };
-    let silent = Vec::from_iter((0..260).map(|_| connect()));
-    eventually(|| status(&connect()), |status| *status == 404);
-    // A silent connection gave way, and did not merely time out with the others.
-    assert!(silent.iter().rev().take(100).any(|it| status(it) == 404));
-    drop(silent);
-    let mut busy = Vec::new();
-    let refused = (0..300).map(|_| connect()).find_map(|stream| {
-        let status = status(&stream);
-        busy.push(stream);
-        (status != 404 && busy.len() > 200).then_some(status)
-    });
-    assert!(matches!(refused, Some(0 | 503)), "{refused:?}");
 }
 
 fn keeps_to_roles(node: &Node) {
