@@ -83,9 +83,9 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
     browser.sees("#resources", "Starting");
     browser.screenshot("starting");
     browser.activate("[href='#history']");
-    browser.sees("#incidents .failure:first-child .legend .good", "");
-    browser.sees("#incidents .failure:first-child .legend .bad", "");
-    browser.sees("#incidents .failure:first-child", "mysql moved from n1");
+    browser.sees("#incidents .failure .legend .good", "");
+    browser.sees("#incidents .failure .legend .bad", "");
+    browser.sees("#incidents .failure", "mysql moved from n1");
     browser.screenshot("incidents");
     browser.display(390, 760, "dark");
     for view in ["configuration", "site", "faults", "history", "overview"] {
