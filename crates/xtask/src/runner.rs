@@ -17,7 +17,7 @@ const REPORT: &str = "target/nextest/default/junit.xml";
 
 /// Words of the reasons for which a test may be skipped where everything is installed (`cargo xtask install`): all others say that the machine
 /// lost something.
-const EXPECTED: [&str; 4] = [
+const EXPECTED: [&str; 5] = [
     // Both bring parts of Pacemaker along; who compares with it installs them (`cargo xtask install --peer`).
     "crmsh is not installed",
     "the peer is not installed",
@@ -25,6 +25,8 @@ const EXPECTED: [&str; 4] = [
     "cargo xtask soak --document",
     // An update of the distribution is no fault of a change; `cargo xtask agent-tools` writes the page anew.
     "other packages than the page's",
+    // Debian 12 has no S3 server.
+    "QUORATE_S3_RCLONE",
 ];
 
 /// What came of it.
