@@ -356,8 +356,8 @@ impl<'s> Sweep<'s> {
                 fresh.or_else(|| self.open_loss(plan))
             }
             _ => fresh
-                .or_else(|| last.filter(|_| is_unfinished || is_recent(idle_since_ms)))
                 .or_else(|| self.open_loss(plan))
+                .or_else(|| last.filter(|_| is_unfinished || is_recent(idle_since_ms)))
                 .or_else(|| self.awaited_start(plan)),
         }
     }

@@ -302,3 +302,21 @@ fn failed_fencings_share_a_line_and_a_confirmation_ends_their_phase() {
     let phases = Vec::from_iter(incident.milestones.iter().map(|it| it.after_ms));
     assert_eq!(phases, [1000, 8000, 9000]);
 }
+
+#[test]
+fn the_recovery_from_a_lost_leader_does_not_belong_to_its_unfinished_plan() {
+    let mut log = Log::new();
+    let milestones = [("detected", 3000), ("fenced", 9700), ("started", 12_000)];
+    log.change(-500, "maintenance off: n1")
+        .plan((-490, 0), STATUS, "", "")
+        .failure(0, "n1 was lost", &milestones)
+        .plan(
+            (9000, 12_000),
+            "a leader was elected",
+            "db start n2",
+            "complete",
+        )
+        .fencing(9700, "it was lost", false);
+    let told = log.told();
+    assert!(told[1].contains("db moved from n1 to n2"), "{told:#?}");
+}
