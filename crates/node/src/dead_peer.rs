@@ -14,6 +14,10 @@ use tokio::process::Command;
 /// A name service that does not answer must not keep the task for ever.
 const LIMIT: Duration = Duration::from_secs(5);
 
+/// For how long after a fencing new attempts to connect are ended, and how often.
+const ATTEMPTS_FOR: Duration = Duration::from_secs(8);
+const ATTEMPTS_EVERY: Duration = Duration::from_millis(200);
+
 /// Ends them. Must be called inside a tokio runtime.
 pub(crate) fn hang_up(node: String, links: Vec<String>) {
     tokio::spawn(async move {
@@ -22,7 +26,7 @@ pub(crate) fn hang_up(node: String, links: Vec<String>) {
         let Ok(Ok(found)) = tokio::time::timeout(LIMIT, looked_up).await else {
             return;
         };
-        for address in found {
+        for &address in &found {
             let mut command = Command::new("ss");
             command
                 .args(["-H", "-K", "-t", "-n", "dst", &as_filter(address)])
@@ -48,7 +52,30 @@ pub(crate) fn hang_up(node: String, links: Vec<String>) {
                 }
             }
         }
+        end_attempts(&found).await;
     });
+}
+
+/// A service that has lost a connection tries again at once, and would wait for its connect timeout: a broker for 7 s.
+///
+/// Only attempts that have no answer yet are ended, so a host that is back is hardly ever affected.
+async fn end_attempts(addresses: &BTreeSet<IpAddr>) {
+    let filters = addresses.iter().map(|it| format!("dst {}", as_filter(*it)));
+    let filter = Vec::from_iter(filters).join(" or ");
+    let began = tokio::time::Instant::now();
+    while !filter.is_empty() && began.elapsed() < ATTEMPTS_FOR {
+        tokio::time::sleep(ATTEMPTS_EVERY).await;
+        let mut command = Command::new("ss");
+        command.args(["-H", "-K", "-t", "-n", "state", "syn-sent", &filter]);
+        command
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
+        let ended = tokio::time::timeout(LIMIT, crate::program::status(command, ())).await;
+        if !matches!(ended, Ok(Ok(status)) if status.success()) {
+            return;
+        }
+    }
 }
 
 /// Every address of the node that is known: what its name stands for, and those of the cluster's links.
