@@ -26,4 +26,10 @@ pub mod truth;
 pub mod xml;
 
 /// The agents of the provider `quorate` that are part of the executable.
-pub const NATIVE_AGENTS: [&str; 4] = ["mariadb", "galera", "galera-writer", "galera-route"];
+pub const NATIVE_AGENTS: [&str; 5] = [
+    "mariadb",
+    "galera",
+    "galera-writer",
+    "galera-route",
+    "address-drain",
+];

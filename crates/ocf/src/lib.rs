@@ -10,6 +10,7 @@ extern crate quorate_client;
 
 mod call;
 pub mod clustercheck;
+pub mod connections;
 mod daemon;
 mod galera;
 mod haproxy;
@@ -25,11 +26,12 @@ use std::process::ExitCode;
 
 use call::{Agent, Call, Code, Failure};
 
-const AGENTS: [&Agent; 4] = [
+const AGENTS: [&Agent; 5] = [
     &mariadb::AGENT,
     &galera::AGENT,
     &writer::AGENT,
     &route::AGENT,
+    &connections::drain_agent::AGENT,
 ];
 
 /// Runs an action and returns its OCF exit code.

@@ -12,6 +12,8 @@ use super::call::{Agent, Call, Failure, Outcome, Parameter, remove_file, run_fil
 use super::daemon;
 use super::galera::log::roster_named;
 use super::haproxy::{Section, Server};
+use super::sessions::{TRANSACTIONS_CACHED, close_unused};
+use super::writer::database;
 
 /// HAProxy does not report that a session has ended.
 const POLL_EVERY: Duration = Duration::from_millis(2);
@@ -157,8 +159,16 @@ fn close(call: &Call, writer: &str) -> Outcome {
     if is_serving(call, writer) {
         section.drain(writer).map_err(failure(call))?;
         let deadline = Instant::now() + call.duration("drain")?;
-        while has_sessions().map_err(failure(call))? && Instant::now() < deadline {
-            std::thread::sleep(POLL_EVERY);
+        // A pool never closes its connections, so the writer's own host does that.
+        let is_writer = daemon::state().is_ok_and(|(_, local)| local.name == writer);
+        let mut server = database(call).and_then(Result::ok).filter(|_| is_writer);
+        while Instant::now() < deadline {
+            let limit = deadline.saturating_duration_since(Instant::now());
+            std::thread::sleep(match server.as_mut().map(|it| close_unused(it, limit)) {
+                Some(Ok(1..)) => TRANSACTIONS_CACHED,
+                _ if has_sessions().map_err(failure(call))? => POLL_EVERY,
+                _ => break,
+            });
         }
     }
     section.close(writer).map_err(failure(call))?;

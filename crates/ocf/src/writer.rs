@@ -43,7 +43,7 @@ pub const AGENT: Agent = Agent {
 };
 
 /// The local server, if it runs.
-fn database(call: &Call) -> Option<Outcome<Database>> {
+pub fn database(call: &Call) -> Option<Outcome<Database>> {
     let files = RunFiles::of(&call.get("galera"));
     recorded_process(&files.server).filter(|process| process.is_alive())?;
     let access: Access = serde_json::from_slice(&std::fs::read(&files.access).ok()?).ok()?;

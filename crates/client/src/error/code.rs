@@ -61,6 +61,7 @@ codes! {
     HasQuorum = "has-quorum", "Recovery is not needed.";
     Unmanaged = "unmanaged", "The cluster does not manage the resource.";
     NotSettled = "not-settled", "The cluster did not reach the requested state.";
+    CannotReboot = "cannot-reboot", "The cluster is not whole, or cannot do without the node.";
     DrillImpossible = "drill-impossible", "This cluster or node cannot run the drill.";
     DrillHitsObserver = "drill-hits-observer", "The drill would take down the node that it runs on.";
     DrillFailed = "drill-failed", "A step of a drill failed.";

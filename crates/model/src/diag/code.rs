@@ -174,7 +174,7 @@ codes! {
     MemcachedMoves, "memcached-moves", Warning, "Clients reach Memcached through a remote or virtual address. When the address moves, the cached data is lost. Point each client at the cache on its own host.";
     MemcachedNotLocal, "memcached-not-local", Warning, "Memcached does not listen on localhost, so clients that use the cache on their own host cannot connect.";
     MemcachedOpen, "memcached-open", Warning, "Memcached has no authentication. Anyone who can connect to it can read tokens. Restrict its listen addresses and disable UDP.";
-    SingleBroker, "single-broker", Warning, "The service knows only one message broker, so it stops working when that host fails. List every broker in `transport_url`.";
+    SingleBroker, "single-broker", Warning, "The service knows only one message broker, so it stops working when that host fails. List every broker in `transport_url`. A load balancer at the virtual address is accepted if the cluster's configuration is checked too.";
     WrongVhost, "wrong-vhost", Warning, "The service uses a different RabbitMQ vhost than the cluster sets up. The broker refuses the connection, or the queues are not replicated.";
     DatabaseNotAtAddress, "database-not-at-address", Warning, "The service connects to one database host instead of the cluster's virtual address, so it does not follow a failover.";
     TwoBrokers, "two-brokers", Warning, "A cluster of two message brokers loses its majority when one fails, and quorum queues require a majority. Add a third broker.";

@@ -19,7 +19,10 @@ pub(super) fn check(text: &str, surroundings: &Surroundings) -> Vec<Diagnostic> 
         let hosts: Vec<&str> = servers.split(',').map(host).collect();
         match name.trim() {
             "transport_url" if scheme == "rabbit" => {
-                found.extend(single_broker(line, &hosts));
+                // At the virtual address, a load balancer chooses the broker.
+                if !(surroundings.virtual_addresses.iter()).any(|address| address == hosts[0]) {
+                    found.extend(single_broker(line, &hosts));
+                }
                 found.extend(wrong_vhost(line, path, surroundings));
             }
             "connection" if scheme.starts_with("mysql") => {
@@ -137,6 +140,8 @@ mod tests {
             codes("transport_url=rabbit://u:p@a/open%2fstack"),
             [Code::SingleBroker]
         );
+        let balanced = "transport_url = rabbit://u:p@10.0.0.100:5672/open%2Fstack";
+        assert_eq!(codes(balanced), []);
         for host in ["10.0.0.100:3306", "controller"] {
             assert_eq!(
                 codes(&format!("connection = mysql+pymysql://n:p@{host}/nova")),

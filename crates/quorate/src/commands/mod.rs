@@ -20,6 +20,7 @@ pub mod client;
 pub mod clustercheck;
 pub mod completions;
 pub mod configure;
+pub mod connections;
 pub mod database;
 pub mod directories;
 pub mod drill;
@@ -41,6 +42,7 @@ pub mod online;
 pub mod plan;
 pub mod property;
 mod ready;
+pub mod reboot;
 pub mod recover;
 pub mod remove;
 pub mod render;
@@ -105,6 +107,8 @@ verbs! {
     Standby => standby;
     /// Take a node out of standby.
     Online => online;
+    /// Drain and reboot a node, or all nodes in turn.
+    Reboot => reboot;
     /// Turn maintenance mode on or off, for the cluster or one node.
     Maintenance => maintenance;
     /// Stop a resource and keep it stopped.
@@ -185,6 +189,8 @@ verbs! {
     Lab => lab;
     /// Serve a load balancer's health check for the local Galera server.
     Clustercheck => clustercheck;
+    /// Track or drain clients' connections; a site's units run this.
+    Connections => connections;
     /// Run one of Pacemaker's tools by name: crm, crm_mon, crm_resource, cibadmin and others.
     Tool => tool;
     /// Print the completion script for a shell.

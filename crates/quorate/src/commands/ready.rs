@@ -1,4 +1,4 @@
-//! Whether a cluster is well enough to be broken on purpose, by a drill or by `fence check --reset`.
+//! Whether a cluster is well enough to be broken on purpose, by a drill or by `fence check --reset`, or to reboot a node.
 
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_core::api::admin::LocalView;
@@ -9,12 +9,36 @@ use quorate_model::crm::MASK;
 use quorate_scheduler::plan::{Action, ActionKind};
 use quorate_status::picture::{NodeLine, NodeState, Picture};
 
+pub(super) type Verdict = std::result::Result<(), Obstacle>;
+
+/// Why no node may be taken down now.
+pub(super) struct Obstacle {
+    pub why: String,
+    pub way_out: String,
+}
+
+impl Obstacle {
+    pub fn new(why: &str, way_out: &str) -> Self {
+        let (why, way_out) = (why.to_owned(), way_out.to_owned());
+        Self { why, way_out }
+    }
+
+    fn against_fault(self) -> Error {
+        let why = format!("refusing to inject a fault: {}", self.why);
+        Error::new(ErrorCode::DrillImpossible, why, self.way_out).exit(Exit::Attention)
+    }
+}
+
 /// Refuses while anything is not as it should be: what breaks then may have nowhere to go.
 pub(super) fn must_be_well(
     state: &ClusterState,
     local: &LocalView,
     picture: &Picture,
 ) -> Result<()> {
+    is_well(state, local, picture).map_err(Obstacle::against_fault)
+}
+
+pub(super) fn is_well(state: &ClusterState, local: &LocalView, picture: &Picture) -> Verdict {
     if picture.is_maintenance {
         return refuse(
             "the cluster is in maintenance: nothing would be fenced, started or stopped",
@@ -65,7 +89,7 @@ pub(super) fn must_be_well(
 }
 
 /// The first start, stop, promotion or fencing that is due. A service that is about to come back is down.
-fn left_to_do(state: &ClusterState, local: &LocalView) -> Option<String> {
+pub(super) fn left_to_do(state: &ClusterState, local: &LocalView) -> Option<String> {
     // With masks in the place of passwords all that has one looks as if it had to be started anew.
     if state.document.text.contains(MASK) {
         return None;
@@ -125,6 +149,10 @@ fn absent(node: &NodeLine) -> Option<(String, String)> {
 
 /// Refuses where the others would have no quorum without this node.
 pub(super) fn must_be_spared(state: &ClusterState, picture: &Picture, node: &str) -> Result<()> {
+    is_spared(state, picture, node).map_err(Obstacle::against_fault)
+}
+
+pub(super) fn is_spared(state: &ClusterState, picture: &Picture, node: &str) -> Verdict {
     let voters: Vec<&str> = state
         .members
         .iter()
@@ -165,9 +193,8 @@ pub(super) fn must_be_spared(state: &ClusterState, picture: &Picture, node: &str
     )
 }
 
-fn refuse(why: &str, way_out: &str) -> Result<()> {
-    let why = format!("refusing to inject a fault: {why}");
-    Err(Error::new(ErrorCode::DrillImpossible, why, way_out).exit(Exit::Attention))
+fn refuse(why: &str, way_out: &str) -> Verdict {
+    Err(Obstacle::new(why, way_out))
 }
 
 #[cfg(test)]

@@ -62,7 +62,7 @@ fn warn(context: &Context, node: &NodeName) -> Result<()> {
 }
 
 /// The effect as lines for the operator, and whether a service is left without a node.
-fn effect_of(current: &Current, member: &NodeName) -> (String, bool) {
+pub(super) fn effect_of(current: &Current, member: &NodeName) -> (String, bool) {
     let mut state = current.state.clone();
     if let Some(status) = state.nodes.get_mut(member) {
         let standby = ("standby".to_owned(), "on".to_owned());

@@ -27,7 +27,7 @@ const LINKS_SECONDS: u64 = 120;
 
 /// One step: a script on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Step {
+pub(in crate::commands) struct Step {
     pub node: String,
     pub script: String,
 }
@@ -59,7 +59,7 @@ pub(super) struct Facts<'a> {
 }
 
 /// How scripts get onto hosts.
-pub(super) struct Via<'a> {
+pub(in crate::commands) struct Via<'a> {
     pub template: Option<&'a str>,
     pub own: &'a str,
 }
@@ -114,7 +114,7 @@ impl Via<'_> {
     }
 
     /// Runs it to its end.
-    fn run(&self, step: &Step) -> std::result::Result<(), String> {
+    pub fn run(&self, step: &Step) -> std::result::Result<(), String> {
         let Running { child, what } = self.begin(step)?;
         let output = child
             .wait_with_output()
@@ -124,7 +124,7 @@ impl Via<'_> {
 }
 
 /// A step under way. Its host may never answer again.
-pub(super) struct Running {
+pub(in crate::commands) struct Running {
     child: Child,
     what: String,
 }

@@ -21,7 +21,8 @@ use quorate_status::picture::Picture;
 
 use self::armed::Armed;
 use self::budget::{Budget, Forecast};
-use self::deed::{Deed, Facts, Via};
+use self::deed::{Deed, Facts};
+pub(super) use self::deed::{Step, Via};
 use self::fault::Drill;
 use self::probe::Probe;
 use self::problem::Problem;

@@ -1,0 +1,112 @@
+//! `ocf:quorate:address-drain`: lets requests finish before a virtual address moves. It is colocated with the address, and ordered after it.
+
+use std::net::Ipv4Addr;
+use std::str::FromStr;
+use std::time::{Duration, Instant};
+
+use super::drain::{Answer, Ports};
+use crate::call::{
+    Agent, Call, Code, Failure, Outcome, Parameter, remove_file, run_file, write_file,
+};
+
+/// How long new connections are held back after the drain, while the address leaves.
+const MOVE_LIMIT: Duration = Duration::from_secs(5);
+
+pub const AGENT: Agent = Agent {
+    name: "address-drain",
+    summary: "Lets requests to a virtual address finish before it moves",
+    parameters: &[&[
+        Parameter("ip", None, "The virtual IPv4 address."),
+        Parameter(
+            "ports",
+            None,
+            "TCP ports whose connections end after one request, separated by spaces.",
+        ),
+        Parameter(
+            "servers",
+            Some(""),
+            "Addresses of hosts that make requests in order to answer others. They are held back last.",
+        ),
+        Parameter(
+            "drain",
+            Some("3s"),
+            "How long requests get to finish. New connections wait meanwhile.",
+        ),
+    ]],
+    reloadable: &["ports", "servers", "drain"],
+    timeout_s: 20,
+    act: |call, action| match action {
+        "start" => Some(start(call)),
+        "stop" => Some(stop(call)),
+        "monitor" | "status" => Some(match run_file(&call.resource, "started").exists() {
+            true => Ok(()),
+            false => Err(Failure::not_running()),
+        }),
+        "validate-all" | "reload" => Some(Settings::of(call).map(drop)),
+        _ => None,
+    },
+};
+
+struct Settings {
+    address: Ipv4Addr,
+    ports: Vec<u16>,
+    servers: Vec<Ipv4Addr>,
+    patience: Duration,
+}
+
+fn parsed<T: FromStr>(name: &str, word: &str) -> Outcome<T> {
+    let invalid = || format!("`{name}` has the invalid value `{word}`");
+    (word.parse()).map_err(|_| Failure::new(Code::NotConfigured, invalid()))
+}
+
+fn words<T: FromStr>(call: &Call, name: &str) -> Outcome<Vec<T>> {
+    let text = call.get(name);
+    (text.split_whitespace().map(|word| parsed(name, word))).collect()
+}
+
+impl Settings {
+    fn of(call: &Call) -> Outcome<Self> {
+        Ok(Self {
+            address: parsed("ip", &call.get("ip"))?,
+            ports: words(call, "ports")?,
+            servers: words(call, "servers")?,
+            patience: call.duration("drain")?,
+        })
+    }
+
+    fn ports(&self) -> Ports {
+        Ports {
+            address: self.address,
+            ports: self.ports.clone(),
+            table: format!("quorate_drain_{}", self.address),
+        }
+    }
+}
+
+fn start(call: &Call) -> Outcome {
+    let opened = Settings::of(call)?.ports().open();
+    opened.map_err(|error| Failure::new(Code::NotInstalled, error.to_string()))?;
+    write_file(&run_file(&call.resource, "started"), "")
+}
+
+fn drain(call: &Call) -> Outcome {
+    let settings = Settings::of(call)?;
+    let patience = settings.patience.min(call.remaining() / 2);
+    let (ports, deadline) = (settings.ports(), Instant::now() + patience);
+    for except in [&settings.servers[..], &[]] {
+        let closed = ports.close(Answer::Silence, except, patience + MOVE_LIMIT);
+        (closed.and_then(|()| ports.wait(except, deadline))).map_err(Failure::error)?;
+    }
+    Ok(())
+}
+
+/// A drain that fails is no reason to fence.
+fn stop(call: &Call) -> Outcome {
+    let started = run_file(&call.resource, "started");
+    if started.exists()
+        && let Err(failure) = drain(call)
+    {
+        eprintln!("Cannot drain the address: {}", failure.reason);
+    }
+    remove_file(&started)
+}

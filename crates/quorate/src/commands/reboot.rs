@@ -1,0 +1,306 @@
+//! `quorate reboot NODE|--all`: drain a node, reboot it, and wait until every service is whole.
+
+use std::time::{Duration, Instant};
+
+use quorate_client::configure::Current;
+use quorate_client::connection::{self, Client, who};
+use quorate_client::context::Context;
+use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_core::api::admin::{Lifetime, Request, Switch};
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::ClusterState;
+use quorate_galera::Phase;
+use quorate_model::cib::SetKind;
+use quorate_status::picture::Picture;
+
+use super::drill::{Step, Via};
+use super::ready::{self, Obstacle, Verdict};
+use super::standby;
+
+const POLL_EVERY: Duration = Duration::from_millis(500);
+/// The meta attribute with the URL at which a started resource answers once it is ready.
+const HEALTH_URL: &str = "health-url";
+
+/// Success, or the reason why not.
+type Done = std::result::Result<(), String>;
+
+/// Arguments.
+#[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("nodes").required(true))]
+pub struct Args {
+    /// The node.
+    #[arg(group = "nodes")]
+    node: Option<String>,
+    /// Reboot all nodes, one at a time. This node is the last.
+    #[arg(long, group = "nodes")]
+    all: bool,
+    /// Command prefix for running commands on another host; `{node}` is replaced with its name
+    /// [default: ssh -o BatchMode=yes {node}].
+    #[arg(long, value_name = "COMMAND")]
+    via: Option<String>,
+    /// Seconds to wait for a node to drain, and again for it to return with all its services.
+    #[arg(long, default_value_t = 1800, value_name = "SECONDS")]
+    timeout: u32,
+}
+
+struct Reboot<'a> {
+    context: &'a Context,
+    via: Via<'a>,
+    patience: Duration,
+}
+
+/// Reboots them in turn.
+pub fn run(args: Args, context: &Context) -> Result {
+    let current = Current::fetch(context)?;
+    // A remote operator's command does not run on the node that answers it.
+    let own = match context.remote {
+        None => current.local.name.as_str(),
+        Some(_) => "",
+    };
+    let mut nodes = match &args.node {
+        Some(node) => vec![connection::must_be_member(context, node)?],
+        None => Vec::from_iter(current.state.members.keys().cloned()),
+    };
+    if nodes.is_empty() {
+        let (reason, help) = (
+            "this node does not know the members yet",
+            "try again in a moment",
+        );
+        return Err(Error::new(ErrorCode::NotCaughtUp, reason, help));
+    }
+    nodes.sort_by_key(|node| node.0 == own);
+    let template = args.via.as_deref();
+    let reboot = Reboot {
+        context,
+        via: Via { template, own },
+        patience: Duration::from_secs(args.timeout.into()),
+    };
+    for node in &nodes {
+        refuse_if_needed(&current, node)?;
+        reboot.via.try_out(&node.0)?;
+    }
+    let names = Vec::from_iter(nodes.iter().map(|node| node.0.as_str()));
+    context.confirm(&format!(
+        "{} will be drained and rebooted.",
+        names.join(", then ")
+    ))?;
+    for (index, node) in nodes.iter().enumerate() {
+        reboot.one(node).map_err(|mut error| {
+            if let untouched @ [_, ..] = &names[index + 1..] {
+                error.reason += &format!("; not rebooted: {}", untouched.join(", "));
+            }
+            error
+        })?;
+    }
+    if context.json {
+        println!("{}", serde_json::json!({ "rebooted": names }));
+    }
+    Ok(Exit::Done)
+}
+
+/// Refuses unless the cluster is whole, and keeps its quorum and all its services without the node.
+fn refuse_if_needed(current: &Current, node: &NodeName) -> Result<()> {
+    let picture = Picture::new(&current.state, &current.local);
+    let has_no_substitute = || match standby::effect_of(current, node) {
+        (_, false) => Ok(()),
+        (effect, true) => Err(Obstacle::new(
+            effect.lines().last().unwrap_or_default(),
+            "let another node run it, or stop it first with `quorate stop`",
+        )),
+    };
+    is_whole(current, &picture)
+        .and_then(|()| ready::is_spared(&current.state, &picture, &node.0))
+        .and_then(|()| has_no_substitute())
+        .map_err(|Obstacle { why, way_out }| {
+            let why = format!("refusing to reboot {node}: {}", why.trim_end_matches('.'));
+            Error::new(ErrorCode::CannotReboot, why, way_out).exit(Exit::Attention)
+        })
+}
+
+fn is_whole(current: &Current, picture: &Picture) -> Verdict {
+    ready::is_well(&current.state, &current.local, picture)?;
+    let mut members = picture.galera.iter().flat_map(|galera| &galera.members);
+    match members.find(|it| {
+        !matches!(
+            it.state,
+            Phase::Synced | Phase::Arbitrating | Phase::Stopped
+        )
+    }) {
+        None => Ok(()),
+        Some(member) => Err(Obstacle::new(
+            &format!("the Galera server on {} is not synced", member.node),
+            "wait for it: quorate galera report",
+        )),
+    }
+}
+
+/// The health URLs of the resources that run on a node.
+fn health_urls(state: &ClusterState, picture: &Picture, node: &NodeName) -> Vec<String> {
+    let runs_there = |id: &str| {
+        let mut lines = picture.resources.iter().filter(|line| line.id == id);
+        lines.any(|line| line.active.iter().any(|it| it.node == node.0))
+    };
+    let primitives = state.configuration.primitives();
+    let sets = primitives
+        .filter(|it| runs_there(&it.id))
+        .flat_map(|it| &it.sets);
+    let pairs = sets
+        .filter(|set| set.kind == SetKind::Meta)
+        .flat_map(|set| &set.pairs);
+    let urls = pairs.filter(|pair| pair.name == HEALTH_URL);
+    urls.filter_map(|pair| Some(pair.value.as_ref()?.replace("{node}", &node.0)))
+        .collect()
+}
+
+impl Reboot<'_> {
+    fn one(&self, node: &NodeName) -> Result<()> {
+        let current = Current::fetch(self.context)?;
+        refuse_if_needed(&current, node)?;
+        let boot = |state: &ClusterState| state.nodes.get(node).map(|it| it.incarnation.boot);
+        let (before, began) = (boot(&current.state), Instant::now());
+        self.context.say(&format!("{node}: draining"));
+        self.standby(node, Switch::On)?;
+        let drained = self.wait(node, "has not drained", &|current, picture| {
+            is_drained(current, picture, node)
+        });
+        if let Err(error) = drained.and_then(|()| self.restart_host(node)) {
+            // The first error is the one to report.
+            let _ = self.standby(node, Switch::Off);
+            return Err(error);
+        }
+        if node.0 == self.via.own {
+            let text =
+                "this host ends standby by itself; check it afterwards with `quorate status`";
+            self.context.say(&format!("{node}: {text}"));
+            return Ok(());
+        }
+        self.wait(node, "has not returned", &|current, picture| {
+            if boot(&current.state) == before {
+                return Err("it has not booted again".to_owned());
+            }
+            is_whole(current, picture).map_err(|obstacle| obstacle.why)?;
+            let urls = health_urls(&current.state, picture, node);
+            urls.iter().try_for_each(|url| self.answers(node, url))
+        })?;
+        let seconds = began.elapsed().as_secs();
+        (self.context).say(&format!("{node}: back with all services after {seconds} s"));
+        Ok(())
+    }
+
+    fn standby(&self, node: &NodeName, switch: Switch) -> Result<()> {
+        let request = Request::Standby {
+            node: node.clone(),
+            switch,
+            lifetime: Lifetime::Reboot,
+            who: who(),
+        };
+        Client::connect(self.context)?.ask(&request).map(drop)
+    }
+
+    fn run_on(&self, node: &NodeName, script: String) -> Done {
+        let node = node.0.clone();
+        self.via.run(&Step { node, script })
+    }
+
+    /// The timer lets the remote shell end first, so that its failure is not mistaken for the reboot.
+    fn restart_host(&self, node: &NodeName) -> Result<()> {
+        self.context.say(&format!("{node}: rebooting"));
+        let script =
+            "systemd-run -q --on-active=1 --timer-property=AccuracySec=100ms systemctl reboot";
+        self.run_on(node, script.to_owned()).map_err(|error| {
+            let help = "the remote user must be root; set the remote shell with --via";
+            let reason = format!("cannot reboot {node}: {error}");
+            Error::new(ErrorCode::ProgramFailed, reason, help)
+        })
+    }
+
+    fn answers(&self, node: &NodeName, url: &str) -> Done {
+        let curl = ["curl", "-fsS", "--noproxy", "*", "-m", "10", "--url", url];
+        (self.run_on(node, quorate_shell::join(curl))).map_err(|_| format!("{url} does not answer"))
+    }
+
+    /// Waits until `is_done` no longer gives a reason why not.
+    fn wait(
+        &self,
+        node: &NodeName,
+        failure: &str,
+        is_done: &dyn Fn(&Current, &Picture) -> Done,
+    ) -> Result<()> {
+        const REPORT_EVERY: Duration = Duration::from_secs(30);
+        let (began, mut reported) = (Instant::now(), Instant::now());
+        loop {
+            let current = Current::fetch(self.context).map_err(|error| error.reason);
+            let Err(why) = current.and_then(|it| is_done(&it, &Picture::new(&it.state, &it.local)))
+            else {
+                return Ok(());
+            };
+            if began.elapsed() > self.patience {
+                let seconds = self.patience.as_secs();
+                let reason = format!("{node} {failure} after {seconds} s: {why}");
+                let help = "follow the advice of `quorate status`";
+                return Err(Error::new(ErrorCode::NotSettled, reason, help).exit(Exit::Attention));
+            }
+            if reported.elapsed() > REPORT_EVERY {
+                reported = Instant::now();
+                self.context.note(&format!("{node}: still waiting: {why}"));
+            }
+            std::thread::sleep(POLL_EVERY);
+        }
+    }
+}
+
+/// The node runs nothing, and the other nodes run everything.
+fn is_drained(current: &Current, picture: &Picture, node: &NodeName) -> Done {
+    let mut active = picture.resources.iter().flat_map(|line| &line.active);
+    if let Some(one) = active.find(|it| it.node == node.0 || it.pending.is_some()) {
+        return Err(format!("{} is active on {}", one.id, one.node));
+    }
+    if let Some(blocked) = picture.blocked.first().filter(|_| picture.has_outage()) {
+        return Err(format!("{}: {}", blocked.what, blocked.why));
+    }
+    if !(picture.nodes.iter()).any(|it| it.name == node.0 && it.modes.is_standby) {
+        return Err("it is not in standby".to_owned());
+    }
+    if let Some(other) = picture.nodes.iter().find(|it| !it.is_online) {
+        return Err(format!("{} is {}", other.name, other.state));
+    }
+    match ready::left_to_do(&current.state, &current.local) {
+        Some(action) => Err(format!("an action is pending: {action}")),
+        None => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_fixtures::cluster;
+
+    use super::*;
+
+    fn refusal(change: impl Fn(&mut ClusterState)) -> Option<String> {
+        let (mut state, local) = cluster();
+        state.document.text += "rsc_defaults is-managed=false\n";
+        change(&mut state);
+        let state = ClusterState::decode(&state.encode()).unwrap();
+        let refused = refuse_if_needed(
+            &Current {
+                text: state.document.text.clone(),
+                state,
+                local,
+            },
+            &"n1".into(),
+        );
+        refused.err().map(|error| error.reason)
+    }
+
+    #[test]
+    fn a_needed_vote_is_never_taken() {
+        assert_eq!(refusal(|_| {}), None);
+        let reason = refusal(|state| drop(state.members.remove(&NodeName::from("w"))));
+        assert!(reason.unwrap().contains("would lose quorum"));
+        let reason = refusal(|state| {
+            let other = state.nodes.get_mut(&NodeName::from("n2")).unwrap();
+            other.permanent.insert("standby".into(), "on".into());
+        });
+        assert!(reason.unwrap().contains("n2 is in standby"));
+    }
+}
