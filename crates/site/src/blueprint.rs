@@ -10,7 +10,7 @@ use crate::template::template;
 
 /// The packages that `up` installs on the hosts of an OpenStack blueprint.
 #[must_use]
-pub fn openstack_packages() -> Vec<&'static str> {
+pub fn openstack_packages() -> Vec<String> {
     let host = |number: u8| Host {
         name: format!("h{number}"),
         is_tiebreaker: number == 3,
@@ -26,7 +26,7 @@ pub fn openstack_packages() -> Vec<&'static str> {
     };
     let site = Site::parse("site.toml", &blueprint.openstack()).expect("a blueprint is valid");
     let all = (site.hosts.keys()).flat_map(|host| crate::up::wanted_packages(&site, host));
-    Vec::from_iter(BTreeSet::from_iter(all))
+    Vec::from_iter(BTreeSet::from_iter(all.map(str::to_owned)))
 }
 
 /// What is known about one host.

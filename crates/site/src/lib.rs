@@ -6,6 +6,7 @@
 #![forbid(unsafe_code)]
 
 pub mod blueprint;
+pub mod client;
 mod distribution;
 pub mod file;
 pub mod host;

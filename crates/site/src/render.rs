@@ -24,12 +24,11 @@ pub fn files(site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
 
 /// The whole configuration, in the order in which it is applied. `own` is the text of the site's `configuration` file.
 pub fn parts(site: &Site, secrets: &Secrets, own: Option<&str>) -> Vec<Part> {
-    let (name, text) = ("cluster", String::new());
-    let mut parts = vec![Part { name, text }];
+    let mut parts = vec![Part::new("cluster", String::new())];
     for service in services::of(site) {
         let text = service.resources(site, secrets);
         match service.own_part() {
-            Some(name) => parts.push(Part { name, text }),
+            Some(name) => parts.push(Part::new(name, text)),
             None => parts[0].text += &text,
         }
     }

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use quorate_client::configure::write_new_private;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
-use quorate_site::render;
+use quorate_site::{client, render};
 
-use crate::site_files::{NewSecrets, SiteFiles, unwritable};
+use crate::site_files::{NewSecrets, SiteFiles, site_error, unwritable};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -18,6 +18,9 @@ pub struct Args {
     site: PathBuf,
     /// A new or empty directory. It gets a tree for each host, `cluster.crm`, and `owners.txt` with each file's owner and mode.
     directory: PathBuf,
+    /// Write what compute hosts and other deployment tools need in order to use the site's database and brokers.
+    #[arg(long)]
+    client: bool,
 }
 
 /// Writes the files.
@@ -36,26 +39,39 @@ pub fn run(args: Args, context: &Context) -> Result {
         configuration,
         ..
     } = SiteFiles::read(&args.site, NewSecrets::Save)?;
+    let mut files = Vec::new();
+    if args.client {
+        files = client::files(&site, &secrets).map_err(site_error)?;
+    }
+    for host in site.hosts.keys().filter(|_| !args.client) {
+        for mut file in render::files(&site, &secrets, host) {
+            file.path.insert_str(0, host);
+            files.push(file);
+        }
+    }
     let created = DirBuilder::new().recursive(true).mode(0o700).create(root);
     created.map_err(|error| unwritable(root, &error))?;
     let mut owners = String::new();
-    for host in site.hosts.keys() {
-        for file in render::files(&site, &secrets, host) {
-            let name = format!("{host}{}", file.path);
-            write(&root.join(&name), &file.text, file.mode)?;
-            owners += &format!("{:04o} {}:{} {name}\n", file.mode, file.user, file.group);
-        }
+    for file in &files {
+        write(&root.join(&file.path), &file.text, file.mode)?;
+        owners += &format!(
+            "{:04o} {}:{} {}\n",
+            file.mode, file.user, file.group, file.path
+        );
     }
-    let parts = render::parts(&site, &secrets, configuration.as_deref());
-    let nodes = site.hosts.keys().map(|host| format!("node {host}\n"));
-    let is_listed = |line: &String| parts.iter().any(|part| part.text.contains(line.trim_end()));
-    let mut text: String = nodes.filter(|line| !is_listed(line)).collect();
-    text.extend(parts.iter().map(|part| part.text.as_str()));
-    write(&root.join("cluster.crm"), &text, 0o600)?;
+    if !args.client {
+        let parts = render::parts(&site, &secrets, configuration.as_deref());
+        let nodes = site.hosts.keys().map(|host| format!("node {host}\n"));
+        let is_listed =
+            |line: &String| parts.iter().any(|part| part.text.contains(line.trim_end()));
+        let mut text: String = nodes.filter(|line| !is_listed(line)).collect();
+        text.extend(parts.iter().map(|part| part.text.as_str()));
+        write(&root.join("cluster.crm"), &text, 0o600)?;
+    }
     write(&root.join("owners.txt"), &owners, 0o644)?;
     context.say(&format!(
         "Wrote {} files to {}. Some contain secrets.",
-        owners.lines().count() + 2,
+        files.len() + 1 + usize::from(!args.client),
         root.display()
     ));
     Ok(Exit::Done)

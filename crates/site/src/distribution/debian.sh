@@ -4,6 +4,11 @@ is_installed() {
     [ "$(dpkg-query -W -f '${Status}' "$1" 2>/dev/null)" = 'install ok installed' ]
 }
 
+# Whether a file belongs to a package.
+is_packaged() {
+    dpkg-query -S "$1" >/dev/null 2>&1
+}
+
 # Installs packages without starting their services.
 install_packages() {
     if [ ! -e /usr/sbin/policy-rc.d ] || grep -q 'quorate up' /usr/sbin/policy-rc.d; then
@@ -12,7 +17,7 @@ install_packages() {
         trap 'rm -f /usr/sbin/policy-rc.d' EXIT
     fi
     export DEBIAN_FRONTEND=noninteractive
-    dpkg --configure -a && apt-get update -q && apt-get install -q -y --no-install-recommends "$@"
+    dpkg --configure -a && apt-get update -q && apt-get -o DPkg::Lock::Timeout=300 install -q -y --no-install-recommends "$@"
 }
 
 # Whether a file is as its package installed it. Two packages copy theirs from /usr/share.

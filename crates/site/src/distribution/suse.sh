@@ -4,6 +4,10 @@ is_installed() {
     rpm -q --whatprovides "$1" >/dev/null
 }
 
+is_packaged() {
+    rpm -qf "$1" >/dev/null 2>&1
+}
+
 install_packages() {
     zypper --non-interactive install "$@"
 }

@@ -243,11 +243,18 @@ impl Site {
         self.address.unwrap_or(Ipv4Addr::UNSPECIFIED)
     }
 
+    /// Whether `up` runs one of `[services]`.
+    pub(crate) fn runs(&self, service: &str) -> bool {
+        self.services.get(service).is_some_and(|it| it.run)
+    }
+
     pub(crate) fn databases_of<'a>(&'a self, service: &'a str) -> Vec<&'a str> {
-        let recipe = openstack::component(service).map(openstack::Component::recipe);
-        match (&self.services[service].databases, recipe) {
+        match (
+            &self.services[service].databases,
+            openstack::component(service),
+        ) {
             (Some(listed), _) => listed.iter().map(String::as_str).collect(),
-            (None, Some(recipe)) => recipe.databases.to_vec(),
+            (None, Some(component)) => component.databases().to_vec(),
             (None, None) => vec![service],
         }
     }

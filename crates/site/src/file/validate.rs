@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use super::{Kind, Role, Site, Source};
-use crate::services::{self, galera};
+use crate::services::{self, galera, openstack};
 use crate::{Result, distribution};
 
 /// The most hosts that a site can have; every host votes.
@@ -13,17 +13,19 @@ impl Site {
     /// Reads and validates the text of the file `name`.
     pub fn parse(name: &str, text: &str) -> Result<Self> {
         let source = Source { name, text };
-        let site: Self = toml::from_str(text).map_err(|error| {
+        let mut site: Self = toml::from_str(text).map_err(|error| {
             let offset = error.span().map_or(0, |span| span.start);
             let help = "the keys are described in docs/reference/site-file.md; `quorate blueprint` writes an example";
             source.problem_at(offset, error.message(), help)
         })?;
+        openstack::complete(&mut site);
         site.validate_cluster(&source)?;
         site.validate_hosts(&source)?;
         site.validate_kind(&source)?;
         for service in services::of(&site) {
             service.validate(&site, &source)?;
         }
+        services::validate_together(&site, &source)?;
         Ok(site)
     }
 
@@ -222,6 +224,30 @@ mod tests {
             ("[\"nova\"]", "[\"mysql\"]"),
         ] {
             let line = line_number(&good, good.find(right).expect(right));
+            let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
+            let place = format!("site.toml:{line}: ");
+            assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");
+        }
+    }
+
+    #[test]
+    fn each_mistake_in_a_declared_service_is_reported_at_its_line() {
+        let good = example() + crate::services::tests::DECLARED;
+        for (right, wrong) in [
+            ("\nstore = \"/srv/images\"", "\nstore = \"images\""),
+            ("port = 8000, own_port = 8001", "port = 8000"),
+            ("port = 80,", "port = 5000,"),
+            ("port = 80,", "port = 0,"),
+            ("\"/ping\"", "\"/a b\""),
+            ("units = [\"heat-engine\"]", "units = [\"haproxy\"]"),
+            ("units = [\"heat-engine\"]", "units = [\"address\"]"),
+            ("units = [\"heat-engine\"]", "units = [\"heat-lonely\"]"),
+            ("units = [\"heat-engine\"]", "units = [\"heat.service\"]"),
+            ("\"heat-manage db_sync\"", "\" \""),
+            ("[\"heat-api-cfn\",", "[\"--force\","),
+            ("workers = 3", "workers = [3]"),
+        ] {
+            let line = line_number(&good, good.find(right).expect(right) + 1);
             let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
             let place = format!("site.toml:{line}: ");
             assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");

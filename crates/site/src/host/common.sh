@@ -73,6 +73,11 @@ read_state() {
     read_if_present "$STATE/$1"
 }
 
+# list_states PATTERN: the names of those that are not empty.
+list_states() {
+    [ ! -d "$STATE" ] || find "$STATE" -maxdepth 1 -name "$1" -size +0 -printf '%f\n' | sort
+}
+
 read_if_present() {
     cat "$1" 2>/dev/null || true
 }

@@ -1,35 +1,34 @@
 //! The ports on which services listen. HAProxy's sections, advice about firewalls and the manual's list of ports follow from them.
 
+use std::borrow::Cow;
+
 use serde::Serialize;
 
 /// A TCP port of a service.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub struct Endpoint {
     pub port: u16,
     /// What it is for, as the manual says it.
-    #[cfg_attr(not(test), expect(dead_code))]
-    pub purpose: &'static str,
+    pub purpose: Cow<'static, str>,
     pub reach: Reach,
 }
 
 /// Who connects to an endpoint.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reach {
     /// Services on the same host.
     Local,
     Controllers,
     /// All hosts of the site.
     Hosts,
-    /// Clients, at each host's own address.
-    Clients,
     /// Clients, at the virtual address, which moves with the service.
     Moving,
     /// Clients, at the virtual address, through the section of HAProxy with this name.
-    Balanced(&'static str, Balancing),
+    Balanced(Cow<'static, str>, Balancing),
 }
 
-/// How HAProxy chooses among the controllers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+/// How HAProxy chooses among the hosts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(tag = "kind", rename_all = "lowercase")]
 pub enum Balancing {
     /// All clients go to the one server that the cluster enables.
@@ -37,16 +36,35 @@ pub enum Balancing {
         check_port: u16,
         connections_max: u64,
     },
-    /// Requests go in turn to the servers that answer `GET /`.
-    Http,
+    /// Connections go in turn to the brokers.
+    Brokers,
+    /// Requests go in turn to the controllers that answer `GET health` at `own_port`.
+    Http {
+        own_port: u16,
+        health: String,
+        /// Paths to which a POST may be sent twice.
+        repeatable: Vec<String>,
+    },
 }
 
 impl Endpoint {
     pub const fn new(port: u16, purpose: &'static str, reach: Reach) -> Self {
         Self {
             port,
-            purpose,
+            purpose: Cow::Borrowed(purpose),
             reach,
+        }
+    }
+
+    /// Its ports, each with whether it is at the virtual address or at a host's own.
+    pub fn places(&self) -> Vec<(bool, u16)> {
+        match self.reach {
+            Reach::Balanced(_, Balancing::Http { own_port, .. }) => {
+                vec![(true, self.port), (false, own_port)]
+            }
+            Reach::Balanced(..) => vec![(true, self.port), (false, self.port)],
+            Reach::Moving => vec![(true, self.port)],
+            _ => vec![(false, self.port)],
         }
     }
 

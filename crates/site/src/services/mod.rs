@@ -1,21 +1,26 @@
 //! The services that `up` sets up. Each has a folder with its settings, templates, scripts, steps and snapshots.
 
 pub mod backup;
+pub mod connections;
 mod endpoint;
 pub mod fencing;
 pub mod galera;
+pub mod glance;
 pub mod haproxy;
 pub mod keystone;
 pub mod mariadb;
 pub mod memcached;
 pub mod nova;
 pub mod openstack;
+pub mod placement;
 pub mod rabbitmq;
 pub mod shared_disk;
 #[cfg(test)]
 pub mod tests;
 
 pub use endpoint::{Balancing, Endpoint, Reach};
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::Result;
 use crate::file::{Kind, Role, Site, Source};
@@ -24,8 +29,13 @@ use crate::steps::Run;
 use crate::steps::files::File;
 use crate::template::template;
 
-/// The OpenStack services that `up` can run, in the order in which it sets them up.
-pub static COMPONENTS: [&dyn openstack::Component; 2] = [&keystone::Keystone, &nova::Nova];
+/// The built-in OpenStack services, in the order in which `up` sets them up.
+pub static COMPONENTS: [&dyn openstack::Component; 4] = [
+    &keystone::Keystone,
+    &placement::Placement,
+    &glance::Glance,
+    &nova::Nova,
+];
 
 /// A site's services, each after those that it needs.
 pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
@@ -40,6 +50,7 @@ pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
             services.push(Box::new(galera::Galera));
             services.push(Box::new(memcached::Memcached));
             services.push(Box::new(haproxy::Haproxy));
+            services.push(Box::new(connections::Connections));
             services.push(Box::new(rabbitmq::Rabbitmq));
             for service in openstack::all(site) {
                 services.push(Box::new(service));
@@ -86,10 +97,15 @@ pub trait Service: Sync {
         Vec::new()
     }
 
-    fn packages(&self, site: &Site, role: Role) -> Vec<&'static str>;
+    fn packages<'a>(&self, site: &'a Site, role: Role) -> Vec<&'a str>;
 
     /// System users that no package creates, with their home directories.
     fn users(&self, site: &Site, role: Role) -> Vec<(&'static str, &'static str)> {
+        Vec::new()
+    }
+
+    /// System groups that its files need, and that no package of the site creates.
+    fn groups(&self) -> Vec<&str> {
         Vec::new()
     }
 
@@ -108,7 +124,7 @@ pub trait Service: Sync {
     fn resources(&self, site: &Site, secrets: &Secrets) -> String;
 
     /// The name of its own part of the configuration, if it applies its statements itself in [`Service::start`].
-    fn own_part(&self) -> Option<&'static str> {
+    fn own_part(&self) -> Option<&str> {
         None
     }
 
@@ -145,5 +161,61 @@ pub trait Service: Sync {
 
 /// The statements that run a systemd unit on every controller.
 fn unit_clone(site: &Site, unit: &str) -> String {
-    template!(Crm, "unit-clone.crm", {"unit": unit, "copies": site.controllers().len()})
+    unit_resource(site, unit, Some(site.controllers().len()), None)
+}
+
+/// The statements that run a systemd unit: as a clone, or without `copies` on one host.
+fn unit_resource(
+    site: &Site,
+    unit: &str,
+    copies: Option<usize>,
+    health_url: Option<&str>,
+) -> String {
+    template!(Crm, "unit.crm", {"unit": unit, "copies": copies, "health_url": health_url, "tiebreakers": site.tiebreakers()})
+        + &stop_after_handover(unit, copies.is_some())
+}
+
+/// The statement by which a resource stops only when the virtual address and the writer have arrived elsewhere.
+fn stop_after_handover(unit: &str, is_cloned: bool) -> String {
+    template!(Crm, "stop-last.crm", {"unit": unit, "is_cloned": is_cloned, "writer": galera::WRITER})
+}
+
+/// Checks that no two services have the same unit, or the same port at one address.
+pub fn validate_together(site: &Site, source: &Source<'_>) -> Result<()> {
+    let (mut ports, mut names) = (BTreeMap::new(), BTreeMap::new());
+    for service in of(site) {
+        let name = service.name().to_owned();
+        let at = |key| ["services", &name, key];
+        for endpoint in service.endpoints(site) {
+            for place in endpoint.places() {
+                let other = ports.insert(place, endpoint.purpose.clone());
+                source.require(
+                    other.is_none(),
+                    &at("apis"),
+                    &format!("port {} is used by both {} and {}", place.1, endpoint.purpose, other.unwrap_or_default()),
+                    "choose another `port`, or another `own_port` for the controllers' own addresses",
+                )?;
+            }
+        }
+        let mut own = BTreeSet::from_iter(service.units(site, Role::Controller));
+        let document = quorate_model::crm::parse(&service.resources(site, &Secrets::default())).0;
+        own.extend(
+            document
+                .configuration()
+                .primitives()
+                .map(|it| it.id.clone()),
+        );
+        for unit in own {
+            let message = format!("`{unit}` already belongs to ");
+            let other = names.insert(unit, name.clone());
+            let message = message + other.as_deref().unwrap_or_default();
+            source.require(
+                other.is_none(),
+                &at("units"),
+                &message,
+                "give each unit to one service",
+            )?;
+        }
+    }
+    Ok(())
 }

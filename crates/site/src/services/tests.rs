@@ -43,8 +43,30 @@ pub fn without_backups(text: &str) -> String {
     Vec::from_iter(tables).join("\n\n")
 }
 
+/// A service of each kind that a site file can declare.
+pub const DECLARED: &str = r#"
+[services.glance]
+store = "/srv/images"
+run = true
+
+[services.heat]
+run = true
+packages = ["heat-api-cfn", "heat-engine"]
+setup = ["heat-manage db_sync"]
+apis = [{ unit = "heat-api-cfn", port = 8000, own_port = 8001, wsgi = "/usr/bin/heat-wsgi-api-cfn" }]
+units = ["heat-engine"]
+single_units = ["heat-lonely"]
+settings.DEFAULT = { host = "{host}", text = "$a {address}", workers = 3 }
+
+[services.wiki]
+run = true
+openstack = false
+single_units = ["wiki"]
+apis = [{ unit = "wiki", port = 80, own_port = 8080, health = "/ping" }]
+"#;
+
 /// Together they take every branch of the templates.
-fn examples() -> [(&'static str, String); 11] {
+fn examples() -> [(&'static str, String); 12] {
     let other = example()
         .replace("\"tiebreaker\"", "\"controller\"")
         .replace("\"quorum\"", "\"mirrored\"")
@@ -56,6 +78,7 @@ fn examples() -> [(&'static str, String); 11] {
         ("three controllers, mirrored queues", other),
         ("own RabbitMQ", example().replace("[rabbitmq]", own_broker)),
         ("openSUSE", example().replace("debian-12", "opensuse")),
+        ("declared services", example() + DECLARED),
         ("shared disk", shared_disk_example()),
         ("every fencing level", every_fencing_level()),
         (
@@ -87,7 +110,8 @@ fn every_generated_file_has_a_snapshot() {
         let (site, secrets) = inputs(&text);
         for service in of(&site) {
             let name = service.name();
-            let is_client = site.services.contains_key(name) && service.own_part().is_none();
+            let is_built_in = service.own_part().and_then(openstack::component).is_some();
+            let is_client = site.services.contains_key(name) && !is_built_in;
             let folder = if is_client { "openstack" } else { name };
             let files = service.files(&site, &secrets, site.all_hosts()[0]);
             let files = files.into_iter().map(|file| {
@@ -123,7 +147,9 @@ fn the_guide_lists_every_port() {
             Reach::Local => "The host itself",
             Reach::Controllers => "The controllers",
             Reach::Hosts => "All hosts",
-            Reach::Clients => "Clients, at each host's own address",
+            Reach::Balanced(_, Balancing::Brokers) => {
+                "Clients, at the virtual address; the controllers, at each host's own"
+            }
             Reach::Moving => "Clients, at the virtual address",
             Reach::Balanced(..) => {
                 "Clients, at the virtual address; the controllers, at each controller's own"

@@ -15,9 +15,16 @@ pub const OWN_MAINTENANCE: &str = "maintenance";
 /// A part of the configuration. Each is applied when what it needs is ready.
 pub struct Part {
     /// `cluster`, or the name of an OpenStack service.
-    pub name: &'static str,
+    pub name: String,
     /// Its statements.
     pub text: String,
+}
+
+impl Part {
+    pub(crate) fn new(name: &str, text: String) -> Self {
+        let name = name.to_owned();
+        Self { name, text }
+    }
 }
 
 /// Waits until the cluster has nothing left to do.
@@ -46,18 +53,17 @@ pub fn recorded(run: &Run<'_>, host: &str, part: &str) -> Result<String> {
     run.sh(host, &cmd!["read_state", record(part)])
 }
 
-/// Removes the resources of a part that the site no longer has.
-pub fn remove(run: &Run<'_>, lead: &str, name: &'static str) -> Result<()> {
-    if recorded(run, lead, name)?.is_empty() {
-        return Ok(());
-    }
-    let text = String::new();
-    apply(run, lead, &Part { name, text })
+/// Removes the resources of the parts that were applied earlier, and that the site no longer has.
+pub fn remove_others(run: &Run<'_>, lead: &str, parts: &[Part]) -> Result<()> {
+    let records = run.sh(lead, &cmd!["list_states", "*.crm"])?;
+    let names = records.lines().filter_map(|it| it.strip_suffix(".crm"));
+    let mut others = names.filter(|name| parts.iter().all(|part| part.name != *name));
+    others.try_for_each(|name| apply(run, lead, &Part::new(name, String::new())))
 }
 
 pub fn apply(run: &Run<'_>, lead: &str, part: &Part) -> Result<()> {
     let all = run.site.all_hosts();
-    let read = |host: &str| recorded(run, host, part.name);
+    let read = |host: &str| recorded(run, host, &part.name);
     let merged = || -> Result<(String, Merged)> {
         let live = run.sh(lead, &show())?;
         let merged = merge(&live, &read(lead)?, &part.text);
@@ -101,7 +107,7 @@ pub fn apply(run: &Run<'_>, lead: &str, part: &Part) -> Result<()> {
             let apply = cmd!["quorate", "--yes", "apply", "--no-wait", "-"];
             run.execute(lead, &apply.with_input(&merged.text))?;
         }
-        run.execute_on(&all, &cmd!["save_state", record(part.name), part.text])
+        run.execute_on(&all, &cmd!["save_state", record(&part.name), part.text])
     })
 }
 

@@ -29,7 +29,7 @@ impl Unit {
     }
 
     /// Marks it for a restart, if it runs.
-    pub(super) fn request(&self) -> Script {
+    pub fn request(&self) -> Script {
         self.is_running.clone().under(cmd!["mark_if", self.mark()])
     }
 

@@ -7,8 +7,9 @@ use std::path::Path;
 use quorate_model::NATIVE_AGENTS;
 
 use super::SCRIPTS;
-use crate::file::{Network, Role, Site};
-use crate::host::{Script, cmd, sh};
+use crate::file::{Kind, Network, Role, Site};
+use crate::host::{cmd, sh};
+use crate::steps::restart::Unit;
 use crate::steps::{self, Change, Run, Step, require};
 use crate::{Problem, Result, render, services};
 
@@ -41,6 +42,20 @@ pub struct Facts {
     pub cluster: Option<String>,
 }
 
+/// The file of the newest agent that the site's resources use on a host. A Quorate that has it has all that they need.
+fn newest_agent(site: &Site, host: &str) -> Option<String> {
+    let name = match site.kind() {
+        Kind::Cluster => return None,
+        Kind::SharedDisk(_) => "mariadb",
+        Kind::ControlPlane => "address-drain",
+    };
+    (site.hosts[host].role != Role::Witness).then(|| format!("{AGENT_DIRECTORY}/{name}"))
+}
+
+pub fn daemon() -> Unit {
+    Unit::systemd("quorate")
+}
+
 /// Finds what would make a later step fail, before anything is changed.
 pub fn inspect(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
     let step = Step::new(host, "inspect");
@@ -57,7 +72,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
     let script = sh!(
         describe_host,
         PROGRAM,
-        format!("{AGENT_DIRECTORY}/galera"),
+        newest_agent(site, host).unwrap_or_default(),
         to_resolve
     );
     let output = run
@@ -76,7 +91,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
         false => Ok(()),
     };
     let table = site.distribution();
-    let needs_agents = site.kind().has_services() && own.role != Role::Witness;
+    let lacks_agents = newest_agent(site, host).is_some() && first("agents").is_empty();
     refuse(
         first("user") != "0",
         "the remote user is not root".into(),
@@ -93,13 +108,13 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
         "set `distribution` in the site file",
     )?;
     refuse(
-        first("program").is_empty() && first("machine") != std::env::consts::ARCH,
+        (first("program").is_empty() || lacks_agents) && first("machine") != std::env::consts::ARCH,
         format!("this executable cannot run on {}", first("machine")),
         "install Quorate's package on the host",
     )?;
     refuse(
-        needs_agents && !first("program").is_empty() && first("agents").is_empty(),
-        format!("the installed Quorate lacks its agents in {AGENT_DIRECTORY}"),
+        lacks_agents && !first("packaged").is_empty(),
+        format!("the installed Quorate is too old, or lacks its agents in {AGENT_DIRECTORY}"),
         "install the current package on the host",
     )?;
     refuse(
@@ -159,7 +174,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
     })
 }
 
-pub fn wanted_packages(site: &Site, host: &str) -> Vec<&'static str> {
+pub fn wanted_packages<'a>(site: &'a Site, host: &str) -> Vec<&'a str> {
     let services = services::on(site, host);
     let packages = services
         .iter()
@@ -218,6 +233,14 @@ pub fn users(run: &Run<'_>, host: &str) -> Result<()> {
             &cmd!["useradd", options, "--home-dir", home, user],
         )?;
     }
+    for group in services.iter().flat_map(|it| it.groups()) {
+        run.ensure_that(
+            &Step::new(host, format!("group {group}")),
+            &cmd!["getent", "group", group],
+            "create it",
+            &cmd!["groupadd", "--system", "--", group],
+        )?;
+    }
     Ok(())
 }
 
@@ -235,10 +258,11 @@ pub fn upload_program(run: &Run<'_>, host: &str, executable: &Path, path: &str) 
     run.hosts.upload(host, path, &bytes)
 }
 
-/// Copies the running executable to a host that has no Quorate. An installed one is never replaced.
+/// Copies the running executable to a host that has no Quorate, or an earlier copy that is too old for the site. A package is never replaced.
 pub fn program(run: &Run<'_>, host: &str, executable: &Path) -> Result<()> {
     let step = Step::new(host, "quorate").hint("install Quorate's package on the host");
-    let is_installed = || run.holds(host, &cmd!["test", "-x", PROGRAM]);
+    let agent = newest_agent(run.site, host).unwrap_or_else(|| PROGRAM.to_owned());
+    let is_installed = || run.holds(host, &cmd!["test", "-x", PROGRAM, "-a", "-x", agent]);
     run.ensure(
         &step,
         || {
@@ -263,8 +287,11 @@ pub fn program(run: &Run<'_>, host: &str, executable: &Path) -> Result<()> {
                     AGENT
                 )
             });
-            let script = Script::from_iter(units.into_iter().chain(agents));
-            let script = script.then(sh!(install_program, partial, PROGRAM));
+            // The agents come last, because they are what the check looks for.
+            let script = (daemon().request().then(units.into_iter().collect()))
+                .then(sh!(install_program, partial, PROGRAM))
+                .then(agents.collect())
+                .then(cmd!["sync", "-f", AGENT_DIRECTORY]);
             run.execute(host, &script)
         },
     )

@@ -2,8 +2,9 @@
 
 use serde_json::Value;
 
-use super::hosts::Facts;
-use crate::host::{Script, cmd};
+use super::SCRIPTS;
+use super::hosts::{Facts, daemon};
+use crate::host::{Script, cmd, sh};
 use crate::steps::{Change, Run, Step, items, require};
 use crate::{Problem, Result};
 
@@ -132,6 +133,19 @@ pub fn form(run: &Run<'_>, lead: &str, facts: &[Facts]) -> Result<()> {
         })?;
     }
     Ok(())
+}
+
+/// Restarts each daemon whose executable `up` has replaced. Resources keep running.
+pub fn reload_daemons(run: &Run<'_>, lead: &str) -> Result<()> {
+    daemon().in_turn(run, "reload", |host| {
+        run.execute(host, &sh!(reload_daemon))?;
+        let step = Step::new(host, "daemon ready").journal(&["quorate"]);
+        run.wait(&step.patience_s(60), || {
+            let is_online = node(run, lead, host)?.is_some_and(|it| it["is_online"] == true);
+            let has_quorum = run.status(host)?["has_quorum"] == true;
+            require(is_online && has_quorum, "the node has not rejoined")
+        })
+    })
 }
 
 /// Removes the members that the site no longer lists.

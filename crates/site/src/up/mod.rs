@@ -19,7 +19,7 @@ use crate::host::{Access, Connected, Remote, cmd};
 use crate::render::{self, Part};
 use crate::secrets::Secrets;
 use crate::services::shared_disk::Storage;
-use crate::services::{self, COMPONENTS, Service};
+use crate::services::{self, Service};
 use crate::steps::{Run, Step, configuration, restart};
 use crate::{Problem, Result};
 
@@ -146,6 +146,7 @@ fn prepare(
 fn build(run: &Run<'_>, lead: &str, facts: &[hosts::Facts], parts: &[Part]) -> Result<()> {
     each_service(run, |service| service.prepare(run, lead))?;
     members::form(run, lead, facts)?;
+    members::reload_daemons(run, lead)?;
     each_service(run, |service| service.joined(run, lead))?;
     services::backup::remove(run, lead)?;
     configuration::apply(run, lead, &parts[0])?;
@@ -156,11 +157,7 @@ fn build(run: &Run<'_>, lead: &str, facts: &[hosts::Facts], parts: &[Part]) -> R
     }
     each_service(run, |service| service.start(run, lead))?;
     each_service(run, |service| service.finish(run, lead))?;
-    for name in COMPONENTS.map(|component| component.recipe().name) {
-        if parts.iter().all(|part| part.name != name) {
-            configuration::remove(run, lead, name)?;
-        }
-    }
+    configuration::remove_others(run, lead, parts)?;
     members::verify(run, lead)
 }
 

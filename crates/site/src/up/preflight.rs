@@ -89,7 +89,7 @@ pub fn check(run: &Run<'_>, lead: &str, facts: &[Facts], subject: &Subject<'_>) 
 
 /// The configuration now, and after all parts have been applied.
 fn texts(run: &Run<'_>, lead: &str, is_formed: bool, parts: &[Part]) -> Result<(String, String)> {
-    let records = parts.iter().map(|part| recorded(run, lead, part.name));
+    let records = parts.iter().map(|part| recorded(run, lead, &part.name));
     let records: Vec<String> = records.collect::<Result<_>>()?;
     let live = match is_formed {
         // A later step starts a daemon that is not running.

@@ -11,6 +11,7 @@ describe_host() {
     [ ! -d /run/systemd/system ] || echo systemd yes
     [ ! -x "$1" ] || echo program yes
     [ ! -x "$2" ] || echo agents yes
+    ! is_packaged "$1" || echo packaged yes
     shift 2
     if command -v ip >/dev/null; then
         ip -o address | awk '{ print "interface", $4 }'
@@ -45,6 +46,14 @@ install_program() {
     sync -f "$1"
     mv "$1" "$2"
     rm -f "$2".part*
+}
+
+# Returns when the daemon runs the installed executable.
+reload_daemon() {
+    local former
+    former=$(systemctl show -P MainPID quorate)
+    systemctl reload quorate
+    while [ "$former" != 0 ] && kill -0 "$former" 2>/dev/null; do sleep 0.1; done
 }
 
 # Prints the units that systemd starts at boot or runs. Once the host is a member, a running unit is the cluster's.

@@ -25,7 +25,7 @@ fn program() -> PathBuf {
 }
 
 /// The hosts have this machine's packages, and no network to install others.
-fn missing_packages() -> Vec<&'static str> {
+fn missing_packages() -> Vec<String> {
     let is_installed = |name: &str| {
         let mut query = Command::new("dpkg-query");
         let output = query

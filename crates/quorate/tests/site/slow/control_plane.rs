@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::{has, lab};
 use crate::PROGRAM;
 
-pub const NEEDED: [&str; 2] = ["/usr/sbin/sshd", "/usr/bin/nova-conductor"];
+pub const NEEDED: [&str; 2] = ["/usr/sbin/sshd", "/usr/bin/nova-scheduler"];
 const NOVA: &str = "\"nova_cell0\"]\nrun = true";
 
 /// Writes the site file for the lab's first three hosts. A host named `t1` is the tiebreaker.

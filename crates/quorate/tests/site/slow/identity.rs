@@ -41,7 +41,7 @@ fn new_passwords_keep_the_endpoints_and_nova_loses_its_system_role() {
         serde_json::from_str::<Vec<Value>>(&list).unwrap()
     };
     let before = endpoints();
-    assert_eq!(before.len(), 6);
+    assert_eq!(before.len(), 9);
 
     for name in ["keystone.admin", "keystone.nova"] {
         let old = workstation.secret(name).unwrap();

@@ -244,7 +244,7 @@ impl Service for Backup<'_> {
     fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         steps::finish_rebuild(run, self.0)?;
         let (name, text) = (PART, self.resources(run.site, run.secrets));
-        configuration::apply(run, lead, &Part { name, text })?;
+        configuration::apply(run, lead, &Part::new(name, text))?;
         for unit in [ARCHIVE, JOBS] {
             Unit::systemd(unit).restart_in_turn(run, lead)?;
         }
@@ -258,7 +258,7 @@ pub fn remove(run: &Run<'_>, lead: &str) -> Result<()> {
         return Ok(());
     }
     steps::host_services(run, None)?;
-    configuration::remove(run, lead, PART)
+    configuration::apply(run, lead, &Part::new(PART, String::new()))
 }
 
 fn store_address(site: &Site, host: &str) -> String {

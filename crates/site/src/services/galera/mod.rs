@@ -134,7 +134,7 @@ impl Service for Galera {
         let sql = Endpoint::new(
             mariadb::PORT,
             "MariaDB",
-            Reach::Balanced(RESOURCE, balancing),
+            Reach::Balanced(RESOURCE.into(), balancing),
         );
         [&BETWEEN_MEMBERS[..], &[CHECK, sql]].concat()
     }
@@ -155,6 +155,12 @@ impl Service for Galera {
             "options": options(site),
         });
         let client = template!(Options, "check.cnf", {"user": CHECK_USER, "socket": paths.socket});
+        // The check listens at all addresses, unless an API has its port at the virtual one, as Heat's does.
+        let is_shared = |it: &Endpoint| it.places().contains(&(true, CHECK.port));
+        let check_address = super::endpoints(site)
+            .iter()
+            .any(is_shared)
+            .then(|| site.address_of(host));
         vec![
             File::new(paths.own_option_file, &server)
                 .restarting(server_unit())
@@ -163,7 +169,7 @@ impl Service for Galera {
                 .restarting(Unit::systemd(CHECK_UNIT)),
             File::drop_in(
                 Unit::systemd(CHECK_UNIT),
-                &template!(Systemd, "check.service", {"user": CHECK_USER}),
+                &template!(Systemd, "check.service", {"user": CHECK_USER, "address": check_address}),
             ),
         ]
     }

@@ -2,7 +2,7 @@
 
 mod runtime;
 
-pub use runtime::{drained, is_served};
+pub use runtime::is_served;
 
 use serde_json::json;
 
@@ -52,14 +52,21 @@ impl Service for Haproxy {
             }
             _ => None,
         });
-        let servers = site.controllers().into_iter();
+        let addresses = |hosts: Vec<&str>| {
+            Vec::from_iter(
+                hosts
+                    .iter()
+                    .map(|host| json!([host, site.address_of(host)])),
+            )
+        };
         let settings = template!(Haproxy, "haproxy.cfg", {
             "socket": ADMIN_SOCKET,
             "hold_file": HOLD_FILE,
             "state_file": STATE_FILE,
             "address": site.virtual_address(),
             "sections": Vec::from_iter(sections),
-            "servers": Vec::from_iter(servers.map(|host| (host, site.address_of(host)))),
+            "servers": addresses(site.controllers()),
+            "brokers": addresses(site.brokers()),
         });
         vec![
             File::verbatim(HOLD_FILE, HOLD).restarting(Unit::systemd(UNIT)),

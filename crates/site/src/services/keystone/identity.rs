@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::{ADMIN, RECIPE, REGION, SCRIPTS, SERVICE_PROJECT, secret_of};
+use super::{ADMIN, NAME, REGION, SCRIPTS, SERVICE_PROJECT, api, secret_of};
 use crate::host::{cmd, sh};
 use crate::services::memcached;
-use crate::services::openstack::Recipe;
+use crate::services::openstack::Api;
 use crate::steps::{Change, Run, Step, items, require};
 use crate::template::template;
 use crate::{Problem, Result};
@@ -30,7 +30,7 @@ fn request(
 ) -> Result<Answer> {
     let options = template!(Options, "request.curl", {
         "method": method,
-        "url": format!("{}/{path}", RECIPE.url(run.site)),
+        "url": format!("{}/{path}", api(run.site).url(run.site)),
         "token": token,
         "body": body.map(|body| body.to_string()),
     });
@@ -127,7 +127,7 @@ fn ensure_login(
     change: impl FnOnce() -> Result<()>,
 ) -> Result<()> {
     run.ensure(
-        &Step::new(lead, format!("keystone user {user}")).journal(&[RECIPE.api_unit]),
+        &Step::new(lead, format!("keystone user {user}")).journal(&[&api(run.site).unit]),
         || {
             Ok(Change::unless(
                 log_in(run, lead, user)?.status != 401,
@@ -145,7 +145,19 @@ pub fn administrator(run: &Run<'_>, lead: &str) -> Result<()> {
     ensure_login(run, lead, ADMIN, || run.execute(lead, &script))
 }
 
-/// A service's user has the role `admin` in the project `service`, as Placement and Neutron require, but not on the system.
+/// Placement and Neutron require the first of a service's user. The second marks its tokens as those of a service.
+const SERVICE_ROLES: [&str; 2] = [ADMIN, "service"];
+
+fn grant_roles(session: &Session<'_>, project: &str, user: &str) -> Result<()> {
+    SERVICE_ROLES.iter().try_for_each(|name| {
+        let role =
+            session.find_or_create("role", &format!("name={name}"), &json!({"name": name}))?;
+        let path = format!("projects/{project}/users/{user}/roles/{role}");
+        session.send("PUT", &path, None).map(drop)
+    })
+}
+
+/// A service's user has its roles in the project `service`, and none on the system.
 pub fn service_user(run: &Run<'_>, lead: &str, user: &str) -> Result<()> {
     let named = |name: &str| format!("domain_id=default&name={name}");
     ensure_login(run, lead, user, || {
@@ -161,12 +173,7 @@ pub fn service_user(run: &Run<'_>, lead: &str, user: &str) -> Result<()> {
             in_domain("project", SERVICE_PROJECT)?,
             in_domain("user", user)?,
         );
-        let role = session.find_or_create("role", "name=admin", &json!({"name": ADMIN}))?;
-        session.send(
-            "PUT",
-            &format!("projects/{project}/users/{id}/roles/{role}"),
-            None,
-        )?;
+        grant_roles(&session, &project, &id)?;
         let update =
             json!({"user": {"enabled": true, "password": run.secrets.get(&secret_of(user))}});
         session
@@ -186,12 +193,16 @@ pub fn service_user(run: &Run<'_>, lead: &str, user: &str) -> Result<()> {
         Ok(admin.and_then(|role| Some(format!("{path}/{}", role["id"].as_str()?))))
     };
     run.ensure(
-        &Step::new(lead, format!("keystone roles of {user}")).journal(&[RECIPE.api_unit]),
+        &Step::new(lead, format!("keystone roles of {user}")).journal(&[&api(run.site).unit]),
         || {
-            let grant = system_grant(&Session::open(run, lead)?)?;
+            if system_grant(&Session::open(run, lead)?)?.is_some() {
+                return Ok(Some(Change::to("revoke the system-wide role `admin`")));
+            }
+            let roles = log_in(run, lead, user)?.body["token"]["roles"].take();
+            let has = |name: &&str| items(&roles).iter().any(|role| role["name"] == *name);
             Ok(Change::unless(
-                grant.is_none(),
-                "revoke the system-wide role `admin`",
+                SERVICE_ROLES.iter().all(has),
+                "grant the role `service`",
             ))
         },
         || {
@@ -199,14 +210,24 @@ pub fn service_user(run: &Run<'_>, lead: &str, user: &str) -> Result<()> {
             if let Some(grant) = system_grant(&session)? {
                 session.send("DELETE", &grant, None)?;
             }
+            let project = session.find("project", &named(SERVICE_PROJECT))?;
+            if let Some((project, id)) = project.zip(session.find("user", &named(user))?) {
+                grant_roles(&session, &project, &id)?;
+            }
             flush_caches(run)
         },
     )
 }
 
 /// Adds a service's missing endpoints. One that exists is never changed.
-pub fn catalog(run: &Run<'_>, lead: &str, recipe: &Recipe) -> Result<()> {
-    let of_type = format!("type={}", recipe.catalog_type);
+pub fn catalog(run: &Run<'_>, lead: &str, name: &str) -> Result<()> {
+    let apis = run.site.services[name].apis.iter();
+    let mut listed = apis.filter_map(|api| Some((api, api.catalog_type.as_deref()?)));
+    listed.try_for_each(|(own, kind)| endpoints(run, lead, name, own, kind))
+}
+
+fn endpoints(run: &Run<'_>, lead: &str, name: &str, own: &Api, kind: &str) -> Result<()> {
+    let of_type = format!("type={kind}");
     let missing = |session: &Session<'_>| -> Result<Vec<&str>> {
         let Some(id) = session.find("service", &of_type)? else {
             return Ok(INTERFACES.into());
@@ -218,21 +239,21 @@ pub fn catalog(run: &Run<'_>, lead: &str, recipe: &Recipe) -> Result<()> {
                 .any(|it| it["interface"] == interface)
         };
         // Keystone needs only the public one, which is created last. An operator may have removed the others.
-        let is_enough = recipe.name == RECIPE.name && has("public");
+        let is_enough = name == NAME && has("public");
         Ok(INTERFACES
             .into_iter()
             .filter(|it| !is_enough && !has(it))
             .collect())
     };
     run.ensure(
-        &Step::new(lead, format!("{} endpoints", recipe.name)).journal(&[RECIPE.api_unit]),
+        &Step::new(lead, format!("{name} endpoints")).journal(&[&api(run.site).unit]),
         || Ok(Change::unless(missing(&Session::open(run, lead)?)?.is_empty(), "add them to the catalog")),
         || {
             let session = Session::open(run, lead)?;
-            let service = json!({"name": recipe.name, "type": recipe.catalog_type});
+            let service = json!({"name": name, "type": kind});
             let id = session.find_or_create("service", &of_type, &service)?;
             for interface in missing(&session)? {
-                let address = recipe.url(run.site);
+                let address = own.url(run.site);
                 let endpoint = json!({"service_id": id, "interface": interface, "region_id": REGION, "url": address});
                 session.send("POST", "endpoints", Some(json!({ "endpoint": endpoint })))?;
             }

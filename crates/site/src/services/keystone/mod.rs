@@ -2,11 +2,10 @@
 
 mod identity;
 
-use super::openstack::{Component, Recipe};
+use super::openstack::{Api, Component};
 use crate::Result;
-use crate::distribution::Family;
 use crate::file::Site;
-use crate::host::{Script, cmd, sh};
+use crate::host::{cmd, sh};
 use crate::secrets::Secrets;
 use crate::steps::files::File;
 use crate::steps::{Change, Run, Step, mark};
@@ -16,52 +15,43 @@ const SCRIPTS: &str = include_str!("scripts.sh");
 
 /// The region of the endpoints in the catalog.
 const REGION: &str = "RegionOne";
-const ADMIN: &str = "admin";
+pub const ADMIN: &str = "admin";
 const SERVICE_PROJECT: &str = "service";
 
 /// The mark of a controller that has the site's token and credential keys.
 pub const KEYS: &str = "keystone.keys";
 
-pub static RECIPE: Recipe = Recipe {
-    name: "keystone",
-    databases: &["keystone"],
-    api_unit: "keystone",
-    wsgi_script: "/usr/bin/keystone-wsgi-public",
-    port: 5000,
-    purpose: "Keystone",
-    path: "/v3",
-    catalog_type: "identity",
-    user: ADMIN,
-    daemons: &[],
-};
+pub const NAME: &str = "keystone";
+
+/// Its API, which its declaration lists first.
+fn api(site: &Site) -> &Api {
+    &site.services[NAME].apis[0]
+}
 
 pub struct Keystone;
 
 impl Component for Keystone {
-    fn recipe(&self) -> &'static Recipe {
-        &RECIPE
+    fn name(&self) -> &'static str {
+        NAME
     }
 
-    fn packages(&self, family: Family) -> &'static [&'static str] {
-        match family {
-            Family::Debian => &["keystone", "python3-pymysql", "python3-memcache"],
-            Family::Suse => &["openstack-keystone", "python3-PyMySQL", "uwsgi-python3"],
-        }
+    fn databases(&self) -> &'static [&'static str] {
+        &[NAME]
+    }
+
+    fn declaration(&self) -> &'static str {
+        include_str!("templates/service.toml.j2")
     }
 
     /// The variables for the `openstack` command.
     fn files(&self, site: &Site, secrets: &Secrets) -> Vec<File> {
         let text = template!(Shell, "admin-openrc", {
-            "url": RECIPE.url(site),
+            "url": api(site).url(site),
             "region": REGION,
             "user": ADMIN,
             "password": secrets.get(&secret_of(ADMIN)),
         });
         vec![File::new("/etc/quorate/admin-openrc", &text).with_mode(0o600)]
-    }
-
-    fn create_tables(&self) -> Script {
-        sh!(keystone_manage, "db_sync")
     }
 
     /// A token from one controller is valid on the others only if all have the same keys.
@@ -85,11 +75,12 @@ impl Component for Keystone {
         controllers.retain(|host| *host != source);
         run.each(&controllers, copy).map(drop)
     }
+}
 
-    fn after_start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        identity::administrator(run, lead)?;
-        identity::catalog(run, lead, &RECIPE)
-    }
+/// Creates the administrator and Keystone's own endpoints, once it runs.
+pub fn register_itself(run: &Run<'_>, lead: &str) -> Result<()> {
+    identity::administrator(run, lead)?;
+    identity::catalog(run, lead, NAME)
 }
 
 /// The name of the secret with a user's password.
@@ -98,15 +89,15 @@ pub fn secret_of(user: &str) -> String {
 }
 
 /// Creates another service's user and its endpoints in the catalog.
-pub fn register(run: &Run<'_>, lead: &str, recipe: &Recipe) -> Result<()> {
-    identity::service_user(run, lead, recipe.user)?;
-    identity::catalog(run, lead, recipe)
+pub fn register(run: &Run<'_>, lead: &str, name: &str) -> Result<()> {
+    identity::service_user(run, lead, name)?;
+    identity::catalog(run, lead, name)
 }
 
 /// The settings with which a service logs in.
-pub fn account(site: &Site, secrets: &Secrets, user: &str) -> String {
+fn account(site: &Site, secrets: &Secrets, user: &str) -> String {
     template!(Oslo, "account.conf", {
-        "url": RECIPE.url(site),
+        "url": api(site).url(site),
         "region": REGION,
         "project": SERVICE_PROJECT,
         "user": user,
@@ -114,9 +105,14 @@ pub fn account(site: &Site, secrets: &Secrets, user: &str) -> String {
     })
 }
 
+/// The sections of a service's settings by which it logs in to call other services.
+pub fn logins(site: &Site, secrets: &Secrets, name: &str) -> String {
+    template!(Oslo, "logins.conf", {"sections": site.services[name].logins, "account": account(site, secrets, name)})
+}
+
 /// A service's settings for `[keystone_authtoken]`.
 pub fn token_validation(site: &Site, secrets: &Secrets, user: &str) -> String {
-    template!(Oslo, "authtoken.conf", {"url": RECIPE.url(site)}) + &account(site, secrets, user)
+    template!(Oslo, "authtoken.conf", {"url": api(site).url(site)}) + &account(site, secrets, user)
 }
 
 #[cfg(test)]

@@ -1,68 +1,129 @@
-//! Starts a component: its tables, its resources, and its restarts behind HAProxy.
+//! Starts a service: its store, its tables, its resources, and its restarts behind HAProxy.
 
-use super::{Component, Recipe};
+use super::OpenStack;
 use crate::Result;
 use crate::host::{Script, cmd, sh};
-use crate::services::{haproxy, rabbitmq};
+use crate::services::{Service, haproxy, keystone, rabbitmq};
 use crate::steps::configuration::{self, Part};
 use crate::steps::restart::Unit;
-use crate::steps::{Change, Run, Step, mark};
+use crate::steps::{Change, Run, Step, insist, mark};
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
-/// `text` has the component's statements.
-pub fn start(run: &Run<'_>, lead: &str, component: &dyn Component, text: String) -> Result<()> {
-    let (recipe, controllers) = (component.recipe(), run.site.controllers());
-    let name = recipe.name;
+fn store_step<'a>(host: &'a str, service: &OpenStack<'_>, store: &str) -> Step<'a> {
+    let name = service.name;
+    Step::new(host, format!("{name} store")).hint(format!(
+        "mount the same file system at {store} on all controllers, and give the user `{name}` the same ID on each"
+    ))
+}
+
+pub fn inspect_store(run: &Run<'_>, service: &OpenStack<'_>, store: &str) -> Result<()> {
+    run.each(&run.site.controllers(), |host| {
+        let exists = run.holds(host, &cmd!["test", "-d", store])?;
+        insist(exists, format!("{store} is not a directory"), "")
+            .map_err(|problem| run.explain(&store_step(host, service, store), problem))
+    })
+    .map(drop)
+}
+
+/// A file that the service's user creates on one controller must be there, and be that user's, on all the others.
+pub fn prepare_store(
+    run: &Run<'_>,
+    lead: &str,
+    service: &OpenStack<'_>,
+    store: &str,
+) -> Result<()> {
+    let (name, controllers) = (service.name, run.site.controllers());
+    let file = format!("{store}/.quorate-shared");
+    let is_seen = sh!(is_owned_by, name, file);
+    let first = run.first_where(&controllers, &is_seen)?.unwrap_or(lead);
+    run.ensure_that(
+        &store_step(first, service, store),
+        &is_seen,
+        &format!("give {store} to the user `{name}`"),
+        &sh!(claim_store, name, store, file),
+    )?;
+    run.each(&controllers, |host| {
+        // A network file system may cache that a file does not exist.
+        run.wait(&store_step(host, service, store).patience_s(70), || {
+            let message = format!("{store} is not the directory that {first} has");
+            insist(run.holds(host, &is_seen)?, message, "")
+        })
+    })
+    .map(drop)
+}
+
+fn set_up(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
+    let (name, settings) = (service.name, service.settings);
+    let user = settings.openstack.then_some(["as_user", name]);
+    let command = |line: &String| cmd![user, Vec::from_iter(line.split_whitespace())].quietly();
+    let script = service
+        .component
+        .map(super::Component::setup)
+        .unwrap_or_default();
+    let script = script.then(settings.setup.iter().map(command).collect());
+    if script == Script::default() {
+        return Ok(());
+    }
     let tables = format!("{name}.tables");
-    let has_tables = || Ok(run.marked(&controllers, &tables)?.is_some());
+    let has_tables = || Ok(run.marked(&run.site.controllers(), &tables)?.is_some());
     run.ensure(
         &Step::new(lead, format!("{name} tables")),
         || Ok(Change::unless(has_tables()?, "create them")),
-        || run.execute(lead, &component.create_tables().then(mark(&tables))),
-    )?;
-    component.before_start(run, lead)?;
-    configuration::apply(run, lead, &Part { name, text })?;
-    for (index, unit) in recipe.units(run.site).iter().enumerate() {
-        let unit = Unit::systemd(unit);
-        unit.in_turn(run, "restart", |host| {
-            let restart = || {
-                unit.restart_on(run, lead, host)?;
-                wait_ready(run, recipe, host)
-            };
-            match index {
-                0 => haproxy::drained(run, recipe.api_unit, host, restart),
-                _ => restart(),
-            }
-        })?;
-    }
-    run.each(&controllers, |host| wait_ready(run, recipe, host))?;
-    let step = Step::new(lead, format!("{name} behind the address")).journal(&[haproxy::UNIT]);
-    run.wait(&step, || {
-        (controllers.iter()).try_for_each(|host| haproxy::is_served(run, recipe.api_unit, host))
-    })?;
-    component.after_start(run, lead)
+        || run.execute(lead, &script.then(mark(&tables))),
+    )
 }
 
-fn wait_ready(run: &Run<'_>, recipe: &Recipe, host: &str) -> Result<()> {
-    let units = recipe.units(run.site);
-    let step = Step::new(host, format!("{} ready", recipe.name))
-        .journal(&units)
-        .patience_s(300);
-    let url = format!("http://{}:{}/", run.site.address_of(host), recipe.port);
-    let daemons = units[1..].iter();
-    let daemons = daemons.map(|unit| sh!(reaches_a_broker, unit, rabbitmq::AMQP.port));
-    let request = cmd![
-        "curl",
-        "-fsS",
-        "--noproxy",
-        "*",
-        "-m",
-        "30",
-        "-o",
-        "/dev/null",
-        url
-    ];
-    let script = Script::from_iter(daemons).then(request);
-    run.wait(&step, || run.execute(host, &script))
+pub fn start(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
+    let (name, controllers) = (service.name, run.site.controllers());
+    set_up(run, lead, service)?;
+    // Before the start: a daemon exits if Keystone rejects its user.
+    if service.keystone_user() == Some(name) {
+        keystone::register(run, lead, name)?;
+    }
+    let text = service.resources(run.site, run.secrets);
+    configuration::apply(run, lead, &Part::new(name, text))?;
+    let units = service.own_units();
+    for unit in &units {
+        let own = Unit::systemd(unit);
+        own.in_turn(run, "restart", |host| {
+            own.restart_on(run, lead, host)?;
+            wait_ready(run, service, unit, host)
+        })?;
+    }
+    for unit in &units {
+        match service.settings.is_single(unit) {
+            true => wait_ready(run, service, unit, lead)?,
+            false => drop(run.each(&controllers, |host| wait_ready(run, service, unit, host))?),
+        }
+    }
+    match name {
+        keystone::NAME => keystone::register_itself(run, lead),
+        _ => Ok(()),
+    }
+}
+
+/// Waits until a unit works on a host, or on any controller if it runs on one at a time.
+fn wait_ready(run: &Run<'_>, service: &OpenStack<'_>, unit: &str, host: &str) -> Result<()> {
+    let step = Step::new(host, format!("{unit} ready")).journal(&[unit]);
+    run.wait(&step.patience_s(300), || {
+        let is_active = &Unit::systemd(unit).is_running;
+        let running = match service.settings.is_single(unit) {
+            true => run.first_where(&run.site.controllers(), is_active)?,
+            false => None,
+        };
+        let host = running.unwrap_or(host);
+        let Some(api) = service.settings.api_of(unit) else {
+            // Of a unit that the site file declares, it is not known whether it uses a broker.
+            let check = match service.settings.is_built_in(unit) {
+                true => sh!(reaches_a_broker, unit, rabbitmq::PORT),
+                false => sh!(stays_active, unit),
+            };
+            return run.execute(host, &check);
+        };
+        let url = api.health_url(&run.site.address_of(host).to_string());
+        let options = ["-fsS", "--noproxy", "*", "-m", "30", "-o", "/dev/null"];
+        run.execute(host, &cmd!["curl", options, url])?;
+        haproxy::is_served(run, unit, host)
+    })
 }

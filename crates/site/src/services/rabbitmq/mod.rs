@@ -2,10 +2,12 @@
 
 mod steps;
 
+use std::borrow::Cow;
+
 use serde::Deserialize;
 
-use super::{Endpoint, Reach, Service};
-use crate::Result;
+use super::connections::drain_before_stop;
+use super::{Balancing, Endpoint, Reach, Service};
 use crate::file::{Role, Site, Source};
 use crate::host::{cmd, sh};
 use crate::secrets::Secrets;
@@ -13,6 +15,7 @@ use crate::steps::Run;
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
 use crate::template::template;
+use crate::{Result, quote};
 
 pub use steps::import;
 
@@ -27,7 +30,14 @@ const COOKIE_FILE: &str = "/var/lib/rabbitmq/.erlang.cookie";
 pub const COOKIE_SECRET: &str = "rabbitmq.cookie";
 pub const PASSWORD_SECRET: &str = "rabbitmq.password";
 
-pub const AMQP: Endpoint = Endpoint::new(5672, "AMQP", Reach::Clients);
+pub const PORT: u16 = 5672;
+/// The name of HAProxy's section.
+const SECTION: &str = "rabbitmq";
+const AMQP: Endpoint = Endpoint::new(
+    PORT,
+    "AMQP",
+    Reach::Balanced(Cow::Borrowed(SECTION), Balancing::Brokers),
+);
 const ENDPOINTS: [Endpoint; 3] = [
     Endpoint::new(4369, "Erlang's port mapper", Reach::Hosts),
     Endpoint::new(25672, "The links between brokers", Reach::Hosts),
@@ -173,12 +183,18 @@ impl Service for Rabbitmq {
             files.push(File::verbatim(PROMOTE_FILE, PROMOTE_SCRIPT));
             files.push(File::verbatim(CONTROL_FILE, CONTROL_WRAPPER).with_mode(0o755));
         } else {
-            let text = template!(Systemd, "stop-timeout.service", {});
+            let text = template!(Systemd, "stop.service", {
+                "drain": drain_before_stop(site.address_of(host), PORT, 0),
+                "is_packaged": site.rabbitmq.installed_in.is_none(),
+            });
             files.push(File::drop_in(unit(), &text));
+            let poll_ms = (site.detection_ms / 4).clamp(500, 5_000);
+            let text = template!(Words, "advanced.config", {"poll_ms": poll_ms});
+            files.push(File::verbatim("/etc/rabbitmq/advanced.config", &text).restarting(unit()));
         }
         let settings = template!(Words, "rabbitmq.conf", {
             "address": site.address_of(host),
-            "port": AMQP.port,
+            "port": PORT,
             "is_mirrored": site.rabbitmq.is_mirrored(),
             "brokers": site.brokers(),
         });
@@ -198,10 +214,10 @@ impl Service for Rabbitmq {
             "cookie": secrets.get(COOKIE_SECRET),
             "control_wrapper": CONTROL_FILE,
             "promote_script": PROMOTE_FILE,
-            "port": AMQP.port,
+            "port": PORT,
             "copies": site.brokers().len(),
             "tiebreakers": site.tiebreakers(),
-        })
+        }) + &super::stop_after_handover(UNIT, true)
     }
 
     fn inspect(&self, run: &Run<'_>, _: &str) -> Result<()> {
@@ -219,8 +235,24 @@ impl Service for Rabbitmq {
             unit().restart_on(run, lead, host)?;
             steps::wait_for_all(run)
         })?;
-        steps::replicate_queues(run, lead)
+        steps::replicate_queues(run, lead)?;
+        steps::wait_for_address(run)
     }
+}
+
+/// The brokers' URL for oslo.messaging.
+pub fn url(site: &Site, secrets: &Secrets) -> String {
+    let Settings { user, vhost, .. } = &site.rabbitmq;
+    let [user, password, vhost] = [user, secrets.get(PASSWORD_SECRET), vhost].map(quote::url);
+    format!(
+        "rabbit://{user}:{password}@{}:{PORT}/{vhost}",
+        site.virtual_address()
+    )
+}
+
+/// The settings of oslo.messaging. All clients must declare queues and exchanges alike.
+pub fn client_settings(site: &Site, secrets: &Secrets) -> String {
+    template!(Oslo, "client.conf", {"url": url(site, secrets), "is_mirrored": site.rabbitmq.is_mirrored()})
 }
 
 fn unit() -> Unit {

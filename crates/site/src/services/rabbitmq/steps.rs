@@ -5,12 +5,12 @@ use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 
 use super::{
-    AMQP, COOKIE_FILE, COOKIE_SECRET, DATA_DIRECTORY, ENDPOINTS, HOME, PASSWORD_SECRET, SCRIPTS,
-    UNIT, unit,
+    COOKIE_FILE, COOKIE_SECRET, DATA_DIRECTORY, ENDPOINTS, HOME, PASSWORD_SECRET, PORT, SCRIPTS,
+    SECTION, UNIT, unit,
 };
 use crate::host::{Script, cmd, sh};
 use crate::secrets::random;
-use crate::services::Endpoint;
+use crate::services::{Endpoint, haproxy};
 use crate::steps::{Change, Run, Step, insist, items, mark, require};
 use crate::{Result, quote};
 
@@ -57,7 +57,7 @@ pub fn inspect_cookies(run: &Run<'_>) -> Result<()> {
 fn members(run: &Run<'_>, host: &str, list: &str) -> Result<Vec<String>> {
     // The tool takes seconds, so it runs only when a broker listens.
     let command = ["rabbitmqctl", "-q", "--formatter", "json", "cluster_status"];
-    let script = sh!(broker_listens, AMQP.port).then(tool(run, &command));
+    let script = sh!(broker_listens, PORT).then(tool(run, &command));
     let status = run.json(host, &script)?;
     let names = items(&status[list])
         .iter()
@@ -117,7 +117,7 @@ pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
     run.each(&brokers, |host| {
         let listens = || {
             require(
-                run.holds(host, &sh!(broker_listens, AMQP.port))?,
+                run.holds(host, &sh!(broker_listens, PORT))?,
                 "the broker does not listen",
             )
         };
@@ -139,6 +139,23 @@ pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
             )
         },
     )
+}
+
+/// Waits until every controller reaches the brokers at the virtual address, before the services are told to.
+pub fn wait_for_address(run: &Run<'_>) -> Result<()> {
+    let target = format!(
+        "TCP:{}:{PORT},connect-timeout=3",
+        run.site.virtual_address()
+    );
+    run.each(&run.site.controllers(), |host| {
+        let step = Step::new(host, "brokers behind the address").journal(&[haproxy::UNIT]);
+        let hint = format!("open TCP port {PORT} at the virtual address");
+        run.wait(&step.hint(hint), || {
+            haproxy::is_served(run, SECTION, "BACKEND")?;
+            run.execute(host, &cmd!["socat", "-u", "/dev/null", target])
+        })
+    })
+    .map(drop)
 }
 
 /// Four bytes of salt, then the SHA-256 of salt and password. Only this is sent to the broker.
@@ -192,6 +209,11 @@ fn missing_definitions(run: &Run<'_>, present: &Value) -> (Vec<&'static str>, Va
         let definition = json!({"ha-mode": "exactly", "ha-params": 2, "ha-sync-mode": "automatic"});
         let policy = json!({"vhost": vhost, "name": "ha-queues", "pattern": "^(?!amq.).*", "apply-to": "queues", "priority": 0, "definition": definition});
         wanted.push(("policy", "policies", policy));
+    } else if settings.installed_in.is_none() {
+        // Debian's oslo.messaging cannot make reply queues quorum queues. A reply to one on a dead broker is confirmed, and lost.
+        let definition = json!({"ha-mode": "exactly", "ha-params": 2, "ha-sync-mode": "automatic", "ha-promote-on-shutdown": "always"});
+        let policy = json!({"vhost": vhost, "name": "ha-replies", "pattern": "^reply_", "apply-to": "queues", "priority": 0, "definition": definition});
+        wanted.push(("policy for replies", "policies", policy));
     }
     let (mut names, mut document) = (Vec::new(), json!({}));
     for (name, list, mut entry) in wanted {

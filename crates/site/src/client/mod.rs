@@ -1,0 +1,73 @@
+//! What hosts and deployment tools outside the site need in order to use its database and brokers.
+
+use crate::file::{Kind, Site};
+use crate::secrets::Secrets;
+use crate::services::openstack::files::{databases, settings_file, unit_defaults};
+use crate::services::{keystone, mariadb, nova, rabbitmq};
+use crate::steps::files::File;
+use crate::template::template;
+use crate::{Problem, Result};
+
+/// The files, with paths relative to one directory.
+pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
+    if !matches!(site.kind(), Kind::ControlPlane) {
+        let help = "leave out --client; clients need only the site's address and their account";
+        return Err(Problem::input("the site has no controllers", help));
+    }
+    let private = |path: &str, text: &str| File::verbatim(path, text).with_mode(0o600);
+    let messaging = rabbitmq::client_settings(site, secrets);
+    let mut files = vec![private("messaging.conf", &messaging)];
+    let names = site.services.iter().filter(|(_, it)| it.openstack);
+    let names = Vec::from_iter(names.map(|(name, _)| name.as_str()));
+    for name in &names {
+        let text = messaging.clone() + &databases(site, secrets, name);
+        files.push(private(&format!("services/{name}.conf"), &text));
+    }
+    // A compute host gets no access to a database.
+    if site.runs(nova::NAME) {
+        let text = messaging.clone() + &keystone::logins(site, secrets, nova::NAME);
+        let defaults = unit_defaults(nova::NAME, "nova-compute");
+        for file in [settings_file(nova::NAME, &text), defaults] {
+            let path = format!("compute{}", file.path);
+            files.push(File { path, ..file });
+        }
+    }
+    let account = |name: &&str| {
+        let password = secrets.get(&mariadb::secret_of(name));
+        let api = format!("{name}_api");
+        let has_api = site.databases_of(name).contains(&api.as_str());
+        serde_json::json!({"name": name, "password": password, "has_api": has_api})
+    };
+    let deployed = names.iter().filter(|name| !site.runs(name));
+    let kolla = template!(Options, "kolla.yml", {
+        "address": site.virtual_address(),
+        "url": rabbitmq::url(site, secrets),
+        "accounts": Vec::from_iter(deployed.map(account)),
+    });
+    files.push(private("kolla/quorate.yml", &kolla));
+    files.push(private("kolla/config/global.conf", &messaging));
+    Ok(files)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::blueprint::tests::example;
+    use crate::services::tests::inputs;
+
+    #[test]
+    fn a_compute_host_gets_the_brokers_and_no_database() {
+        let (site, secrets) = inputs(&(example() + "[services.cinder]\n"));
+        let files = files(&site, &secrets).unwrap();
+        for file in &files {
+            let has_secret = secrets.mask(&file.text) != file.text;
+            assert!(!has_secret || file.mode & 0o007 == 0, "{}", file.path);
+            assert!(!file.path.starts_with("compute") || !file.text.contains("mysql"));
+        }
+        let shown = files
+            .iter()
+            .filter(|file| !file.path.starts_with("services/"));
+        let text = shown.map(|file| format!("==== {}\n{}", file.path, file.text));
+        insta::assert_snapshot!(String::from_iter(text));
+    }
+}

@@ -1,0 +1,80 @@
+//! Clients' connections: the tracker that ends those of a dead host, and the drains before planned work.
+
+use std::net::Ipv4Addr;
+
+use super::{Balancing, Endpoint, Reach, Service, galera, unit_clone};
+use crate::Result;
+use crate::file::{Role, Site};
+use crate::secrets::Secrets;
+use crate::steps::Run;
+use crate::steps::files::File;
+use crate::steps::restart::Unit;
+use crate::template::template;
+
+const UNIT: &str = "quorate-connections";
+const TRACKER: Endpoint = Endpoint::new(
+    5409,
+    "The list of clients' connections (UDP)",
+    Reach::Controllers,
+);
+
+pub struct Connections;
+
+impl Service for Connections {
+    fn name(&self) -> &str {
+        "connections"
+    }
+
+    fn is_on(&self, role: Role) -> bool {
+        role.has_broker()
+    }
+
+    fn packages(&self, _: &Site, _: Role) -> Vec<&'static str> {
+        vec!["nftables"]
+    }
+
+    fn endpoints(&self, _: &Site) -> Vec<Endpoint> {
+        vec![TRACKER]
+    }
+
+    fn files(&self, site: &Site, _: &Secrets, host: &str) -> Vec<File> {
+        if site.hosts[host].role != Role::Controller {
+            return Vec::new();
+        }
+        let mut peers = controllers(site);
+        peers.retain(|address| *address != site.address_of(host));
+        let text = template!(Systemd, "tracker.service", {
+            "address": site.virtual_address(),
+            "own": site.address_of(host),
+            "peers": peers,
+            "port": TRACKER.port,
+        });
+        vec![File::unit(Unit::systemd(UNIT), &text)]
+    }
+
+    fn resources(&self, site: &Site, _: &Secrets) -> String {
+        let mut apis = super::endpoints(site);
+        apis.retain(|it| matches!(it.reach, Reach::Balanced(_, Balancing::Http { .. })));
+        unit_clone(site, UNIT)
+            + &template!(Crm, "resources.crm", {
+                "tracker": UNIT,
+                "address": site.virtual_address(),
+                "ports": Vec::from_iter(apis.iter().map(|it| it.port)),
+                "servers": controllers(site),
+                "galera": galera::RESOURCE,
+            })
+    }
+
+    fn refresh(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        Unit::systemd(UNIT).restart_in_turn(run, lead)
+    }
+}
+
+fn controllers(site: &Site) -> Vec<Ipv4Addr> {
+    Vec::from_iter(site.controllers().iter().map(|it| site.address_of(it)))
+}
+
+/// Lines for a unit's `[Service]` section. With them, each stop first sends new clients elsewhere, and waits `wait_s` for the others.
+pub fn drain_before_stop(address: Ipv4Addr, port: u16, wait_s: u32) -> String {
+    template!(Systemd, "drain.service", {"address": address, "port": port, "wait_s": wait_s})
+}

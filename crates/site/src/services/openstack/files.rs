@@ -1,0 +1,97 @@
+//! A service's settings file and units.
+
+use serde_json::json;
+
+use super::OpenStack;
+use crate::distribution::Family;
+use crate::file::{Site, setting_text};
+use crate::secrets::Secrets;
+use crate::services::connections::drain_before_stop;
+use crate::services::{keystone, mariadb, memcached, rabbitmq};
+use crate::steps::files::File;
+use crate::steps::restart::Unit;
+use crate::template::template;
+
+/// How long an API's requests get to finish before it stops.
+const DRAIN_S: u32 = 20;
+
+/// The directory of a service's settings files.
+fn directory(name: &str) -> String {
+    format!("/etc/{name}/{name}.conf.d")
+}
+
+/// A service's settings file.
+pub fn settings_file(name: &str, text: &str) -> File {
+    File::new(format!("{}/50-quorate.conf", directory(name)), text).readable_by(name)
+}
+
+/// The file that makes one of Debian's units read the settings file last.
+pub fn unit_defaults(name: &str, unit: &str) -> File {
+    let text = template!(Shell, "unit-defaults", {"directory": directory(name)});
+    File::new(format!("/etc/default/{unit}"), &text)
+}
+
+/// How a service reaches its databases, and how it behaves when the writer fails.
+pub fn databases(site: &Site, secrets: &Secrets, name: &str) -> String {
+    let (all, api) = (site.databases_of(name), format!("{name}_api"));
+    let main = super::component(name).map_or("database", |it| it.database_section());
+    template!(Oslo, "databases.conf", {
+        "name": name,
+        "password": secrets.get(&mariadb::secret_of(name)),
+        "address": site.virtual_address(),
+        "databases": [(main, all.first()), ("api_database", all.iter().find(|it| **it == api))],
+    })
+}
+
+impl OpenStack<'_> {
+    pub(super) fn settings_text(&self, site: &Site, secrets: &Secrets, host: &str) -> String {
+        let mut text = rabbitmq::client_settings(site, secrets)
+            + &databases(site, secrets, self.name)
+            + &template!(Oslo, "caches.conf", {"port": memcached::CACHE.port});
+        if self.keystone_user() == Some(self.name) {
+            text += &keystone::token_validation(site, secrets, self.name);
+            text += &keystone::logins(site, secrets, self.name);
+        }
+        if let Some(component) = self.component {
+            text += &component.settings(site, secrets, host);
+        }
+        let address = site.address_of(host).to_string();
+        let value = |value| {
+            let text = setting_text(value).unwrap_or_default();
+            text.replace("{address}", &address).replace("{host}", host)
+        };
+        for (section, options) in &self.settings.settings {
+            let options = Vec::from_iter(options.iter().map(|(key, it)| (key, value(it))));
+            text += &template!(Oslo, "section.conf", {"section": section, "options": options});
+        }
+        text
+    }
+
+    pub(super) fn unit_files(&self, site: &Site, host: &str, unit: &str) -> Vec<File> {
+        let (api, address) = (self.settings.api_of(unit), site.address_of(host));
+        let drain = api.map(|api| drain_before_stop(address, api.own_port(), DRAIN_S));
+        let is_debian = site.distribution().family == Family::Debian;
+        let wsgi = api.and_then(|api| {
+            let script = api.wsgi.as_ref()?;
+            let workers = self.settings.workers();
+            Some(json!({"script": script, "address": address, "port": api.own_port(), "workers": workers}))
+        });
+        let text = template!(Systemd, "unit.service", {
+            "unit": unit,
+            "name": self.name,
+            "is_openstack": self.settings.openstack,
+            "wsgi": wsgi,
+            "uwsgi": if is_debian { "/usr/bin/uwsgi" } else { "/usr/sbin/uwsgi" },
+            "drain": drain,
+            "stop_s": DRAIN_S + 10,
+            "store": self.settings.store,
+        });
+        let own = Unit::systemd(unit);
+        if wsgi.is_some() {
+            return vec![File::unit(own, &text)];
+        }
+        let defaults = (self.settings.openstack && is_debian)
+            .then(|| unit_defaults(self.name, unit).restarting(own.clone()));
+        Vec::from_iter([File::drop_in(own, &text)].into_iter().chain(defaults))
+    }
+}

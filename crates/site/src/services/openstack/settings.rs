@@ -1,0 +1,262 @@
+//! A `[services.NAME]` table. A built-in service is declared in the same form, and the site file adds to that.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroU16;
+
+use serde::Deserialize;
+
+use super::component;
+use crate::Result;
+use crate::distribution::Family;
+use crate::file::{Site, Source};
+use crate::services::{glance, keystone};
+
+/// A `[services.NAME]` table.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Settings {
+    pub databases: Option<Vec<String>>,
+    /// Whether `up` also installs and runs it.
+    #[serde(default)]
+    pub run: bool,
+    workers: Option<NonZeroU16>,
+    /// Whether it reads oslo.config's files, and logs in to Keystone.
+    #[serde(default = "yes")]
+    pub openstack: bool,
+    #[serde(default)]
+    pub packages: Vec<String>,
+    /// Commands that run once, on one controller, before its first start.
+    #[serde(default)]
+    pub setup: Vec<String>,
+    #[serde(default)]
+    pub apis: Vec<Api>,
+    /// Units that run on every controller. An API's unit need not be listed.
+    #[serde(default)]
+    units: Vec<String>,
+    /// How many of those are built in.
+    #[serde(skip)]
+    built_in_units: usize,
+    /// Units that run on one controller at a time.
+    #[serde(default)]
+    pub single_units: Vec<String>,
+    /// Sections of its settings that get its Keystone account.
+    #[serde(default)]
+    pub logins: Vec<String>,
+    /// A directory that all controllers share.
+    pub store: Option<String>,
+    /// More options for its settings file, by section.
+    #[serde(default)]
+    pub settings: BTreeMap<String, BTreeMap<String, toml::Value>>,
+}
+
+/// An HTTP server behind the virtual address.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Api {
+    /// Its unit. It is also the name of HAProxy's section.
+    pub unit: String,
+    /// Its port at the virtual address.
+    pub port: NonZeroU16,
+    own_port: Option<NonZeroU16>,
+    /// The path of the health check.
+    #[serde(default = "root")]
+    pub health: String,
+    /// A WSGI script. With one, `up` writes the unit.
+    pub wsgi: Option<String>,
+    /// Its type in Keystone's catalog, if it has an entry there.
+    pub catalog_type: Option<String>,
+    #[serde(default)]
+    catalog_path: String,
+    /// Paths to which a POST may be sent twice.
+    #[serde(default)]
+    pub repeatable: Vec<String>,
+}
+
+fn yes() -> bool {
+    true
+}
+
+fn root() -> String {
+    "/".to_owned()
+}
+
+impl Api {
+    /// Its port at each controller's own address.
+    pub fn own_port(&self) -> u16 {
+        self.own_port.unwrap_or(self.port).get()
+    }
+
+    /// Its address in the catalog.
+    pub fn url(&self, site: &Site) -> String {
+        let address = site.virtual_address();
+        format!("http://{address}:{}{}", self.port, self.catalog_path)
+    }
+
+    /// The URL of its health check on one host.
+    pub fn health_url(&self, host: &str) -> String {
+        format!("http://{host}:{}{}", self.own_port(), self.health)
+    }
+}
+
+impl Settings {
+    pub fn workers(&self) -> u16 {
+        self.workers.map_or(2, Into::into)
+    }
+
+    /// All its units, those of the APIs first.
+    pub fn all_units(&self) -> Vec<&str> {
+        let apis = self.apis.iter().map(|api| &api.unit);
+        let mut all = Vec::new();
+        for unit in apis.chain(&self.units).chain(&self.single_units) {
+            if !all.contains(&unit.as_str()) {
+                all.push(unit.as_str());
+            }
+        }
+        all
+    }
+
+    pub fn api_of(&self, unit: &str) -> Option<&Api> {
+        self.apis.iter().find(|api| api.unit == unit)
+    }
+
+    pub fn is_built_in(&self, unit: &str) -> bool {
+        self.units[..self.built_in_units]
+            .iter()
+            .any(|it| it == unit)
+    }
+
+    pub fn is_single(&self, unit: &str) -> bool {
+        self.single_units.iter().any(|it| it == unit)
+    }
+}
+
+/// Adds the declarations of the built-in services that the site runs.
+pub fn complete(site: &mut Site) {
+    let is_suse = site.distribution().family == Family::Suse;
+    let running = site.services.iter().filter(|(_, it)| it.run);
+    let running = Vec::from_iter(running.map(|(name, _)| name.clone()));
+    let values = serde_json::json!({"is_suse": is_suse, "running": running});
+    for (name, settings) in site.services.iter_mut().filter(|(_, it)| it.run) {
+        let Some(component) = component(name) else {
+            continue;
+        };
+        let format = crate::template::Format::Toml;
+        let text = crate::template::fill(format, name, component.declaration(), &values);
+        let own: Settings = toml::from_str(&text).expect("each declaration has a snapshot");
+        settings.packages.splice(0..0, own.packages);
+        settings.setup.splice(0..0, own.setup);
+        settings.logins.splice(0..0, own.logins);
+        settings.apis.splice(0..0, own.apis);
+        settings.built_in_units = own.units.len();
+        settings.units.splice(0..0, own.units);
+    }
+}
+
+/// Checks one table.
+pub fn validate(site: &Site, source: &Source<'_>, name: &str) -> Result<()> {
+    let settings = &site.services[name];
+    let at = |key| ["services", name, key];
+    for (section, options) in &settings.settings {
+        let at = ["services", name, "settings", section];
+        source.check_name(&at, section, "-_.:")?;
+        source.check_settings(&at, options)?;
+    }
+    source.require(
+        settings.openstack || settings.settings.is_empty() && component(name).is_none(),
+        &at("openstack"),
+        "`openstack = false` does not go with `settings`, or with a built-in service",
+        "remove the line",
+    )?;
+    source.require(
+        settings.store.is_some() == (name == glance::NAME) || !settings.run,
+        &at("store"),
+        "Glance needs `store`, and no other service has one",
+        "set store = \"…\" in [services.glance] to a directory that all controllers share",
+    )?;
+    if !settings.run {
+        return Ok(());
+    }
+    source.require(
+        !settings.all_units().is_empty(),
+        &at("run"),
+        &format!("`{name}` is not built in, and declares nothing to run"),
+        "add `apis`, `units` or `single_units`; without `run` it gets only its databases and its settings file",
+    )?;
+    let required = component(name).map_or(&[][..], |it| it.databases());
+    source.require(
+        site.databases_of(name).starts_with(required),
+        &at("databases"),
+        &format!("the list must begin with {}", required.join(", ")),
+        "remove `databases`, or add your own after these",
+    )?;
+    source.require(
+        !settings.openstack || site.runs(keystone::NAME),
+        &at("run"),
+        &format!("`{name}` needs Keystone"),
+        "add [services.keystone] with run = true; or set openstack = false",
+    )?;
+    source.require(
+        !["admin", "backup", "cluster"].contains(&name),
+        &at("run"),
+        &format!("the name `{name}` is reserved"),
+        "choose another name for the service",
+    )?;
+    validate_values(settings, source, name)
+}
+
+fn validate_values(settings: &Settings, source: &Source<'_>, name: &str) -> Result<()> {
+    let at = |key| ["services", name, key];
+    let check_path = |key, path: &str| {
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || "/-_.".contains(c);
+        source.require(
+            path.starts_with('/') && path.chars().all(is_allowed),
+            &at(key),
+            &format!("invalid path {path:?}"),
+            "begin with /, and use letters, digits and the characters /-_.",
+        )
+    };
+    for package in &settings.packages {
+        source.check_name(&at("packages"), package, "-_.+")?;
+    }
+    for section in &settings.logins {
+        source.check_name(&at("logins"), section, "-_.:")?;
+    }
+    for command in &settings.setup {
+        source.check_text(&at("setup"), command.trim())?;
+    }
+    let apis = Vec::from_iter(settings.apis.iter().map(|api| api.unit.clone()));
+    let (units, single) = (&settings.units, &settings.single_units);
+    for (key, units) in [("apis", &apis), ("units", units), ("single_units", single)] {
+        for (index, unit) in units.iter().enumerate() {
+            source.check_name(&at(key), unit, "-_")?;
+            let is_in_both = key == "units" && single.contains(unit);
+            source.require(
+                !units[..index].contains(unit) && !is_in_both,
+                &at(key),
+                &format!("the unit `{unit}` is listed twice"),
+                "list each unit once, without `.service`",
+            )?;
+        }
+    }
+    (settings.store.iter()).try_for_each(|path| check_path("store", path))?;
+    for api in &settings.apis {
+        let paths = [&api.health].into_iter().chain(&api.wsgi);
+        (paths.chain(&api.repeatable)).try_for_each(|path| check_path("apis", path))?;
+        if let Some(kind) = &api.catalog_type {
+            source.check_name(&at("apis"), kind, "-_")?;
+        }
+        source.require(
+            api.catalog_path.is_empty() || api.catalog_path.starts_with('/'),
+            &at("apis"),
+            "`catalog_path` must begin with /",
+            "write only the URL's path, such as \"/v3\"",
+        )?;
+        source.require(
+            settings.openstack || api.catalog_type.is_none() && api.wsgi.is_none(),
+            &at("apis"),
+            "`wsgi` and `catalog_type` are for OpenStack services",
+            "remove them, or remove `openstack = false`",
+        )?;
+    }
+    Ok(())
+}
