@@ -1,9 +1,14 @@
-"""Load for the OpenStack demo. Arguments: the virtual address, then the brokers' addresses.
+"""Load for the OpenStack demo. Arguments: a settings file of Nova, the virtual address, and the probes to run.
 
-Prints "ok PROBE" or "error PROBE MESSAGE" for each attempt. For each line on standard input it prints
-"audit KEYPAIRS MESSAGES": how many acknowledged ones are missing so far. Passwords come from the environment.
+A probe may have several clients, each with its own connections and its library's default timeouts. Each attempt prints
+"ok PROBE CLIENT SECONDS" or "error PROBE CLIENT SECONDS MESSAGE". For a success, SECONDS is how long the client has waited, failed
+attempts included. Each acknowledged server prints "server OUTCOME".
+
+For each line on standard input it prints "audit MISSING": how many acknowledged keypairs and messages are missing so far.
+Passwords come from the environment.
 """
 
+import functools
 import itertools
 import logging
 import os
@@ -11,28 +16,30 @@ import sys
 import threading
 import time
 from typing import Any, Callable, NoReturn
-from urllib.parse import quote
 
 import oslo_messaging
 import pika
-from keystoneauth1 import session
+import pymysql
+from keystoneauth1 import exceptions, session
 from keystoneauth1.identity import v3
-from novaclient import client as nova_client
 from oslo_config import cfg
 
-ADDRESS, *BROKERS = sys.argv[1:]
+SETTINGS, ADDRESS, *PROBES = sys.argv[1:]
 AUTH_URL = f"http://{ADDRESS}:5000/v3"
+NOVA_URL = f"http://{ADDRESS}:8774/v2.1"
+GLANCE_URL = f"http://{ADDRESS}:9292/v2"
 SCOPE = {"project_name": "admin", "project_domain_id": "default"}
-BROKER_PASSWORD = os.environ["BROKER_PASSWORD"]
-PUBLIC_KEY = os.environ["PUBLIC_KEY"]
 QUEUE = "demo"
-TIMEOUT_S = 8
+# How long a server may take to become active, or to disappear.
+SERVER_LIMIT_S = 90
+
+Attempt = Callable[[], object]
 
 output_lock = threading.Lock()
 keypairs: set[str] = set()
 confirmed: set[bytes] = set()
 received: set[bytes] = set()
-numbers = itertools.count()
+numbers = itertools.count(time.time_ns())
 
 
 def say(text: str) -> None:
@@ -45,37 +52,89 @@ def persist(attempt: Callable[[], Any]) -> Any:
         try:
             return attempt()
         except Exception as error:
-            say(f"error setup {error!r}")
+            say(f"error setup 0 0 {error!r}")
             time.sleep(1)
 
 
-def repeat(probe: str, pause_s: float, attempt: Callable[[], object]) -> NoReturn:
+def repeat(probe: str, client: int, pause_s: float, prepare: Callable[[], Attempt]) -> NoReturn:
+    attempt = persist(prepare)
+    # The clients of a probe take turns, so that a short gap is seen too.
+    time.sleep(pause_s * client / CLIENTS[probe][0])
+    waiting_since = time.monotonic()
     while True:
+        began = time.monotonic()
         try:
             attempt()
-            say(f"ok {probe}")
+            say(f"ok {probe} {client} {time.monotonic() - waiting_since}")
+            waiting_since = time.monotonic() + pause_s
         except Exception as error:
-            say(f"error {probe} {error!r}")
+            say(f"error {probe} {client} {time.monotonic() - began} {error!r}")
         time.sleep(pause_s)
 
 
+@functools.cache
+def administrator() -> Any:
+    return v3.Password(AUTH_URL, username="admin", password=os.environ["OS_PASSWORD"], user_domain_id="default", **SCOPE)
+
+
 def log_in() -> Any:
-    password = v3.Password(AUTH_URL, username="admin", password=os.environ["OS_PASSWORD"], user_domain_id="default", **SCOPE)
-    return session.Session(auth=password, timeout=TIMEOUT_S)
+    # This version lets a server have no network.
+    return session.Session(auth=administrator(), additional_headers={"OpenStack-API-Version": "compute 2.37"})
+
+
+def tokens() -> Attempt:
+    # From a token, because hashing a password would take much of the lab's processor time.
+    token, client = log_in().get_token(), session.Session()
+    return lambda: v3.Token(AUTH_URL, token, **SCOPE).get_auth_ref(client)
+
+
+def reads() -> Attempt:
+    client = log_in()
+    return lambda: client.get(f"{NOVA_URL}/flavors")
+
+
+def create_keypairs() -> Attempt:
+    client = log_in()
+    client.put(f"{NOVA_URL}/os-quota-class-sets/default", json={"quota_class_set": {"key_pairs": -1, "instances": -1, "cores": -1}})
+
+    def create() -> None:
+        name = f"key-{next(numbers)}"
+        client.post(f"{NOVA_URL}/os-keypairs", json={"keypair": {"name": name, "public_key": os.environ["PUBLIC_KEY"]}})
+        keypairs.add(name)
+
+    return create
+
+
+def conductor() -> Attempt:
+    target = oslo_messaging.Target(exchange="nova", topic="conductor", namespace="baseapi", version="1.0")
+    client = oslo_messaging.RPCClient(oslo_messaging.get_rpc_transport(cfg.CONF), target)
+    return lambda: client.call({}, "ping", arg="demo")
+
+
+def queries() -> Attempt:
+    """A query is nearly always in flight. The timeout only ends a wait that would otherwise last two hours."""
+    connection = pymysql.connect(host=ADDRESS, user="nova", password=os.environ["DATABASE_PASSWORD"], read_timeout=90)
+
+    def query() -> None:
+        if not connection.open:
+            connection.connect()
+        connection.query("DO SLEEP(0.2)")
+
+    return query
 
 
 class Publisher:
     """Publishes persistent messages to a quorum queue, with confirms."""
 
     def __init__(self) -> None:
-        self.brokers = itertools.cycle(BROKERS)
+        self.url = oslo_messaging.TransportURL.parse(cfg.CONF)
+        self.brokers = itertools.cycle(self.url.hosts)
         self.channel: Any = None
 
     def connect(self) -> Any:
-        credentials = pika.PlainCredentials("openstack", BROKER_PASSWORD)
-        parameters = pika.ConnectionParameters(
-            next(self.brokers), 5672, "openstack", credentials, heartbeat=4, socket_timeout=2, stack_timeout=TIMEOUT_S
-        )
+        broker = next(self.brokers)
+        credentials = pika.PlainCredentials(broker.username, broker.password)
+        parameters = pika.ConnectionParameters(broker.hostname, broker.port, self.url.virtual_host, credentials)
         channel = pika.BlockingConnection(parameters).channel()
         channel.queue_declare(QUEUE, durable=True, arguments={"x-queue-type": "quorum"})
         return channel
@@ -101,45 +160,83 @@ class Publisher:
         channel.connection.close()
 
 
-def conductor() -> Any:
-    servers = ",".join(f"openstack:{quote(BROKER_PASSWORD, safe='')}@{broker}:5672" for broker in BROKERS)
-    # The same settings as the services have.
-    cfg.CONF(["--config-file", "client.conf"])
-    transport = oslo_messaging.get_rpc_transport(cfg.CONF, f"rabbit://{servers}/openstack")
-    target = oslo_messaging.Target(exchange="nova", topic="conductor", namespace="baseapi", version="1.0")
-    return oslo_messaging.RPCClient(transport, target, timeout=TIMEOUT_S, retry=1)
+def follow_server(client: Any, url: str) -> str:
+    """Waits until the server is built, and deletes it. Returns its outcome."""
+
+    def state() -> str:
+        try:
+            return str(client.get(url).json()["server"]["status"])
+        except exceptions.NotFound:
+            return "GONE"
+
+    def wait_for(*states: str) -> str:
+        deadline = time.monotonic() + SERVER_LIMIT_S
+        while (found := str(persist(state))) not in states and time.monotonic() < deadline:
+            time.sleep(1)
+        return found
+
+    built = wait_for("ACTIVE", "ERROR")
+    if built == "GONE":
+        return "lost"
+    if built == "ERROR":
+        say(f"error setup 0 0 {persist(lambda: client.get(url).json()['server'].get('fault', {}).get('message'))}")
+    persist(lambda: state() == "GONE" or client.delete(url))
+    deleted = wait_for("GONE", "ERROR") if built == "ACTIVE" else wait_for("GONE")
+    if "ERROR" in (built, deleted):
+        return "error"
+    return "deleted" if (built, deleted) == ("ACTIVE", "GONE") else "stuck"
+
+
+def servers() -> Attempt:
+    client = log_in()
+    image = client.post(f"{GLANCE_URL}/images", json={"disk_format": "raw", "container_format": "bare"}).json()["id"]
+    client.put(f"{GLANCE_URL}/images/{image}/file", data=bytes(4096), headers={"Content-Type": "application/octet-stream"})
+    flavor = {"name": f"tiny-{next(numbers)}", "ram": 1, "vcpus": 1, "disk": 1}
+    flavor_id = client.post(f"{NOVA_URL}/flavors", json={"flavor": flavor}).json()["flavor"]["id"]
+    while not client.get(f"{NOVA_URL}/os-hypervisors").json()["hypervisors"]:
+        time.sleep(2)
+
+    def create() -> None:
+        server = {"name": "demo", "imageRef": image, "flavorRef": flavor_id, "networks": "none"}
+        created = client.post(f"{NOVA_URL}/servers", json={"server": server}).json()["server"]["id"]
+        say("server created")
+        say(f"server {follow_server(client, f'{NOVA_URL}/servers/{created}')}")
+
+    return create
+
+
+def audit() -> int:
+    names, bodies = set(keypairs), set(confirmed)
+    client, stored, query = log_in(), set[str](), ""
+    while page := persist(lambda: client.get(f"{NOVA_URL}/os-keypairs{query}").json()["keypairs"]):
+        stored.update(entry["keypair"]["name"] for entry in page)
+        query = f"?marker={page[-1]['keypair']['name']}"
+    persist(Publisher().drain)
+    return len(names - stored) + len(bodies - received)
+
+
+# For each probe: its clients, the pause between two attempts, and what prepares one client.
+CLIENTS: dict[str, tuple[int, float, Callable[[], Attempt]]] = {
+    "tokens": (2, 1.0, tokens),
+    "reads": (2, 1.0, reads),
+    "keypairs": (1, 1.0, create_keypairs),
+    "conductor": (3, 1.0, conductor),
+    "inside": (1, 1.0, conductor),
+    "queries": (1, 0.001, queries),
+    "messages": (1, 0.25, lambda: Publisher().publish),
+    "servers": (1, 5.0, servers),
+}
 
 
 def main() -> None:
     logging.disable(logging.CRITICAL)
-    admin = log_in()
-    token = persist(admin.get_token)
-    nova = nova_client.Client("2.1", session=admin)
-    persist(lambda: nova.quota_classes.update("default", key_pairs=-1))
-    rpc, reader = conductor(), Publisher()
-
-    def issue_token() -> None:
-        # From a token, because hashing a password would take much of the lab's processor time.
-        session.Session(auth=v3.Token(AUTH_URL, token, **SCOPE), timeout=TIMEOUT_S).get_token()
-
-    def create_keypair() -> None:
-        name = f"key-{next(numbers)}"
-        nova.keypairs.create(name, public_key=PUBLIC_KEY)
-        keypairs.add(name)
-
-    probes: list[tuple[str, float, Callable[[], object]]] = [
-        ("tokens", 0.5, issue_token),
-        ("keypairs", 0.5, create_keypair),
-        ("conductor", 0.5, lambda: rpc.call({}, "ping", arg="demo")),
-        ("messages", 0.1, Publisher().publish),
-    ]
-    for probe in probes:
-        threading.Thread(target=repeat, args=probe, daemon=True).start()
+    cfg.CONF(["--config-file", SETTINGS])
+    for probe in PROBES:
+        count, pause_s, prepare = CLIENTS[probe]
+        for client in range(count):
+            threading.Thread(target=repeat, args=(probe, client, pause_s, prepare), daemon=True).start()
     for _ in sys.stdin:
-        names, bodies = set(keypairs), set(confirmed)
-        stored = {keypair.name for keypair in persist(nova.keypairs.list)}
-        persist(reader.drain)
-        say(f"audit {len(names - stored)} {len(bodies - received)}")
+        say(f"audit {audit()}")
     os._exit(0)
 
 

@@ -37,7 +37,7 @@ pub const PACKAGES: [&str; 28] = [
 ];
 
 /// Packages for Galera and the load balancer before it, and for `quorate up`, which sets them up over ssh.
-pub const GALERA_PACKAGES: [&str; 13] = [
+pub const GALERA_PACKAGES: [&str; 14] = [
     "age",
     "galera-4",
     "galera-arbitrator-4",
@@ -45,6 +45,7 @@ pub const GALERA_PACKAGES: [&str; 13] = [
     "libxml2-utils",
     "logrotate",
     "mariadb-backup",
+    "nftables",
     "openssh-client",
     "openssh-server",
     "psmisc",
@@ -53,13 +54,16 @@ pub const GALERA_PACKAGES: [&str; 13] = [
     "zstd",
 ];
 
-/// Keystone, Nova and their clients.
-pub const OPENSTACK_PACKAGES: [&str; 6] = [
+/// The OpenStack services, and their clients.
+pub const OPENSTACK_PACKAGES: [&str; 9] = [
+    "glance-api",
     "keystone",
+    "neutron-api",
     "nova-api",
     "nova-conductor",
+    "nova-scheduler",
+    "placement-api",
     "python3-memcache",
-    "python3-novaclient",
     "python3-pymysql",
 ];
 

@@ -42,6 +42,9 @@ impl Workstation {
             workstation.access = ["--via".to_owned(), via];
             return Ok(workstation);
         }
+        if workstation.path(Self::SSH_CONFIG).exists() {
+            return Ok(workstation);
+        }
         for key in ["key", "host_key"] {
             let generate = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key];
             run(&mut workstation.command(generate))?;
@@ -77,6 +80,13 @@ impl Workstation {
         )?;
         host.shell("systemctl -q enable --now ssh && sync -f /root")
             .map(drop)
+    }
+
+    /// Lets a host log in to the others, as the workstation does.
+    pub fn share_access(&self, host: &Host) -> Result<(), LabError> {
+        host.shell("install -m 600 /dev/null /root/.ssh/id_ed25519")?;
+        host.write("/root/.ssh/id_ed25519", &self.read("key")?)?;
+        host.write("/root/.ssh/known_hosts", &self.read("known_hosts")?)
     }
 
     /// A file of the directory.

@@ -143,6 +143,22 @@ boot() {
 	done
 }
 
+# A real server takes minutes from power on to its first packet. While the lab has the file "slow-boots", so does a host that its BMC
+# has switched on: for at most 75 s, and only as long as no other host is down, because a cluster may then need it.
+stay_silent() {
+	[ -z "${QUORATE_LAB_SWITCH:-}" ] && [ -e "$lab/slow-boots" ] || return 0
+	echo $$ >"$cgroup/life/cgroup.procs"
+	echo "$host" >>"$lab/slow-boots"
+	until_s=$(($(date +%s) + 75))
+	while [ -e "$lab/slow-boots" ] && [ "$(date +%s)" -lt $until_s ] && ! grep -qsvxF "$host" "$lab/slow-boots"; do
+		for other in "$lab"/*/host.env; do
+			other=${other%/host.env}
+			grep -qs '^populated 1' "$CGROUP/${other##*/}/cgroup.events" || return 0
+		done
+		sleep 0.2
+	done
+}
+
 # One boot, in a network namespace that nothing but its processes keeps alive.
 live() {
 	remove_cables
@@ -157,7 +173,8 @@ live() {
 		# A bad cable's frames are carried by hand.
 		[ ! -e "$dir/worn.$port" ] || ip -n "$NETNS" link set "$port" nomaster
 	done
-	systemd-nspawn --quiet --boot --directory="$dir/root" --machine="$HOSTNAME" --hostname="$HOSTNAME" \
+	mkdir -p "$lab/shared-directory"
+	systemd-nspawn --bind="$lab/shared-directory:/srv/shared" --quiet --boot --directory="$dir/root" --machine="$HOSTNAME" --hostname="$HOSTNAME" \
 		--uuid="$MACHINE_ID" --register=no --keep-unit --console=pipe --network-namespace-path=/proc/self/ns/net \
 		--resolv-conf=off --timezone=off --link-journal=no --capability=CAP_NET_ADMIN,CAP_IPC_LOCK,CAP_SYS_RESOURCE &
 	nspawn=$!
@@ -257,7 +274,7 @@ change() {
 [ ! -e "$lab/vm-boot" ] || . "$lab/vm-boot"
 
 case $what in
-boot) boot ;;
+boot) stay_silent; boot ;;
 live) live ;;
 slow)
 	trap "" HUP INT TERM
@@ -274,6 +291,8 @@ get) log "get $*"; for key; do get "$key"; done ;;
 check) ;;
 set)
 	log "set $* (${QUORATE_LAB_SWITCH:-bmc}, $(mode))"
+	# Whoever switches a host on by hand waits for it.
+	[ -z "${QUORATE_LAB_SWITCH:-}" ] || [ "$*" = "power 0" ] || ! grep -qsxF "$host" "$lab/slow-boots" || rm -f "$lab/slow-boots"
 	exec 9>"$dir/power.lock"
 	flock 9
 	while [ $# -ge 2 ]; do

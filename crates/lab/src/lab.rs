@@ -15,6 +15,9 @@ use crate::net;
 use crate::run::{check_programs, command, run};
 use crate::vm;
 
+/// The file in a lab's directory by which the power program knows of [`Lab::slow_boots`].
+const SLOW_BOOTS: &str = "slow-boots";
+
 /// The power supply's program; see there.
 const POWER_PROGRAM: &str = include_str!("../assets/host-power.sh");
 
@@ -209,8 +212,21 @@ impl Lab {
             })
     }
 
-    /// Plugs in every cable, lets frozen hosts and slow disks go on and makes every BMC honest.
+    /// Until [`Self::fast_boots`], a host that is fenced stays silent although its power is on, as a real server does while it boots.
+    pub fn slow_boots(&self) -> Result<(), LabError> {
+        let file = self.dir().join(SLOW_BOOTS);
+        fs::write(&file, "").io("cannot write", file)
+    }
+
+    /// Lets the silent hosts boot.
+    pub fn fast_boots(&self) {
+        // The file need not exist.
+        let _ = fs::remove_file(self.dir().join(SLOW_BOOTS));
+    }
+
+    /// Plugs in every cable, lets frozen hosts, slow boots and slow disks go on and makes every BMC honest.
     pub fn heal(&self) -> Result<(), LabError> {
+        self.fast_boots();
         for host in &self.hosts {
             if host.bmc_mode() != BmcMode::Honest {
                 host.set_bmc_mode(BmcMode::Honest)?;

@@ -82,6 +82,9 @@ pub const LAB_ADDRESS: &str = "10.78.0.254";
 /// The virtual address that the demo's configuration uses.
 pub const VIRTUAL_ADDRESS: &str = "10.78.0.100";
 
+/// A directory that all hosts share, unless they are virtual machines.
+pub const SHARED_DIRECTORY: &str = "/srv/shared";
+
 /// User of every BMC.
 pub const BMC_USER: &str = "root";
 

@@ -43,7 +43,7 @@ pub use host::Host;
 pub use interrupt::{down_after, down_on_interrupt, park_if_interrupted};
 pub use lab::{HostStatus, Lab, LabOptions, state_dir};
 pub use layout::{
-    BMC_PASSWORD, BMC_USER, HOSTS_MAX, LAB_ADDRESS, Link, STATE_DEFAULT, VIRTUAL_ADDRESS, address,
-    bmc_address,
+    BMC_PASSWORD, BMC_USER, HOSTS_MAX, LAB_ADDRESS, Link, SHARED_DIRECTORY, STATE_DEFAULT,
+    VIRTUAL_ADDRESS, address, bmc_address,
 };
 pub use net::inside;

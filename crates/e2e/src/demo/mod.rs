@@ -57,6 +57,18 @@ pub struct Demo {
     /// Use the RabbitMQ installed under this prefix, which must be below /usr or /var/lib.
     #[arg(long, requires = "openstack", value_name = "DIRECTORY")]
     rabbitmq_in: Option<String>,
+    /// Only Keystone and Nova's API and conductor, without a compute host. An earlier release can build that site too.
+    #[arg(long, requires = "openstack")]
+    no_compute: bool,
+    /// Use the lab that --keep has left.
+    #[arg(long, requires = "openstack")]
+    resume: bool,
+    /// First run `quorate up` on that lab's site, while the clients run.
+    #[arg(long, requires = "resume")]
+    update: bool,
+    /// How often to run the faults.
+    #[arg(long, default_value_t = 1)]
+    runs: usize,
     /// The brokers under `ocf:heartbeat:rabbitmq-cluster` in place of `rabbitmq-server-ha`.
     #[arg(long, requires = "rabbitmq")]
     cluster_agent: bool,
@@ -139,6 +151,8 @@ impl Demo {
         } else if self.openstack {
             Box::new(OpenStackPlan {
                 rabbitmq_in: self.rabbitmq_in.clone(),
+                has_compute: !self.no_compute,
+                updates: self.update,
             })
         } else if self.galera && self.agents != Some(Agents::Stock) && !self.needs_stock_agents() {
             Box::new(GaleraPlan(Setup::Site))
@@ -199,7 +213,11 @@ impl Demo {
         options
             .install
             .extend(next.map(|next| (NEXT_VERSION.into(), next)));
-        let lab = Lab::up(&options).map_err(describe)?;
+        let lab = match self.resume {
+            true => Lab::attach(&state_dir(), &self.name),
+            false => Lab::up(&options),
+        };
+        let lab = lab.map_err(describe)?;
         let web = self
             .web
             .then(|| WebPage::start(&lab, &program))
@@ -214,12 +232,12 @@ impl Demo {
             detection_ms: self.detection_ms,
             say: &|text| self.say(text),
         };
-        let steps = faults.into_iter().map(Step::from);
+        let steps = faults.repeat(self.runs).into_iter().map(Step::from);
         let played = driver::play(plan, &context, steps, &mut |event| {
             narrate(plan, &context, event);
         });
         drop(web);
-        if self.keep {
+        if self.keep && !self.resume {
             self.say(&format!(
                 "the lab stays up: `quorate lab --name {0} status` shows it, `quorate lab --name {0} down` ends it",
                 lab.name()

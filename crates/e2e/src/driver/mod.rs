@@ -1,4 +1,5 @@
 //! The one driver of all scenarios. It injects a fault, has the clients measured, repairs the fault and judges the recovery.
+//! A host that is fenced stays silent until the clients have been measured.
 //!
 //! A `Plan` says which hosts a scenario needs and which faults it runs, and sets it up. The resulting [`Scenario`] is a service under
 //! load, with its checks. The demo, the soak, the benchmarks and the tests differ only in the faults that they choose and in what they print.
@@ -171,6 +172,7 @@ fn run(
     progress: Progress<'_>,
 ) -> Result<FaultResult, LabError> {
     let aim = scenario.prepare(step, progress)?;
+    scenario.lab().slow_boots()?;
     let held = RefCell::default();
     let mut round = Round::begin(step, aim, progress);
     let act = |scenario: &dyn Scenario, round: &Round<'_>, fault, action: Action| {
@@ -194,6 +196,7 @@ fn run(
     }
     scenario.observe(&mut round)?;
 
+    scenario.lab().fast_boots();
     act(scenario, &round, step.fault, Fault::repair)?;
     if let Some((second, _)) = step.second {
         act(scenario, &round, second, Fault::repair)?;

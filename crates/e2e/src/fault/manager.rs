@@ -49,6 +49,14 @@ pub(super) fn standby(on: &Scene<'_>) -> Done {
     on.cluster.standby(on.active)
 }
 
+/// It runs on the last host, and returns when the site is whole.
+pub(super) fn reboot_by_command(on: &Scene<'_>) -> Done {
+    let operator = on.host(on.lab.hosts().len() - 1);
+    (on.workstation).map_or(Ok(()), |it| it.share_access(operator))?;
+    let command = ["quorate", "--yes", "reboot", "--timeout", "400"];
+    (operator.run(command.into_iter().chain([on.active.name()]))).map(drop)
+}
+
 pub(super) fn online(on: &Scene<'_>) -> Done {
     on.cluster.online(on.active)
 }

@@ -296,6 +296,10 @@ faults! {
         |on| data_disk::Trouble::fill(on.other).map(|trouble| on.hold(trouble));
     DataDiskHung "disk-hung" "The writer's data disk hangs":
         |on| data_disk::Trouble::hang(on.other).map(|trouble| on.hold(trouble));
+    PlannedReboot "reboot" "`quorate reboot` of the host with the address":
+        manager::reboot_by_command;
+    ControllerReboot "clean-reboot" "`systemctl reboot` of the host with the address":
+        |on| machine::reboot(on.active);
     SiteReset "all-reset" "All hosts lose power at once":
         |on| machine::all_off(on).and_then(|()| on.lab.boot());
 

@@ -2,82 +2,164 @@
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use quorate_lab::{IoContext, Lab, LabError, Link, VIRTUAL_ADDRESS};
+use quorate_lab::{Host, IoContext, LabError, VIRTUAL_ADDRESS};
 
 use crate::Workstation;
 
 const PROGRAM: &str = include_str!("../../../assets/openstack_client.py");
 /// The clients are modules of the distribution's own Python.
-const PYTHON: &str = "/usr/bin/python3";
-const SETTINGS: &str = "[oslo_messaging_rabbit]\nrabbit_quorum_queue = true\namqp_durable_queues = true\n\
-                        heartbeat_timeout_threshold = 15\nkombu_reconnect_delay = 0.5\nrabbit_interval_max = 2\n";
+pub(super) const PYTHON: &str = "/usr/bin/python3";
+/// The clients use the brokers as the site's own services do.
+const SETTINGS: &str = "/etc/nova/nova.conf.d/50-quorate.conf";
 
-/// What the clients do.
-pub const PROBES: [&str; 4] = ["tokens", "keypairs", "conductor", "messages"];
+/// What the clients outside the cluster do.
+const PROBES: [&str; 6] = [
+    "tokens",
+    "reads",
+    "keypairs",
+    "conductor",
+    "queries",
+    "messages",
+];
+/// Calls to the conductor from a controller.
+const INSIDE: &str = "inside";
+/// Creates and deletes servers. Its attempts take too long to show an outage.
+const SERVERS: &str = "servers";
+
+/// One attempt of one client.
+#[derive(Debug)]
+struct Attempt {
+    at: Instant,
+    /// For a success, how long the client has waited, failed attempts included.
+    seconds: f64,
+    error: Option<String>,
+}
 
 #[derive(Debug, Default)]
 struct Record {
-    successes: BTreeMap<String, Vec<Instant>>,
-    last_errors: BTreeMap<String, String>,
+    /// By probe and client.
+    attempts: BTreeMap<(String, String), Vec<Attempt>>,
+    /// How many servers were created, and how many had each outcome.
+    servers: BTreeMap<String, usize>,
+    has_ended: bool,
 }
 
-/// Clients that run until this is dropped.
+/// What the clients of one probe have seen of a fault.
+#[derive(Debug, Default, Clone)]
+pub struct Seen {
+    /// The longest wait of any client for a success.
+    pub outage_s: f64,
+    /// When that wait ended, in seconds after the fault.
+    pub serving_s: f64,
+    /// The longest wait for an error.
+    pub error_after_s: f64,
+    /// One message for each failed attempt.
+    pub errors: Vec<String>,
+}
+
+/// A process that ends when this is dropped.
+#[derive(Debug)]
+pub(super) struct Process(pub Child);
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // A client in a lab host is not the child itself, and ends with its input.
+        drop(self.0.stdin.take());
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+/// Clients that run until this is dropped, or until their host goes down.
 #[derive(Debug)]
 pub struct Load {
-    child: Child,
+    process: Process,
+    probes: Vec<&'static str>,
     record: Arc<Mutex<Record>>,
     audits: Receiver<usize>,
 }
 
+impl Record {
+    /// Takes a line of the clients' output. Returns the result of an audit.
+    fn add(&mut self, line: &str) -> Option<usize> {
+        match Vec::from_iter(line.splitn(5, ' '))[..] {
+            ["ok" | "error", probe, client, seconds, ref error @ ..] => {
+                let attempts = self.attempts.entry((probe.into(), client.into()));
+                attempts.or_default().push(Attempt {
+                    at: Instant::now(),
+                    seconds: seconds.parse().ok()?,
+                    error: error.first().map(|it| (*it).to_owned()),
+                });
+            }
+            ["server", outcome] => *self.servers.entry(outcome.into()).or_default() += 1,
+            ["audit", missing] => return missing.parse().ok(),
+            _ => {}
+        }
+        None
+    }
+
+    fn clients(&self, probe: &str) -> impl Iterator<Item = &[Attempt]> {
+        let own = self.attempts.iter().filter(move |(key, _)| key.0 == probe);
+        own.map(|(_, attempts)| &attempts[..])
+    }
+
+    fn last_errors(&self) -> BTreeMap<&str, &str> {
+        let clients = self.attempts.iter();
+        BTreeMap::from_iter(clients.filter_map(|((probe, _), all)| {
+            let error = all.iter().rev().find_map(|it| it.error.as_deref())?;
+            Some((probe.as_str(), error))
+        }))
+    }
+}
+
 impl Load {
-    /// Starts the clients on the workstation.
-    pub fn start(lab: &Lab, workstation: &Workstation) -> Result<Self, LabError> {
-        workstation.write("client.conf", SETTINGS)?;
-        let mut child = workstation
-            .command([PYTHON, "-c", PROGRAM, VIRTUAL_ADDRESS])
-            .args(lab.hosts().iter().map(|host| host.address(Link::Service)))
+    /// Starts clients on the workstation, with a controller's settings.
+    pub fn outside(
+        workstation: &Workstation,
+        controller: &Host,
+        has_compute: bool,
+    ) -> Result<Self, LabError> {
+        workstation.write("client.conf", &controller.run(["cat", SETTINGS])?)?;
+        let mut command = workstation.command([PYTHON, "-c", PROGRAM, "client.conf"]);
+        command
             .env("OS_PASSWORD", workstation.secret("keystone.admin")?)
-            .env("BROKER_PASSWORD", workstation.secret("rabbitmq.password")?)
+            .env("DATABASE_PASSWORD", workstation.secret("mariadb.nova")?)
             .env("PUBLIC_KEY", workstation.read("key.pub")?.trim())
-            .env("no_proxy", "*")
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .io("cannot run", PYTHON)?;
+            .env("no_proxy", "*");
+        let probes = PROBES.into_iter().chain(has_compute.then_some(SERVERS));
+        Self::start(command, probes.collect())
+    }
+
+    /// Starts callers of the conductor on a controller.
+    pub fn inside(controller: &Host) -> Result<Self, LabError> {
+        let command = controller.command([PYTHON, "-c", PROGRAM, SETTINGS])?;
+        Self::start(command, vec![INSIDE])
+    }
+
+    fn start(mut command: Command, probes: Vec<&'static str>) -> Result<Self, LabError> {
+        command.arg(VIRTUAL_ADDRESS).args(&probes);
+        command.stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut child = command.spawn().io("cannot run", PYTHON)?;
         let (record, (sender, audits)) = (Arc::<Mutex<Record>>::default(), channel());
         let (shared, output) = (Arc::clone(&record), child.stdout.take().map(BufReader::new));
         std::thread::spawn(move || {
-            for line in output
-                .into_iter()
-                .flat_map(BufRead::lines)
-                .map_while(Result::ok)
-            {
-                let mut record = shared.lock().unwrap_or_else(PoisonError::into_inner);
-                match Vec::from_iter(line.splitn(3, ' '))[..] {
-                    ["ok", probe] => record
-                        .successes
-                        .entry(probe.into())
-                        .or_default()
-                        .push(Instant::now()),
-                    ["error", probe, error] => {
-                        record.last_errors.insert(probe.into(), error.into());
-                    }
-                    ["audit", keypairs, messages] => {
-                        let count =
-                            |text: &str| text.parse::<usize>().expect("the client prints a number");
-                        let _ = sender.send(count(keypairs) + count(messages));
-                    }
-                    _ => {}
+            let record = || shared.lock().unwrap_or_else(PoisonError::into_inner);
+            let lines = output.into_iter().flat_map(BufRead::lines);
+            for line in lines.map_while(Result::ok) {
+                if let Some(missing) = record().add(&line) {
+                    let _ = sender.send(missing);
                 }
             }
+            record().has_ended = true;
         });
         Ok(Self {
-            child,
+            process: Process(child),
+            probes,
             record,
             audits,
         })
@@ -87,65 +169,71 @@ impl Load {
         self.record.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// How many attempts of a probe have succeeded.
-    #[must_use]
-    pub fn successes(&self, probe: &str) -> usize {
-        self.record().successes.get(probe).map_or(0, Vec::len)
+    pub fn has_ended(&self) -> bool {
+        self.record().has_ended
     }
 
-    /// Fails unless every probe has succeeded several times since then.
+    /// How many attempts of a probe have succeeded.
+    pub fn successes(&self, probe: &str) -> usize {
+        let record = self.record();
+        let attempts = record.clients(probe).flatten();
+        attempts.filter(|it| it.error.is_none()).count()
+    }
+
+    /// How many servers were `created`, and how many were `deleted`, in `error`, `stuck` or `lost`.
+    pub fn servers(&self) -> BTreeMap<String, usize> {
+        self.record().servers.clone()
+    }
+
+    /// Fails unless every client has succeeded since then: several times, or once for servers.
     pub fn served_since(&self, since: Instant) -> Result<(), String> {
         let record = self.record();
-        let count = |probe: &str| {
-            record
-                .successes
-                .get(probe)
-                .into_iter()
-                .flatten()
-                .filter(|at| **at > since)
-                .count()
+        let is_served = |probe: &&&str| {
+            let needed = if **probe == SERVERS { 1 } else { 3 };
+            let count = |all: &[Attempt]| {
+                let recent = all.iter().rev().take_while(|it| it.at > since);
+                recent.filter(|it| it.error.is_none()).count()
+            };
+            record.clients(probe).map(count).min() >= Some(needed)
         };
-        match PROBES.into_iter().find(|probe| count(probe) < 5) {
+        match self.probes.iter().find(|probe| !is_served(probe)) {
             None => Ok(()),
-            Some(probe) => Err(format!("no {probe}; last errors: {:?}", record.last_errors)),
+            Some(probe) => Err(format!(
+                "no {probe}; last errors: {:?}",
+                record.last_errors()
+            )),
         }
     }
 
-    /// The longest gap between two successes that ends after `since`: its length and its end, in seconds.
-    #[must_use]
-    pub fn longest_gap(&self, probe: &str, since: Instant) -> (f64, f64) {
+    /// Adds what each probe has seen since then.
+    pub fn add_seen(&self, since: Instant, all: &mut BTreeMap<&'static str, Seen>) {
         let record = self.record();
-        let pairs = record
-            .successes
-            .get(probe)
-            .into_iter()
-            .flat_map(|all| all.windows(2));
-        let gaps = pairs
-            .filter(|pair| pair[1] > since)
-            .map(|pair| (pair[1] - pair[0], pair[1] - since));
-        let (length, end) = gaps.max().unwrap_or_default();
-        (length.as_secs_f64(), end.as_secs_f64())
+        for &probe in &self.probes {
+            let seen = all.entry(probe).or_default();
+            for attempt in record.clients(probe).flatten().filter(|it| it.at > since) {
+                if let Some(error) = &attempt.error {
+                    seen.errors.push(error.clone());
+                    seen.error_after_s = seen.error_after_s.max(attempt.seconds);
+                } else if attempt.seconds > seen.outage_s && probe != SERVERS {
+                    seen.outage_s = attempt.seconds;
+                    seen.serving_s = (attempt.at - since).as_secs_f64();
+                }
+            }
+        }
     }
 
-    /// How many acknowledged keypairs and confirmed messages are missing, since the start.
+    /// How many acknowledged keypairs, messages and servers are missing, since the start.
     pub fn missing(&self) -> Result<usize, LabError> {
-        if let Some(mut input) = self.child.stdin.as_ref() {
+        if let Some(mut input) = self.process.0.stdin.as_ref() {
             writeln!(input).io("cannot write to", PYTHON)?;
         }
-        self.audits
-            .recv_timeout(Duration::from_secs(180))
-            .map_err(|_| LabError::Client {
-                what: format!(
-                    "cannot read the keypairs and messages back: {:?}",
-                    self.record().last_errors
-                ),
-            })
-    }
-}
-
-impl Drop for Load {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        let missing = self.audits.recv_timeout(Duration::from_secs(180));
+        let missing = missing.map_err(|_| LabError::Client {
+            what: format!(
+                "cannot read the keypairs and messages back: {:?}",
+                self.record().last_errors()
+            ),
+        })?;
+        Ok(missing + self.servers().get("lost").unwrap_or(&0))
     }
 }

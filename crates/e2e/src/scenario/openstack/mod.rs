@@ -1,5 +1,6 @@
 //! An OpenStack control plane that `quorate up` has built, under real clients.
 
+mod compute;
 mod load;
 mod plan;
 
@@ -9,7 +10,7 @@ use std::time::{Duration, Instant};
 use quorate_lab::{Host, Lab, LabError, Link, VIRTUAL_ADDRESS};
 use serde_json::{Map, Value, json};
 
-pub use self::load::{Load, PROBES};
+use self::load::{Load, Process, Seen};
 pub(crate) use self::plan::OpenStackPlan;
 use crate::cluster::{Cluster, Quorate};
 use crate::driver::{Aim, Expectation, Expected, Progress, Round, Scenario, Step, fenced, figures};
@@ -32,6 +33,10 @@ struct OpenStackScenario<'a> {
     cluster: Quorate<'a>,
     workstation: Workstation,
     load: Load,
+    /// Callers on the controllers, by host. They end with their host.
+    inside: BTreeMap<&'static str, Load>,
+    _compute: Option<Process>,
+    servers_before: BTreeMap<String, usize>,
     /// Keypairs and messages that earlier faults have lost.
     missing_before: usize,
     up_figures: Map<String, Value>,
@@ -53,23 +58,33 @@ impl Scenario for OpenStackScenario<'_> {
     }
 
     fn terms(&self) -> (&'static str, &'static str) {
-        ("the virtual IP", "keypairs or messages")
+        ("the virtual IP", "keypairs, messages or servers")
     }
 
     fn acknowledged(&self) -> usize {
-        self.load.successes("keypairs") + self.load.successes("messages")
+        self.load.successes("keypairs")
+            + self.load.successes("messages")
+            + self.load.servers().get("created").unwrap_or(&0)
     }
 
     fn wait_served(&self) -> Result<(), LabError> {
         // An answer that was on its way during the fault does not count.
         let since = Instant::now() + Duration::from_secs(1);
-        self.wait("the clients", || self.load.served_since(since))
+        self.wait("the clients", || {
+            self.loads().try_for_each(|load| load.served_since(since))
+        })
     }
 
     fn prepare(&mut self, step: Step, _: Progress<'_>) -> Result<Aim, LabError> {
         if !plan::FAULTS.contains(&step.fault) {
             return Err(step.refusal());
         }
+        for name in &HOSTS[..2] {
+            if self.inside.get(name).is_none_or(Load::has_ended) {
+                (self.inside).insert(name, Load::inside(self.lab.host(name)?)?);
+            }
+        }
+        self.wait_served()?;
         let active = self.active()?;
         let other = match step.fault {
             Fault::DataDiskFull | Fault::DataDiskHung => {
@@ -85,7 +100,14 @@ impl Scenario for OpenStackScenario<'_> {
             }
             _ => self.cluster.other_server(active),
         };
-        let expected = Expected::new(Expectation::Returns, fenced::ANY);
+        let is_planned = matches!(
+            step.fault,
+            Fault::ControllerStandby | Fault::PlannedReboot | Fault::ControllerReboot
+        );
+        let expected = match is_planned {
+            true => Expected::new(Expectation::Moves, fenced::NONE),
+            false => Expected::new(Expectation::Returns, fenced::ANY),
+        };
         Ok(Aim::new(active, other, expected))
     }
 
@@ -94,6 +116,27 @@ impl Scenario for OpenStackScenario<'_> {
             Fault::DataDiskFull => self.expect_takeover(&round.other, "galera-disk-full")?,
             Fault::DataDiskHung => self.expect_takeover(&round.other, "galera-disk-hung")?,
             Fault::ReloadSwitchover => expect_no_sessions(&round.other)?,
+            Fault::ControllerStandby => {
+                let settle = [
+                    "quorate",
+                    "tool",
+                    "crm_resource",
+                    "--wait",
+                    "--timeout",
+                    "300s",
+                ];
+                round.other.run(settle)?;
+            }
+            Fault::ControllerReboot => self.wait("the reboot", || {
+                let log = round.active.power_log();
+                let mut boots = log
+                    .iter()
+                    .filter(|(at, what)| *at > round.mark.wall_s && what == "boot");
+                boots
+                    .next()
+                    .map(drop)
+                    .ok_or_else(|| "the host is still shutting down".to_owned())
+            })?,
             _ => {}
         }
         self.wait_served()?;
@@ -115,28 +158,53 @@ impl Scenario for OpenStackScenario<'_> {
         let result = &mut round.result;
         result.lost_rows = missing.saturating_sub(self.missing_before);
         self.missing_before = missing;
-        let gaps = PROBES.map(|probe| (probe, self.load.longest_gap(probe, round.mark.mono)));
-        let worst = gaps
-            .iter()
-            .map(|(_, gap)| *gap)
-            .max_by(|a, b| a.0.total_cmp(&b.0));
-        let (outage_s, serving_s) = worst.unwrap_or_default();
-        (result.outage_s, result.phases.serving_s) = (outage_s, Some(serving_s));
+        let mut seen = BTreeMap::new();
+        (self.loads()).for_each(|load| load.add_seen(round.mark.mono, &mut seen));
+        if let Some(worst) = seen
+            .values()
+            .max_by(|a, b| a.outage_s.total_cmp(&b.outage_s))
+        {
+            (result.outage_s, result.phases.serving_s) = (worst.outage_s, Some(worst.serving_s));
+        }
+        [result.phases.detected_s, _, result.phases.fenced_s] = round.mark.recorded(&self.cluster);
         result.active_after = self.active()?.name().to_owned();
-        let outages = BTreeMap::from(gaps.map(|(probe, gap)| (probe, gap.0)));
-        result.figures = figures([("outages_s", json!(outages))]);
-        let parts = outages
-            .iter()
-            .map(|(probe, seconds)| format!("{probe} {seconds:.1} s"));
-        let remark = format!("longest gaps: {}", Vec::from_iter(parts).join(", "));
-        round.say(&remark);
-        round.result.remark = Some(remark);
+        let before = std::mem::replace(&mut self.servers_before, self.load.servers());
+        let added = |(outcome, count): (&String, &usize)| {
+            (outcome.clone(), count - before.get(outcome).unwrap_or(&0))
+        };
+        let servers = BTreeMap::from_iter(self.servers_before.iter().map(added));
+        let each = |value: fn(&Seen) -> Value| {
+            Value::from_iter(seen.iter().map(|(probe, it)| (*probe, value(it))))
+        };
+        result.figures = figures([
+            ("outages_s", each(|it| json!(it.outage_s))),
+            ("failed", each(|it| json!(it.errors.len()))),
+            ("errors_after_s", each(|it| json!(it.error_after_s))),
+            ("servers", json!(servers)),
+        ]);
+        let mut lines = describe(&seen);
+        if !servers.is_empty() {
+            let count = |outcome: &str| servers.get(outcome).unwrap_or(&0);
+            let (created, error, stuck, lost) = (
+                count("created"),
+                count("error"),
+                count("stuck"),
+                count("lost"),
+            );
+            lines.insert(
+                1,
+                format!("servers: {created} created, {error} in ERROR, {stuck} stuck, {lost} lost"),
+            );
+        }
+        lines.iter().for_each(|line| round.say(line));
+        round.result.remark = Some(lines.join("; "));
         Ok(())
     }
 
     fn figures(&self) -> Map<String, Value> {
         let mut all = self.up_figures.clone();
         all.insert("acknowledged".to_owned(), json!(self.acknowledged()));
+        all.insert("servers".to_owned(), json!(self.load.servers()));
         all
     }
 
@@ -150,7 +218,27 @@ impl Scenario for OpenStackScenario<'_> {
     }
 }
 
+/// The longest waits in one line, and a line for each probe with failed attempts.
+fn describe(seen: &BTreeMap<&str, Seen>) -> Vec<String> {
+    let waited = seen.iter().filter(|(_, it)| it.outage_s > 0.0);
+    let waits = Vec::from_iter(waited.map(|(probe, it)| format!("{probe} {:.1} s", it.outage_s)));
+    let failed = seen.iter().filter_map(|(probe, it)| {
+        let first = String::from_iter(it.errors.first()?.chars().take(160));
+        let (count, seconds) = (it.errors.len(), it.error_after_s);
+        Some(format!(
+            "{probe}: {count} failed, after at most {seconds:.1} s; the first with {first}"
+        ))
+    });
+    let first = format!("longest waits: {}", waits.join(", "));
+    Vec::from_iter([first].into_iter().chain(failed))
+}
+
 impl OpenStackScenario<'_> {
+    fn loads(&self) -> impl Iterator<Item = &Load> {
+        let inside = self.inside.values().filter(|load| !load.has_ended());
+        [&self.load].into_iter().chain(inside)
+    }
+
     fn active(&self) -> Result<&Host, LabError> {
         let holders = self
             .lab
@@ -215,7 +303,9 @@ impl OpenStackScenario<'_> {
             let check = match host.name() == HOSTS[2] {
                 true => "pidof garbd".to_owned(),
                 false => format!(
-                    "pgrep -f bin/nova-conducto[r]; for port in 8000 5000 8774; do curl -fsS -m 5 http://{own}:$port/; done"
+                    "pgrep -f bin/nova-conducto[r]; curl -fsS -m 5 http://{own}:8000/; \
+                     for port in $(sed -n 's/.*server .* {own}:\\([0-9]*\\) check inter 2000 fast.*/\\1/p' /etc/haproxy/haproxy.cfg); do \
+                     curl -fsS -m 5 http://{own}:$port/; done"
                 ),
             };
             let script = format!("set -e; ss -Hltn 'sport = :5672' | grep -q .; {check}");
@@ -243,7 +333,8 @@ impl OpenStackScenario<'_> {
                 );
                 return Err(LabError::Client { what });
             }
-            std::thread::sleep(Duration::from_secs(1));
+            // The checks share the processors with the hosts.
+            std::thread::sleep(Duration::from_secs(2));
         }
         Ok(())
     }

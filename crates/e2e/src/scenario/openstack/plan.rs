@@ -1,17 +1,19 @@
 //! From hosts with only sshd to Keystone and Nova, and the faults of that control plane.
 
+use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use quorate_lab::{Host, LabError, LabOptions};
-use serde_json::json;
+use quorate_lab::{Host, LabError, LabOptions, VIRTUAL_ADDRESS};
+use serde_json::{Map, Value, json};
 
-use super::{HOSTS, Load, OpenStackScenario, WITH_DATA_DISK};
+use super::load::Load;
+use super::{HOSTS, OpenStackScenario, WITH_DATA_DISK, compute};
 use crate::cluster::Quorate;
 use crate::driver::{Context, Plan, Scenario, figures};
 use crate::fault::{Fault, data_disk};
 use crate::packages::{GALERA_PACKAGES, OPENSTACK_PACKAGES, PACKAGES};
-use crate::wait::failure;
+use crate::wait::{failure, until};
 use crate::workstation::Workstation;
 
 pub(super) const FAULTS: &[Fault] = &[
@@ -26,6 +28,9 @@ pub(super) const FAULTS: &[Fault] = &[
     Fault::ReloadSwitchover,
     Fault::DataDiskFull,
     Fault::DataDiskHung,
+    Fault::ControllerStandby,
+    Fault::PlannedReboot,
+    Fault::ControllerReboot,
     Fault::SiteReset,
 ];
 
@@ -34,6 +39,56 @@ pub(super) const FAULTS: &[Fault] = &[
 pub(crate) struct OpenStackPlan {
     /// The prefix of a RabbitMQ that replaces Debian's.
     pub rabbitmq_in: Option<String>,
+    /// Whether the site is a cloud that boots servers.
+    pub has_compute: bool,
+    /// Whether a site that already runs is updated first.
+    pub updates: bool,
+}
+
+impl OpenStackPlan {
+    fn write_site(&self, context: &Context<'_>, workstation: &Workstation) -> Result<(), LabError> {
+        let hosts: Vec<&Host> = context.lab.hosts().iter().collect();
+        data_disk::attach(hosts[WITH_DATA_DISK])?;
+        (context.say)("quorate blueprint openstack");
+        workstation.blueprint(&hosts[..2], Some(hosts[2]))?;
+        workstation.fit_to_lab(context.detection_ms)?;
+        if let Some(prefix) = &self.rabbitmq_in {
+            let table = format!("[rabbitmq]\ninstalled_in = {prefix:?}");
+            workstation.edit("site.toml", "[rabbitmq]", &table)?;
+        }
+        if self.has_compute {
+            return compute::add_services(workstation);
+        }
+        let placement = "[services.placement]\nrun = true\nworkers = 1\n";
+        let text = workstation.read("site.toml")?;
+        workstation.write("site.toml", &text.replace(placement, ""))
+    }
+}
+
+/// Runs `quorate up` twice, and returns its figures and the changes of the second run.
+fn up(
+    context: &Context<'_>,
+    workstation: &Workstation,
+) -> Result<(Map<String, Value>, Vec<Value>), LabError> {
+    (context.say)("quorate up site.toml");
+    let begun = Instant::now();
+    let status = workstation.up(&[]).stdout(std::io::stderr()).status();
+    if !status.is_ok_and(|status| status.success()) {
+        return Err(failure("`quorate up` failed"));
+    }
+    let up_s = begun.elapsed().as_secs_f64();
+    let changes = workstation.changes(&[])?;
+    let second_up_s = begun.elapsed().as_secs_f64() - up_s;
+    (context.say)(&format!(
+        "up took {up_s:.0} s; a second run took {second_up_s:.1} s and made {} changes",
+        changes.len()
+    ));
+    let all = figures([
+        ("up_s", json!(up_s)),
+        ("second_up_s", json!(second_up_s)),
+        ("second_up_changes", json!(changes.len())),
+    ]);
+    Ok((all, changes))
 }
 
 impl Plan for OpenStackPlan {
@@ -42,7 +97,7 @@ impl Plan for OpenStackPlan {
     }
 
     fn noun(&self) -> &'static str {
-        "keypairs and messages"
+        "keypairs, messages and servers"
     }
 
     fn packages(&self) -> Vec<&'static str> {
@@ -67,43 +122,58 @@ impl Plan for OpenStackPlan {
             lab, program, say, ..
         } = *context;
         let workstation = Workstation::open(lab, program)?;
-        let hosts: Vec<&Host> = lab.hosts().iter().collect();
-        data_disk::attach(hosts[WITH_DATA_DISK])?;
-        say("quorate blueprint openstack");
-        workstation.blueprint(&hosts[..2], Some(hosts[2]))?;
-        workstation.fit_to_lab(context.detection_ms)?;
-        if let Some(prefix) = &self.rabbitmq_in {
-            let table = format!("[rabbitmq]\ninstalled_in = {prefix:?}");
-            workstation.edit("site.toml", "[rabbitmq]", &table)?;
+        let outside = || Load::outside(&workstation, &lab.hosts()[0], self.has_compute);
+        let start_compute = || {
+            self.has_compute
+                .then(|| compute::start(&workstation))
+                .transpose()
+        };
+        // A resumed site is updated under load.
+        let is_running = lab.hosts()[0].has_address(VIRTUAL_ADDRESS)
+            || lab.hosts()[1].has_address(VIRTUAL_ADDRESS);
+        if !workstation.path("site.toml").exists() {
+            self.write_site(context, &workstation)?;
         }
-        say("quorate up site.toml");
-        let begun = Instant::now();
-        let status = workstation.up(&[]).stdout(std::io::stderr()).status();
-        if !status.is_ok_and(|status| status.success()) {
-            return Err(failure("`quorate up` failed"));
-        }
-        let up_s = begun.elapsed().as_secs_f64();
-        let changes = workstation.changes(&[])?;
-        let second_up_s = begun.elapsed().as_secs_f64() - up_s;
-        say(&format!(
-            "up took {up_s:.0} s; a second run took {second_up_s:.1} s and made {} changes",
-            changes.len()
-        ));
+        let (up_figures, second_up_changes) =
+            match is_running && lab.hosts()[0].runs("nova-conductor") {
+                false => up(context, &workstation)?,
+                true if !self.updates => Default::default(),
+                true => {
+                    let load = Load::outside(&workstation, &lab.hosts()[0], false)?;
+                    let served = |since| {
+                        until("the clients", Duration::from_secs(180), 500, || {
+                            Ok(load.served_since(since).is_ok())
+                        })
+                    };
+                    served(Instant::now())?;
+                    let (begun, mut seen) = (Instant::now(), BTreeMap::new());
+                    let result = up(context, &workstation)?;
+                    served(Instant::now())?;
+                    load.add_seen(begun, &mut seen);
+                    super::describe(&seen).iter().for_each(|line| say(line));
+                    result
+                }
+            };
+        let compute = start_compute()?;
         let mut scenario = OpenStackScenario {
             lab,
             cluster: Quorate::attach(lab, &HOSTS[..2], context.detection_ms)?,
-            load: Load::start(lab, &workstation)?,
+            load: outside()?,
+            inside: BTreeMap::new(),
+            _compute: compute,
             workstation,
             missing_before: 0,
-            up_figures: figures([
-                ("up_s", json!(up_s)),
-                ("second_up_s", json!(second_up_s)),
-                ("second_up_changes", json!(changes.len())),
-            ]),
-            second_up_changes: changes,
+            servers_before: BTreeMap::new(),
+            up_figures,
+            second_up_changes,
         };
         scenario.wait_served()?;
-        say("clients issue tokens, create keypairs, call the conductor and publish messages");
+        say(
+            "clients issue tokens, create keypairs, call the conductor, query the database and publish messages",
+        );
+        if self.has_compute {
+            say("a compute host outside the cluster builds and deletes servers");
+        }
         then(&mut scenario);
         Ok(())
     }

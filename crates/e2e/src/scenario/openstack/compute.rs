@@ -1,0 +1,56 @@
+//! A compute host outside the cluster: `nova-compute` with the fake driver, on the workstation.
+
+use std::fs::{self, File};
+
+use quorate_lab::run::run;
+use quorate_lab::{IoContext, LabError, SHARED_DIRECTORY};
+
+use super::load::{PYTHON, Process};
+use crate::Workstation;
+
+/// Nova asks Neutron for a server's ports even if it has none. The site file declares Neutron as it would any other service.
+const MORE_SERVICES: &str = r#"
+[services.nova.settings]
+scheduler.discover_hosts_in_cells_interval = 10
+
+[services.neutron]
+run = true
+workers = 1
+packages = ["neutron-api"]
+setup = ["neutron-db-manage upgrade head"]
+apis = [{ unit = "neutron-api", port = 9696, wsgi = "/usr/bin/neutron-api", catalog_type = "network" }]
+logins = ["nova"]
+"#;
+
+/// The package `nova-compute` would bring libvirt, which the fake driver does not need.
+const PROGRAM: &str = "from nova.cmd.compute import main; main()";
+
+/// Adds what a cloud needs beside the blueprint's services.
+pub fn add_services(workstation: &Workstation) -> Result<(), LabError> {
+    let glance =
+        format!("[services.glance]\nstore = {SHARED_DIRECTORY:?}\nrun = true\nworkers = 1");
+    let text = workstation.read("site.toml")?;
+    workstation.write("site.toml", &format!("{text}\n{glance}\n{MORE_SERVICES}"))
+}
+
+/// Starts it with the settings of `quorate render --client`. Its log is `compute.log`.
+pub fn start(workstation: &Workstation) -> Result<Process, LabError> {
+    let _ = fs::remove_dir_all(workstation.path("client"));
+    run(&mut workstation.quorate(&["render", "site.toml", "client", "--client"]))?;
+    let (state, log) = (workstation.path("compute"), workstation.path("compute.log"));
+    fs::create_dir_all(&state).io("cannot create", &state)?;
+    let own = format!(
+        "[DEFAULT]\nhost = compute1\ncompute_driver = fake.FakeDriver\nstate_path = {0}\n\
+         [oslo_concurrency]\nlock_path = {0}\n[vnc]\nenabled = false\n",
+        state.display()
+    );
+    workstation.write("compute.conf", &own)?;
+    let mut command = workstation.command([PYTHON, "-c", PROGRAM]);
+    command.args(["--config-file", "compute.conf"]);
+    command.args(["--config-dir", "client/compute/etc/nova/nova.conf.d"]);
+    command.env("no_proxy", "*");
+    let log = File::create(&log).io("cannot create", &log)?;
+    command.stdout(log.try_clone().io("cannot use", "the log")?);
+    let child = command.stderr(log).spawn().io("cannot run", PYTHON)?;
+    Ok(Process(child))
+}
