@@ -2,9 +2,10 @@
 
 mod common;
 
-use std::io::{ErrorKind, Read, Write};
+use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use quorate_e2e::cluster::Quorate;
@@ -134,7 +135,9 @@ fn nodes_reboot_one_at_a_time_and_not_while_one_is_needed() {
         return;
     };
     let configuration = "primitive job ocf:heartbeat:Dummy op monitor interval=10s\n\
-                         location pin job -inf: n2\nproperty stonith-enabled=false\n";
+                         location pin job -inf: n2\n\
+                         primitive api ocf:heartbeat:Dummy meta health-url=\"file:///root/{node}.ready\"\n\
+                         clone apis api\nproperty stonith-enabled=false\n";
     let _cluster = Quorate::form(&lab, &servers, 3000, configuration).unwrap();
     let witness = &lab.hosts()[2];
     let settle = [
@@ -152,7 +155,7 @@ fn nodes_reboot_one_at_a_time_and_not_while_one_is_needed() {
             "{} lab --name test-reboot exec {{node}} --",
             program.display()
         );
-        let mut command = std::process::Command::new(&program);
+        let mut command = Command::new(&program);
         command.arg("--socket");
         command.arg(witness.socket("/run/quorate/socket").unwrap());
         command.args([
@@ -164,7 +167,8 @@ fn nodes_reboot_one_at_a_time_and_not_while_one_is_needed() {
             "--via",
             &via,
         ]);
-        command.output().unwrap()
+        command.stdout(Stdio::piped()).stderr(Stdio::piped());
+        command.spawn().unwrap()
     };
     let boots = |host: &Host| {
         let log = host.power_log().into_iter();
@@ -175,14 +179,20 @@ fn nodes_reboot_one_at_a_time_and_not_while_one_is_needed() {
         let status = witness.run(["quorate", "status"]);
         status.is_ok_and(|text| text.contains("3 of 3 nodes online") && text.contains("Started"))
     });
-    let refusal = reboot();
+    let refusal = reboot().wait_with_output().unwrap();
     let text = String::from_utf8_lossy(&refusal.stderr);
     assert_eq!(refusal.status.code(), Some(6), "{text}");
     assert!(text.contains("no node can run job"), "{text}");
     assert!(lab.hosts().iter().all(|host| boots(host).len() == 1));
 
     witness.shell("quorate --yes configure delete pin").unwrap();
-    let output = reboot();
+    lab.hosts()[1].shell("touch /root/n2.ready").unwrap();
+    let mut running = reboot();
+    let mut notes = BufReader::new(running.stderr.take().unwrap()).lines();
+    assert!(notes.any(|line| line.unwrap().contains("n1.ready does not answer")));
+    assert_eq!(boots(&lab.hosts()[1]).len(), 1);
+    lab.hosts()[0].shell("touch /root/n1.ready").unwrap();
+    let output = running.wait_with_output().unwrap();
     assert!(output.status.success(), "{output:?}");
     let text = String::from_utf8_lossy(&output.stdout);
     let steps = [

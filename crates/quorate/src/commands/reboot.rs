@@ -295,8 +295,13 @@ mod tests {
     #[test]
     fn a_needed_vote_is_never_taken() {
         assert_eq!(refusal(|_| {}), None);
-        let reason = refusal(|state| drop(state.members.remove(&NodeName::from("w"))));
-        assert!(reason.unwrap().contains("would lose quorum"));
+        let reason = refusal(|state| {
+            state.members.remove(&NodeName::from("w"));
+            state.nodes.remove(&NodeName::from("w"));
+            state.document.text += "property stonith-enabled=false\n";
+        });
+        let reason = reason.unwrap();
+        assert!(reason.contains("would lose quorum"), "{reason}");
         let reason = refusal(|state| {
             let other = state.nodes.get_mut(&NodeName::from("n2")).unwrap();
             other.permanent.insert("standby".into(), "on".into());

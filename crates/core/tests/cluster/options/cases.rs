@@ -31,8 +31,9 @@ fn case(setting: &'static str, scenario: Scenario, text: &str) -> Case {
 }
 
 /// The runner of fence agents applies these, and the tests of `quorate-agents` verify them.
+/// `quorate reboot` applies `health-url`, and `e2e/tests/clients.rs` verifies it.
 pub fn is_verified_elsewhere(name: &str) -> bool {
-    name.starts_with("pcmk_monitor_")
+    name.starts_with("pcmk_monitor_") || name == "health-url"
 }
 
 /// Time for a cluster to form and start its resources.
