@@ -188,15 +188,20 @@ fn nodes_reboot_one_at_a_time_and_not_while_one_is_needed() {
     witness.shell("quorate --yes configure delete pin").unwrap();
     lab.hosts()[1].shell("touch /root/n2.ready").unwrap();
     let mut running = reboot();
-    let mut notes = BufReader::new(running.stderr.take().unwrap()).lines();
-    assert!(notes.any(|line| line.unwrap().contains("n1.ready does not answer")));
-    assert_eq!(boots(&lab.hosts()[1]).len(), 1);
-    lab.hosts()[0].shell("touch /root/n1.ready").unwrap();
+    let mut text = String::new();
+    for line in BufReader::new(running.stdout.take().unwrap()).lines() {
+        let line = line.unwrap();
+        if line.contains("n1.ready does not answer") {
+            assert_eq!(boots(&lab.hosts()[1]).len(), 1);
+            lab.hosts()[0].shell("touch /root/n1.ready").unwrap();
+        }
+        text += &(line + "\n");
+    }
     let output = running.wait_with_output().unwrap();
-    assert!(output.status.success(), "{output:?}");
-    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{text}{output:?}");
     let steps = [
         "n1: rebooting",
+        "n1.ready does not answer",
         "n1: back",
         "n2: draining",
         "n2: back",
