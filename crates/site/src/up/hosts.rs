@@ -44,12 +44,15 @@ pub struct Facts {
 
 /// The file of the newest agent that the site's resources use on a host. A Quorate that has it has all that they need.
 fn newest_agent(site: &Site, host: &str) -> Option<String> {
+    // `quorate database` came with the same release as `address-drain`, and a witness may run it.
+    let has_backups = site.backup.is_some();
     let name = match site.kind() {
         Kind::Cluster => return None,
-        Kind::SharedDisk(_) => "mariadb",
-        Kind::ControlPlane => "address-drain",
+        Kind::SharedDisk(_) if !has_backups => "mariadb",
+        _ => "address-drain",
     };
-    (site.hosts[host].role != Role::Witness).then(|| format!("{AGENT_DIRECTORY}/{name}"))
+    let is_needed = has_backups || site.hosts[host].role != Role::Witness;
+    is_needed.then(|| format!("{AGENT_DIRECTORY}/{name}"))
 }
 
 pub fn daemon() -> Unit {
