@@ -1,5 +1,6 @@
 //! The `tcp_port` attribute of a monitor: a unit that is active but accepts no clients has failed.
 
+use std::net::Ipv4Addr;
 use std::num::NonZeroU16;
 
 use quorate_core::api::event::AgentCall;
@@ -7,25 +8,47 @@ use quorate_core::api::event::AgentCall;
 /// The kernel's number for the state LISTEN.
 const LISTEN: &str = "0A";
 
-/// The port that a recurring monitor must find open. A probe has none: it must report a unit that runs as running.
-pub(crate) fn required_port(call: &AgentCall) -> Result<Option<NonZeroU16>, String> {
-    let mut parameters = call.parameters.iter().filter(|_| call.interval_ms > 0);
-    let Some((name, value)) = parameters.find(|(name, _)| name == "tcp_port") else {
-        return Ok(None);
-    };
-    let invalid = |_| format!("{name} must be between 1 and 65535, found `{value}`");
-    value.parse().map(Some).map_err(invalid)
+/// The socket that a monitor must find.
+#[derive(Clone, Copy)]
+pub(crate) struct Listener {
+    pub port: NonZeroU16,
+    /// A load balancer on this host has the same port at this address.
+    except: Option<Ipv4Addr>,
 }
 
-/// Whether a process on this host listens on the port. No connection is made, so the service logs nothing.
-pub(crate) fn is_open(port: NonZeroU16) -> bool {
-    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].into_iter();
-    let mut tables = tables.filter_map(|path| std::fs::read_to_string(path).ok());
-    let suffix = format!(":{port:04X}");
-    let is_listener = |line: &str| {
-        let mut columns = line.split_whitespace().skip(1).step_by(2);
-        columns.next().is_some_and(|local| local.ends_with(&suffix))
-            && columns.next() == Some(LISTEN)
+/// What a recurring monitor must find. A probe needs nothing: it must report a unit that runs as running.
+pub(crate) fn required(call: &AgentCall) -> Result<Option<Listener>, String> {
+    let attribute = |wanted: &str| {
+        let mut parameters = call.parameters.iter().filter(|_| call.interval_ms > 0);
+        parameters
+            .find(|(name, _)| name == wanted)
+            .map(|(_, value)| value)
     };
-    tables.any(|table| table.lines().any(is_listener))
+    let Some(port) = attribute("tcp_port") else {
+        return Ok(None);
+    };
+    let address = |text: &String| {
+        (text.parse()).map_err(|_| format!("tcp_except must be an IPv4 address, found `{text}`"))
+    };
+    Ok(Some(Listener {
+        port: (port.parse())
+            .map_err(|_| format!("tcp_port must be between 1 and 65535, found `{port}`"))?,
+        except: attribute("tcp_except").map(address).transpose()?,
+    }))
+}
+
+impl Listener {
+    /// Whether a process on this host listens there. No connection is made, so the service logs nothing.
+    pub fn is_open(self) -> bool {
+        let tables = ["/proc/net/tcp", "/proc/net/tcp6"].into_iter();
+        let mut tables = tables.filter_map(|path| std::fs::read_to_string(path).ok());
+        let suffix = format!(":{:04X}", self.port);
+        let except = (self.except).map(|it| format!("{:08X}", u32::from_ne_bytes(it.octets())));
+        let is_listener = |line: &str| {
+            let mut columns = line.split_whitespace().skip(1).step_by(2);
+            let address = columns.next().and_then(|local| local.strip_suffix(&suffix));
+            address.is_some() && address != except.as_deref() && columns.next() == Some(LISTEN)
+        };
+        tables.any(|table| table.lines().any(is_listener))
+    }
 }

@@ -10,6 +10,7 @@ use zbus::proxy::CacheProperties;
 use zbus::zvariant::OwnedObjectPath;
 use zbus::{Connection, DBusError as _, Proxy};
 
+use crate::listener::Listener;
 use crate::processes::{self, ProcessId};
 use crate::{listener, outcome};
 
@@ -409,15 +410,16 @@ impl Systemd {
 
     /// Checks the unit and its port. A service may close its port for a while, so that fails only after half of the timeout.
     async fn monitor(&self, unit: &str, call: &AgentCall) -> Result<AgentResult, UnitError> {
-        let port = match listener::required_port(call) {
-            Ok(port) => port,
+        let required = match listener::required(call) {
+            Ok(required) => required,
             Err(why) => return Ok(outcome::exited(6, why, 0)),
         };
         let (began, patience) = (Instant::now(), Duration::from_millis(call.timeout_ms / 2));
         loop {
             let result = self.check_state(unit).await?;
             let is_active = result.outcome == Outcome::Exited(0);
-            let Some(port) = port.filter(|port| is_active && !listener::is_open(*port)) else {
+            let Some(Listener { port, .. }) = required.filter(|it| is_active && !it.is_open())
+            else {
                 return Ok(result);
             };
             if began.elapsed() >= patience {

@@ -163,11 +163,15 @@ async fn an_active_unit_with_a_closed_port_fails_its_monitor(bench: &Bench) {
     let monitor = async |port: &str, interval_ms, timeout_ms| {
         let mut monitor = call(paused, "monitor", timeout_ms);
         monitor.interval_ms = interval_ms;
-        monitor.parameters = vec![("tcp_port".into(), port.into())];
+        monitor.parameters = vec![
+            ("tcp_port".into(), port.into()),
+            ("tcp_except".into(), "127.0.0.9".into()),
+        ];
         bench.run_call(monitor).await.outcome
     };
     assert_eq!(monitor("5672", 1_000, 4_000).await, Outcome::Exited(7));
     gives(bench, paused, "start", 0).await;
+    let _load_balancer = std::net::TcpListener::bind("127.0.0.9:5672").unwrap();
     assert_eq!(monitor("5672", 1_000, 4_000).await, Outcome::Exited(1));
     assert_eq!(monitor("5672", 0, 4_000).await, Outcome::Exited(0));
     assert_eq!(monitor("amqp", 1_000, 4_000).await, Outcome::Exited(6));
