@@ -12,7 +12,7 @@ use quorate_status::galera::roster::Roster;
 use serde::{Deserialize, Serialize};
 
 use crate::configure::{Current, Impact, backups, restart_impact};
-use crate::connection::{Client, accepted, unexpected};
+use crate::connection::{Client, accepted, must_be_member, unexpected};
 use crate::context::Context;
 use crate::error::{Error, ErrorCode, Result};
 use crate::fence::{self, HANDOVER, hand_over_lead};
@@ -96,6 +96,11 @@ pub enum Action {
         /// The node.
         node: String,
     },
+    /// Drains a node, reboots it, and waits for its services.
+    Reboot {
+        /// The node.
+        node: String,
+    },
     /// Takes a base backup of the database server on this host.
     Backup {},
     /// Makes another Galera server the writer.
@@ -134,6 +139,7 @@ impl Action {
         let switch = |is_on| if is_on { Switch::On } else { Switch::Off };
         Some(match self.clone() {
             Self::Backup {} => return None,
+            Self::Reboot { node } => return Self::Standby { node, is_on: true }.request(&who),
             Self::Standby { node, is_on } => Request::Standby {
                 node: NodeName(node),
                 switch: switch(is_on),
@@ -230,6 +236,10 @@ impl Action {
                 "Confirm only if it is unplugged, or its management console shows it as off. Being unreachable is not enough.\n\
                  If it is still running, its services will be active on two nodes, and data on shared disks will be destroyed.\n\
                  This is refused if a fence device reports the power as on.\n",
+            ),
+            Self::Reboot { node } => (
+                format!("Reboot {node}?"),
+                "It is drained, rebooted, and takes resources again when it is back. This is refused unless the cluster is healthy and can spare it.\n",
             ),
             Self::Backup {} => (
                 "Back up the database now?".to_owned(),
@@ -359,6 +369,10 @@ impl Action {
                     SWITCHOVER_WAIT,
                     (who, &|_| {}),
                 );
+            }
+            Self::Reboot { node } => {
+                let node = must_be_member(context, node)?;
+                return job::run(context, "quorate-reboot-node", &["reboot", &node.0], who);
             }
             Self::Confirm { node, .. } => {
                 let state = Current::fetch_or_time_out(context)?.state;

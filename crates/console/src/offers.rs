@@ -109,10 +109,17 @@ pub fn power(node: &Node) -> Vec<Offer> {
 }
 
 pub fn for_node(overview: &Overview, node: &Node) -> Vec<Offer> {
-    let modes = vec![
+    let mut modes = vec![
         standby(node),
         maintenance(Some(&node.name), node.is_maintenance),
     ];
+    let reboot = Offer::new(
+        "Reboot",
+        Action::Reboot {
+            node: node.name.clone(),
+        },
+    );
+    modes.extend((overview.runs_jobs && node.is_online).then_some(reboot));
     possible(overview, [modes, power(node)].concat())
 }
 

@@ -87,6 +87,9 @@ pub struct Overview {
     pub offers: Vec<Offer>,
     /// The database, brokers, back ends and certificates.
     pub site: Vec<Panel>,
+    /// Actions that run a command on this host are possible.
+    #[serde(skip)]
+    pub runs_jobs: bool,
     /// Newest first.
     pub incidents: Vec<Incident>,
     /// Newest first.
@@ -128,6 +131,7 @@ impl Overview {
             nodes,
             offers: Vec::from_iter(offers),
             site: panels::site::all(state, &picture, local, readings, runs_jobs),
+            runs_jobs,
             incidents: Vec::from_iter(incidents::all(state).into_iter().rev().take(EVENTS_MAX)),
             failovers,
             events,

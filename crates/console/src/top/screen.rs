@@ -28,7 +28,7 @@ On a resource                          On a node
   s   start        S   stop              n   maintenance, on or off
   r   restart      c   clean up          F   fence
   m   move         b   ban               C   confirm that it is off
-  u   clear its moves and bans           P   power on
+  u   clear its moves and bans           P   power on     R   reboot
 
 Every action shows its effect on services and asks first.";
 
@@ -49,6 +49,7 @@ fn is_key_of(key: char, action: &Action) -> bool {
         Action::Ban { .. } => 'b',
         Action::Clear { .. } => 'u',
         Action::Cleanup { .. } => 'c',
+        Action::Reboot { .. } => 'R',
         Action::Switchover { .. } | Action::Backup {} => return false,
     }
 }
@@ -311,7 +312,7 @@ impl Screen {
                 return None;
             }
             KeyCode::Char('x') => {}
-            KeyCode::Char(key) if "snFCPSrmbuc".contains(key) => {
+            KeyCode::Char(key) if "snFCPRSrmbuc".contains(key) => {
                 offers.retain(|it| is_key_of(key, &it.action));
                 if let [only] = &offers[..] {
                     return Some(Job::Preview(only.action.clone()));
