@@ -206,3 +206,22 @@ tests:
         exp_alerts:
           - exp_labels: {instance: "n1", service: "rabbitmq", severity: "warning"}
             exp_annotations: {summary: "n1 cannot read the state of rabbitmq, so its alerts cannot fire. The Site view of the web page shows why."}
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_blocked{what="credentials of c1",code="renewal-failed",instance="n1"}', values: 1x40}
+      - {series: 'quorate_credential_expiry_timestamp_seconds{node="c1",name="broker",instance="n1"}', values: 606000x40}
+      - {series: 'quorate_credential_expiry_timestamp_seconds{node="c1",name="token-keys",instance="n1"}', values: 200000x40}
+    alert_rule_test:
+      - {alertname: QuorateBlocked, eval_time: 35m}
+      - {alertname: QuorateRenewalProblem, eval_time: 10m}
+      - {alertname: QuorateCredentialExpires, eval_time: 10m}
+      - alertname: QuorateRenewalProblem
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {what: "credentials of c1", code: "renewal-failed", severity: "warning"}
+            exp_annotations: {summary: "The credentials of c1 are not renewed (renewal-failed). `quorate status` shows the fix."}
+      - alertname: QuorateCredentialExpires
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {node: "c1", name: "broker", severity: "critical"}
+            exp_annotations: {summary: "The certificate `broker` of c1 expires within 7 days. `quorate status` shows the fix."}

@@ -15,7 +15,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no quorum. `quorate status` shows how to restore it."
       - alert: QuorateBlocked
-        expr: max without (instance) (quorate_blocked unless on (instance, code) (quorate_galera_problem or quorate_backup_problem))
+        expr: max without (instance) (quorate_blocked{code!~"renewal-.*"} unless on (instance, code) (quorate_galera_problem or quorate_backup_problem))
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -108,6 +108,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires within 30 days. See `quorate certificate`."
+      - alert: QuorateRenewalProblem
+        expr: max without (instance) (quorate_blocked{code=~"renewal-.*"})
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.what }} are not renewed ({{ $labels.code }}). `quorate status` shows the fix."
+      - alert: QuorateCredentialExpires
+        expr: min without (instance) (quorate_credential_expiry_timestamp_seconds{name!="token-keys"}) - time() < 7 * 86400
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate `{{ $labels.name }}` of {{ $labels.node }} expires within 7 days. `quorate status` shows the fix."
       - alert: QuorateMaintenance
         expr: max without (instance) (quorate_maintenance) == 1
         for: 15m

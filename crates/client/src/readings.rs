@@ -1,7 +1,8 @@
-//! Reads the figures of this host's HAProxy and RabbitMQ. Both queries are read-only, take milliseconds and have a time limit.
+//! Reads the figures of this host's HAProxy and RabbitMQ. Both queries are read-only, and have a time limit.
 
 use std::io::{self, Read, Write};
 use std::os::unix::net::UnixStream;
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -14,6 +15,8 @@ const LIMIT_S: u64 = 2;
 const ANSWER_BYTES_MAX: u64 = 4 << 20;
 /// Where `erl_call` finds the brokers' cookie.
 const BROKER_HOME: &str = "/var/lib/rabbitmq";
+/// `quorate up` writes it if the brokers use TLS.
+const BROKER_TLS: &str = "/etc/rabbitmq/inter-node-tls.config";
 
 /// What can be read from here. A remote client can read nothing.
 pub fn sources(
@@ -51,15 +54,50 @@ fn statistics(socket: &str) -> io::Result<String> {
     io::read_to_string(stream.take(ANSWER_BYTES_MAX))
 }
 
+/// `erl_call` has no TLS. A bare Erlang system still starts faster than RabbitMQ's tools.
+fn alarms_with_tls() -> Command {
+    const ASK: &str = r#"{ok, _} = net_kernel:start([undefined, shortnames]), {ok, Host} = inet:gethostname(),
+        Broker = list_to_atom("rabbit@" ++ Host), net_kernel:connect_node(Broker),
+        io:format("~w", [rpc:call(Broker, rabbit_alarm, get_alarms, [])]), halt()."#;
+    let mut command = Command::new("timeout");
+    command.args([
+        &(3 * LIMIT_S).to_string(),
+        "erl",
+        "+S",
+        "1",
+        "+sbwt",
+        "none",
+        "-noinput",
+        "-hidden",
+    ]);
+    command.args([
+        "-proto_dist",
+        "inet_tls",
+        "-ssl_dist_optfile",
+        BROKER_TLS,
+        "-eval",
+        ASK,
+    ]);
+    command.env("ERL_CRASH_DUMP_SECONDS", "0");
+    command
+}
+
 /// RabbitMQ's own tools start an Erlang system, which takes a second of processor time. `erl_call` is a small C program.
 fn alarms() -> Result<String, String> {
-    let output = Command::new("erl_call")
-        .args(["-sname", "rabbit", "-R", "-a", "rabbit_alarm get_alarms []"])
-        .args(["-timeout", &LIMIT_S.to_string()])
+    let mut command = match Path::new(BROKER_TLS).exists() {
+        true => alarms_with_tls(),
+        false => {
+            let mut command = Command::new("erl_call");
+            command.args(["-sname", "rabbit", "-R", "-a", "rabbit_alarm get_alarms []"]);
+            command.args(["-timeout", &LIMIT_S.to_string()]);
+            command
+        }
+    };
+    let output = command
         .env("HOME", BROKER_HOME)
         .stdin(Stdio::null())
         .output()
-        .map_err(|error| format!("cannot run erl_call: {error}"))?;
+        .map_err(|error| format!("cannot ask the broker: {error}"))?;
     let text = |bytes| String::from_utf8_lossy(bytes).trim().to_owned();
     match (output.status.success(), text(&output.stderr)) {
         (true, _) => Ok(text(&output.stdout)),

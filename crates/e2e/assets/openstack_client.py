@@ -12,9 +12,12 @@ import functools
 import itertools
 import logging
 import os
+import re
+import ssl
 import sys
 import threading
 import time
+from pathlib import Path
 from typing import Any, Callable, NoReturn
 
 import oslo_messaging
@@ -25,9 +28,12 @@ from keystoneauth1.identity import v3
 from oslo_config import cfg
 
 SETTINGS, ADDRESS, *PROBES = sys.argv[1:]
-AUTH_URL = f"http://{ADDRESS}:5000/v3"
-NOVA_URL = f"http://{ADDRESS}:8774/v2.1"
-GLANCE_URL = f"http://{ADDRESS}:9292/v2"
+# The file with the site's CAs, if its services use TLS.
+TRUSTED = next(iter(re.findall(r"^ssl_ca_file = (.*)", Path(SETTINGS).read_text(), re.MULTILINE)), None)
+BASE_URL = f"{'https' if TRUSTED else 'http'}://{ADDRESS}"
+AUTH_URL = f"{BASE_URL}:5000/v3"
+NOVA_URL = f"{BASE_URL}:8774/v2.1"
+GLANCE_URL = f"{BASE_URL}:9292/v2"
 SCOPE = {"project_name": "admin", "project_domain_id": "default"}
 QUEUE = "demo"
 # How long a server may take to become active, or to disappear.
@@ -79,12 +85,12 @@ def administrator() -> Any:
 
 def log_in() -> Any:
     # This version lets a server have no network.
-    return session.Session(auth=administrator(), additional_headers={"OpenStack-API-Version": "compute 2.37"})
+    return session.Session(auth=administrator(), verify=TRUSTED or True, additional_headers={"OpenStack-API-Version": "compute 2.37"})
 
 
 def tokens() -> Attempt:
     # From a token, because hashing a password would take much of the lab's processor time.
-    token, client = log_in().get_token(), session.Session()
+    token, client = log_in().get_token(), session.Session(verify=TRUSTED or True)
     return lambda: v3.Token(AUTH_URL, token, **SCOPE).get_auth_ref(client)
 
 
@@ -113,7 +119,8 @@ def conductor() -> Attempt:
 
 def queries() -> Attempt:
     """A query is nearly always in flight. The timeout only ends a wait that would otherwise last two hours."""
-    connection = pymysql.connect(host=ADDRESS, user="nova", password=os.environ["DATABASE_PASSWORD"], read_timeout=90)
+    password, tls = os.environ["DATABASE_PASSWORD"], {"ca": TRUSTED} if TRUSTED else None
+    connection = pymysql.connect(host=ADDRESS, user="nova", password=password, read_timeout=90, ssl=tls)
 
     def query() -> None:
         if not connection.open:
@@ -134,7 +141,8 @@ class Publisher:
     def connect(self) -> Any:
         broker = next(self.brokers)
         credentials = pika.PlainCredentials(broker.username, broker.password)
-        parameters = pika.ConnectionParameters(broker.hostname, broker.port, self.url.virtual_host, credentials)
+        tls = pika.SSLOptions(ssl.create_default_context(cafile=TRUSTED), broker.hostname) if TRUSTED else None
+        parameters = pika.ConnectionParameters(broker.hostname, broker.port, self.url.virtual_host, credentials, ssl_options=tls)
         channel = pika.BlockingConnection(parameters).channel()
         channel.queue_declare(QUEUE, durable=True, arguments={"x-queue-type": "quorum"})
         return channel

@@ -37,7 +37,7 @@ pub const PACKAGES: [&str; 28] = [
 ];
 
 /// Packages for Galera and the load balancer before it, and for `quorate up`, which sets them up over ssh.
-pub const GALERA_PACKAGES: [&str; 14] = [
+pub const GALERA_PACKAGES: [&str; 15] = [
     "age",
     "galera-4",
     "galera-arbitrator-4",
@@ -48,6 +48,7 @@ pub const GALERA_PACKAGES: [&str; 14] = [
     "nftables",
     "openssh-client",
     "openssh-server",
+    "openssl",
     "psmisc",
     "rsync",
     "socat",
@@ -55,7 +56,7 @@ pub const GALERA_PACKAGES: [&str; 14] = [
 ];
 
 /// The OpenStack services, and their clients.
-pub const OPENSTACK_PACKAGES: [&str; 9] = [
+pub const OPENSTACK_PACKAGES: [&str; 10] = [
     "glance-api",
     "keystone",
     "neutron-api",
@@ -65,6 +66,7 @@ pub const OPENSTACK_PACKAGES: [&str; 9] = [
     "placement-api",
     "python3-memcache",
     "python3-pymysql",
+    "tcpdump",
 ];
 
 /// Packages for a lab of virtual machines.

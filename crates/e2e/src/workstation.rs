@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use quorate_lab::run::{command, run};
-use quorate_lab::{BMC_PASSWORD, BMC_USER, Host, IoContext, Lab, LabError, Link, VIRTUAL_ADDRESS};
+use quorate_lab::{
+    BMC_PASSWORD, BMC_USER, Host, IoContext, LAB_ADDRESS, Lab, LabError, Link, VIRTUAL_ADDRESS,
+};
 use serde_json::Value;
 
 /// A directory for site files, and commands that run in it.
@@ -21,6 +23,8 @@ pub struct Workstation {
 impl Workstation {
     /// The ssh configuration, in the directory.
     pub const SSH_CONFIG: &str = "ssh_config";
+    /// The site's CAs, in the directory.
+    pub const TRUSTED: &str = "ca.pem";
 
     /// Starts sshd on every host that is not a virtual machine. `program` is the `quorate` that the operator has.
     pub fn open(lab: &Lab, program: &Path) -> Result<Self, LabError> {
@@ -181,10 +185,42 @@ impl Workstation {
             "--bmc-password-file",
             "bmc-password",
         ]))?;
+        self.admit_clients()?;
         self.edit(
             "site.toml",
             "lanplus = true",
             "lanplus = true, cipher = 3, power_wait = 0",
+        )
+    }
+
+    /// Lets the workstation reach the database and the brokers. An earlier release's blueprint has no such setting.
+    pub fn admit_clients(&self) -> Result<(), LabError> {
+        let own = format!("client_networks = [{LAB_ADDRESS:?}]");
+        self.write(
+            "site.toml",
+            &self
+                .read("site.toml")?
+                .replace("client_networks = []", &own),
+        )
+    }
+
+    /// Writes the files of `quorate render --client` to `client`, and its CAs to [`Self::TRUSTED`].
+    pub fn render_clients(&self) -> Result<(), LabError> {
+        let _ = fs::remove_dir_all(self.path("client"));
+        run(&mut self.quorate(&["render", "site.toml", "client", "--client"]))?;
+        let new = self.path("client/ca.pem");
+        match new.exists() {
+            true => fs::rename(&new, self.path(Self::TRUSTED)).io("cannot move", &new),
+            false => Ok(()),
+        }
+    }
+
+    /// A host's settings for a client on the workstation, which must not write to this machine's /etc.
+    #[must_use]
+    pub fn with_own_ca(&self, settings: &str) -> String {
+        settings.replace(
+            "/etc/ssl/quorate/ca.pem",
+            &self.path(Self::TRUSTED).to_string_lossy(),
         )
     }
 
@@ -198,9 +234,23 @@ impl Workstation {
 
     /// Removes `[backup]` from `site.toml`. A first backup and its restore test would take processor time from the faults.
     pub fn remove_backups(&self) -> Result<(), LabError> {
+        self.remove_table("[backup]")
+    }
+
+    /// Removes a table of the blueprint from `site.toml`.
+    pub fn remove_table(&self, head: &str) -> Result<(), LabError> {
         let text = self.read("site.toml")?;
-        let tables = text.split("\n\n").filter(|it| !it.starts_with("[backup]"));
+        let tables = text.split("\n\n").filter(|it| !it.starts_with(head));
         self.write("site.toml", &Vec::from_iter(tables).join("\n\n"))
+    }
+
+    /// Lets SQL clients do without TLS, which the lab's own client lacks. All other links keep it.
+    pub fn admit_plain_sql(&self) -> Result<(), LabError> {
+        self.edit(
+            "site.toml",
+            "[mariadb]\n",
+            "[mariadb]\nrequire_secure_transport = \"OFF\"\n",
+        )
     }
 
     /// A value from the site's secrets file, as `quorate` generated it.

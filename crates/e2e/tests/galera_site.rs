@@ -5,7 +5,7 @@ mod common;
 use std::path::Path;
 
 use quorate_e2e::galera::{CONTROLLERS, Site, TIEBREAKER};
-use quorate_lab::{Lab, LabOptions};
+use quorate_lab::{LAB_ADDRESS, Lab, LabOptions, Link, VIRTUAL_ADDRESS};
 use quorate_testing::skip;
 use serde_json::Value;
 
@@ -33,6 +33,7 @@ fn up_builds_galera_behind_haproxy_and_a_second_run_changes_nothing() {
         other => other.unwrap(),
     };
     let site = Site::write(&lab, &program, 3000).unwrap();
+    (site.workstation.edit("site.toml", "firewall = false\n", "")).unwrap();
     site.up().unwrap();
 
     site.sql("INSERT INTO rows_written (n) VALUES (7)").unwrap();
@@ -42,10 +43,32 @@ fn up_builds_galera_behind_haproxy_and_a_second_run_changes_nothing() {
         assert_eq!(server.run(["mariadb", "-NBe", query]).unwrap(), "7\n");
     }
 
+    // The lab's namespace also has the BMCs' addresses, which are not in `client_networks`.
+    let connects = |from: &str, to: &str| {
+        let target = format!("TCP:{to},bind={from}");
+        let mut socat = site
+            .workstation
+            .command(["socat", "-u", "/dev/null", &target]);
+        socat.output().unwrap().status.success()
+    };
+    let (database, stranger) = (format!("{VIRTUAL_ADDRESS}:3306"), servers[0].bmc_address());
+    let replication = format!("{}:4567", servers[0].address(Link::Service));
+    assert!(connects(LAB_ADDRESS, &database) && !connects(&stranger, &database));
+    assert!(!connects(LAB_ADDRESS, &replication));
+    let handshake =
+        format!("timeout 20 openssl s_client -quiet -connect {replication} </dev/null 2>&1; true");
+    assert!(
+        servers[1]
+            .shell(&handshake)
+            .unwrap()
+            .contains("certificate required")
+    );
+
     let processes =
         || servers.map(|host| ["mariadbd", "haproxy"].map(|it| host.process(it).unwrap()));
     let before = processes();
     assert_eq!(site.workstation.changes(&[]).unwrap(), Vec::<Value>::new());
+    servers[0].run(["quorate", "renew", "--force"]).unwrap();
     assert_eq!(processes(), before);
     assert_eq!(site.sql("SELECT n FROM rows_written").unwrap(), "7\n");
 }

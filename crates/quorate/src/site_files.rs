@@ -79,7 +79,7 @@ impl SiteFiles {
         let configuration_path = site.configuration.as_ref().map(|name| beside(path, name));
         let configuration = configuration_path.as_deref().map(own_configuration);
         let configuration = configuration.transpose()?;
-        let secrets = match &site.secrets {
+        let mut secrets = match &site.secrets {
             Some(name) => secrets(&site, &beside(path, name), new_secrets)?,
             None => {
                 let mut none = Secrets::default();
@@ -94,6 +94,7 @@ impl SiteFiles {
                 none
             }
         };
+        add_api_certificate(&site, path, &mut secrets)?;
         Ok(Self {
             site,
             secrets,
@@ -146,6 +147,21 @@ pub fn unwritable(path: &Path, error: &std::io::Error) -> Error {
         format!("cannot write {}: {error}", path.display()),
         help,
     )
+}
+
+fn add_api_certificate(site: &Site, path: &Path, secrets: &mut Secrets) -> Result<()> {
+    let settings = site.security.iter();
+    let names = settings.flat_map(|it| it.api_certificate.iter().chain(&it.api_key));
+    let sources = names.map(|name| Source::read(&beside(path, name)));
+    let sources = sources.collect::<Result<Vec<_>>>()?;
+    if sources.is_empty() {
+        return Ok(());
+    }
+    let files = Vec::from_iter(sources.iter().map(|it| it.name.as_str())).join(" and ");
+    let text = Vec::from_iter(sources.iter().map(|it| it.text.as_str())).join("\n");
+    secrets
+        .add_api_certificate(site, &files, &text)
+        .map_err(site_error)
 }
 
 /// The merge works on statements, so a statement that cannot be parsed would be dropped silently.

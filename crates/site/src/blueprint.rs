@@ -21,6 +21,7 @@ pub fn openstack_packages() -> Vec<String> {
         hosts: Vec::from([1, 2, 3].map(host)),
         address: Ipv4Addr::new(192, 0, 2, 100),
         networks: Vec::new(),
+        clients: Vec::new(),
         bmc_user: "admin".to_owned(),
         secrets: "secrets.toml".to_owned(),
     };
@@ -51,6 +52,8 @@ pub struct Blueprint {
     pub address: Ipv4Addr,
     /// Heartbeat networks.
     pub networks: Vec<String>,
+    /// The networks of the clients of the database and the brokers.
+    pub clients: Vec<String>,
     /// The user of the BMCs.
     pub bmc_user: String,
     /// The name of the secrets file.
@@ -77,6 +80,7 @@ impl Blueprint {
             "secrets": self.secrets,
             "address": self.address,
             "networks": self.networks,
+            "clients": self.clients,
             "hosts": Vec::from_iter(hosts),
             "bmc_user": self.bmc_user,
             "disks": disks,
@@ -115,6 +119,7 @@ pub(crate) mod tests {
             hosts: [(first, 1), (second, 2), (third, 3)].map(host).into(),
             address: Ipv4Addr::new(10, 0, 0, 100),
             networks: vec!["10.0.1.0/24".into(), "10.0.2.0/24".into()],
+            clients: vec!["10.0.5.0/24".into()],
             bmc_user: "admin".into(),
             secrets: "site.secrets.toml".into(),
         }

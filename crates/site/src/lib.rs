@@ -20,6 +20,9 @@ mod steps;
 mod template;
 pub mod up;
 
+pub use services::security::RENEWAL_FILE;
+pub use services::security::firewall::{self, Port};
+
 /// Why something could not be done.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {

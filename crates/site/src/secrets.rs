@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use quorate_credentials::certificate;
 use ring::rand::{SecureRandom, SystemRandom};
 use serde::Deserialize;
 
 use crate::file::Site;
+use crate::services::security::{self, authorities};
 use crate::services::{self, backup, rabbitmq};
 use crate::{Problem, Result, line_number, quote};
 
@@ -66,6 +68,10 @@ impl Secrets {
                     backup::key::is_valid(&value),
                     "must be a key from age-keygen, or several with one space between them",
                 ),
+                name if authorities::is_one(name) => (
+                    authorities::is_valid(name, &value),
+                    "must be a CA as `quorate up` generated it, under a name that ends with a number",
+                ),
                 _ => (
                     !value.contains(char::is_control),
                     "must not contain a control character",
@@ -85,10 +91,17 @@ impl Secrets {
     /// Generates the secrets that the site needs and that are missing. Returns the lines to append to the file.
     pub fn generate_missing(&mut self, site: &Site) -> String {
         let mut lines = String::new();
-        for name in services::of(site).iter().flat_map(|it| it.secrets(site)) {
+        let mut names = Vec::from_iter(services::of(site).iter().flat_map(|it| it.secrets(site)));
+        names.extend(
+            site.security
+                .iter()
+                .flat_map(|_| authorities::missing(self)),
+        );
+        for name in names {
             self.0.entry(name).or_insert_with_key(|name| {
                 let value = match name.as_str() {
                     backup::KEY_SECRET => backup::key::encode(&random()),
+                    name if authorities::is_one(name) => authorities::generate(),
                     _ => data_encoding::HEXLOWER.encode(&random::<20>()),
                 };
                 lines += &line(name, &value);
@@ -96,6 +109,26 @@ impl Secrets {
             });
         }
         lines
+    }
+
+    /// Adds the operator's certificate of the public APIs, with its key. `files` names where the text is from.
+    pub fn add_api_certificate(&mut self, site: &Site, files: &str, text: &str) -> Result<()> {
+        let help = "give the certificate first, then its intermediate CAs, and its key in the same file or as `api_key`";
+        certificate::with_key(text)
+            .map_err(|why| Problem::input(format!("{files}: {why}"), help))?;
+        let name = site.security.as_ref().and_then(|it| it.api_name.as_deref());
+        let name = name.unwrap_or_default();
+        if !certificate::is_for(text, name) {
+            let message = format!("{files}: the certificate is not valid for `{name}`");
+            return Err(Problem::input(
+                message,
+                "correct `api_name`, or use another certificate",
+            ));
+        }
+        let lines = text.lines().map(str::trim).filter(|it| !it.is_empty());
+        let text = String::from_iter(lines.map(|line| format!("{line}\n")));
+        self.0.insert(security::PUBLIC_SECRET.to_owned(), text);
+        Ok(())
     }
 
     /// Fails if a secret that only the operator knows is missing.
@@ -195,6 +228,24 @@ pub(crate) mod tests {
         assert_eq!(second.get("mariadb.nova"), "ofX");
         assert_eq!(second.get("mariadb.keystone").len(), 40);
         assert!(first.0 == second.0);
+    }
+
+    #[test]
+    fn when_the_signing_ca_is_deleted_the_one_that_clients_trust_takes_over() {
+        let site = Site::parse("site.toml", &crate::blueprint::tests::example()).unwrap();
+        let mut first = Secrets::default();
+        let text = first.generate_missing(&site);
+        let kept = text.lines().filter(|line| !line.contains("tls.ca.1"));
+        let mut second = parse(&Vec::from_iter(kept).join("\n")).unwrap();
+        assert!(
+            second
+                .generate_missing(&site)
+                .starts_with("\"tls.ca.3\" = ")
+        );
+        let [before, after] = [&first, &second].map(authorities::trusted);
+        assert!(authorities::issuer(&second).starts_with(&before[1]));
+        assert!(after.len() == 2 && !after.contains(&before[0]));
+        assert!(parse("\"tls.ca.1\" = 'abc'").is_err());
     }
 
     #[test]

@@ -10,6 +10,7 @@ mod named;
 pub mod activity;
 pub mod backup;
 mod cause;
+pub mod credentials;
 pub mod duration;
 pub mod explanation;
 pub mod failed;

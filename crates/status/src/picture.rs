@@ -13,6 +13,7 @@ use serde::Serialize;
 use super::activity::{self, Pending, Role};
 use super::backup::Backups;
 use super::cause::{Attempts, Cause};
+use super::credentials::Credentials;
 use super::failed::{CallStatus, ExitCode};
 use super::galera::Galera;
 use super::resources::{self, Kind};
@@ -65,6 +66,9 @@ pub struct Picture {
     /// The database's backups, if the cluster makes any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backups: Option<Backups>,
+    /// The certificates and token keys of a site's services.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub credentials: Option<Credentials>,
     /// Tickets, bans and `stop-all-resources`.
     #[serde(flatten)]
     pub controls: Controls,
@@ -274,6 +278,8 @@ impl Picture {
         blocked.splice(0..0, galera.iter().flat_map(|it| it.blocked.clone()));
         let backups = Backups::of(state, local.wall_ms);
         blocked.extend(backups.iter().flat_map(|it| it.blocked.clone()));
+        let credentials = Credentials::of(state, &nodes, local.wall_ms);
+        blocked.extend(credentials.iter().flat_map(|it| it.blocked.clone()));
         Self {
             cluster: state.cluster.clone(),
             at_ms: local.wall_ms,
@@ -288,6 +294,7 @@ impl Picture {
             blocked,
             galera,
             backups,
+            credentials,
             resources,
             failures,
             moves: moves(state, local.wall_ms),
@@ -308,8 +315,14 @@ impl Picture {
     /// A service cannot work. Less redundancy does not count: it can be what the operator has asked for.
     pub fn has_outage(&self) -> bool {
         let problems = self.galera.iter().flat_map(|it| &it.problems);
-        let backups = self.backups.as_ref().map_or(0, |it| it.blocked.len());
-        self.blocked.len() > backups + problems.filter(|it| !it.stops_writes).count()
+        let harmless = self.upkeep().count() + problems.filter(|it| !it.stops_writes).count();
+        self.blocked.len() > harmless
+    }
+
+    /// The problems of backups and renewals, which stop no service yet.
+    pub fn upkeep(&self) -> impl Iterator<Item = &Blocked> {
+        let backups = self.backups.iter().flat_map(|it| &it.blocked);
+        backups.chain(self.credentials.iter().flat_map(|it| &it.blocked))
     }
 
     /// Something needs an operator.

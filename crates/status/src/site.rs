@@ -12,6 +12,9 @@ use crate::resources::is_instance;
 /// The default of `galera-route`'s parameter `socket`.
 const HAPROXY_SOCKET: &str = "/run/haproxy/admin.sock";
 
+/// How the names of a site's sections end that only pass requests on to another.
+const RELAYS: [&str; 2] = ["-decrypt", "-from-peers"];
+
 /// What can be read on a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Sources {
@@ -113,8 +116,9 @@ pub fn back_ends(answer: &str) -> Result<Vec<BackEnd>, String> {
                 .nth(header.iter().position(|it| *it == name)?)
         };
         let server = value("svname").filter(|it| !["FRONTEND", "BACKEND"].contains(it))?;
+        let is_service = |name: &&str| !RELAYS.iter().any(|end| name.ends_with(end));
         Some(BackEnd {
-            service: value("pxname")?.to_owned(),
+            service: value("pxname").filter(is_service)?.to_owned(),
             server: server.to_owned(),
             // A state can go on, as in `UP 1/2` and `MAINT (resolution)`.
             state: match value("status")?.split([' ', '(']).next()? {
@@ -163,7 +167,7 @@ mod tests {
     #[test]
     fn back_ends_are_read_by_the_names_of_the_columns() {
         let answer = "# pxname,svname,scur,status,check_desc\napi,FRONTEND,3,OPEN,\napi,c1,3,UP 1/2,ok\napi,c2,0,DOWN,refused\n\
-                      db,c1,0,MAINT,\napi,BACKEND,3,UP,\n\n";
+                      api-from-peers,c1,0,UP,\ndb,c1,0,MAINT,\napi,BACKEND,3,UP,\n\n";
         let found = Vec::from_iter(
             back_ends(answer)
                 .unwrap()

@@ -26,6 +26,9 @@ pub fn status(picture: &Picture, zone: &TimeZone) -> String {
     if let Some(backups) = &picture.backups {
         out += &format!("\n{}", backups.summary(picture.at_ms));
     }
+    if let Some(credentials) = &picture.credentials {
+        out += &format!("\n{}", credentials.summary(picture.at_ms));
+    }
     failures(&mut out, picture);
     moves(&mut out, picture);
     tickets(&mut out, picture);

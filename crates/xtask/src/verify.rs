@@ -101,6 +101,7 @@ pub fn test(arguments: &Test) -> ExitCode {
     ]);
     mypy.args([
         "crates/e2e/assets/openstack_client.py",
+        "crates/e2e/assets/revoke.py",
         "contrib/salt/_states/quorate.py",
     ]);
     before.count(step("Python types", mypy));

@@ -153,17 +153,14 @@ fn blocked(picture: &Picture, nodes: &[Node], blocked: &Blocked) -> Attention {
     {
         offers.extend(site::switchovers(galera, picture));
     }
-    let is_of_backups = picture
-        .backups
-        .iter()
-        .any(|it| it.blocked.contains(blocked));
+    let is_upkeep = picture.upkeep().any(|it| it == blocked);
     let why = operation::in_words(&blocked.why.replacen(
         &format!("{what}: "),
         "",
         usize::from(what != blocked.what),
     ));
     Attention {
-        health: if is_of_backups || problem.is_some_and(|it| !it.stops_writes) {
+        health: if is_upkeep || problem.is_some_and(|it| !it.stops_writes) {
             Health::Warning
         } else {
             Health::Bad

@@ -27,7 +27,7 @@ pub fn all(
     all.extend(brokers(cluster, picture, readings));
     all.extend(back_ends(cluster, picture, readings));
     all.extend(backups(picture, runs_jobs));
-    all.extend(certificates(local));
+    all.extend(certificates(local, picture));
     for panel in &mut all {
         panel.offers.retain(|it| it.is_possible(picture.has_quorum));
     }
@@ -274,25 +274,38 @@ pub fn certificate(local: &LocalView) -> Option<(Health, String)> {
     })
 }
 
-fn certificates(local: &LocalView) -> Option<Panel> {
-    let (health, text) = certificate(local)?;
-    let end = when::formatted(
-        local.certificate_ends_s?.saturating_mul(1000),
-        &quorate_client::clock::zone(),
-        "%Y-%m-%d",
-    );
-    let row = vec![
-        node(&local.name),
-        plain("cluster links"),
-        plain(end),
-        state(health, text),
-    ];
+fn certificates(local: &LocalView, picture: &Picture) -> Option<Panel> {
+    let zone = quorate_client::clock::zone();
+    let row = |name: &str, purpose: &str, ends_s: i64, (health, text): (Health, String)| {
+        let end = when::formatted(ends_s.saturating_mul(1000), &zone, "%Y-%m-%d");
+        vec![node(name), plain(purpose), plain(end), state(health, text)]
+    };
+    let (ends_s, own) = (local.certificate_ends_s?, certificate(local)?);
+    let mut rows = vec![row(&local.name, "cluster links", ends_s, own)];
+    for (purpose, (name, expiry)) in picture.credentials.iter().flat_map(|it| it.earliest()) {
+        let health = match expiry.is_overdue(picture.at_ms) {
+            true => Health::Warning,
+            false => Health::Good,
+        };
+        rows.push(row(
+            name,
+            purpose,
+            expiry.ends_s,
+            (health, expiry.text(picture.at_ms)),
+        ));
+    }
+    let note = match picture.credentials {
+        None => "Each node reports only its own certificate.",
+        Some(_) => {
+            "For the cluster links, this node's certificate; for each service, the one that expires first."
+        }
+    };
     Some(Panel {
-        note: "Each node reports only its own certificate.".to_owned(),
+        note: note.to_owned(),
         ..Panel::new(
             "Certificates",
             &["Node", "Used for", "Expires", "State"],
-            [row],
+            rows,
         )
     })
 }

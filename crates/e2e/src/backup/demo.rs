@@ -100,8 +100,11 @@ fn compare(result: &mut FaultResult, expected: &str, found: &str) {
 
 /// Calls Keystone's `/v3/auth/tokens`, and returns the headers of a successful response.
 fn keystone(site: &Site<'_>, arguments: &[&str]) -> Result<String, LabError> {
+    site.workstation.render_clients()?;
     let mut curl = site.workstation.command([
         "curl",
+        "--cacert",
+        crate::Workstation::TRUSTED,
         "-fsS",
         "--noproxy",
         "*",
@@ -112,7 +115,7 @@ fn keystone(site: &Site<'_>, arguments: &[&str]) -> Result<String, LabError> {
     ]);
     run(curl
         .args(arguments)
-        .arg(format!("http://{VIRTUAL_ADDRESS}:5000/v3/auth/tokens")))
+        .arg(format!("https://{VIRTUAL_ADDRESS}:5000/v3/auth/tokens")))
 }
 
 fn issue_token(site: &Site<'_>) -> Result<String, LabError> {

@@ -10,6 +10,7 @@ mod quiet;
 mod rabbitmq;
 mod resources;
 mod results;
+mod tls;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -52,6 +53,8 @@ enum What {
     Policy(policy::Policy),
     /// Time and memory of a database backup and a restore, beside the same tools run by hand.
     Backup(crate::backup::bench::Backup),
+    /// The database's transaction rate with and without TLS.
+    Tls(tls::Tls),
 }
 
 /// Outages of the demo's database.
@@ -129,6 +132,7 @@ impl Bench {
             What::Resources(resources) => resources.measure(),
             What::Policy(policy) => policy.measure(),
             What::Backup(backup) => backup.measure(),
+            What::Tls(tls) => tls.measure(),
         };
         match done {
             Ok(()) => ExitCode::SUCCESS,

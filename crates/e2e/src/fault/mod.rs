@@ -2,6 +2,7 @@
 //!
 //! What must come of a fault depends on the service, so each scenario has a table of the faults that it runs.
 
+mod credentials;
 pub(crate) mod data_disk;
 mod drift;
 mod machine;
@@ -296,6 +297,10 @@ faults! {
         |on| data_disk::Trouble::fill(on.other).map(|trouble| on.hold(trouble));
     DataDiskHung "disk-hung" "The writer's data disk hangs":
         |on| data_disk::Trouble::hang(on.other).map(|trouble| on.hold(trouble));
+    CertificatesRenewed "renewal" "Every certificate is renewed":
+        credentials::renew;
+    AuthorityRotated "ca-rotation" "The CA and the token keys are replaced":
+        credentials::rotate;
     PlannedReboot "reboot" "`quorate reboot` of the host with the address":
         manager::reboot_by_command;
     ControllerReboot "clean-reboot" "`systemctl reboot` of the host with the address":

@@ -19,6 +19,8 @@ pub const TIEBREAKER: &str = "tiebreaker";
 /// The clients' account and database.
 const USER: &str = "demo";
 const PASSWORD: &str = "demo";
+/// An account with the same password that may connect to each server directly.
+pub(crate) const OBSERVER: &str = "observer";
 
 /// The table that the client writes to.
 const CLIENT_SCHEMA: &str = "CREATE TABLE IF NOT EXISTS demo.rows_written (n BIGINT UNSIGNED PRIMARY KEY, \

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use quorate_lab::run::run;
-use quorate_lab::{BMC_PASSWORD, Lab, LabError, VIRTUAL_ADDRESS};
+use quorate_lab::{BMC_PASSWORD, LAB_ADDRESS, Lab, LabError, VIRTUAL_ADDRESS};
 
-use super::{CLIENT_SCHEMA, CONTROLLERS, PASSWORD, TIEBREAKER, USER};
+use super::{CLIENT_SCHEMA, CONTROLLERS, OBSERVER, PASSWORD, TIEBREAKER, USER};
 use crate::Workstation;
 use crate::cluster::Quorate;
 use crate::scenario::galera::BANK_SCHEMA;
@@ -26,7 +26,11 @@ impl<'l> Site<'l> {
         let controllers = [lab.host(CONTROLLERS[0])?, lab.host(CONTROLLERS[1])?];
         workstation.blueprint(&controllers, Some(lab.host(TIEBREAKER)?))?;
         workstation.fit_to_lab(detection_ms)?;
-        let text = workstation.read("site.toml")?;
+        workstation.admit_plain_sql()?;
+        // The check for two writers connects to each server's own address.
+        let text = workstation
+            .read("site.toml")?
+            .replace("tls = true\n", "tls = true\nfirewall = false\n");
         let without_services = text.split("[services.").next().unwrap_or_default();
         workstation.write(
             "site.toml",
@@ -46,6 +50,12 @@ impl<'l> Site<'l> {
     /// Runs `quorate up`, and creates the workloads' tables through the virtual address.
     pub fn up(&self) -> Result<(), LabError> {
         self.workstation.changes(&[])?;
+        let observer = format!(
+            "GRANT SELECT ON {USER}.* TO '{OBSERVER}'@'{LAB_ADDRESS}' IDENTIFIED BY '{PASSWORD}'"
+        );
+        self.lab
+            .host(CONTROLLERS[0])?
+            .run(["mariadb", "-e", &observer])?;
         self.sql(&format!("{CLIENT_SCHEMA}; {BANK_SCHEMA}"))
             .map(drop)
     }
@@ -58,10 +68,14 @@ impl<'l> Site<'l> {
     }
 
     /// The cluster that `up` has built, with RabbitMQ stopped.
-    ///
+    pub fn into_cluster(self) -> Result<Quorate<'l>, LabError> {
+        self.stop_brokers()?;
+        Quorate::attach(self.lab, &CONTROLLERS, self.detection_ms)
+    }
+
     /// Every site with Galera has brokers. Here they have no clients, and each of their starts after a fault would take processor time from
     /// all hosts, which share one machine.
-    pub fn into_cluster(self) -> Result<Quorate<'l>, LabError> {
+    pub fn stop_brokers(&self) -> Result<(), LabError> {
         let first = self.lab.host(CONTROLLERS[0])?;
         first.run(["quorate", "--yes", "stop", "cl-rabbitmq-server"])?;
         first.run([
@@ -72,6 +86,6 @@ impl<'l> Site<'l> {
             "--timeout",
             "300s",
         ])?;
-        Quorate::attach(self.lab, &CONTROLLERS, self.detection_ms)
+        Ok(())
     }
 }

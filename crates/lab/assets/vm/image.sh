@@ -9,7 +9,7 @@ PATH=$PATH:/usr/sbin:/sbin
 cd "$1"
 packages="
 	linux-image-amd64 initramfs-tools zstd systemd-sysv libpam-systemd dbus udev kmod apparmor
-	iproute2 iputils-ping iputils-arping netbase procps psmisc less openssh-server
+	iproute2 iputils-ping iputils-arping netbase nftables openssl procps psmisc less openssh-server
 	open-iscsi multipath-tools sg3-utils lvm2 parted drbd-utils
 	mariadb-server resource-agents cluster-glue fence-agents ipmitool sbd"
 

@@ -30,10 +30,11 @@ fn command(supervisor: &Supervisor<'_>) -> Command {
         .into_iter()
         .filter(|it| !it.is_empty()),
     );
+    let user = call.get("arbitrator_user");
     let mut command = Command::new("setpriv");
     command.args([
-        "--reuid=65534",
-        "--regid=65534",
+        &format!("--reuid={user}"),
+        &format!("--regid={user}"),
         "--clear-groups",
         &call.get("arbitrator_binary"),
     ]);

@@ -64,6 +64,11 @@ pub const AGENT: Agent = Agent {
                 "The arbitrator's program.",
             ),
             Parameter(
+                "arbitrator_user",
+                Some("65534"),
+                "The user and group that the arbitrator runs as.",
+            ),
+            Parameter(
                 "arbitrator_group",
                 Some("galera"),
                 "The servers' wsrep_cluster_name.",

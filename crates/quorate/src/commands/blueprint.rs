@@ -49,6 +49,9 @@ pub struct Args {
     /// One or two heartbeat networks, such as 10.0.1.0/24 [default: the hosts' own addresses].
     #[arg(long, value_delimiter = ',', value_name = "NETWORKS")]
     heartbeat: Vec<String>,
+    /// The networks that may reach the database and the brokers, such as that of the compute hosts [default: only the site's hosts].
+    #[arg(long, value_delimiter = ',', value_name = "NETWORKS")]
+    clients: Vec<String>,
     /// The address of each host's BMC; `{node}` is replaced with the host's name.
     #[arg(long, default_value = "{node}-bmc", value_name = "PATTERN")]
     bmc: String,
@@ -98,6 +101,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         hosts,
         address: args.vip,
         networks: args.heartbeat,
+        clients: args.clients,
         bmc_user: args.bmc_user,
         secrets: secrets_path
             .file_name()

@@ -184,6 +184,13 @@ fn site(args: &Args, context: &Context) -> Result {
     }
     let files = SiteFiles::read(&args.files[0], NewSecrets::Discard)?;
     crate::site_check::check(&files, !args.no_host, context)?;
+    let warnings = files.site.security_warnings();
+    warnings.iter().for_each(|it| eprintln!("warning: {it}"));
+    if !warnings.is_empty() {
+        eprintln!(
+            "help: [security] with tls = true and client_networks closes the site; see docs/guides/security.md"
+        );
+    }
     context.say("The site file is valid. `quorate up --plan` compares it with the hosts.");
     Ok(Exit::Done)
 }

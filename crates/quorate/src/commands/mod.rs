@@ -46,6 +46,7 @@ pub mod reboot;
 pub mod recover;
 pub mod remove;
 pub mod render;
+pub mod renew;
 pub mod report;
 pub mod reprobe;
 pub mod restart;
@@ -183,6 +184,8 @@ verbs! {
     Client => client;
     /// Show this node's certificate, or rotate the certificate authority (CA).
     Certificate => certificate;
+    /// Renew the certificates and token keys of this host's services; a site's timer runs this.
+    Renew => renew;
     /// Inject a fault and check that the failover finishes within its budget.
     Drill => drill;
     /// Run a test cluster of simulated hosts on this machine.

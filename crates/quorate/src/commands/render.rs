@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use quorate_client::configure::write_new_private;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
-use quorate_site::{client, render};
+use quorate_site::{client, firewall, render};
 
 use crate::site_files::{NewSecrets, SiteFiles, site_error, unwritable};
 
@@ -16,7 +16,7 @@ use crate::site_files::{NewSecrets, SiteFiles, site_error, unwritable};
 pub struct Args {
     /// The site file.
     site: PathBuf,
-    /// A new or empty directory. It gets a tree for each host, `cluster.crm`, and `owners.txt` with each file's owner and mode.
+    /// A new or empty directory. It gets a tree for each host, `cluster.crm`, `firewall.nft`, and `owners.txt` with each file's owner and mode.
     directory: PathBuf,
     /// Write what compute hosts and other deployment tools need in order to use the site's database and brokers.
     #[arg(long)]
@@ -42,6 +42,11 @@ pub fn run(args: Args, context: &Context) -> Result {
     let mut files = Vec::new();
     if args.client {
         files = client::files(&site, &secrets).map_err(site_error)?;
+        if site.admits_no_clients() {
+            eprintln!(
+                "warning: the site refuses these clients until `client_networks` in [security] names their network"
+            );
+        }
     }
     for host in site.hosts.keys().filter(|_| !args.client) {
         for mut file in render::files(&site, &secrets, host) {
@@ -68,10 +73,14 @@ pub fn run(args: Args, context: &Context) -> Result {
         text.extend(parts.iter().map(|part| part.text.as_str()));
         write(&root.join("cluster.crm"), &text, 0o600)?;
     }
+    let has_ports = !args.client && !firewall::ports(&site).is_empty();
+    if has_ports {
+        write(&root.join("firewall.nft"), &firewall::rules(&site), 0o644)?;
+    }
     write(&root.join("owners.txt"), &owners, 0o644)?;
     context.say(&format!(
         "Wrote {} files to {}. Some contain secrets.",
-        files.len() + 1 + usize::from(!args.client),
+        files.len() + 1 + usize::from(!args.client) + usize::from(has_ports),
         root.display()
     ));
     Ok(Exit::Done)

@@ -9,6 +9,7 @@ use quorate_client::configure::read_backup;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_site::up::{Change, Operator, Options, Progress, up};
+use quorate_site::{Port, firewall};
 use serde_json::json;
 
 use crate::site_check;
@@ -78,12 +79,16 @@ pub fn run(args: Args, context: &Context) -> Result {
     )
     .map_err(site_error)?;
     let seconds = terminal.begun.elapsed().as_secs_f64();
+    let ports = firewall::ports(&files.site);
     if context.json {
         println!(
             "{}",
-            json!({"changes": changes, "is_plan": args.plan, "seconds": seconds})
+            json!({"changes": changes, "ports": ports, "is_plan": args.plan, "seconds": seconds})
         );
         return Ok(Exit::Done);
+    }
+    if args.plan && !ports.is_empty() {
+        println!("{}", port_table(&ports, files.site.has_firewall()));
     }
     let count = match changes.len() {
         0 => "No changes".to_owned(),
@@ -95,6 +100,25 @@ pub fn run(args: Args, context: &Context) -> Result {
         false => println!("{count} in {seconds:.0} s. The site is up."),
     }
     Ok(Exit::Done)
+}
+
+fn port_table(ports: &[Port], has_firewall: bool) -> String {
+    let width = ports.iter().map(|it| it.purpose.len()).max().unwrap_or(0);
+    let line = |it: &Port| {
+        let Port { purpose, from, .. } = it;
+        let port = format!("{}/{}", it.port, it.protocol);
+        let address = it
+            .address
+            .map_or("each host".to_owned(), |it| it.to_string());
+        format!("  {port:>9}  {address:15}  {purpose:width$}  {from}\n")
+    };
+    let head = match has_firewall {
+        true => "Ports, and who may reach them:",
+        false => {
+            "Ports, and who needs to reach them. The site has no firewall; `quorate render` writes the rules for one:"
+        }
+    };
+    format!("\n{head}\n{}", String::from_iter(ports.iter().map(line)))
 }
 
 struct Terminal<'a> {

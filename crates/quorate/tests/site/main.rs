@@ -49,7 +49,7 @@ fn rendered_files_keep_secrets_private_and_check_finds_mistakes_in_them() {
     let good =
         fs::read_to_string(here.join("out/c1/etc/nova/nova.conf.d/50-quorate.conf")).unwrap();
     let bad = good
-        .replace("5672/openstack", "5672/other")
+        .replace("5671/openstack", "5671/other")
         .replace("@10.0.0.100/nova?", "@10.0.0.1/nova?");
     fs::write(here.join("nova.conf"), bad).unwrap();
     let output = quorate(here, "--json check --no-host out/cluster.crm nova.conf");

@@ -3,10 +3,13 @@
 use crate::file::{Kind, Site};
 use crate::secrets::Secrets;
 use crate::services::openstack::files::{databases, settings_file, unit_defaults};
-use crate::services::{keystone, mariadb, nova, rabbitmq};
+use crate::services::{keystone, mariadb, nova, rabbitmq, security};
 use crate::steps::files::File;
 use crate::template::template;
 use crate::{Problem, Result};
+
+/// Where Kolla's Debian and Ubuntu containers have the CAs that they were given.
+const KOLLA_TRUSTED: &str = "/etc/ssl/certs/ca-certificates.crt";
 
 /// The files, with paths relative to one directory.
 pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
@@ -17,6 +20,9 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
     let private = |path: &str, text: &str| File::verbatim(path, text).with_mode(0o600);
     let messaging = rabbitmq::client_settings(site, secrets);
     let mut files = vec![private("messaging.conf", &messaging)];
+    let trusted = security::trusted_file(&security::authorities::trusted(secrets));
+    let trusted = site.security.as_ref().map(|_| trusted);
+    files.extend(trusted.iter().map(|it| File::verbatim("ca.pem", &it.text)));
     let names = site.services.iter().filter(|(_, it)| it.openstack);
     let names = Vec::from_iter(names.map(|(name, _)| name.as_str()));
     for name in &names {
@@ -25,9 +31,13 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
     }
     // A compute host gets no access to a database.
     if site.runs(nova::NAME) {
-        let text = messaging.clone() + &keystone::logins(site, secrets, nova::NAME);
+        let text =
+            messaging.clone() + &keystone::logins(site, secrets, nova::NAME) + &nova::trust(site);
         let defaults = unit_defaults(nova::NAME, "nova-compute");
-        for file in [settings_file(nova::NAME, &text), defaults] {
+        for file in [settings_file(nova::NAME, &text), defaults]
+            .into_iter()
+            .chain(trusted)
+        {
             let path = format!("compute{}", file.path);
             files.push(File { path, ..file });
         }
@@ -42,10 +52,12 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
     let kolla = template!(Options, "kolla.yml", {
         "address": site.virtual_address(),
         "url": rabbitmq::url(site, secrets),
+        "trusted": site.tls().is_offered().then_some(KOLLA_TRUSTED),
         "accounts": Vec::from_iter(deployed.map(account)),
     });
     files.push(private("kolla/quorate.yml", &kolla));
-    files.push(private("kolla/config/global.conf", &messaging));
+    let in_containers = messaging.replace(security::TRUSTED_FILE, KOLLA_TRUSTED);
+    files.push(private("kolla/config/global.conf", &in_containers));
     Ok(files)
 }
 
@@ -53,7 +65,7 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
 mod tests {
     use super::*;
     use crate::blueprint::tests::example;
-    use crate::services::tests::inputs;
+    use crate::services::tests::{inputs, without_pem};
 
     #[test]
     fn a_compute_host_gets_the_brokers_and_no_database() {
@@ -67,7 +79,7 @@ mod tests {
         let shown = files
             .iter()
             .filter(|file| !file.path.starts_with("services/"));
-        let text = shown.map(|file| format!("==== {}\n{}", file.path, file.text));
+        let text = shown.map(|file| format!("==== {}\n{}", file.path, without_pem(&file.text)));
         insta::assert_snapshot!(String::from_iter(text));
     }
 }

@@ -12,11 +12,11 @@ use serde::Deserialize;
 
 use crate::distribution::{self, Distribution};
 use crate::services::shared_disk::Storage;
-use crate::services::{backup, fencing, galera, openstack, rabbitmq};
+use crate::services::{backup, fencing, galera, openstack, rabbitmq, security};
 pub(crate) use source::Source;
 
 /// A validated site file.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Site {
     /// The cluster's name.
@@ -44,6 +44,8 @@ pub struct Site {
     pub(crate) fencing: Option<fencing::Settings>,
     pub(crate) storage: Option<Storage>,
     pub(crate) backup: Option<backup::Settings>,
+    /// How the services are protected.
+    pub security: Option<security::Settings>,
     #[serde(default)]
     pub(crate) mariadb: BTreeMap<String, toml::Value>,
     #[serde(default)]
@@ -81,7 +83,7 @@ fn default_detection_ms() -> u64 {
 }
 
 /// One machine.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Host {
     /// What it runs.
@@ -165,6 +167,24 @@ impl Network {
     pub(crate) fn address(self) -> Ipv4Addr {
         self.address
     }
+
+    /// Its first address and its mask. Without a prefix length it is one address.
+    fn base_and_mask(self) -> (Ipv4Addr, Ipv4Addr) {
+        let mask = Ipv4Addr::from(u32::MAX << (32 - self.prefix.unwrap_or(32)));
+        (self.address & mask, mask)
+    }
+
+    /// As nftables and HAProxy take it.
+    pub(crate) fn exact(self) -> String {
+        let address = self.base_and_mask().0;
+        Self { address, ..self }.to_string()
+    }
+
+    /// As the host of a MariaDB account.
+    pub(crate) fn with_mask(self) -> String {
+        let (base, mask) = self.base_and_mask();
+        format!("{base}/{mask}")
+    }
 }
 
 impl Site {
@@ -183,6 +203,26 @@ impl Site {
                 table.name
             )
         })
+    }
+
+    /// What the site leaves open.
+    pub fn security_warnings(&self) -> Vec<String> {
+        security::warnings(self)
+    }
+
+    /// Whether `up` loads the firewall's rules.
+    pub fn has_firewall(&self) -> bool {
+        self.security.as_ref().is_some_and(|it| it.firewall)
+    }
+
+    /// Whether only the site's own hosts may reach the database and the brokers.
+    pub fn admits_no_clients(&self) -> bool {
+        let networks = self.security.iter().flat_map(|it| &it.client_networks);
+        networks.into_iter().any(Vec::is_empty)
+    }
+
+    pub(crate) fn tls(&self) -> security::Tls {
+        (self.security.as_ref()).map_or(security::Tls::Off, |it| it.tls)
     }
 
     /// The hosts as the cluster's members.
@@ -269,6 +309,18 @@ pub(crate) fn setting_text(value: &toml::Value) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// The seconds of `30m`, `6h` or `7d`.
+pub(crate) fn period_s(text: &str) -> Option<u32> {
+    let units = [('m', 60), ('h', 3600), ('d', 86_400)].into_iter();
+    let mut found = units.filter_map(|(unit, seconds)| Some((text.strip_suffix(unit)?, seconds)));
+    let (number, unit) = found.next()?;
+    number
+        .parse::<u32>()
+        .ok()?
+        .checked_mul(unit)
+        .filter(|it| *it > 0)
 }
 
 #[cfg(test)]

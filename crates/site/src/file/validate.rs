@@ -195,6 +195,28 @@ mod tests {
             ("10.0.2.0/24", "10.0.2.0/33"),
             ("max_connections = 2048", "datadir = \"/srv\""),
             ("max_connections = 2048", "max_connections = [1]"),
+            ("max_connections = 2048", "ssl-cert = \"/a\""),
+            (
+                "max_connections = 2048",
+                "wsrep_provider_options = \"gcache.size\"",
+            ),
+            (
+                "max_connections = 2048",
+                "wsrep-provider-options = \"a.b=1, c.d=2\"",
+            ),
+            (
+                "max_connections = 2048",
+                "wsrep_provider_options = \"evs.suspect_timeout=PT9S\"",
+            ),
+            ("tls = true", "tls = \"yes\""),
+            ("tls = true", "token_key_rotation = \"5m\""),
+            ("tls = true", "api_name = \"10.0.0.100\""),
+            ("tls = true", "api_certificate = \"a.pem\""),
+            (
+                "client_networks = [\"10.0.5.0/24",
+                "client_networks = [\"lan",
+            ),
+            ("\"quorum\"", "\"mirrored\""),
             ("vhost = \"openstack\"", "vhost = \"a\\nb\""),
             ("\"nova_api\"", "\"nova`api\""),
             ("\"nova_api\"", "\"keystone\""),

@@ -91,6 +91,10 @@ is_enabled_and_active() {
     systemctl -q is-enabled "$1" && systemctl -q is-active "$1"
 }
 
+is_unit_off() {
+    ! systemctl -q is-enabled "$1" 2>/dev/null && ! systemctl -q is-active "$1"
+}
+
 has_content() {
     [ -d "$1" ] && [ -n "$(ls -A "$1")" ]
 }

@@ -4,13 +4,35 @@ use std::borrow::Cow;
 
 use serde::Serialize;
 
-/// A TCP port of a service.
+/// A port of a service.
 #[derive(Debug, Clone)]
 pub struct Endpoint {
     pub port: u16,
     /// What it is for, as the manual says it.
     pub purpose: Cow<'static, str>,
     pub reach: Reach,
+    pub is_udp: bool,
+}
+
+/// One of the sockets of an endpoint.
+#[derive(Debug, Clone, Copy)]
+pub struct Place {
+    /// It is at the virtual address, and not at a host's own.
+    pub is_virtual: bool,
+    pub port: u16,
+    pub audience: Audience,
+}
+
+/// Who needs to reach a socket.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Audience {
+    Host,
+    /// The hosts that are not witnesses.
+    Servers,
+    Hosts,
+    /// The hosts, and the clients of the database and the brokers.
+    Clients,
+    Anyone,
 }
 
 /// Who connects to an endpoint.
@@ -41,6 +63,8 @@ pub enum Balancing {
     /// Requests go in turn to the controllers that answer `GET health` at `own_port`.
     Http {
         own_port: u16,
+        /// With TLS, other controllers connect here, and the host's own HAProxy passes the requests on.
+        tls_port: Option<u16>,
         health: String,
         /// Paths to which a POST may be sent twice.
         repeatable: Vec<String>,
@@ -53,18 +77,41 @@ impl Endpoint {
             port,
             purpose: Cow::Borrowed(purpose),
             reach,
+            is_udp: false,
         }
     }
 
-    /// Its ports, each with whether it is at the virtual address or at a host's own.
-    pub fn places(&self) -> Vec<(bool, u16)> {
+    pub fn places(&self) -> Vec<Place> {
+        let place = |is_virtual, port, audience| Place {
+            is_virtual,
+            port,
+            audience,
+        };
+        let (shared, own) = (
+            |who| place(true, self.port, who),
+            |port, who| place(false, port, who),
+        );
         match self.reach {
-            Reach::Balanced(_, Balancing::Http { own_port, .. }) => {
-                vec![(true, self.port), (false, own_port)]
+            Reach::Balanced(
+                _,
+                Balancing::Http {
+                    own_port, tls_port, ..
+                },
+            ) => {
+                let mut all = vec![
+                    shared(Audience::Anyone),
+                    own(tls_port.unwrap_or(own_port), Audience::Servers),
+                ];
+                all.extend(tls_port.map(|_| own(own_port, Audience::Host)));
+                all
             }
-            Reach::Balanced(..) => vec![(true, self.port), (false, self.port)],
-            Reach::Moving => vec![(true, self.port)],
-            _ => vec![(false, self.port)],
+            Reach::Balanced(..) => {
+                vec![shared(Audience::Clients), own(self.port, Audience::Servers)]
+            }
+            Reach::Moving => vec![shared(Audience::Clients)],
+            Reach::Local => vec![own(self.port, Audience::Host)],
+            Reach::Controllers => vec![own(self.port, Audience::Servers)],
+            Reach::Hosts => vec![own(self.port, Audience::Hosts)],
         }
     }
 

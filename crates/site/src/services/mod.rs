@@ -14,11 +14,12 @@ pub mod nova;
 pub mod openstack;
 pub mod placement;
 pub mod rabbitmq;
+pub mod security;
 pub mod shared_disk;
 #[cfg(test)]
 pub mod tests;
 
-pub use endpoint::{Balancing, Endpoint, Reach};
+pub use endpoint::{Audience, Balancing, Endpoint, Reach};
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,6 +41,10 @@ pub static COMPONENTS: [&dyn openstack::Component; 4] = [
 /// A site's services, each after those that it needs.
 pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
     let mut services: Vec<Box<dyn Service>> = vec![Box::new(fencing::Fencing)];
+    if let Some(settings) = &site.security {
+        services.push(Box::new(security::Firewall(settings)));
+        services.push(Box::new(security::Security(settings)));
+    }
     if let Some(settings) = &site.backup {
         services.push(Box::new(backup::Destination(settings)));
     }
@@ -49,6 +54,9 @@ pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
         Kind::ControlPlane => {
             services.push(Box::new(galera::Galera));
             services.push(Box::new(memcached::Memcached));
+            if site.security.is_some() && site.runs(keystone::NAME) {
+                services.push(Box::new(keystone::Revocation));
+            }
             services.push(Box::new(haproxy::Haproxy));
             services.push(Box::new(connections::Connections));
             services.push(Box::new(rabbitmq::Rabbitmq));
@@ -118,6 +126,11 @@ pub trait Service: Sync {
         Vec::new()
     }
 
+    /// The certificate that it needs on a host if the site has TLS.
+    fn certificate(&self, site: &Site, host: &str) -> Option<security::Certificate> {
+        None
+    }
+
     fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File>;
 
     /// Its statements in the cluster configuration.
@@ -130,6 +143,11 @@ pub trait Service: Sync {
 
     /// Finds what would make a later step fail. Nothing has been changed yet.
     fn inspect(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        Ok(())
+    }
+
+    /// The packages and Quorate are in place. The hosts still have their earlier files.
+    fn before_files(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         Ok(())
     }
 
@@ -188,11 +206,11 @@ pub fn validate_together(site: &Site, source: &Source<'_>) -> Result<()> {
         let at = |key| ["services", &name, key];
         for endpoint in service.endpoints(site) {
             for place in endpoint.places() {
-                let other = ports.insert(place, endpoint.purpose.clone());
+                let other = ports.insert((place.is_virtual, place.port), endpoint.purpose.clone());
                 source.require(
                     other.is_none(),
                     &at("apis"),
-                    &format!("port {} is used by both {} and {}", place.1, endpoint.purpose, other.unwrap_or_default()),
+                    &format!("port {} is used by both {} and {}", place.port, endpoint.purpose, other.unwrap_or_default()),
                     "choose another `port`, or another `own_port` for the controllers' own addresses",
                 )?;
             }

@@ -27,7 +27,8 @@ pub fn inputs(text: &str) -> (Site, Secrets) {
     let lines = values
         .iter()
         .map(|(name, value)| crate::secrets::line(name, value));
-    let secrets = crate::secrets::tests::parse(&String::from_iter(lines)).unwrap();
+    let mut secrets = crate::secrets::tests::parse(&String::from_iter(lines)).unwrap();
+    secrets.generate_missing(&site);
     (site, secrets)
 }
 
@@ -38,9 +39,19 @@ pub fn every_fencing_level() -> String {
         .replace("# watchdog = ", "watchdog = ")
 }
 
-pub fn without_backups(text: &str) -> String {
-    let tables = text.split("\n\n").filter(|it| !it.starts_with("[backup]"));
+/// A site file without one table.
+pub fn without(table: &str, text: &str) -> String {
+    let tables = text.split("\n\n").filter(|it| !it.starts_with(table));
     Vec::from_iter(tables).join("\n\n")
+}
+
+/// Certificates and keys are new in every run.
+pub fn without_pem(text: &str) -> String {
+    let is_pem = text.starts_with("-----");
+    String::from_iter(
+        text.split_inclusive('\n')
+            .filter(|line| !is_pem || line.starts_with("-----")),
+    )
 }
 
 /// A service of each kind that a site file can declare.
@@ -66,8 +77,8 @@ apis = [{ unit = "wiki", port = 80, own_port = 8080, health = "/ping" }]
 "#;
 
 /// Together they take every branch of the templates.
-fn examples() -> [(&'static str, String); 12] {
-    let other = example()
+fn examples() -> [(&'static str, String); 16] {
+    let other = without("[security]", &example())
         .replace("\"tiebreaker\"", "\"controller\"")
         .replace("\"quorum\"", "\"mirrored\"")
         .replace("max_connections = 2048", "max-connections = 500")
@@ -75,6 +86,26 @@ fn examples() -> [(&'static str, String); 12] {
     let own_broker = "[rabbitmq]\ninstalled_in = \"/opt/rabbitmq\"";
     [
         ("blueprint", example()),
+        ("no security", without("[security]", &example())),
+        (
+            "security without TLS",
+            example().replace("tls = true", "tls = false"),
+        ),
+        (
+            "optional TLS, public certificate, provider options",
+            example()
+                .replace("tls = true", "tls = \"optional\"")
+                .replace("client_networks", "# client_networks")
+                .replace("# api_", "api_")
+                .replace(
+                    "# wsrep_provider_options = \"",
+                    "wsrep_provider_options = \"gmcast.segment = 1; ",
+                ),
+        ),
+        (
+            "shared disk, no security",
+            without("[security]", &shared_disk_example()),
+        ),
         ("three controllers, mirrored queues", other),
         ("own RabbitMQ", example().replace("[rabbitmq]", own_broker)),
         ("openSUSE", example().replace("debian-12", "opensuse")),
@@ -85,10 +116,10 @@ fn examples() -> [(&'static str, String); 12] {
             "shared disk on openSUSE",
             every_fencing_level().replace("debian-12", "opensuse"),
         ),
-        ("no backups", without_backups(&example())),
+        ("no backups", without("[backup]", &example())),
         (
             "shared disk, no backups",
-            without_backups(&shared_disk_example()),
+            without("[backup]", &shared_disk_example()),
         ),
         (
             "backups with rclone",
@@ -121,7 +152,10 @@ fn every_generated_file_has_a_snapshot() {
                         .map(|it| format!(", restarts {}", it.name)),
                 );
                 let (path, mode, user, group) = (file.path, file.mode, file.user, file.group);
-                (format!("{path} {mode:o} {user}:{group}{units}"), file.text)
+                (
+                    format!("{path} {mode:o} {user}:{group}{units}"),
+                    without_pem(&file.text),
+                )
             });
             let statements = ("statements".to_owned(), service.resources(&site, &secrets));
             for (title, text) in files.chain([statements]) {
@@ -142,23 +176,25 @@ fn every_generated_file_has_a_snapshot() {
 
 #[test]
 fn the_guide_lists_every_port() {
-    let row = |endpoint: &Endpoint| {
-        let from = match endpoint.reach {
-            Reach::Local => "The host itself",
-            Reach::Controllers => "The controllers",
-            Reach::Hosts => "All hosts",
-            Reach::Balanced(_, Balancing::Brokers) => {
-                "Clients, at the virtual address; the controllers, at each host's own"
-            }
-            Reach::Moving => "Clients, at the virtual address",
-            Reach::Balanced(..) => {
-                "Clients, at the virtual address; the controllers, at each controller's own"
-            }
+    let row = |it: &security::firewall::Port| {
+        let at = if it.address.is_some() {
+            "virtual"
+        } else {
+            "own"
         };
-        format!("| {} | {} | {from} |\n", endpoint.port, endpoint.purpose)
+        let from = it
+            .from
+            .replace("c1, c2, t1", "all hosts")
+            .replace("c1, c2", "the controllers");
+        let from = from.replace("10.0.5.0/24", "`client_networks`");
+        format!(
+            "| {}/{} | {at} | {} | {from} |\n",
+            it.port, it.protocol, it.purpose
+        )
     };
-    let rows = String::from_iter(endpoints(&inputs(&example()).0).iter().map(row));
-    let guide = include_str!("../../../../docs/guides/openstack.md");
+    let ports = security::firewall::ports(&inputs(&example()).0);
+    let rows = String::from_iter(ports.iter().map(row));
+    let guide = include_str!("../../../../docs/guides/security.md");
     assert!(
         guide.contains(&(rows.clone() + "\n")),
         "the table must end with:\n{rows}"

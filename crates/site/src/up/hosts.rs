@@ -8,7 +8,7 @@ use quorate_model::NATIVE_AGENTS;
 
 use super::SCRIPTS;
 use crate::file::{Kind, Network, Role, Site};
-use crate::host::{cmd, sh};
+use crate::host::{Script, cmd, sh};
 use crate::steps::restart::Unit;
 use crate::steps::{self, Change, Run, Step, require};
 use crate::{Problem, Result, render, services};
@@ -42,17 +42,25 @@ pub struct Facts {
     pub cluster: Option<String>,
 }
 
-/// The file of the newest agent that the site's resources use on a host. A Quorate that has it has all that they need.
-fn newest_agent(site: &Site, host: &str) -> Option<String> {
-    // `quorate database` came with the same release as `address-drain`, and a witness may run it.
-    let has_backups = site.backup.is_some();
-    let name = match site.kind() {
-        Kind::Cluster => return None,
-        Kind::SharedDisk(_) if !has_backups => "mariadb",
-        _ => "address-drain",
+/// The condition that a host's Quorate has the newest agent and the verbs that the site uses there.
+pub fn is_new_enough(site: &Site, host: &str) -> Script {
+    let is_witness = site.hosts[host].role == Role::Witness;
+    let agent = match site.kind() {
+        Kind::Cluster => None,
+        Kind::SharedDisk(_) => Some("mariadb"),
+        Kind::ControlPlane => Some("address-drain"),
     };
-    let is_needed = has_backups || site.hosts[host].role != Role::Witness;
-    is_needed.then(|| format!("{AGENT_DIRECTORY}/{name}"))
+    let file = match agent.filter(|_| !is_witness) {
+        Some(name) => format!("{AGENT_DIRECTORY}/{name}"),
+        None => PROGRAM.to_owned(),
+    };
+    let backups = site.backup.as_ref().map(|_| "database");
+    let renewal = site
+        .security
+        .as_ref()
+        .filter(|_| !is_witness)
+        .map(|_| "renew");
+    sh!(has_quorate_with, PROGRAM, file, backups, renewal)
 }
 
 pub fn daemon() -> Unit {
@@ -72,12 +80,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
     if own.role.has_broker() {
         to_resolve.extend(site.brokers());
     }
-    let script = sh!(
-        describe_host,
-        PROGRAM,
-        newest_agent(site, host).unwrap_or_default(),
-        to_resolve
-    );
+    let script = sh!(describe_host, PROGRAM, to_resolve);
     let output = run
         .sh(host, &script)
         .map_err(|problem| match problem.help.is_empty() {
@@ -94,7 +97,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
         false => Ok(()),
     };
     let table = site.distribution();
-    let lacks_agents = newest_agent(site, host).is_some() && first("agents").is_empty();
+    let is_lacking = !run.holds(host, &is_new_enough(site, host))?;
     refuse(
         first("user") != "0",
         "the remote user is not root".into(),
@@ -111,12 +114,12 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
         "set `distribution` in the site file",
     )?;
     refuse(
-        (first("program").is_empty() || lacks_agents) && first("machine") != std::env::consts::ARCH,
+        is_lacking && first("machine") != std::env::consts::ARCH,
         format!("this executable cannot run on {}", first("machine")),
         "install Quorate's package on the host",
     )?;
     refuse(
-        lacks_agents && !first("packaged").is_empty(),
+        is_lacking && !first("packaged").is_empty(),
         format!("the installed Quorate is too old, or lacks its agents in {AGENT_DIRECTORY}"),
         "install the current package on the host",
     )?;
@@ -264,8 +267,7 @@ pub fn upload_program(run: &Run<'_>, host: &str, executable: &Path, path: &str) 
 /// Copies the running executable to a host that has no Quorate, or an earlier copy that is too old for the site. A package is never replaced.
 pub fn program(run: &Run<'_>, host: &str, executable: &Path) -> Result<()> {
     let step = Step::new(host, "quorate").hint("install Quorate's package on the host");
-    let agent = newest_agent(run.site, host).unwrap_or_else(|| PROGRAM.to_owned());
-    let is_installed = || run.holds(host, &cmd!["test", "-x", PROGRAM, "-a", "-x", agent]);
+    let is_installed = || run.holds(host, &is_new_enough(run.site, host));
     run.ensure(
         &step,
         || {

@@ -19,7 +19,7 @@ use crate::host::{Access, Connected, Remote, cmd};
 use crate::render::{self, Part};
 use crate::secrets::Secrets;
 use crate::services::shared_disk::Storage;
-use crate::services::{self, Service};
+use crate::services::{self, Service, security};
 use crate::steps::{Run, Step, configuration, restart};
 use crate::{Problem, Result};
 
@@ -73,6 +73,17 @@ pub fn up(
             "with [storage], run `quorate up` and then `quorate database restore` on the active server",
         ));
     }
+    round(site, secrets, own_configuration, options, operator)
+}
+
+/// Runs all steps once. The move of a running site to TLS takes a second round.
+fn round(
+    site: &Site,
+    secrets: &Secrets,
+    own_configuration: Option<&str>,
+    options: &Options,
+    operator: &dyn Operator,
+) -> Result<Vec<Change>> {
     let remote = Remote::new(options.access.clone())?;
     let connected = Connected { site, remote };
     let mut run = Run::new(site, secrets, &connected, operator);
@@ -80,7 +91,12 @@ pub fn up(
     run.restores = options.restore.as_deref();
     let all = site.all_hosts();
     let parts = render::parts(site, secrets, own_configuration);
-    let facts = run.each(&all, |host| hosts::inspect(&run, host, options.adopts))?;
+    let inspect = || run.each(&all, |host| hosts::inspect(&run, host, options.adopts));
+    let (mut facts, mut changes) = (inspect()?, Vec::new());
+    if let Some(first) = security::first_round(&run)? {
+        changes = round(&first, secrets, own_configuration, options, operator)?;
+        facts = inspect()?;
+    }
     let lead = members::lead(&run, &facts)?;
     let subject = preflight::Subject {
         parts: &parts,
@@ -105,7 +121,8 @@ pub fn up(
             run.execute(host, &flush)
         })
     })?;
-    Ok(run.into_changes())
+    changes.extend(run.into_changes());
+    Ok(changes)
 }
 
 /// Runs one step of every service.
@@ -122,6 +139,7 @@ fn prepare(
     subject: &preflight::Subject<'_>,
     expected: &adopt::Expected<'_>,
 ) -> Result<()> {
+    security::inspect_removal(run)?;
     each_service(run, |service| service.inspect(run, lead))?;
     if options.adopts {
         adopt::inspect(run, lead, facts, expected)?;
@@ -131,9 +149,10 @@ fn prepare(
         hosts::packages(run, host)?;
         hosts::users(run, host)?;
         hosts::program(run, host, &options.program)?;
-        hosts::autostart(run, host)?;
-        hosts::files(run, host)
+        hosts::autostart(run, host)
     })?;
+    each_service(run, |service| service.before_files(run, lead))?;
+    run.each(&run.site.all_hosts(), |host| hosts::files(run, host))?;
     if !is_checked && !run.is_plan {
         preflight::check(run, lead, facts, subject)?;
     }

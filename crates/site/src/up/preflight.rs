@@ -54,8 +54,8 @@ pub fn check(run: &Run<'_>, lead: &str, facts: &[Facts], subject: &Subject<'_>) 
         let missing = run.each(&servers, |host| hosts::missing_packages(run, host))?;
         let has_packages = missing.iter().all(Vec::is_empty);
         let needs_agents = subject.own.is_some_and(|own| own.contains("ocf:quorate:"));
-        let has_agents = !needs_agents || run.holds(lead, &cmd!["test", "-x", PROGRAM])?;
-        is_complete.set(has_packages && has_agents);
+        let is_current = run.holds(lead, &hosts::is_new_enough(run.site, lead))?;
+        is_complete.set(has_packages && (is_current || !needs_agents));
         let errors = run
             .each(&servers, |host| lend_program(run, host, subject))
             .and_then(|_| new_errors(run, lead, &servers, &live, &wanted));
@@ -66,8 +66,9 @@ pub fn check(run: &Run<'_>, lead: &str, facts: &[Facts], subject: &Subject<'_>) 
             let is_own = own
                 .find(error["subject"].as_str().unwrap_or_default())
                 .is_some();
-            // `inspect` has dealt with Pacemaker.
+            // `inspect` has dealt with Pacemaker. A Quorate that is too old is about to be replaced, with its agents.
             code != Some(Code::OtherManager)
+                && (code != Some(Code::UnknownParameter) || is_current || is_own)
                 && (code.is_none_or(|code| !ABOUT_HOSTS.contains(&code))
                     || is_own && is_complete.get())
         };

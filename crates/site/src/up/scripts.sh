@@ -1,6 +1,6 @@
 # shellcheck shell=dash
 
-# describe_host PROGRAM AGENT NAME...: prints one fact a line, with the addresses of each NAME.
+# describe_host PROGRAM NAME...: prints one fact a line, with the addresses of each NAME.
 describe_host() {
     local name unit
     # shellcheck source=/dev/null
@@ -9,10 +9,8 @@ describe_host() {
     echo "user $(id -u)"
     echo "machine $(uname -m)"
     [ ! -d /run/systemd/system ] || echo systemd yes
-    [ ! -x "$1" ] || echo program yes
-    [ ! -x "$2" ] || echo agents yes
     ! is_packaged "$1" || echo packaged yes
-    shift 2
+    shift
     if command -v ip >/dev/null; then
         ip -o address | awk '{ print "interface", $4 }'
     else
@@ -23,6 +21,14 @@ describe_host() {
         if systemctl -q is-active $unit || systemctl -q is-enabled $unit 2>/dev/null; then echo manager $unit; fi
     done
     sed -n 's/^cluster *= *"\(.*\)".*/cluster \1/p' /etc/quorate/node.toml 2>/dev/null || true
+}
+
+# has_quorate_with PROGRAM FILE VERB...
+has_quorate_with() {
+    local program="$1" verb
+    [ -x "$1" ] && [ -x "$2" ] || return 1
+    shift 2
+    for verb; do "$program" "$verb" --help || return 1; done
 }
 
 missing_packages() {

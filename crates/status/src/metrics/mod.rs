@@ -1,6 +1,7 @@
 //! The cluster's state in Prometheus' text format.
 
 mod backup;
+mod credentials;
 mod own;
 mod pacemaker;
 mod site;
@@ -27,6 +28,9 @@ pub fn text(current: Option<(&ClusterState, &LocalView)>, readings: &Readings) -
         own::write(&mut page, &report, local);
         if let Some(backups) = &report.picture.backups {
             backup::write(&mut page, backups);
+        }
+        if let Some(credentials) = &report.picture.credentials {
+            credentials::write(&mut page, credentials);
         }
         site::write(&mut page, &report.picture.galera, readings);
         pacemaker::write(&mut page, &report);

@@ -122,6 +122,7 @@ impl Bank {
         let thread = std::thread::spawn(move || {
             let servers = servers.map(|address| Target {
                 address,
+                user: crate::galera::OBSERVER.to_owned(),
                 ..target.clone()
             });
             let work = move || {

@@ -2,7 +2,6 @@
 
 use std::fs::{self, File};
 
-use quorate_lab::run::run;
 use quorate_lab::{IoContext, LabError, SHARED_DIRECTORY};
 
 use super::load::{PYTHON, Process};
@@ -35,8 +34,8 @@ pub fn add_services(workstation: &Workstation) -> Result<(), LabError> {
 
 /// Starts it with the settings of `quorate render --client`. Its log is `compute.log`.
 pub fn start(workstation: &Workstation) -> Result<Process, LabError> {
-    let _ = fs::remove_dir_all(workstation.path("client"));
-    run(&mut workstation.quorate(&["render", "site.toml", "client", "--client"]))?;
+    workstation.render_clients()?;
+    let settings = workstation.read("client/compute/etc/nova/nova.conf.d/50-quorate.conf")?;
     let (state, log) = (workstation.path("compute"), workstation.path("compute.log"));
     fs::create_dir_all(&state).io("cannot create", &state)?;
     let own = format!(
@@ -44,10 +43,9 @@ pub fn start(workstation: &Workstation) -> Result<Process, LabError> {
          [oslo_concurrency]\nlock_path = {0}\n[vnc]\nenabled = false\n",
         state.display()
     );
-    workstation.write("compute.conf", &own)?;
+    workstation.write("compute.conf", &(own + &workstation.with_own_ca(&settings)))?;
     let mut command = workstation.command([PYTHON, "-c", PROGRAM]);
     command.args(["--config-file", "compute.conf"]);
-    command.args(["--config-dir", "client/compute/etc/nova/nova.conf.d"]);
     command.env("no_proxy", "*");
     let log = File::create(&log).io("cannot create", &log)?;
     command.stdout(log.try_clone().io("cannot use", "the log")?);

@@ -124,7 +124,8 @@ impl Load {
         controller: &Host,
         has_compute: bool,
     ) -> Result<Self, LabError> {
-        workstation.write("client.conf", &controller.run(["cat", SETTINGS])?)?;
+        let settings = controller.run(["cat", SETTINGS])?;
+        workstation.write("client.conf", &workstation.with_own_ca(&settings))?;
         let mut command = workstation.command([PYTHON, "-c", PROGRAM, "client.conf"]);
         command
             .env("OS_PASSWORD", workstation.secret("keystone.admin")?)

@@ -1,5 +1,6 @@
 //! An OpenStack control plane that `quorate up` has built, under real clients.
 
+mod closed;
 mod compute;
 mod load;
 mod plan;
@@ -24,6 +25,9 @@ pub const HOSTS: [&str; 3] = ["c1", "c2", "t1"];
 /// The controller whose database has a disk of its own.
 const WITH_DATA_DISK: usize = 1;
 
+/// The public APIs.
+const API_PORTS: [&str; 5] = ["5000", "8774", "8778", "9292", "9696"];
+
 /// How long the site may take to recover fully.
 const RECOVERY: Duration = Duration::from_secs(420);
 
@@ -42,6 +46,8 @@ struct OpenStackScenario<'a> {
     up_figures: Map<String, Value>,
     /// There must be none.
     second_up_changes: Vec<Value>,
+    /// Present if the site requires TLS.
+    capture: Option<closed::Capture>,
 }
 
 impl Scenario for OpenStackScenario<'_> {
@@ -106,6 +112,9 @@ impl Scenario for OpenStackScenario<'_> {
         );
         let expected = match is_planned {
             true => Expected::new(Expectation::Moves, fenced::NONE),
+            false if changes_credentials(step.fault) => {
+                Expected::new(Expectation::Stays, fenced::NONE)
+            }
             false => Expected::new(Expectation::Returns, fenced::ANY),
         };
         Ok(Aim::new(active, other, expected))
@@ -115,6 +124,14 @@ impl Scenario for OpenStackScenario<'_> {
         match round.step.fault {
             Fault::DataDiskFull => self.expect_takeover(&round.other, "galera-disk-full")?,
             Fault::DataDiskHung => self.expect_takeover(&round.other, "galera-disk-hung")?,
+            Fault::FilesLost => self.wait("the state transfer", || {
+                let has_data = round.other.run([
+                    "mariadb",
+                    "-e",
+                    "DO (SELECT COUNT(*) FROM nova_api.key_pairs)",
+                ]);
+                has_data.map(drop).map_err(|error| error.to_string())
+            })?,
             Fault::ReloadSwitchover => expect_no_sessions(&round.other)?,
             Fault::ControllerStandby => {
                 let settle = [
@@ -182,6 +199,11 @@ impl Scenario for OpenStackScenario<'_> {
             ("errors_after_s", each(|it| json!(it.error_after_s))),
             ("servers", json!(servers)),
         ]);
+        let has_failed = seen.values().any(|it| !it.errors.is_empty());
+        round.require(
+            !(has_failed && changes_credentials(round.step.fault)),
+            "a request failed",
+        );
         let mut lines = describe(&seen);
         if !servers.is_empty() {
             let count = |outcome: &str| servers.get(outcome).unwrap_or(&0);
@@ -209,6 +231,15 @@ impl Scenario for OpenStackScenario<'_> {
     }
 
     fn conclude(&self) -> Result<(), LabError> {
+        if let Some(capture) = &self.capture {
+            capture.check(self.lab, &self.workstation)?;
+            let refused = closed::expect_stranger_refused(self.lab, &self.workstation, &API_PORTS)?;
+            closed::expect_credentials_needed(self.lab, &self.workstation)?;
+            closed::expect_revocation(self.lab)?;
+            eprintln!(
+                "no secret, token or row crossed the networks in clear text, and {refused} ports refused a stranger"
+            );
+        }
         match self.second_up_changes.as_slice() {
             [] => Ok(()),
             changes => Err(failure(format!(
@@ -216,6 +247,10 @@ impl Scenario for OpenStackScenario<'_> {
             ))),
         }
     }
+}
+
+fn changes_credentials(fault: Fault) -> bool {
+    matches!(fault, Fault::CertificatesRenewed | Fault::AuthorityRotated)
 }
 
 /// The longest waits in one line, and a line for each probe with failed attempts.
@@ -308,7 +343,8 @@ impl OpenStackScenario<'_> {
                      curl -fsS -m 5 http://{own}:$port/; done"
                 ),
             };
-            let script = format!("set -e; ss -Hltn 'sport = :5672' | grep -q .; {check}");
+            let script =
+                format!("set -e; ss -Hltn 'src {own}:5671 or src {own}:5672' | grep -q .; {check}");
             host.shell(&script).map_err(|error| error.to_string())?;
         }
         Ok(())

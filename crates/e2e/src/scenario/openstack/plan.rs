@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use quorate_lab::{Host, LabError, LabOptions, VIRTUAL_ADDRESS};
 use serde_json::{Map, Value, json};
 
+use super::closed::Capture;
 use super::load::Load;
 use super::{HOSTS, OpenStackScenario, WITH_DATA_DISK, compute};
 use crate::cluster::Quorate;
@@ -28,6 +29,9 @@ pub(super) const FAULTS: &[Fault] = &[
     Fault::ReloadSwitchover,
     Fault::DataDiskFull,
     Fault::DataDiskHung,
+    Fault::FilesLost,
+    Fault::CertificatesRenewed,
+    Fault::AuthorityRotated,
     Fault::ControllerStandby,
     Fault::PlannedReboot,
     Fault::ControllerReboot,
@@ -72,7 +76,10 @@ fn up(
 ) -> Result<(Map<String, Value>, Vec<Value>), LabError> {
     (context.say)("quorate up site.toml");
     let begun = Instant::now();
-    let status = workstation.up(&[]).stdout(std::io::stderr()).status();
+    let status = workstation
+        .up(&["--yes"])
+        .stdout(std::io::stderr())
+        .status();
     if !status.is_ok_and(|status| status.success()) {
         return Err(failure("`quorate up` failed"));
     }
@@ -134,6 +141,15 @@ impl Plan for OpenStackPlan {
         if !workstation.path("site.toml").exists() {
             self.write_site(context, &workstation)?;
         }
+        let site = workstation.read("site.toml")?;
+        if site.contains("[security]") {
+            workstation.render_clients()?;
+        }
+        // An update may begin without TLS.
+        let is_closed = site.contains("\ntls = true");
+        let mut capture = (is_closed && !self.updates)
+            .then(|| Capture::start(&workstation))
+            .transpose()?;
         let (up_figures, second_up_changes) =
             match is_running && lab.hosts()[0].runs("nova-conductor") {
                 false => up(context, &workstation)?,
@@ -154,6 +170,9 @@ impl Plan for OpenStackPlan {
                     result
                 }
             };
+        if is_closed && capture.is_none() {
+            capture = Some(Capture::start(&workstation)?);
+        }
         let compute = start_compute()?;
         let mut scenario = OpenStackScenario {
             lab,
@@ -166,6 +185,7 @@ impl Plan for OpenStackPlan {
             servers_before: BTreeMap::new(),
             up_figures,
             second_up_changes,
+            capture,
         };
         scenario.wait_served()?;
         say(

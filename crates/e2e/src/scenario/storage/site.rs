@@ -68,6 +68,8 @@ impl<'a> Site<'a> {
             workstation.edit("site.toml", old, new)?;
         }
         workstation.remove_backups()?;
+        workstation.admit_clients()?;
+        workstation.admit_plain_sql()?;
         let text = workstation.read("site.toml")?;
         Ok(Self {
             lab,

@@ -83,6 +83,7 @@ fn sql(
     let mut client = workstation.command([
         "mysql",
         "--no-defaults",
+        "--ssl",
         "-N",
         "-h",
         VIRTUAL_ADDRESS,
@@ -196,7 +197,8 @@ fn a_running_site_takes_new_settings_and_controllers_and_keeps_its_data() {
     };
     query("CREATE TABLE test (id INT PRIMARY KEY AUTO_INCREMENT)");
     let publish = format!(
-        "import pika; c = pika.BlockingConnection(pika.URLParameters('amqp://openstack:{}@{}/openstack')).channel()
+        "import pika, ssl; p = pika.URLParameters('amqps://openstack:{}@{}/openstack')
+p.ssl_options = pika.SSLOptions(ssl.create_default_context(cafile='/etc/ssl/quorate/ca.pem'), p.host); c = pika.BlockingConnection(p).channel()
 c.queue_declare('kept', durable=True, arguments={{'x-queue-type': 'quorum'}}); c.confirm_delivery(); c.basic_publish('', 'kept', 'x')",
         secret("rabbitmq.password"),
         host("c1").address(Link::Service)
@@ -275,7 +277,10 @@ c.queue_declare('kept', durable=True, arguments={{'x-queue-type': 'quorum'}}); c
         ["rabbit@c1", "rabbit@c3", "rabbit@c4", "rabbit@t1"].into()
     );
     assert_eq!(queues[0]["messages"], 1);
-    let keys = |host: &Host| host.shell("cat /etc/keystone/fernet-keys/*").unwrap();
+    let keys = |host: &Host| {
+        host.shell("quorate renew >/dev/null; sort -u /etc/keystone/fernet-keys/*")
+            .unwrap()
+    };
     assert_eq!(keys(newest), keys(host("c1")));
 }
 
@@ -291,6 +296,7 @@ fn mirrored_queues_get_their_agent_and_policy() {
     workstation
         .edit("site.toml", "\"quorum\"", "\"mirrored\"")
         .unwrap();
+    workstation.remove_table("[security]").unwrap();
     up(&workstation, &[]);
     let list = "rabbitmqctl -q --formatter json list_queues -p openstack name policy slave_pids";
     let queues: Value = serde_json::from_str(&lab.hosts()[0].shell(list).unwrap()).unwrap();

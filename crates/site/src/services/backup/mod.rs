@@ -9,7 +9,7 @@ use serde_json::json;
 pub use settings::Settings;
 
 use super::mariadb::{self, ERROR_LOG};
-use super::{Endpoint, Reach, Service, galera};
+use super::{Endpoint, Reach, Service, galera, keystone, security};
 use crate::Result;
 use crate::distribution::Family;
 use crate::file::{Kind, Role, Site, Source, setting_text};
@@ -44,13 +44,13 @@ const GUARD: &str = "quorate-backup-guard";
 const STORE: &str = "quorate-backup-store";
 
 const STORE_PORT: Endpoint = Endpoint::new(
-    5408,
+    5410,
     "Backups, on the host with the directory",
     Reach::Controllers,
 );
 
 /// What a lost site needs beside the database, the site file and the secrets file.
-const KEYSTONE_KEYS: [&str; 2] = ["/etc/keystone/fernet-keys", "/etc/keystone/credential-keys"];
+const KEYSTONE_KEYS: [&str; 2] = keystone::KEY_DIRECTORIES;
 const CLUSTER_CA: [&str; 2] = ["/var/lib/quorate/ca.pem", "/var/lib/quorate/ca.key"];
 const BROKER_EXPORT: &str = "rabbitmq-definitions.json";
 const CLUSTER_EXPORT: &str = "cluster.crm";
@@ -277,6 +277,10 @@ impl Backup<'_> {
         let runs_nova = super::openstack::all(site)
             .into_iter()
             .any(|it| it.own_part() == Some("nova"));
+        let site_ca: &[_] = match site.tls().is_offered() {
+            true => &[security::TRUSTED_FILE, security::ISSUER_FILE],
+            false => &[],
+        };
         template!(Toml, "backup.toml", {
             "key_file": KEY_FILE,
             "work_directory": settings.work_directory,
@@ -293,7 +297,7 @@ impl Backup<'_> {
                 ("test_every_s", settings.test_every_s().unwrap_or_default()),
                 ("retention_s", settings.retention_s().unwrap_or_default()),
             ],
-            "paths": ([CLUSTER_CA, KEYSTONE_KEYS].concat()),
+            "paths": ([&CLUSTER_CA[..], &KEYSTONE_KEYS, site_ca].concat()),
             "exports": exports,
             "housekeeping": Vec::from_iter(runs_nova.then_some(("nova", ["sh", "-c", ARCHIVE_NOVA]))),
         })

@@ -11,10 +11,6 @@ start_backup_unit() {
     unmark "$2"
 }
 
-is_backup_unit_off() {
-    ! systemctl -q is-enabled "$1" && ! systemctl -q is-active "$1"
-}
-
 # explain_backup_error COMMAND...: after a failure, lists the backups again for a message in plain text.
 explain_backup_error() {
     local output

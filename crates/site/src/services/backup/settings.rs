@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use crate::Result;
-use crate::file::{Kind, Role, Site, Source};
+use crate::file::{Kind, Role, Site, Source, period_s};
 use crate::services::mariadb;
 
 const DAY_S: u32 = 86_400;
@@ -28,7 +28,7 @@ const FORBIDDEN: [&str; 13] = [
 ];
 
 /// The `[backup]` table.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Settings {
     /// A directory, or `NAME:PATH` for rclone.
@@ -57,18 +57,6 @@ impl Default for Settings {
     }
 }
 
-/// The seconds of `30m`, `6h` or `7d`.
-fn seconds(text: &str) -> Option<u32> {
-    let units = [('m', 60), ('h', 3600), ('d', DAY_S)].into_iter();
-    let mut found = units.filter_map(|(unit, seconds)| Some((text.strip_suffix(unit)?, seconds)));
-    let (number, unit) = found.next()?;
-    number
-        .parse::<u32>()
-        .ok()?
-        .checked_mul(unit)
-        .filter(|it| *it > 0)
-}
-
 fn is_directory(path: &str) -> bool {
     let is_part = |part: &str| !["", ".", ".."].contains(&part);
     let parts = path
@@ -81,7 +69,7 @@ impl Settings {
     /// The period of base backups, and their time within it.
     pub fn schedule_s(&self) -> Option<(u32, u32)> {
         let Some((hour, minute)) = self.schedule.split_once(':') else {
-            return Some((seconds(&self.schedule)?, 0));
+            return Some((period_s(&self.schedule)?, 0));
         };
         let (hour, minute): (u32, u32) = (hour.parse().ok()?, minute.parse().ok()?);
         (hour < 24 && minute < 60).then(|| (DAY_S, hour * 3600 + minute * 60))
@@ -89,11 +77,11 @@ impl Settings {
 
     /// The period of restore tests; 0 for none.
     pub fn test_every_s(&self) -> Option<u32> {
-        seconds(&self.test_schedule).or((self.test_schedule == "never").then_some(0))
+        period_s(&self.test_schedule).or((self.test_schedule == "never").then_some(0))
     }
 
     pub fn retention_s(&self) -> Option<u32> {
-        seconds(&self.retention)
+        period_s(&self.retention)
     }
 
     /// The name of the remote, if the destination is one.

@@ -84,7 +84,7 @@ pub fn host_services(run: &Run<'_>, settings: Option<&Settings>) -> Result<()> {
                 )?;
             } else if run.holds(host, &cmd!["systemctl", "-q", "is-enabled", name])? {
                 let stop = cmd!["systemctl", "-q", "disable", "--now", name];
-                run.ensure_that(&step, &sh!(is_backup_unit_off, name), "stop it", &stop)?;
+                run.ensure_that(&step, &cmd!["is_unit_off", name], "stop it", &stop)?;
             }
         }
         Ok(())
@@ -209,7 +209,7 @@ mod tests {
     use crate::blueprint::tests::example;
     use crate::host::scripted::Scripted;
     use crate::services::backup::{key, remove};
-    use crate::services::tests::{inputs, without_backups};
+    use crate::services::tests::{inputs, without};
 
     #[test]
     fn a_secret_that_has_none_of_the_keys_in_use_is_refused() {
@@ -246,7 +246,10 @@ mod tests {
 
     #[test]
     fn a_site_that_never_had_backups_is_not_touched() {
-        let (inputs, hosts) = (inputs(&without_backups(&example())), Scripted::default());
+        let (inputs, hosts) = (
+            inputs(&without("[backup]", &example())),
+            Scripted::default(),
+        );
         remove(&hosts.run(&inputs), "c1").unwrap();
         assert!(hosts.calls("systemctl").is_empty() && hosts.calls("quorate ").is_empty());
     }

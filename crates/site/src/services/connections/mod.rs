@@ -12,11 +12,7 @@ use crate::steps::restart::Unit;
 use crate::template::template;
 
 const UNIT: &str = "quorate-connections";
-const TRACKER: Endpoint = Endpoint::new(
-    5409,
-    "The list of clients' connections (UDP)",
-    Reach::Controllers,
-);
+const PORT: u16 = 5409;
 
 pub struct Connections;
 
@@ -34,7 +30,10 @@ impl Service for Connections {
     }
 
     fn endpoints(&self, _: &Site) -> Vec<Endpoint> {
-        vec![TRACKER]
+        let mut tracker =
+            Endpoint::new(PORT, "The list of clients' connections", Reach::Controllers);
+        tracker.is_udp = true;
+        vec![tracker]
     }
 
     fn files(&self, site: &Site, _: &Secrets, host: &str) -> Vec<File> {
@@ -47,7 +46,7 @@ impl Service for Connections {
             "address": site.virtual_address(),
             "own": site.address_of(host),
             "peers": peers,
-            "port": TRACKER.port,
+            "port": PORT,
         });
         vec![File::unit(Unit::systemd(UNIT), &text)]
     }
@@ -75,6 +74,6 @@ fn controllers(site: &Site) -> Vec<Ipv4Addr> {
 }
 
 /// Lines for a unit's `[Service]` section. With them, each stop first sends new clients elsewhere, and waits `wait_s` for the others.
-pub fn drain_before_stop(address: Ipv4Addr, port: u16, wait_s: u32) -> String {
-    template!(Systemd, "drain.service", {"address": address, "port": port, "wait_s": wait_s})
+pub fn drain_before_stop(address: Ipv4Addr, ports: &[u16], wait_s: u32) -> String {
+    template!(Systemd, "drain.service", {"address": address, "ports": ports, "wait_s": wait_s})
 }

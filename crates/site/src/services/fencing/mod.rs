@@ -21,7 +21,7 @@ use crate::{Problem, Result};
 const PASSWORDS: &str = "/etc/quorate/bmc";
 
 /// The `[fencing]` table.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Settings {
     pub agent: String,

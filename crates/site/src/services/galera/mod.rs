@@ -1,5 +1,6 @@
 //! MariaDB with Galera, its arbitrator and its health check.
 
+mod provider;
 mod steps;
 
 use std::collections::BTreeMap;
@@ -7,10 +8,12 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::json;
 
+pub use provider::OPTION as PROVIDER_OPTIONS;
 pub use steps::{BOOTSTRAPPING, PREPARED};
 
 use super::mariadb::accounts::{self, Passwords};
 use super::mariadb::{self, CHECK_USER, ERROR_LOG};
+use super::security::Certificate;
 use super::{Balancing, Endpoint, Reach, Service, unit_clone};
 use crate::Result;
 use crate::distribution::Family;
@@ -28,6 +31,9 @@ pub const WRITER: &str = "galera-writer";
 const CHECK_UNIT: &str = "galera-python-clustercheck";
 /// The unit that comes with the arbitrator's package.
 const ARBITRATOR_UNIT: &str = "garb";
+/// With TLS, the arbitrator runs as this user, so that no other process can read its key.
+const ARBITRATOR_USER: &str = "quorate-arbitrator";
+const ARBITRATOR_CERTIFICATE: &str = "arbitrator";
 pub const DATA_DIRECTORY: &str = "/var/lib/mysql";
 
 const REPLICATION: Endpoint = Endpoint::new(4567, "Galera's replication", Reach::Hosts);
@@ -55,7 +61,7 @@ const DEFAULTS: [(&str, &str); 4] = [
 ];
 
 /// The `[galera]` table: parameters of `ocf:quorate:galera`.
-#[derive(Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Settings {
     commit_timeout_s: Option<u32>,
@@ -99,7 +105,8 @@ impl Service for Galera {
     }
 
     fn validate(&self, site: &Site, source: &Source<'_>) -> Result<()> {
-        mariadb::validate(site, source)
+        mariadb::validate(site, source)?;
+        provider::validate(site, source)
     }
 
     fn secrets(&self, site: &Site) -> Vec<String> {
@@ -115,8 +122,24 @@ impl Service for Galera {
         }
     }
 
-    fn users(&self, _: &Site, role: Role) -> Vec<(&'static str, &'static str)> {
-        Vec::from_iter((role == Role::Controller).then_some((CHECK_USER, "/nonexistent")))
+    fn users(&self, site: &Site, role: Role) -> Vec<(&'static str, &'static str)> {
+        let user = match role {
+            Role::Controller => Some(CHECK_USER),
+            _ => site.tls().is_offered().then_some(ARBITRATOR_USER),
+        };
+        Vec::from_iter(user.map(|name| (name, "/nonexistent")))
+    }
+
+    fn certificate(&self, site: &Site, host: &str) -> Option<Certificate> {
+        let servers = site.controllers().len().to_string();
+        Some(match site.hosts[host].role {
+            Role::Controller => mariadb::certificate(site),
+            _ => Certificate {
+                name: ARBITRATOR_CERTIFICATE,
+                group: ARBITRATOR_USER,
+                reload: vec![RESOURCE.to_owned(), host.to_owned(), servers],
+            },
+        })
     }
 
     fn units(&self, _: &Site, role: Role) -> Vec<String> {
@@ -151,12 +174,17 @@ impl Service for Galera {
             "provider": installation(site).provider,
             "cluster": site.name,
             "members": site.controllers(),
-            "provider_options": provider_options(site, host),
+            "provider_options": provider::options(site, host),
             "options": options(site),
+            "has_tls": site.tls().is_offered(),
         });
         let client = template!(Options, "check.cnf", {"user": CHECK_USER, "socket": paths.socket});
         // The check listens at all addresses, unless an API has its port at the virtual one, as Heat's does.
-        let is_shared = |it: &Endpoint| it.places().contains(&(true, CHECK.port));
+        let is_shared = |it: &Endpoint| {
+            it.places()
+                .iter()
+                .any(|at| at.is_virtual && at.port == CHECK.port)
+        };
         let check_address = super::endpoints(site)
             .iter()
             .any(is_shared)
@@ -178,7 +206,8 @@ impl Service for Galera {
         let paths = mariadb::installation(site);
         let arbitrator = site.tiebreakers().first().map(|host| {
             let program = installation(site).arbitrator;
-            json!({"host": host, "program": program, "options": provider_options(site, host)})
+            let user = site.tls().is_offered().then_some(ARBITRATOR_USER);
+            json!({"host": host, "program": program, "user": user, "options": provider::options(site, host)})
         });
         let galera = template!(Crm, "resources.crm", {
             "galera": RESOURCE,
@@ -229,21 +258,7 @@ fn member_count(site: &Site) -> usize {
 }
 
 fn options(site: &Site) -> BTreeMap<String, String> {
-    mariadb::options(site, &[&mariadb::DEFAULTS[..], &DEFAULTS].concat())
-}
-
-/// A member's provider options. The timers must be equal on all members, and follow the cluster's detection time.
-fn provider_options(site: &Site, host: &str) -> String {
-    let suspect_s = site.detection_ms.div_ceil(1000).max(2);
-    // Galera refuses a keepalive period above a third of the suspect timeout. The agent gives the arbitrator a shorter one.
-    let keepalive = match site.hosts[host].role {
-        Role::Controller => "evs.keepalive_period=PT0.5S;",
-        _ => "",
-    };
-    format!(
-        "gmcast.listen_addr=tcp://{}:{};{keepalive}evs.suspect_timeout=PT{suspect_s}S;evs.inactive_timeout=PT{}S",
-        site.address_of(host),
-        REPLICATION.port,
-        2 * suspect_s
-    )
+    let mut all = mariadb::options(site, &[&mariadb::DEFAULTS[..], &DEFAULTS].concat());
+    all.remove(PROVIDER_OPTIONS);
+    all
 }

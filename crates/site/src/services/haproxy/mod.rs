@@ -6,6 +6,7 @@ pub use runtime::is_served;
 
 use serde_json::json;
 
+use super::security::{self, Certificate, PUBLIC_FILE, PUBLIC_SECRET};
 use super::{Reach, Service, galera, unit_clone};
 use crate::Result;
 use crate::file::{Role, Site};
@@ -26,6 +27,8 @@ const ADMIN_SOCKET: &str = "/run/haproxy-admin.sock";
 /// Keeps the route to the writer across a reload.
 const STATE_FILE: &str = "/run/haproxy-galera.state";
 
+const CERTIFICATE: &str = "proxy";
+
 const HOLD_FILE: &str = "/etc/haproxy/haproxy-hold.lua";
 const HOLD: &str = include_str!("templates/haproxy-hold.lua");
 
@@ -44,7 +47,16 @@ impl Service for Haproxy {
         vec![UNIT.to_owned()]
     }
 
-    fn files(&self, site: &Site, _: &Secrets, _: &str) -> Vec<File> {
+    fn certificate(&self, _: &Site, _: &str) -> Option<Certificate> {
+        Some(Certificate {
+            name: CERTIFICATE,
+            group: "root",
+            reload: vec![ADMIN_SOCKET.to_owned()],
+        })
+    }
+
+    fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
+        let has_public = site.security.iter().any(|it| it.api_certificate.is_some());
         let endpoints = super::endpoints(site).into_iter();
         let sections = endpoints.filter_map(|endpoint| match endpoint.reach {
             Reach::Balanced(name, balancing) => {
@@ -67,11 +79,22 @@ impl Service for Haproxy {
             "sections": Vec::from_iter(sections),
             "servers": addresses(site.controllers()),
             "brokers": addresses(site.brokers()),
+            "host": host,
+            "own": site.address_of(host),
+            "tls": security::tls_files(site, CERTIFICATE),
+            "public": has_public.then_some(PUBLIC_FILE),
+            "clients": security::firewall::clients(site),
         });
-        vec![
-            File::verbatim(HOLD_FILE, HOLD).restarting(Unit::systemd(UNIT)),
-            File::new("/etc/haproxy/haproxy.cfg", &settings).restarting(Unit::systemd(UNIT)),
-        ]
+        let mut files = vec![
+            File::verbatim(HOLD_FILE, HOLD),
+            File::new("/etc/haproxy/haproxy.cfg", &settings),
+        ];
+        files.extend(has_public.then(|| File::secret(PUBLIC_FILE, secrets.get(PUBLIC_SECRET))));
+        Vec::from_iter(
+            files
+                .into_iter()
+                .map(|it| it.restarting(Unit::systemd(UNIT))),
+        )
     }
 
     fn resources(&self, site: &Site, _: &Secrets) -> String {

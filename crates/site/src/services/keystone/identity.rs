@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use super::{ADMIN, NAME, REGION, SCRIPTS, SERVICE_PROJECT, api, secret_of};
-use crate::host::{cmd, sh};
-use crate::services::memcached;
+use crate::host::{Script, cmd, sh};
 use crate::services::openstack::Api;
+use crate::services::{memcached, security};
 use crate::steps::{Change, Run, Step, items, require};
 use crate::template::template;
 use crate::{Problem, Result};
@@ -32,6 +32,7 @@ fn request(
         "method": method,
         "url": format!("{}/{path}", api(run.site).url(run.site)),
         "token": token,
+        "trusted": security::trusted_path(run.site),
         "body": body.map(|body| body.to_string()),
     });
     let curl = cmd!["curl", "-sS", "--noproxy", "*", "-m", "60", "-i", "-K", "-"];
@@ -219,7 +220,7 @@ pub fn service_user(run: &Run<'_>, lead: &str, user: &str) -> Result<()> {
     )
 }
 
-/// Adds a service's missing endpoints. One that exists is never changed.
+/// Adds a service's missing endpoints. It changes none that exists.
 pub fn catalog(run: &Run<'_>, lead: &str, name: &str) -> Result<()> {
     let apis = run.site.services[name].apis.iter();
     let mut listed = apis.filter_map(|api| Some((api, api.catalog_type.as_deref()?)));
@@ -253,9 +254,59 @@ fn endpoints(run: &Run<'_>, lead: &str, name: &str, own: &Api, kind: &str) -> Re
             let service = json!({"name": name, "type": kind});
             let id = session.find_or_create("service", &of_type, &service)?;
             for interface in missing(&session)? {
-                let address = own.url(run.site);
+                let address = url_for(run, own, interface);
                 let endpoint = json!({"service_id": id, "interface": interface, "region_id": REGION, "url": address});
                 session.send("POST", "endpoints", Some(json!({ "endpoint": endpoint })))?;
+            }
+            flush_caches(run)
+        },
+    )
+}
+
+fn url_for(run: &Run<'_>, api: &Api, interface: &str) -> String {
+    match interface {
+        "public" => api.public_url(run.site),
+        _ => api.url(run.site),
+    }
+}
+
+/// Gives the site's present URLs to the endpoints that `up` has created at the virtual address. `before` runs on every controller first.
+pub fn move_endpoints(run: &Run<'_>, lead: &str, before: &Script) -> Result<()> {
+    let address = run.site.virtual_address().to_string();
+    let services = run.site.services.values().filter(|it| it.run);
+    let apis = Vec::from_iter(services.flat_map(|it| &it.apis));
+    let moved = |endpoint: &Value| {
+        let (id, url) = (endpoint["id"].as_str()?, endpoint["url"].as_str()?);
+        let is_own = |api: &&&Api| {
+            [false, true]
+                .iter()
+                .any(|tls| api.url_at(*tls, &address) == url)
+        };
+        let wanted = url_for(
+            run,
+            apis.iter().find(is_own)?,
+            endpoint["interface"].as_str()?,
+        );
+        (wanted != url).then(|| (id.to_owned(), wanted))
+    };
+    let outdated = |session: &Session<'_>| -> Result<Vec<(String, String)>> {
+        let all = session.send("GET", "endpoints", None)?;
+        Ok(items(&all["endpoints"]).iter().filter_map(moved).collect())
+    };
+    run.ensure(
+        &Step::new(lead, "endpoints with TLS").journal(&[&api(run.site).unit]),
+        || {
+            Ok(Change::unless(
+                outdated(&Session::open(run, lead)?)?.is_empty(),
+                "change their URLs, and restart the services in turn",
+            ))
+        },
+        || {
+            run.execute_on(&run.site.controllers(), before)?;
+            let session = Session::open(run, lead)?;
+            for (id, url) in outdated(&session)? {
+                let body = json!({"endpoint": {"url": url}});
+                session.send("PATCH", &format!("endpoints/{id}"), Some(body))?;
             }
             flush_caches(run)
         },

@@ -1,14 +1,20 @@
 //! Keystone, and what the other services need from it.
 
 mod identity;
+mod keys;
+mod revocation;
+
+pub use identity::move_endpoints;
+pub use keys::{KEY_DIRECTORIES, KEYS, TOKEN_KEYS, key_retention_s};
+pub use revocation::Revocation;
 
 use super::openstack::{Api, Component};
+use super::security;
 use crate::Result;
 use crate::file::Site;
-use crate::host::{cmd, sh};
 use crate::secrets::Secrets;
+use crate::steps::Run;
 use crate::steps::files::File;
-use crate::steps::{Change, Run, Step, mark};
 use crate::template::template;
 
 const SCRIPTS: &str = include_str!("scripts.sh");
@@ -18,14 +24,16 @@ const REGION: &str = "RegionOne";
 pub const ADMIN: &str = "admin";
 const SERVICE_PROJECT: &str = "service";
 
-/// The mark of a controller that has the site's token and credential keys.
-pub const KEYS: &str = "keystone.keys";
-
 pub const NAME: &str = "keystone";
 
 /// Its API, which its declaration lists first.
 fn api(site: &Site) -> &Api {
     &site.services[NAME].apis[0]
+}
+
+/// The name of its unit and of its resource.
+pub fn unit(site: &Site) -> &str {
+    &api(site).unit
 }
 
 pub struct Keystone;
@@ -49,31 +57,15 @@ impl Component for Keystone {
             "url": api(site).url(site),
             "region": REGION,
             "user": ADMIN,
+            "trusted": security::trusted_path(site),
+            "has_api_name": site.security.iter().any(|it| it.api_name.is_some()),
             "password": secrets.get(&secret_of(ADMIN)),
         });
         vec![File::new("/etc/quorate/admin-openrc", &text).with_mode(0o600)]
     }
 
-    /// A token from one controller is valid on the others only if all have the same keys.
     fn prepare(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        let mut controllers = run.site.controllers();
-        let source = run.marked(&controllers, KEYS)?.unwrap_or(lead);
-        run.ensure_that(
-            &Step::new(source, "keystone keys"),
-            &cmd!["is_marked", KEYS],
-            "create them",
-            &sh!(create_keystone_keys).then(mark(KEYS)),
-        )?;
-        let summary = format!("copy them from {source}");
-        let copy = |host: &str| {
-            let check = || Ok(Change::unless(run.is_marked(host, KEYS)?, &summary));
-            run.ensure(&Step::new(host, "keystone keys"), check, || {
-                let archive = run.sh(source, &sh!(pack_keystone_keys))?;
-                run.execute(host, &sh!(unpack_keystone_keys, archive).then(mark(KEYS)))
-            })
-        };
-        controllers.retain(|host| *host != source);
-        run.each(&controllers, copy).map(drop)
+        keys::prepare(run, lead)
     }
 }
 
@@ -101,6 +93,7 @@ fn account(site: &Site, secrets: &Secrets, user: &str) -> String {
         "region": REGION,
         "project": SERVICE_PROJECT,
         "user": user,
+        "trusted": security::trusted_path(site),
         "password": secrets.get(&secret_of(user)),
     })
 }
@@ -112,26 +105,6 @@ pub fn logins(site: &Site, secrets: &Secrets, name: &str) -> String {
 
 /// A service's settings for `[keystone_authtoken]`.
 pub fn token_validation(site: &Site, secrets: &Secrets, user: &str) -> String {
-    template!(Oslo, "authtoken.conf", {"url": api(site).url(site)}) + &account(site, secrets, user)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::blueprint::tests::example;
-    use crate::host::scripted::Scripted;
-    use crate::services::tests::inputs;
-
-    #[test]
-    fn a_new_lead_gets_the_existing_keys_and_creates_none() {
-        let hosts = Scripted::default()
-            .on("c2: holds is_marked keystone.keys", "yes")
-            .on("c2: pack_keystone_keys", "ARCHIVE")
-            .after("c1: unpack_keystone_keys ARCHIVE")
-            .on("holds is_marked keystone.keys", "yes");
-        let inputs = inputs(&example());
-        Keystone.prepare(&hosts.run(&inputs), "c1").unwrap();
-        assert_eq!(hosts.calls("unpack_keystone_keys").len(), 1);
-        assert!(hosts.calls("create_keystone_keys").is_empty());
-    }
+    template!(Oslo, "authtoken.conf", {"url": api(site).public_url(site)})
+        + &account(site, secrets, user)
 }

@@ -11,6 +11,12 @@ create_keystone_keys() {
     done
 }
 
+# key_checksums DIRECTORY: the key in use comes last.
+key_checksums() {
+    local number
+    for number in $(find "$1" -maxdepth 1 -regex '.*/[0-9]+' -printf '%f\n' | sort -n); do sha256sum <"$1/$number"; done
+}
+
 pack_keystone_keys() {
     tar -cz etc/keystone/fernet-keys etc/keystone/credential-keys | base64 -w0
 }

@@ -6,7 +6,7 @@ use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, digest};
 
 use super::{CHECK_USER, ROOT_SECRET, log, secret_of, sql};
 use crate::Result;
-use crate::file::Kind;
+use crate::file::{Kind, Site};
 use crate::steps::{Change, Run, Step};
 
 /// What to do with the services' earlier passwords.
@@ -47,7 +47,9 @@ pub fn ensure(run: &Run<'_>, lead: &str, passwords: Passwords) -> Result<()> {
             let earlier = statements(run, &sql(run, lead, INVENTORY)?, Passwords::AlsoOld);
             missing.retain(|statement| !earlier.contains(statement));
         }
-        let summary = Vec::from_iter(missing.iter().map(|(what, _)| what.as_str())).join(", ");
+        let mut seen = BTreeSet::new();
+        let names = missing.iter().map(|(what, _)| what.as_str());
+        let summary = Vec::from_iter(names.filter(|it| seen.insert(*it))).join(", ");
         Ok(Change::unless(missing.is_empty(), &summary))
     };
     run.ensure(&Step::new(lead, name).log(log()), check, || {
@@ -77,6 +79,11 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
         };
         words.filter(is_hash).map(str::to_owned).collect()
     };
+    let is_locked = |account: &str| {
+        accounts
+            .get(account)
+            .is_some_and(|json| json.contains(r#""account_locked":true"#))
+    };
     let native = |hash: &String| format!("mysql_native_password USING '{hash}'");
     let mut missing = Vec::new();
     let root = hash(run.secrets.get(ROOT_SECRET));
@@ -96,25 +103,38 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
     if matches!(run.site.kind(), Kind::ControlPlane) && !accounts.contains_key(check.as_str()) {
         missing.push((format!("add {CHECK_USER}"), create_check_account()));
     }
-    for service in run.site.services.keys() {
-        let account = format!("'{service}'@'%'");
+    let (services, sources) = (run.site.services.keys(), sources(run.site));
+    for (service, source) in services
+        .clone()
+        .flat_map(|it| sources.iter().map(move |from| (it, from)))
+    {
+        let account = format!("'{service}'@'{source}'");
         let (present, mut wanted) = (
             hashes(&account),
             BTreeSet::from([hash(run.secrets.get(&secret_of(service)))]),
         );
+        let exists = accounts.contains_key(account.as_str());
         if passwords == Passwords::AlsoOld {
-            wanted.extend(present.iter().cloned());
+            // A new account for one address takes over from that for all.
+            let former = if exists {
+                &account
+            } else {
+                &format!("'{service}'@'%'")
+            };
+            wanted.extend(hashes(former));
         }
         if present != wanted {
-            let verb = if accounts.contains_key(account.as_str()) {
-                "ALTER"
-            } else {
-                "CREATE"
-            };
+            let verb = if exists { "ALTER" } else { "CREATE" };
             let methods = Vec::from_iter(wanted.iter().map(native)).join(" OR ");
             missing.push((
                 format!("set {service}'s password"),
                 format!("{verb} USER {account} IDENTIFIED VIA {methods}"),
+            ));
+        }
+        if run.site.security.is_some() && is_locked(&account) {
+            missing.push((
+                format!("unlock {account}"),
+                format!("ALTER USER {account} ACCOUNT UNLOCK"),
             ));
         }
         for database in run.site.databases_of(service) {
@@ -123,7 +143,7 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
             if !has(["database", database, ""])
                 || !has([
                     "grant",
-                    &format!("{service}@%"),
+                    &format!("{service}@{source}"),
                     &pattern.replace('\\', r"\\"),
                 ])
             {
@@ -134,7 +154,42 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
             }
         }
     }
+    // They are not dropped, because triggers and views run as the account that has created them.
+    let limits = run.site.security.is_some() && passwords != Passwords::AlsoOld;
+    for service in services.filter(|_| limits) {
+        let is_other = |account: &&&str| {
+            let source = account.strip_prefix(&format!("'{service}'@"));
+            source.is_some_and(|it| sources.iter().all(|own| it != format!("'{own}'")))
+        };
+        for account in accounts.keys().filter(is_other).filter(|it| !is_locked(it)) {
+            missing.push((
+                format!("lock {account}"),
+                format!("ALTER USER {account} ACCOUNT LOCK"),
+            ));
+        }
+    }
     missing
+}
+
+/// The hosts of each service's accounts. Behind HAProxy, every client has a controller's address, and HAProxy checks the real one.
+fn sources(site: &Site) -> Vec<String> {
+    let addresses =
+        |hosts: Vec<&str>| Vec::from_iter(hosts.iter().map(|it| site.address_of(it).to_string()));
+    match (
+        site.security.as_ref().map(|it| &it.client_networks),
+        site.kind(),
+    ) {
+        (Some(_), Kind::ControlPlane) => addresses(site.controllers()),
+        (Some(Some(networks)), _) => {
+            let mut all = addresses(site.all_hosts());
+            all.push(site.virtual_address().to_string());
+            all.extend(BTreeSet::from_iter(
+                networks.iter().map(|it| it.with_mask()),
+            ));
+            all
+        }
+        _ => vec!["%".to_owned()],
+    }
 }
 
 #[cfg(test)]
@@ -142,11 +197,14 @@ mod tests {
     use super::*;
     use crate::blueprint::tests::example;
     use crate::host::scripted::Scripted;
-    use crate::services::tests::{PASSWORD, inputs};
+    use crate::services::tests::{PASSWORD, inputs, without};
 
     #[test]
     fn an_old_password_stays_valid_until_the_services_have_the_new_one() {
-        let (inputs, hosts) = (inputs(&example()), Scripted::default());
+        let (inputs, hosts) = (
+            inputs(&without("[security]", &example())),
+            Scripted::default(),
+        );
         let (old, new) = (hash("old"), hash(PASSWORD));
         let inventory = format!("account\t'nova'@'%'\t{{\"authentication_string\":\"{old}\"}}\n");
         let accepted = |passwords| {
@@ -157,6 +215,27 @@ mod tests {
         };
         assert_eq!(accepted(Passwords::AlsoOld), [true, true]);
         assert_eq!(accepted(Passwords::RemoveOld), [false, true]);
+    }
+
+    #[test]
+    fn the_account_for_all_addresses_is_locked_once_the_controllers_have_their_own() {
+        let (inputs, hosts) = (inputs(&example()), Scripted::default());
+        let old = hash("old");
+        let inventory = format!("account\t'nova'@'%'\t{{\"authentication_string\":\"{old}\"}}\n");
+        let sql = |passwords| {
+            let all = statements(&hosts.run(&inputs), &inventory, passwords);
+            Vec::from_iter(
+                all.into_iter()
+                    .map(|it| it.1)
+                    .filter(|it| it.contains("USER 'nova'")),
+            )
+        };
+        let [first, second] = &sql(Passwords::AlsoOld)[..] else {
+            panic!("{:?}", sql(Passwords::AlsoOld))
+        };
+        assert!(first.starts_with("CREATE USER 'nova'@'10.0.0.1'") && second.contains(&old));
+        let last = sql(Passwords::RemoveOld).pop().unwrap();
+        assert_eq!(last, "ALTER USER 'nova'@'%' ACCOUNT LOCK");
     }
 
     /// The expected value is the example of `PASSWORD()` in MariaDB's manual.

@@ -4,6 +4,7 @@ pub mod accounts;
 
 use std::collections::BTreeMap;
 
+use super::security::{self, Certificate};
 use crate::Result;
 use crate::distribution::Family;
 use crate::file::{Site, Source, setting_text};
@@ -23,7 +24,7 @@ pub const CHECK_USER: &str = "clustercheck";
 pub const ROOT_SECRET: &str = "mariadb.root";
 
 /// Options that the agent or the steps rely on.
-const RESERVED: [&str; 15] = [
+const RESERVED: [&str; 14] = [
     "bind_address",
     "binlog_format",
     "datadir",
@@ -38,8 +39,12 @@ const RESERVED: [&str; 15] = [
     "wsrep_node_name",
     "wsrep_on",
     "wsrep_provider",
-    "wsrep_provider_options",
 ];
+
+/// Options that TLS sets.
+const FOR_TLS: [&str; 3] = ["ssl_ca", "ssl_cert", "ssl_key"];
+/// The name of the server's certificate.
+pub const CERTIFICATE: &str = "database";
 
 /// Options that a site may override.
 pub const DEFAULTS: [(&str, &str); 2] = [
@@ -81,7 +86,16 @@ pub fn normalized(option: &str) -> String {
 /// The site's options, and the defaults that it does not override.
 pub fn options(site: &Site, defaults: &[(&str, &str)]) -> BTreeMap<String, String> {
     let for_backups = super::backup::server_options(site);
-    let defaults = defaults.iter().chain(&for_backups);
+    let (tls, own_file) = (site.tls(), security::certificate_file(CERTIFICATE));
+    let for_tls = FOR_TLS
+        .into_iter()
+        .zip([security::TRUSTED_FILE, &own_file, &own_file]);
+    let for_tls = for_tls.filter(|_| tls.is_offered());
+    let refusal = tls
+        .is_required()
+        .then_some(("require_secure_transport", "ON"));
+    let for_tls = Vec::from_iter(for_tls.chain(refusal));
+    let defaults = defaults.iter().chain(&for_backups).chain(&for_tls);
     let defaults = defaults.map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
     // Of two spellings of one option, the first applies.
     let own = site.mariadb.iter().rev();
@@ -89,6 +103,14 @@ pub fn options(site: &Site, defaults: &[(&str, &str)]) -> BTreeMap<String, Strin
     let mut options = BTreeMap::new();
     options.extend(defaults.chain(own));
     options
+}
+
+pub fn certificate(site: &Site) -> Certificate {
+    Certificate {
+        name: CERTIFICATE,
+        group: "mysql",
+        reload: vec![installation(site).socket.to_owned()],
+    }
 }
 
 /// The name of the secret with a service's password.
@@ -105,8 +127,11 @@ pub fn secrets(site: &Site) -> Vec<String> {
 pub fn validate(site: &Site, source: &Source<'_>) -> Result<()> {
     source.check_settings(&["mariadb"], &site.mariadb)?;
     for key in site.mariadb.keys() {
+        let name = normalized(key);
+        let is_for_tls = site.tls().is_offered() && FOR_TLS.contains(&name.as_str());
+        let is_for_galera = site.storage.is_some() && name == super::galera::PROVIDER_OPTIONS;
         source.require(
-            !RESERVED.contains(&normalized(key).as_str()),
+            !RESERVED.contains(&name.as_str()) && !is_for_tls && !is_for_galera,
             &["mariadb", key],
             &format!("`{key}` cannot be changed: the cluster depends on its value"),
             "remove the line",

@@ -1,14 +1,20 @@
 //! Nova's API, conductor and scheduler.
 
 use super::openstack::Component;
+use super::security;
+use crate::Result;
 use crate::file::Site;
-use crate::host::{Script, sh};
+use crate::host::{Script, cmd, sh};
 use crate::secrets::Secrets;
+use crate::steps::{Run, Step};
 use crate::template::template;
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
 pub const NAME: &str = "nova";
+
+/// Debian's `nova-api` enables it, without a shared secret.
+const METADATA_UNIT: &str = "nova-api-metadata";
 
 pub struct Nova;
 
@@ -30,10 +36,32 @@ impl Component for Nova {
             "workers": site.services[NAME].workers(),
             "host": host,
             "address": site.address_of(host),
-        })
+        }) + &trust(site)
     }
 
     fn setup(&self) -> Script {
         sh!(create_nova_tables)
     }
+
+    fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        let mut running = run.site.services.values().filter(|it| it.run);
+        if run.site.security.is_none() || running.any(|it| it.all_units().contains(&METADATA_UNIT))
+        {
+            return Ok(());
+        }
+        let disable = |host: &str| {
+            run.ensure_that(
+                &Step::new(host, METADATA_UNIT),
+                &cmd!["is_unit_off", METADATA_UNIT],
+                "stop and disable it, because no service of the site file declares it",
+                &cmd!["systemctl", "-q", "disable", "--now", METADATA_UNIT],
+            )
+        };
+        run.each(&run.site.controllers(), disable).map(drop)
+    }
+}
+
+/// The site's CA for the APIs that Nova calls with a user's token.
+pub fn trust(site: &Site) -> String {
+    template!(Oslo, "trust.conf", {"trusted": security::trusted_path(site)})
 }

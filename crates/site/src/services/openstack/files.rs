@@ -7,7 +7,7 @@ use crate::distribution::Family;
 use crate::file::{Site, setting_text};
 use crate::secrets::Secrets;
 use crate::services::connections::drain_before_stop;
-use crate::services::{keystone, mariadb, memcached, rabbitmq};
+use crate::services::{keystone, mariadb, memcached, rabbitmq, security};
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
 use crate::template::template;
@@ -39,6 +39,7 @@ pub fn databases(site: &Site, secrets: &Secrets, name: &str) -> String {
         "name": name,
         "password": secrets.get(&mariadb::secret_of(name)),
         "address": site.virtual_address(),
+        "trusted": site.tls().is_offered().then_some(security::TRUSTED_FILE),
         "databases": [(main, all.first()), ("api_database", all.iter().find(|it| **it == api))],
     })
 }
@@ -47,7 +48,10 @@ impl OpenStack<'_> {
     pub(super) fn settings_text(&self, site: &Site, secrets: &Secrets, host: &str) -> String {
         let mut text = rabbitmq::client_settings(site, secrets)
             + &databases(site, secrets, self.name)
-            + &template!(Oslo, "caches.conf", {"port": memcached::CACHE.port});
+            + &template!(Oslo, "caches.conf", {
+                "port": memcached::CACHE.port,
+                "has_tls": site.tls().is_offered(),
+            });
         if self.keystone_user() == Some(self.name) {
             text += &keystone::token_validation(site, secrets, self.name);
             text += &keystone::logins(site, secrets, self.name);
@@ -69,7 +73,10 @@ impl OpenStack<'_> {
 
     pub(super) fn unit_files(&self, site: &Site, host: &str, unit: &str) -> Vec<File> {
         let (api, address) = (self.settings.api_of(unit), site.address_of(host));
-        let drain = api.map(|api| drain_before_stop(address, api.own_port(), DRAIN_S));
+        let drain = api.map(|api| {
+            let ports = Vec::from_iter(api.tls_port(site).into_iter().chain([api.own_port()]));
+            drain_before_stop(address, &ports, DRAIN_S)
+        });
         let is_debian = site.distribution().family == Family::Debian;
         let wsgi = api.and_then(|api| {
             let script = api.wsgi.as_ref()?;
@@ -85,6 +92,7 @@ impl OpenStack<'_> {
             "drain": drain,
             "stop_s": DRAIN_S + 10,
             "store": self.settings.store,
+            "trusted": site.tls().is_offered().then_some(security::TRUSTED_FILE),
         });
         let own = Unit::systemd(unit);
         if wsgi.is_some() {

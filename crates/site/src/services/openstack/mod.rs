@@ -127,14 +127,16 @@ impl Service for OpenStack<'_> {
         self.own_units().into_iter().map(str::to_owned).collect()
     }
 
-    fn endpoints(&self, _: &Site) -> Vec<Endpoint> {
+    fn endpoints(&self, site: &Site) -> Vec<Endpoint> {
         let endpoint = |api: &Api| Endpoint {
             port: api.port.get(),
             purpose: api.unit.clone().into(),
+            is_udp: false,
             reach: Reach::Balanced(
                 api.unit.clone().into(),
                 Balancing::Http {
                     own_port: api.own_port(),
+                    tls_port: api.tls_port(site),
                     health: api.health.clone(),
                     repeatable: api.repeatable.clone(),
                 },
@@ -166,7 +168,7 @@ impl Service for OpenStack<'_> {
                     .api_of(unit)
                     .is_none_or(|it| it.wsgi.is_none());
             unit_resource(site, unit, copies, health_url.as_deref())
-                + &template!(Crm, "order.crm", {"unit": unit, "is_single": is_single, "is_packaged": is_packaged})
+                + &template!(Crm, "order.crm", {"unit": unit, "is_single": is_single, "is_packaged": is_packaged, "keystone": is_packaged.then(|| keystone::unit(site)), "needs_proxy": site.tls().is_offered() && health_url.is_some()})
         };
         String::from_iter(self.own_units().into_iter().map(statements))
     }
@@ -190,6 +192,13 @@ impl Service for OpenStack<'_> {
     fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         match self.settings.run {
             true => steps::start(run, lead, self),
+            false => Ok(()),
+        }
+    }
+
+    fn finish(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        match self.name == keystone::NAME && self.settings.run {
+            true => steps::move_endpoints(run, lead),
             false => Ok(()),
         }
     }

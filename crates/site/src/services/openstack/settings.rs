@@ -12,7 +12,7 @@ use crate::file::{Site, Source};
 use crate::services::{glance, keystone};
 
 /// A `[services.NAME]` table.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Settings {
     pub databases: Option<Vec<String>>,
@@ -50,7 +50,7 @@ pub struct Settings {
 }
 
 /// An HTTP server behind the virtual address.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Api {
     /// Its unit. It is also the name of HAProxy's section.
@@ -86,10 +86,28 @@ impl Api {
         self.own_port.unwrap_or(self.port).get()
     }
 
-    /// Its address in the catalog.
+    /// With TLS, the port at which its controller's HAProxy takes requests from the others. It stays below the ephemeral ports.
+    pub fn tls_port(&self, site: &Site) -> Option<u16> {
+        site.tls().is_offered().then(|| match self.own_port() {
+            port @ ..22_768 => port + 10_000,
+            port => port - 10_000,
+        })
+    }
+
+    /// Its URL for the site's own services.
     pub fn url(&self, site: &Site) -> String {
-        let address = site.virtual_address();
-        format!("http://{address}:{}{}", self.port, self.catalog_path)
+        self.url_at(site.tls().is_offered(), &site.virtual_address().to_string())
+    }
+
+    /// Its URL for users.
+    pub fn public_url(&self, site: &Site) -> String {
+        let name = site.security.as_ref().and_then(|it| it.api_name.as_ref());
+        name.map_or_else(|| self.url(site), |name| self.url_at(true, name))
+    }
+
+    pub fn url_at(&self, has_tls: bool, host: &str) -> String {
+        let scheme = if has_tls { "https" } else { "http" };
+        format!("{scheme}://{host}:{}{}", self.port, self.catalog_path)
     }
 
     /// The URL of its health check on one host.

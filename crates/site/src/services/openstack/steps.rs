@@ -83,14 +83,8 @@ pub fn start(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
     }
     let text = service.resources(run.site, run.secrets);
     configuration::apply(run, lead, &Part::new(name, text))?;
+    restart_in_turn(run, lead, service)?;
     let units = service.own_units();
-    for unit in &units {
-        let own = Unit::systemd(unit);
-        own.in_turn(run, "restart", |host| {
-            own.restart_on(run, lead, host)?;
-            wait_ready(run, service, unit, host)
-        })?;
-    }
     for unit in &units {
         match service.settings.is_single(unit) {
             true => wait_ready(run, service, unit, lead)?,
@@ -100,6 +94,34 @@ pub fn start(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
     match name {
         keystone::NAME => keystone::register_itself(run, lead),
         _ => Ok(()),
+    }
+}
+
+fn restart_in_turn(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
+    service.own_units().into_iter().try_for_each(|unit| {
+        let own = Unit::systemd(unit);
+        own.in_turn(run, "restart", |host| {
+            own.restart_on(run, lead, host)?;
+            wait_ready(run, service, unit, host)
+        })
+    })
+}
+
+/// Changes the catalog to TLS once all services have the CA. Those that call others remember the endpoints, so they restart again.
+pub fn move_endpoints(run: &Run<'_>, lead: &str) -> Result<()> {
+    if !run.site.tls().is_offered() {
+        return Ok(());
+    }
+    let mut callers = super::all(run.site);
+    callers.retain(|it| it.keystone_user() == Some(it.name));
+    let units = callers.iter().flat_map(OpenStack::own_units);
+    let requests = Script::from_iter(units.map(|unit| Unit::systemd(unit).request()));
+    keystone::move_endpoints(run, lead, &requests)?;
+    match run.is_plan {
+        true => Ok(()),
+        false => callers
+            .iter()
+            .try_for_each(|it| restart_in_turn(run, lead, it)),
     }
 }
 
@@ -116,7 +138,7 @@ fn wait_ready(run: &Run<'_>, service: &OpenStack<'_>, unit: &str, host: &str) ->
         let Some(api) = service.settings.api_of(unit) else {
             // Of a unit that the site file declares, it is not known whether it uses a broker.
             let check = match service.settings.is_built_in(unit) {
-                true => sh!(reaches_a_broker, unit, rabbitmq::PORT),
+                true => sh!(reaches_a_broker, unit, rabbitmq::port(run.site)),
                 false => sh!(stays_active, unit),
             };
             return run.execute(host, &check);

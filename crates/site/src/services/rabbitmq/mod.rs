@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use serde::Deserialize;
 
 use super::connections::drain_before_stop;
+use super::security::{self, Certificate};
 use super::{Balancing, Endpoint, Reach, Service};
 use crate::file::{Role, Site, Source};
 use crate::host::{cmd, sh};
@@ -30,19 +31,19 @@ const COOKIE_FILE: &str = "/var/lib/rabbitmq/.erlang.cookie";
 pub const COOKIE_SECRET: &str = "rabbitmq.cookie";
 pub const PASSWORD_SECRET: &str = "rabbitmq.password";
 
-pub const PORT: u16 = 5672;
-/// The name of HAProxy's section.
-const SECTION: &str = "rabbitmq";
-const AMQP: Endpoint = Endpoint::new(
-    PORT,
-    "AMQP",
-    Reach::Balanced(Cow::Borrowed(SECTION), Balancing::Brokers),
-);
-const ENDPOINTS: [Endpoint; 3] = [
+const PLAIN_PORT: u16 = 5672;
+const TLS_PORT: u16 = 5671;
+const LINK_PORT: u16 = 25672;
+const BETWEEN_BROKERS: [Endpoint; 2] = [
     Endpoint::new(4369, "Erlang's port mapper", Reach::Hosts),
-    Endpoint::new(25672, "The links between brokers", Reach::Hosts),
-    AMQP,
+    Endpoint::new(LINK_PORT, "The links between brokers", Reach::Hosts),
 ];
+
+const CERTIFICATE: &str = "broker";
+/// How often a broker checks whether its certificates have changed.
+const RELOAD_EVERY_S: u32 = 2;
+/// TLS between the brokers, and from their tools.
+const LINKS_FILE: &str = "/etc/rabbitmq/inter-node-tls.config";
 
 /// The agent for mirrored queues needs these two.
 const PROMOTE_FILE: &str = "/etc/rabbitmq/ocf-promote";
@@ -51,7 +52,7 @@ const CONTROL_FILE: &str = "/usr/local/sbin/ocf-rabbitmqctl";
 const CONTROL_WRAPPER: &str = include_str!("../../../../../examples/rabbitmq/ocf-rabbitmqctl");
 
 /// The `[rabbitmq]` table.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Settings {
     cluster_name: Option<String>,
@@ -162,12 +163,40 @@ impl Service for Rabbitmq {
         vec![UNIT.to_owned()]
     }
 
-    fn endpoints(&self, _: &Site) -> Vec<Endpoint> {
-        ENDPOINTS.into()
+    fn endpoints(&self, site: &Site) -> Vec<Endpoint> {
+        let amqp = |(port, section): (u16, &'static str)| {
+            let purpose = if port == TLS_PORT {
+                "AMQP with TLS"
+            } else {
+                "AMQP"
+            };
+            Endpoint::new(
+                port,
+                purpose,
+                Reach::Balanced(Cow::Borrowed(section), Balancing::Brokers),
+            )
+        };
+        let listeners = listeners(site).into_iter().map(amqp);
+        Vec::from_iter(BETWEEN_BROKERS.into_iter().chain(listeners))
+    }
+
+    fn certificate(&self, site: &Site, host: &str) -> Option<Certificate> {
+        let link = format!("{}:{LINK_PORT}", site.address_of(host));
+        Some(Certificate {
+            name: CERTIFICATE,
+            group: "rabbitmq",
+            reload: vec![
+                link,
+                security::certificate_file(CERTIFICATE),
+                RELOAD_EVERY_S.to_string(),
+            ],
+        })
     }
 
     fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
-        let environment = template!(Shell, "rabbitmq-env.conf", {"host": host});
+        let tls = security::tls_files(site, CERTIFICATE);
+        let ports = Vec::from_iter(listeners(site).iter().map(|(port, _)| *port));
+        let environment = template!(Shell, "rabbitmq-env.conf", {"host": host, "links_file": tls.as_ref().map(|_| LINKS_FILE), "reload_ms": 1000 * RELOAD_EVERY_S});
         let mut files = vec![
             File::new("/etc/rabbitmq/rabbitmq-env.conf", &environment).restarting(unit()),
             // A running broker keeps its cookie, so a new one cannot be introduced by restarting brokers in turn.
@@ -184,7 +213,8 @@ impl Service for Rabbitmq {
             files.push(File::verbatim(CONTROL_FILE, CONTROL_WRAPPER).with_mode(0o755));
         } else {
             let text = template!(Systemd, "stop.service", {
-                "drain": drain_before_stop(site.address_of(host), PORT, 0),
+                "drain": drain_before_stop(site.address_of(host), &ports, 0),
+                "has_tls": tls.is_some(),
                 "is_packaged": site.rabbitmq.installed_in.is_none(),
             });
             files.push(File::drop_in(unit(), &text));
@@ -194,11 +224,17 @@ impl Service for Rabbitmq {
         }
         let settings = template!(Words, "rabbitmq.conf", {
             "address": site.address_of(host),
-            "port": PORT,
+            "port": PLAIN_PORT,
+            "tls_port": TLS_PORT,
+            "tls": tls,
             "is_mirrored": site.rabbitmq.is_mirrored(),
             "brokers": site.brokers(),
         });
         files.push(File::new("/etc/rabbitmq/rabbitmq.conf", &settings).restarting(unit()));
+        if let Some(tls) = &tls {
+            let text = template!(Options, "inter-node-tls.config", {"tls": tls});
+            files.push(File::verbatim(LINKS_FILE, &text).restarting(unit()));
+        }
         if let Some(prefix) = &site.rabbitmq.installed_in {
             let text = template!(Systemd, "own.service", {"prefix": prefix});
             files.push(File::unit(unit(), &text));
@@ -214,7 +250,8 @@ impl Service for Rabbitmq {
             "cookie": secrets.get(COOKIE_SECRET),
             "control_wrapper": CONTROL_FILE,
             "promote_script": PROMOTE_FILE,
-            "port": PORT,
+            "port": port(site),
+            "address": site.virtual_address(),
             "copies": site.brokers().len(),
             "tiebreakers": site.tiebreakers(),
         }) + &super::stop_after_handover(UNIT, true)
@@ -226,6 +263,10 @@ impl Service for Rabbitmq {
 
     fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
         steps::prepare_data(run)
+    }
+
+    fn joined(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        steps::move_links_to_tls(run, lead)
     }
 
     fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
@@ -240,19 +281,36 @@ impl Service for Rabbitmq {
     }
 }
 
+/// The ports for clients, each with the name of HAProxy's section. The site's own services use the first.
+fn listeners(site: &Site) -> Vec<(u16, &'static str)> {
+    let tls = site
+        .tls()
+        .is_offered()
+        .then_some((TLS_PORT, "rabbitmq-tls"));
+    let plain = (!site.tls().is_required()).then_some((PLAIN_PORT, "rabbitmq"));
+    Vec::from_iter(tls.into_iter().chain(plain))
+}
+
+/// The port at which the site's own services connect.
+pub fn port(site: &Site) -> u16 {
+    listeners(site)[0].0
+}
+
 /// The brokers' URL for oslo.messaging.
 pub fn url(site: &Site, secrets: &Secrets) -> String {
     let Settings { user, vhost, .. } = &site.rabbitmq;
     let [user, password, vhost] = [user, secrets.get(PASSWORD_SECRET), vhost].map(quote::url);
     format!(
-        "rabbit://{user}:{password}@{}:{PORT}/{vhost}",
-        site.virtual_address()
+        "rabbit://{user}:{password}@{}:{}/{vhost}",
+        site.virtual_address(),
+        port(site)
     )
 }
 
 /// The settings of oslo.messaging. All clients must declare queues and exchanges alike.
 pub fn client_settings(site: &Site, secrets: &Secrets) -> String {
-    template!(Oslo, "client.conf", {"url": url(site, secrets), "is_mirrored": site.rabbitmq.is_mirrored()})
+    let trusted = site.tls().is_offered().then_some(security::TRUSTED_FILE);
+    template!(Oslo, "client.conf", {"url": url(site, secrets), "trusted": trusted, "is_mirrored": site.rabbitmq.is_mirrored()})
 }
 
 fn unit() -> Unit {

@@ -12,9 +12,13 @@ broker_tool() {
     fi
 }
 
-# broker_listens PORT
+# broker_listens ADDRESS:PORT: HAProxy has the same port at the virtual address.
 broker_listens() {
-    ss -Hltn "sport = :$1" | grep -q . || { echo 'the broker is not running'; return 1; }
+    ss -Hltn "src $1" | grep -q . || { echo 'the broker is not running'; return 1; }
+}
+
+runs_without_tls() {
+    pgrep -af '^[^ ]*beam.smp .* -s rabbit ' | grep -qv inet_tls
 }
 
 has_no_broker_data() {

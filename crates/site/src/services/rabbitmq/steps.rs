@@ -5,8 +5,8 @@ use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 
 use super::{
-    COOKIE_FILE, COOKIE_SECRET, DATA_DIRECTORY, ENDPOINTS, HOME, PASSWORD_SECRET, PORT, SCRIPTS,
-    SECTION, UNIT, unit,
+    BETWEEN_BROKERS, COOKIE_FILE, COOKIE_SECRET, DATA_DIRECTORY, HOME, PASSWORD_SECRET, SCRIPTS,
+    UNIT, listeners, port, unit,
 };
 use crate::host::{Script, cmd, sh};
 use crate::secrets::random;
@@ -21,7 +21,7 @@ const REPLICATED: &str = "broker.replicas";
 
 fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
     let log = format!("/var/log/rabbitmq/rabbit@{host}.log");
-    let ports = Endpoint::open_between_hosts(&ENDPOINTS);
+    let ports = Endpoint::open_between_hosts(&BETWEEN_BROKERS);
     Step::new(host, name)
         .log(cmd!["tail", "-n", "15", log])
         .journal(&[UNIT])
@@ -53,11 +53,18 @@ pub fn inspect_cookies(run: &Run<'_>) -> Result<()> {
     run.each(&run.site.brokers(), inspect).map(drop)
 }
 
+fn listens(run: &Run<'_>, host: &str) -> Script {
+    sh!(
+        broker_listens,
+        format!("{}:{}", run.site.address_of(host), port(run.site))
+    )
+}
+
 /// The hosts in one list of `cluster_status`.
 fn members(run: &Run<'_>, host: &str, list: &str) -> Result<Vec<String>> {
     // The tool takes seconds, so it runs only when a broker listens.
     let command = ["rabbitmqctl", "-q", "--formatter", "json", "cluster_status"];
-    let script = sh!(broker_listens, PORT).then(tool(run, &command));
+    let script = listens(run, host).then(tool(run, &command));
     let status = run.json(host, &script)?;
     let names = items(&status[list])
         .iter()
@@ -111,17 +118,39 @@ fn forget(run: &Run<'_>, survivor: &str, is_gone: impl Fn(&str) -> bool) -> Resu
     Ok(())
 }
 
+/// A broker speaks either TLS or clear text to the others, so all must change at once. `security` has asked the operator.
+pub fn move_links_to_tls(run: &Run<'_>, lead: &str) -> Result<()> {
+    if !run.site.tls().is_offered() {
+        return Ok(());
+    }
+    let brokers = run.site.brokers();
+    let check = || {
+        let plain = run.first_where(&brokers, &sh!(runs_without_tls))?;
+        Ok(Change::unless(
+            plain.is_none(),
+            "restart all brokers together",
+        ))
+    };
+    run.ensure(&step(lead, "broker links").patience_s(600), check, || {
+        run.execute(
+            lead,
+            &cmd!["quorate", "--yes", "restart", format!("cl-{UNIT}")],
+        )?;
+        run.execute_on(&brokers, &cmd!["unmark", unit().mark()])
+    })
+}
+
 /// Waits until all brokers run in one cluster.
 pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
     let brokers = run.site.brokers();
     run.each(&brokers, |host| {
-        let listens = || {
+        let is_ready = || {
             require(
-                run.holds(host, &sh!(broker_listens, PORT))?,
+                run.holds(host, &listens(run, host))?,
                 "the broker does not listen",
             )
         };
-        run.wait(&step(host, "broker ready").patience_s(600), listens)
+        run.wait(&step(host, "broker ready").patience_s(600), is_ready)
     })?;
     run.wait(
         &step(brokers[0], "brokers clustered").patience_s(600),
@@ -143,15 +172,16 @@ pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
 
 /// Waits until every controller reaches the brokers at the virtual address, before the services are told to.
 pub fn wait_for_address(run: &Run<'_>) -> Result<()> {
+    let (port, section) = listeners(run.site)[0];
     let target = format!(
-        "TCP:{}:{PORT},connect-timeout=3",
+        "TCP:{}:{port},connect-timeout=3",
         run.site.virtual_address()
     );
     run.each(&run.site.controllers(), |host| {
         let step = Step::new(host, "brokers behind the address").journal(&[haproxy::UNIT]);
-        let hint = format!("open TCP port {PORT} at the virtual address");
+        let hint = format!("open TCP port {port} at the virtual address");
         run.wait(&step.hint(hint), || {
-            haproxy::is_served(run, SECTION, "BACKEND")?;
+            haproxy::is_served(run, section, "BACKEND")?;
             run.execute(host, &cmd!["socat", "-u", "/dev/null", target])
         })
     })

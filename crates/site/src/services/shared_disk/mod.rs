@@ -10,7 +10,7 @@ mod watchdog;
 pub use settings::Storage;
 
 use super::mariadb::{self, ERROR_LOG};
-use super::{Endpoint, Reach, Service, fencing};
+use super::{Endpoint, Reach, Service, fencing, security};
 use crate::Result;
 use crate::distribution::Family;
 use crate::file::{Role, Site, Source};
@@ -73,6 +73,10 @@ impl Service for SharedDisk<'_> {
         vec![Endpoint::new(mariadb::PORT, "MariaDB", Reach::Moving)]
     }
 
+    fn certificate(&self, site: &Site, _: &str) -> Option<security::Certificate> {
+        Some(mariadb::certificate(site))
+    }
+
     /// LVM's file is not among them, because it contains the host's own filter.
     fn files(&self, site: &Site, _: &Secrets, host: &str) -> Vec<File> {
         let storage = self.0;
@@ -131,6 +135,7 @@ impl Service for SharedDisk<'_> {
     fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
         let servers = run.site.servers();
         run.each(&servers, |host| server::prepare(run, self.0, host))?;
+        security::renew(run)?;
         disks::prepare(run, self.0)?;
         volume::prepare(run, self.0)?;
         server::record_id(run)

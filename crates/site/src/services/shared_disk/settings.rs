@@ -5,7 +5,7 @@ use serde::Deserialize;
 use crate::file::{Site, Source};
 
 /// The shared disks and what is built on them.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Storage {
     /// WWIDs.

@@ -36,7 +36,8 @@ fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
         other => other.unwrap(),
     };
     let site = Site::write(&lab, Path::new(env!("CARGO_BIN_EXE_quorate")), 3000).unwrap();
-    let keystone = "[services.keystone]\ndatabases = [\"keystone\"]\nrun = true\nworkers = 1\n";
+    let keystone =
+        "[services.keystone]\ndatabases = [\"keystone\"]\nrun = true\nworkers = 1\n[backup]\n";
     let text = site.workstation.read("site.toml").unwrap() + keystone;
     site.workstation.write("site.toml", &text).unwrap();
     site.up().unwrap();
@@ -81,6 +82,10 @@ fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
     browser.sees("#toast", &format!("{} is the writer", other.name()));
     eventually(writer, |name| name == other.name());
 
+    browser.activate("#view-site [data-key=backup]");
+    browser.activate("#confirm");
+    browser.sees("#toast", "Stored the base backup");
+
     shows_the_services_own_figures(&mut browser, own);
     recovers_when_fencing_fails(&mut browser, other);
     eventually(writer, |name| name == own.name());
@@ -103,6 +108,15 @@ fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
     browser.sees("#details-panels", "fence_ipmilan");
     browser.sees("#details-panels", " ms");
     browser.screenshot("node");
+    site.workstation.share_access(own).unwrap();
+    let boot = other.init();
+    browser.activate(&format!(
+        "#details-actions [data-key='reboot {}']",
+        other.name()
+    ));
+    browser.activate("#confirm");
+    eventually(|| other.init(), |now| now.is_some() && *now != boot);
+    browser.sees("#toast", "back with all services");
     every_view_fits_a_phone(&mut browser);
     assert_eq!(browser.problems, Vec::<Value>::new());
 }
@@ -113,7 +127,7 @@ fn metrics(host: &Host) -> String {
 }
 
 fn shows_the_services_own_figures(browser: &mut Browser, host: &Host) {
-    browser.sees("#view-site", "2 of 2 services served");
+    browser.sees("#view-site", "3 of 3 services served");
     browser.sees("#view-site", "3 of 3 running");
     browser.evaluate("toast.replaceChildren()");
     browser.screenshot("site");

@@ -1,0 +1,102 @@
+//! Galera's provider options: those that the cluster depends on, and the site's own.
+
+use super::{ARBITRATOR_CERTIFICATE, REPLICATION};
+use crate::Result;
+use crate::file::{Role, Site, Source};
+use crate::services::mariadb;
+use crate::services::security::{self, Tls};
+
+/// The key in `[mariadb]`.
+pub const OPTION: &str = "wsrep_provider_options";
+
+/// Options that would defeat the election of the server with the newest data.
+const FORBIDDEN: [&str; 6] = [
+    "pc.bootstrap",
+    "pc.ignore_quorum",
+    "pc.ignore_sb",
+    "pc.weight",
+    "socket.dynamic",
+    "socket.ssl",
+];
+
+/// Groups of options that concern the group's members, so the arbitrator gets them too.
+const SHARED: [&str; 3] = ["evs.", "gmcast.", "socket."];
+
+/// The site's `NAME=VALUE` pairs.
+fn own(site: &Site) -> Vec<String> {
+    let text = mariadb::options(site, &[])
+        .remove(OPTION)
+        .unwrap_or_default();
+    let pairs = text.split(';').map(str::trim).filter(|it| !it.is_empty());
+    Vec::from_iter(pairs.map(|pair| Vec::from_iter(pair.splitn(2, '=').map(str::trim)).join("=")))
+}
+
+/// The timers must be equal on all members, and follow the cluster's detection time.
+fn fixed(site: &Site, host: &str) -> Vec<String> {
+    let suspect_s = site.detection_ms.div_ceil(1000).max(2);
+    let is_server = site.hosts[host].role == Role::Controller;
+    let address = site.address_of(host);
+    let mut all = vec![format!(
+        "gmcast.listen_addr=tcp://{address}:{}",
+        REPLICATION.port
+    )];
+    // Galera refuses a keepalive period above a third of the suspect timeout. The agent gives the arbitrator a shorter one.
+    all.extend(is_server.then(|| "evs.keepalive_period=PT0.5S".to_owned()));
+    all.push(format!("evs.suspect_timeout=PT{suspect_s}S"));
+    all.push(format!("evs.inactive_timeout=PT{}S", 2 * suspect_s));
+    if site.tls().is_offered() {
+        let name = if is_server {
+            mariadb::CERTIFICATE
+        } else {
+            ARBITRATOR_CERTIFICATE
+        };
+        let file = security::certificate_file(name);
+        all.push("socket.ssl=yes".to_owned());
+        all.extend(["cert", "key"].map(|part| format!("socket.ssl_{part}={file}")));
+        all.push(format!("socket.ssl_ca={}", security::TRUSTED_FILE));
+    }
+    all.extend((site.tls() == Tls::Optional).then(|| "socket.dynamic=true".to_owned()));
+    all
+}
+
+/// All options of a member.
+pub fn options(site: &Site, host: &str) -> String {
+    let is_server = site.hosts[host].role == Role::Controller;
+    let applies = |pair: &String| is_server || SHARED.iter().any(|group| pair.starts_with(group));
+    let mut all = fixed(site, host);
+    all.extend(own(site).into_iter().filter(applies));
+    all.join(";")
+}
+
+pub fn validate(site: &Site, source: &Source<'_>) -> Result<()> {
+    let key = site
+        .mariadb
+        .keys()
+        .find(|key| mariadb::normalized(key) == OPTION);
+    let at = ["mariadb", key.map_or(OPTION, String::as_str)];
+    let fixed = fixed(site, site.controllers()[0]);
+    let fixed = fixed
+        .iter()
+        .filter_map(|pair| Some(pair.split_once('=')?.0));
+    let taken = Vec::from_iter(fixed.chain(FORBIDDEN));
+    for pair in own(site) {
+        let (name, value) = pair.split_once('=').unwrap_or_default();
+        let is_allowed = |c: char| c.is_ascii_lowercase() || "._".contains(c);
+        source.require(
+            !name.is_empty()
+                && name.chars().all(is_allowed)
+                && !value.is_empty()
+                && !value.contains('='),
+            &at,
+            &format!("invalid provider option `{pair}`"),
+            "separate the options with `;`, as in \"gcache.size=1G;gcs.fc_limit=64\"",
+        )?;
+        source.require(
+            !taken.contains(&name),
+            &at,
+            &format!("`{name}` cannot be changed: the cluster depends on its value"),
+            "remove it; the timers follow `detection_ms`, and TLS follows [security]",
+        )?;
+    }
+    Ok(())
+}

@@ -1,0 +1,76 @@
+//! Who may reach each port, as a list and as a table of nftables.
+
+use std::net::Ipv4Addr;
+
+use serde::Serialize;
+
+use crate::file::Site;
+use crate::services::{self, Audience};
+use crate::template::template;
+
+/// A port of a site, and who may reach it.
+#[derive(Debug, Serialize)]
+pub struct Port {
+    /// Its number.
+    pub port: u16,
+    /// `tcp` or `udp`.
+    pub protocol: &'static str,
+    /// The virtual address, if it is there. Otherwise it is at the hosts' own addresses.
+    pub address: Option<Ipv4Addr>,
+    /// What it is for.
+    pub purpose: String,
+    /// Who needs it, in words.
+    pub from: String,
+    /// Their addresses and networks, beside the host itself. `None` is anyone.
+    pub sources: Option<Vec<String>>,
+}
+
+/// The hosts' addresses and the virtual one, followed by the clients' networks. `None` if the site names no networks.
+pub fn clients(site: &Site) -> Option<Vec<String>> {
+    let networks = site.security.as_ref()?.client_networks.as_ref()?;
+    let own = addresses(site, &site.all_hosts()).into_iter();
+    let own = own.chain([site.virtual_address().to_string()]);
+    Some(own.chain(networks.iter().map(|it| it.exact())).collect())
+}
+
+fn addresses(site: &Site, hosts: &[&str]) -> Vec<String> {
+    Vec::from_iter(hosts.iter().map(|host| site.address_of(host).to_string()))
+}
+
+/// All ports of a site's services.
+pub fn ports(site: &Site) -> Vec<Port> {
+    let mut all = Vec::new();
+    for endpoint in services::endpoints(site) {
+        for place in endpoint.places() {
+            let named = |hosts: Vec<&str>| (hosts.join(", "), Some(addresses(site, &hosts)));
+            let (from, sources) = match (place.audience, clients(site)) {
+                (Audience::Host, _) => ("the host itself".to_owned(), Some(Vec::new())),
+                (Audience::Servers, _) => named(site.names(|role| !role.is_witness())),
+                (Audience::Hosts, _) => named(site.all_hosts()),
+                (Audience::Clients, Some(sources)) => {
+                    let networks = sources[site.hosts.len() + 1..].iter().map(String::as_str);
+                    let names = Vec::from_iter(site.all_hosts().into_iter().chain(networks));
+                    (names.join(", "), Some(sources))
+                }
+                (Audience::Clients | Audience::Anyone, _) => ("anyone".to_owned(), None),
+            };
+            all.push(Port {
+                port: place.port,
+                protocol: if endpoint.is_udp { "udp" } else { "tcp" },
+                address: place.is_virtual.then(|| site.virtual_address()),
+                purpose: endpoint.purpose.to_string(),
+                from,
+                sources,
+            });
+        }
+    }
+    all
+}
+
+/// A file for `nft -f`. It closes only these ports, and leaves other tables alone.
+pub fn rules(site: &Site) -> String {
+    let mut ports = ports(site);
+    // A service at the hosts' own addresses may listen at the virtual one too, so its rule comes last.
+    ports.sort_by_key(|it| it.address.is_none());
+    template!(Words, "firewall.nft", { "ports": ports })
+}

@@ -1,0 +1,231 @@
+//! What `[security]` adds to every host: the site's CA, the renewal of certificates and token keys, and the firewall.
+
+pub mod authorities;
+pub mod firewall;
+mod settings;
+mod steps;
+mod warnings;
+
+use std::collections::BTreeMap;
+use std::num::NonZeroU32;
+
+use quorate_credentials::host::{self, Config, TokenKeys};
+use quorate_credentials::token_keys::Schedule;
+
+pub use settings::{Settings, Tls};
+pub use steps::{first_round, inspect_removal, renew};
+pub use warnings::warnings;
+
+use super::{Service, keystone};
+use crate::Result;
+use crate::file::{Role, Site, Source};
+use crate::secrets::Secrets;
+use crate::steps::Run;
+use crate::steps::files::File;
+use crate::steps::restart::Unit;
+use crate::template::template;
+
+/// The settings of `quorate renew`.
+pub const RENEWAL_FILE: &str = "/etc/quorate/renew.toml";
+/// The CAs that services and clients trust.
+pub const TRUSTED_FILE: &str = "/etc/ssl/quorate/ca.pem";
+/// The signing CA, with its key.
+pub const ISSUER_FILE: &str = "/etc/ssl/quorate/issuer.pem";
+/// The operator's certificate of the public APIs, with its key.
+pub const PUBLIC_FILE: &str = "/etc/ssl/quorate/public-api.pem";
+/// Its name among the secrets. It is read from the files that the site file names.
+pub const PUBLIC_SECRET: &str = "tls.public-api";
+/// Keystone's token keys are derived from it.
+const SEED_SECRET: &str = "keystone.token-keys";
+
+const RELOAD_FILE: &str = "/etc/quorate/reload-certificate";
+const RULES_FILE: &str = "/etc/quorate/firewall.nft";
+const FIREWALL_UNIT: &str = "quorate-firewall";
+const RENEWAL_UNIT: &str = "quorate-renew";
+
+/// The certificate that a service needs on a host.
+pub struct Certificate {
+    /// Its name in `status`, and that of its function in `reload.sh`.
+    pub name: &'static str,
+    /// Who may read it.
+    pub group: &'static str,
+    /// The arguments of that function.
+    pub reload: Vec<String>,
+}
+
+/// The file with a certificate and its key.
+pub fn certificate_file(name: &str) -> String {
+    format!("/etc/ssl/quorate/{name}.pem")
+}
+
+/// For a template: the files of a service, or nothing without TLS.
+pub fn tls_files(site: &Site, name: &str) -> Option<serde_json::Value> {
+    site.tls().is_offered().then(|| {
+        serde_json::json!({"own": certificate_file(name), "trusted": TRUSTED_FILE, "is_required": site.tls().is_required()})
+    })
+}
+
+/// The file with the CAs, if the site has any. Clients get it before the servers need it.
+pub fn trusted_path(site: &Site) -> Option<&'static str> {
+    site.security.as_ref().map(|_| TRUSTED_FILE)
+}
+
+pub fn trusted_file(certificates: &[String]) -> File {
+    File::verbatim(TRUSTED_FILE, &certificates.concat())
+}
+
+fn issuer_file(secrets: &Secrets) -> File {
+    File::secret(ISSUER_FILE, &authorities::issuer(secrets))
+}
+
+pub struct Security<'a>(pub &'a Settings);
+
+impl Service for Security<'_> {
+    fn name(&self) -> &str {
+        "security"
+    }
+
+    fn is_on(&self, role: Role) -> bool {
+        role != Role::Witness
+    }
+
+    fn validate(&self, site: &Site, source: &Source<'_>) -> Result<()> {
+        self.0.validate(site, source)
+    }
+
+    fn secrets(&self, site: &Site) -> Vec<String> {
+        Vec::from_iter(site.runs(keystone::NAME).then(|| SEED_SECRET.to_owned()))
+    }
+
+    fn packages(&self, _: &Site, _: Role) -> Vec<&'static str> {
+        vec!["openssl", "procps"]
+    }
+
+    fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
+        let unit = |kind: &str, text: &str| {
+            File::new(format!("/etc/systemd/system/{RENEWAL_UNIT}.{kind}"), text)
+        };
+        let mut files = vec![
+            trusted_file(&authorities::trusted(secrets)),
+            File::secret(RENEWAL_FILE, &self.renewal(site, secrets, host)),
+            unit("service", &template!(Systemd, "renew.service", {})),
+            unit("timer", &template!(Systemd, "renew.timer", {})),
+        ];
+        if self.0.tls.is_offered() {
+            files.push(issuer_file(secrets));
+            files.push(File::new(
+                RELOAD_FILE,
+                concat!(include_str!("reload.sh"), "\n\"$@\"\n"),
+            ));
+        }
+        files
+    }
+
+    fn resources(&self, _: &Site, _: &Secrets) -> String {
+        String::new()
+    }
+
+    fn inspect(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        steps::inspect(run)
+    }
+
+    fn before_files(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        steps::record_level(run, lead)?;
+        steps::change_authority(run)?;
+        steps::accept_token_keys(run, self)
+    }
+
+    fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        // With shared disks, the database's group gets its final ID later.
+        if run.site.storage.is_none() {
+            renew(run)?;
+        }
+        steps::schedule(run)
+    }
+
+    fn finish(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        steps::report(run)
+    }
+}
+
+impl Security<'_> {
+    /// The settings of `quorate renew` on a host.
+    fn renewal(&self, site: &Site, secrets: &Secrets, host: &str) -> String {
+        let is_controller = site.hosts[host].role == Role::Controller;
+        let service = |it: Certificate| {
+            let call = [
+                "sh".into(),
+                RELOAD_FILE.into(),
+                format!("reload_{}", it.name),
+            ];
+            let service = host::Service {
+                file: certificate_file(it.name).into(),
+                group: it.group.to_owned(),
+                reload: [&call[..], &it.reload].concat(),
+            };
+            (it.name.to_owned(), service)
+        };
+        let services = super::on(site, host).into_iter();
+        let services = services.filter_map(|it| it.certificate(site, host).map(service));
+        let mut names = vec![host.to_owned()];
+        names.extend([site.address_of(host), site.virtual_address()].map(|it| it.to_string()));
+        let has_public = self.0.api_certificate.is_some();
+        names.extend(self.0.api_name.clone().filter(|_| !has_public));
+        let tls = host::Tls {
+            issuer: ISSUER_FILE.into(),
+            trusted: TRUSTED_FILE.into(),
+            names,
+            public: (has_public && is_controller).then(|| PUBLIC_FILE.into()),
+            services: BTreeMap::from_iter(services),
+        };
+        let token_keys = || TokenKeys {
+            directory: keystone::TOKEN_KEYS.into(),
+            schedule: Schedule {
+                seed: secrets.get(SEED_SECRET).to_owned(),
+                period_s: (self.0.key_period_s().and_then(NonZeroU32::new))
+                    .unwrap_or(NonZeroU32::MAX),
+                retention_s: keystone::key_retention_s(site),
+            },
+        };
+        let config = Config {
+            state_directory: "/run/quorate-renew".into(),
+            tls: self.0.tls.is_offered().then_some(tls),
+            token_keys: (is_controller && site.runs(keystone::NAME)).then(token_keys),
+        };
+        toml::to_string(&config).expect("the settings are plain tables")
+    }
+}
+
+/// It is on witnesses too, because one may have the backups.
+pub struct Firewall<'a>(pub &'a Settings);
+
+impl Service for Firewall<'_> {
+    fn name(&self) -> &str {
+        "security"
+    }
+
+    fn is_on(&self, _: Role) -> bool {
+        self.0.firewall
+    }
+
+    fn packages(&self, _: &Site, _: Role) -> Vec<&'static str> {
+        vec!["nftables"]
+    }
+
+    fn files(&self, site: &Site, _: &Secrets, _: &str) -> Vec<File> {
+        let unit = || Unit::systemd(FIREWALL_UNIT);
+        let text = template!(Systemd, "firewall.service", {"rules": RULES_FILE});
+        vec![
+            File::new(RULES_FILE, &firewall::rules(site)).restarting(unit()),
+            File::unit(unit(), &text),
+        ]
+    }
+
+    fn resources(&self, _: &Site, _: &Secrets) -> String {
+        String::new()
+    }
+
+    fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        steps::firewall(run, self.0.firewall)
+    }
+}

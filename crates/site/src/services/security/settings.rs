@@ -1,0 +1,139 @@
+//! The `[security]` table.
+
+use serde::{Deserialize, Deserializer, de};
+
+use crate::Result;
+use crate::file::{Kind, Network, Site, Source, period_s};
+
+const KEY_PERIODS_S: std::ops::RangeInclusive<u32> = 6 * 3600..=365 * 86_400;
+
+/// The `[security]` table.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Settings {
+    pub(crate) tls: Tls,
+    pub(crate) firewall: bool,
+    /// Who may reach the database and the brokers, beside the hosts. `None` is anyone.
+    pub(crate) client_networks: Option<Vec<Network>>,
+    /// The DNS name of the public APIs.
+    pub(crate) api_name: Option<String>,
+    /// The file with their certificate chain, relative to the site file.
+    pub api_certificate: Option<String>,
+    /// The file with its key, if the first does not contain it.
+    pub api_key: Option<String>,
+    token_key_rotation: String,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        Self {
+            tls: Tls::Required,
+            firewall: true,
+            client_networks: None,
+            api_name: None,
+            api_certificate: None,
+            api_key: None,
+            token_key_rotation: "1d".into(),
+        }
+    }
+}
+
+/// How the services' links are protected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tls {
+    Off,
+    /// The site's own services use TLS, and its servers also accept clear text.
+    Optional,
+    Required,
+}
+
+impl Tls {
+    pub fn is_offered(self) -> bool {
+        self != Self::Off
+    }
+
+    pub fn is_required(self) -> bool {
+        self == Self::Required
+    }
+}
+
+impl<'de> Deserialize<'de> for Tls {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> std::result::Result<Self, D::Error> {
+        match toml::Value::deserialize(deserializer)? {
+            toml::Value::Boolean(true) => Ok(Self::Required),
+            toml::Value::Boolean(false) => Ok(Self::Off),
+            toml::Value::String(word) if word == "optional" => Ok(Self::Optional),
+            _ => Err(de::Error::custom(
+                "`tls` must be true, false or \"optional\"",
+            )),
+        }
+    }
+}
+
+impl Settings {
+    pub(super) fn key_period_s(&self) -> Option<u32> {
+        period_s(&self.token_key_rotation).filter(|it| KEY_PERIODS_S.contains(it))
+    }
+
+    pub(super) fn validate(&self, site: &Site, source: &Source<'_>) -> Result<()> {
+        let require = |holds, key, message: &str, help: &str| {
+            source.require(holds, &["security", key], message, help)
+        };
+        require(
+            site.kind().has_services(),
+            "",
+            "the site has no services to protect",
+            "remove the [security] table; Quorate's own links always use TLS",
+        )?;
+        for (name, host) in &site.hosts {
+            source.require(
+                host.address.is_some(),
+                &["hosts", name],
+                &format!("host `{name}` has no address, so [security] cannot admit it"),
+                "add address = \"…\" with the host's own IPv4 address",
+            )?;
+        }
+        require(
+            self.key_period_s().is_some(),
+            "token_key_rotation",
+            "invalid period",
+            "give a period from \"6h\" to \"365d\"",
+        )?;
+        source.require(
+            !self.tls.is_offered() || !site.rabbitmq.is_mirrored(),
+            &["rabbitmq", "queues"],
+            "the agent for mirrored queues is not supported with TLS",
+            "use quorum queues, or set tls = false in [security]",
+        )?;
+        if let Some(name) = &self.api_name {
+            let is_label = |label: &str| {
+                let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-';
+                (1..=63).contains(&label.len()) && label.chars().all(is_allowed)
+            };
+            require(
+                name.split('.').all(is_label) && name.contains(char::is_alphabetic),
+                "api_name",
+                &format!("{name:?} is not a DNS name"),
+                "give a name that resolves to the virtual address, such as \"cloud.example.org\"",
+            )?;
+            require(
+                self.tls.is_offered() && matches!(site.kind(), Kind::ControlPlane),
+                "api_name",
+                "`api_name` needs a site with controllers and TLS",
+                "remove the line, or set tls = true",
+            )?;
+        }
+        require(
+            self.api_certificate.is_none() || self.api_name.is_some(),
+            "api_certificate",
+            "`api_certificate` needs `api_name`",
+            "add api_name = \"…\" with the DNS name for which it was issued",
+        )?;
+        require(
+            self.api_key.is_none() || self.api_certificate.is_some(),
+            "api_key",
+            "`api_key` needs `api_certificate`",
+            "add api_certificate = \"FILE\"",
+        )
+    }
+}
