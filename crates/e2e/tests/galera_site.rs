@@ -68,7 +68,9 @@ fn up_builds_galera_behind_haproxy_and_a_second_run_changes_nothing() {
         || servers.map(|host| ["mariadbd", "haproxy"].map(|it| host.process(it).unwrap()));
     let before = processes();
     assert_eq!(site.workstation.changes(&[]).unwrap(), Vec::<Value>::new());
-    servers[0].run(["quorate", "renew", "--force"]).unwrap();
     assert_eq!(processes(), before);
+    // A renewal reloads HAProxy, and leaves the database running.
+    servers[0].run(["quorate", "renew", "--force"]).unwrap();
+    assert_eq!(processes()[0][0], before[0][0]);
     assert_eq!(site.sql("SELECT n FROM rows_written").unwrap(), "7\n");
 }

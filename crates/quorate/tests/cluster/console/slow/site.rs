@@ -108,16 +108,9 @@ fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
     browser.sees("#details-panels", "fence_ipmilan");
     browser.sees("#details-panels", " ms");
     browser.screenshot("node");
-    site.workstation.share_access(own).unwrap();
-    let boot = other.init();
-    browser.activate(&format!(
-        "#details-actions [data-key='reboot {}']",
-        other.name()
-    ));
-    browser.activate("#confirm");
-    eventually(|| other.init(), |now| now.is_some() && *now != boot);
-    browser.sees("#toast", "back with all services");
     every_view_fits_a_phone(&mut browser);
+    site.workstation.share_access(own).unwrap();
+    reboots(&mut browser, other);
     assert_eq!(browser.problems, Vec::<Value>::new());
 }
 
@@ -183,6 +176,27 @@ fn recovers_when_fencing_fails(browser: &mut Browser, victim: &Host) {
     browser.evaluate("toast.replaceChildren()");
     browser.screenshot("history");
     browser.activate("[href='#overview']");
+}
+
+fn reboots(browser: &mut Browser, host: &Host) {
+    let (name, boot) = (host.name(), host.init());
+    // A reboot is refused while a broker is still starting.
+    let settle = [
+        "quorate",
+        "tool",
+        "crm_resource",
+        "--wait",
+        "--timeout",
+        "300s",
+    ];
+    host.run(settle).unwrap();
+    browser.display(WIDTH, 720, "light");
+    browser.evaluate(&format!("location.hash = 'node/{name}'"));
+    browser.activate(&format!("#details-actions [data-key='reboot {name}']"));
+    browser.activate("#confirm");
+    eventually(|| host.init(), |now| now.is_some() && *now != boot);
+    eventually(|| host.run(settle).is_ok(), |has_settled| *has_settled);
+    browser.sees("#toast", "back with all services");
 }
 
 fn every_view_fits_a_phone(browser: &mut Browser) {
