@@ -204,7 +204,7 @@ fn every_view_fits_a_phone(browser: &mut Browser) {
         ("resource/galera-writer", "#explanation", "runs on"),
         ("faults", "#matrix table", "galera"),
         ("configuration", "#numbers", "20"),
-        ("history", "#incidents", "joined"),
+        ("history", "#incidents", "was lost"),
         ("site", "#view-site", "writer"),
         ("overview", "#resources", "galera-writer"),
     ] {
