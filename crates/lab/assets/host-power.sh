@@ -123,7 +123,7 @@ boot() {
 	while :; do
 		log "boot"
 		mount -o loop "$DISK" "$dir/disk" || exit 1
-		mount -t overlay overlay -o "lowerdir=/,upperdir=$dir/disk/upper,workdir=$dir/disk/work" "$dir/root" || exit 1
+		mount -t overlay overlay -o "lowerdir=${ROOT:-/},upperdir=$dir/disk/upper,workdir=$dir/disk/work" "$dir/root" || exit 1
 		# Its own path to the shared image, so that its device can be told from the other hosts'.
 		shared=$(losetup --find --show "$SHARED") || exit 1
 		# A device node of the host's own, not a bind mount: the Filesystem agent unmounts whatever is mounted
@@ -174,7 +174,13 @@ live() {
 		[ ! -e "$dir/worn.$port" ] || ip -n "$NETNS" link set "$port" nomaster
 	done
 	mkdir -p "$lab/shared-directory"
-	systemd-nspawn --bind="$lab/shared-directory:/srv/shared" --quiet --boot --directory="$dir/root" --machine="$HOSTNAME" --hostname="$HOSTNAME" \
+	set --
+	if [ -n "${MIRROR:-}" ]; then
+		set -- --bind-ro="$MIRROR:/srv/mirror" --bind-ro="$lab/updates:/srv/updates"
+		# systemd 256 and later refuse the first version of cgroups.
+		export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
+	fi
+	systemd-nspawn "$@" --bind="$lab/shared-directory:/srv/shared" --quiet --boot --directory="$dir/root" --machine="$HOSTNAME" --hostname="$HOSTNAME" \
 		--uuid="$MACHINE_ID" --register=no --keep-unit --console=pipe --network-namespace-path=/proc/self/ns/net \
 		--resolv-conf=off --timezone=off --link-journal=no --capability=CAP_NET_ADMIN,CAP_IPC_LOCK,CAP_SYS_RESOURCE &
 	nspawn=$!

@@ -19,6 +19,8 @@ pub(crate) struct Contents<'a> {
     pub index: usize,
     /// Files to install: where in the host, from where.
     pub install: &'a [(PathBuf, PathBuf)],
+    /// The lower layer is a distribution's own root, in which nothing needs to be hidden.
+    pub is_bare: bool,
 }
 
 /// Directories whose content belongs to the machine, not to a host.
@@ -101,7 +103,9 @@ pub(crate) fn make(layout: &Layout, contents: &Contents<'_>) -> Result<(), LabEr
     let staging = dir.join("staging");
     let upper = staging.join("upper");
     fs::create_dir_all(staging.join("work")).io("cannot create", &staging)?;
-    hide(&upper)?;
+    if !contents.is_bare {
+        hide(&upper)?;
+    }
     identity(&upper, contents)?;
     units(&upper)?;
     for (inside, from) in contents.install {
@@ -242,7 +246,7 @@ pub(crate) fn cables(layout: &Layout, index: usize) -> String {
         text += &format!("address add {address}/24 broadcast + dev {name}\n");
         text += &format!("link set {name} up\n");
     }
-    text
+    text + &crate::net::add_ipv6(&address(index, Link::Service))
 }
 
 /// The commands that plug the cables into the bridges, for `ip -batch` in the lab's namespace.

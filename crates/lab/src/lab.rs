@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::bmc::BmcMode;
 use crate::cgroup;
 use crate::disk;
+use crate::distribution::Distribution;
 use crate::error::{IoContext, LabError};
 use crate::host::Host;
 use crate::interrupt;
@@ -17,6 +18,9 @@ use crate::vm;
 
 /// The file in a lab's directory by which the power program knows of [`Lab::slow_boots`].
 const SLOW_BOOTS: &str = "slow-boots";
+
+/// The file in a lab's directory with the name of its hosts' distribution.
+const DISTRIBUTION: &str = "distribution";
 
 /// The power supply's program; see there.
 const POWER_PROGRAM: &str = include_str!("../assets/host-power.sh");
@@ -39,6 +43,8 @@ pub struct LabOptions {
     pub ephemeral: bool,
     /// The hosts are virtual machines. They get nothing of `install`.
     pub is_vm: bool,
+    /// The hosts boot this distribution, with no service installed, instead of this machine's root.
+    pub distribution: Option<String>,
 }
 
 impl LabOptions {
@@ -53,6 +59,7 @@ impl LabOptions {
             install: Vec::new(),
             ephemeral: true,
             is_vm: false,
+            distribution: std::env::var("QUORATE_LAB_DISTRIBUTION").ok(),
         }
     }
 }
@@ -190,6 +197,18 @@ impl Lab {
         is_vm.then(|| vm::Array::of(&self.layout))
     }
 
+    /// What its hosts boot, if not this machine's root.
+    pub fn distribution(&self) -> Result<Option<Distribution>, LabError> {
+        let name = fs::read_to_string(self.dir().join(DISTRIBUTION)).ok();
+        name.map(|name| Distribution::ensure(&name)).transpose()
+    }
+
+    /// A second flat repository of the hosts of a [`Distribution`]. It begins empty.
+    #[must_use]
+    pub fn updates(&self) -> PathBuf {
+        self.dir().join("updates")
+    }
+
     /// Its hosts.
     #[must_use]
     pub fn hosts(&self) -> &[Host] {
@@ -287,12 +306,21 @@ impl Lab {
         fs::write(&owned, owner()).io("cannot write", &owned)?;
         let cgroup = layout.cgroup()?;
         fs::create_dir_all(&cgroup).io("cannot create", &cgroup)?;
-        let environment = format!(
+        let mut environment = format!(
             "NETNS={}\nCGROUP={}\nCGROUP_V1={}\n",
             layout.namespace(),
             cgroup.display(),
             layout.cgroup_v1().unwrap_or_default().display(),
         );
+        if let Some(name) = options.distribution.as_ref().filter(|_| !options.is_vm) {
+            let distribution = Distribution::ensure(name)?;
+            let (root, mirror) = (distribution.root(), distribution.mirror());
+            environment += &format!("ROOT={}\nMIRROR={}\n", root.display(), mirror.display());
+            fs::create_dir(self.updates()).io("cannot create", self.updates())?;
+            for (file, text) in [(DISTRIBUTION, name.as_str()), ("updates/Packages", "")] {
+                fs::write(dir.join(file), text).io("cannot write", dir.join(file))?;
+            }
+        }
         fs::write(dir.join("lab.env"), environment).io("cannot write", dir.join("lab.env"))?;
         let program = layout.power_program();
         fs::write(&program, POWER_PROGRAM).io("cannot write", &program)?;
@@ -329,6 +357,7 @@ impl Lab {
                 hosts: &options.hosts,
                 index,
                 install: &options.install,
+                is_bare: options.distribution.is_some(),
             },
         )?;
         // A name of its own for the shared image tells its loop device from the other hosts'.

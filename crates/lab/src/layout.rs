@@ -186,6 +186,12 @@ pub fn address(index: usize, link: Link) -> String {
     format!("{}.{index}", link.network())
 }
 
+/// The IPv6 address that goes with an address on the service network.
+#[must_use]
+pub fn ipv6(address: &str) -> String {
+    format!("fd78::{}", address.rsplit('.').next().unwrap_or_default())
+}
+
 /// A host's BMC.
 #[must_use]
 pub fn bmc_address(index: usize) -> String {

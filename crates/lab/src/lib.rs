@@ -1,6 +1,6 @@
 //! Hosts on one machine: for the demo, for integration tests and for an operator's rehearsal.
 //!
-//! Each host boots a real systemd over the machine's own root, has two heartbeat links, a service network,
+//! Each host boots a real systemd over the machine's own root or over a bare [`Distribution`], has two heartbeat links, a service network,
 //! its own path to a shared disk, and a BMC whose power-off kills it as a power loss does. In a lab of [virtual machines](vm), each also has its own kernel.
 //!
 //! ```no_run
@@ -21,9 +21,11 @@ macro_rules! report {
 
 mod bmc;
 mod cable;
+mod cache;
 mod cgroup;
 mod disk;
 mod disk_trouble;
+mod distribution;
 pub mod drill;
 mod error;
 pub mod example;
@@ -38,12 +40,13 @@ pub mod vm;
 pub use bmc::BmcMode;
 pub use cable::Wear;
 pub use disk_trouble::Stalls;
+pub use distribution::{DISTRIBUTIONS, Distribution, own_distribution};
 pub use error::{IoContext, LabError};
 pub use host::Host;
 pub use interrupt::{down_after, down_on_interrupt, park_if_interrupted};
 pub use lab::{HostStatus, Lab, LabOptions, state_dir};
 pub use layout::{
     BMC_PASSWORD, BMC_USER, HOSTS_MAX, LAB_ADDRESS, Link, SHARED_DIRECTORY, STATE_DEFAULT,
-    VIRTUAL_ADDRESS, address, bmc_address,
+    VIRTUAL_ADDRESS, address, bmc_address, ipv6,
 };
 pub use net::inside;

@@ -7,7 +7,7 @@ use std::path::Path;
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 use crate::error::{IoContext, LabError};
-use crate::layout::{LAB_ADDRESS, Layout, Link, bmc_address};
+use crate::layout::{LAB_ADDRESS, Layout, Link, bmc_address, ipv6};
 use crate::run::{command, run, run_with_input};
 
 /// Makes the namespace with its bridges.
@@ -31,6 +31,7 @@ pub(crate) fn make(layout: &Layout, hosts: usize, links: &[Link]) -> Result<(), 
     }
     let service = Link::Service.name();
     batch += &format!("address add {LAB_ADDRESS}/24 broadcast + dev {service}\n");
+    batch += &add_ipv6(LAB_ADDRESS);
     for index in 1..=hosts {
         batch += &format!("address add {}/24 dev {service}\n", bmc_address(index));
     }
@@ -39,6 +40,19 @@ pub(crate) fn make(layout: &Layout, hosts: usize, links: &[Link]) -> Result<(), 
         &batch,
     )
     .map(drop)
+}
+
+/// The line for `ip -batch` that adds the IPv6 twin of an address on the service network, if the machine has IPv6.
+pub(crate) fn add_ipv6(address: &str) -> String {
+    let setting = std::fs::read_to_string("/proc/sys/net/ipv6/conf/default/disable_ipv6");
+    match setting.is_ok_and(|it| it.trim() == "0") {
+        true => format!(
+            "address add {}/64 dev {} nodad\n",
+            ipv6(address),
+            Link::Service.name()
+        ),
+        false => String::new(),
+    }
 }
 
 /// Removes the namespace.

@@ -81,14 +81,18 @@ const PROGRAMS: [(&str, &str); 10] = [
 
 /// Refuses to begin when a program is missing.
 pub(crate) fn check_programs(is_vm: bool) -> Result<(), LabError> {
+    match is_vm {
+        // The first one boots the other kind of host.
+        true => require_programs(&[&PROGRAMS[1..], &crate::vm::PROGRAMS].concat()),
+        false => require_programs(&PROGRAMS),
+    }
+}
+
+/// Fails for the first of these programs that is missing, and names its package.
+pub(crate) fn require_programs(needed: &[(&'static str, &'static str)]) -> Result<(), LabError> {
     let path = std::env::var("PATH").unwrap_or_default();
     let places = format!("{path}:/usr/sbin:/usr/bin:/sbin:/bin");
-    let needed = match is_vm {
-        // The first one boots the other kind of host.
-        true => [&PROGRAMS[1..], &crate::vm::PROGRAMS].concat(),
-        false => PROGRAMS.to_vec(),
-    };
-    for (program, package) in needed {
+    for &(program, package) in needed {
         if !places
             .split(':')
             .any(|place| std::path::Path::new(place).join(program).exists())

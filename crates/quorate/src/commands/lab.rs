@@ -9,6 +9,7 @@ use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_lab::vm::{DATA_DISK, SBD_DISK};
 use quorate_lab::{BmcMode, Lab, LabError, LabOptions, Link, example};
+use quorate_site::blueprint::openstack_packages;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -36,6 +37,9 @@ enum Verb {
         /// Use virtual machines, each with its own kernel and a watchdog. The first two share disks over two paths.
         #[arg(long)]
         vm: bool,
+        /// Boot a bare distribution instead of this machine's root. `quorate up` then installs the packages, from a local mirror.
+        #[arg(long, conflicts_with = "vm", value_parser = quorate_lab::DISTRIBUTIONS)]
+        distribution: Option<String>,
     },
     /// Remove the lab and all its data.
     Down,
@@ -106,6 +110,7 @@ pub fn run(args: Args, context: &Context) -> Result {
             hosts,
             shared_mib,
             vm,
+            distribution,
         } => {
             let options = LabOptions {
                 state,
@@ -115,6 +120,7 @@ pub fn run(args: Args, context: &Context) -> Result {
                 install: own_program(),
                 ephemeral: false,
                 is_vm: vm,
+                distribution,
             };
             if vm {
                 context.note("Booting virtual machines with emulated processors. This takes a minute or two.");
@@ -129,7 +135,12 @@ pub fn run(args: Args, context: &Context) -> Result {
                 ));
                 return Ok(exit);
             }
-            let servers = example::install(&lab).map_err(failed)?;
+            let distribution = lab.distribution().map_err(failed)?;
+            let servers = match &distribution {
+                Some(it) => it.provide(&openstack_packages(&it.name)).map(|()| None),
+                None => example::install(&lab),
+            };
+            let servers = servers.map_err(failed)?;
             let exit = status(&lab, context)?;
             if let Some([first, second]) = servers {
                 context.note(&format!(
@@ -139,7 +150,7 @@ pub fn run(args: Args, context: &Context) -> Result {
                     second.name()
                 ));
             }
-            context.note(&openstack::instructions(&lab));
+            context.note(&openstack::instructions(&lab, distribution.is_some()));
             Ok(exit)
         }
         Verb::Down => {

@@ -33,13 +33,14 @@ fn missing_packages() -> Vec<String> {
             .output();
         output.is_ok_and(|output| output.stdout == b"installed")
     };
-    let mut packages = quorate_site::blueprint::openstack_packages();
+    let mut packages =
+        quorate_site::blueprint::openstack_packages(&quorate_lab::own_distribution());
     packages.retain(|name| !is_installed(name));
     packages
 }
 
 /// The text for the operator. Its indented lines can be pasted into a shell.
-pub fn instructions(lab: &Lab) -> String {
+pub fn instructions(lab: &Lab, has_mirror: bool) -> String {
     let [first, second, third, ..] = lab.hosts() else {
         return "An OpenStack site needs a lab of three hosts.".to_owned();
     };
@@ -52,10 +53,11 @@ pub fn instructions(lab: &Lab) -> String {
     let (quorate, site) = (word(program()), word(directory.join("site.toml")));
     let named = |host: &Host| format!("{}={}", host.name(), host.address(Link::Service));
     let [link1, link2] = [Link::Link1, Link::Link2].map(Link::network);
+    let instead = if has_mirror { "" } else { " instead" };
     let mut text =
-        "To build an OpenStack control plane instead, which takes a few minutes:\n".to_owned();
+        format!("To build an OpenStack control plane{instead}, which takes a few minutes:\n");
     let missing = missing_packages().join(" ");
-    if !missing.is_empty() {
+    if !missing.is_empty() && !has_mirror {
         let hosts = Vec::from_iter(lab.hosts().iter().map(Host::name)).join(" ");
         text += &format!(
             "  # The hosts use this machine's packages. Their services need not run here.\n  \
