@@ -1,6 +1,6 @@
 //! The `tcp_port` attribute of a monitor: a unit that is active but accepts no clients has failed.
 
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 use std::num::NonZeroU16;
 
 use quorate_core::api::event::AgentCall;
@@ -13,7 +13,7 @@ const LISTEN: &str = "0A";
 pub(crate) struct Listener {
     pub port: NonZeroU16,
     /// A load balancer on this host has the same port at this address.
-    except: Option<Ipv4Addr>,
+    except: Option<IpAddr>,
 }
 
 /// What a recurring monitor must find. A probe needs nothing: it must report a unit that runs as running.
@@ -28,7 +28,7 @@ pub(crate) fn required(call: &AgentCall) -> Result<Option<Listener>, String> {
         return Ok(None);
     };
     let address = |text: &String| {
-        (text.parse()).map_err(|_| format!("tcp_except must be an IPv4 address, found `{text}`"))
+        (text.parse()).map_err(|_| format!("tcp_except must be an IP address, found `{text}`"))
     };
     Ok(Some(Listener {
         port: (port.parse())
@@ -37,13 +37,22 @@ pub(crate) fn required(call: &AgentCall) -> Result<Option<Listener>, String> {
     }))
 }
 
+/// The kernel's tables have an address as the 32-bit numbers that lie in memory.
+fn as_listed(octets: &[u8]) -> String {
+    let words = octets.as_chunks::<4>().0.iter();
+    String::from_iter(words.map(|it| format!("{:08X}", u32::from_ne_bytes(*it))))
+}
+
 impl Listener {
     /// Whether a process on this host listens there. No connection is made, so the service logs nothing.
     pub fn is_open(self) -> bool {
         let tables = ["/proc/net/tcp", "/proc/net/tcp6"].into_iter();
         let mut tables = tables.filter_map(|path| std::fs::read_to_string(path).ok());
         let suffix = format!(":{:04X}", self.port);
-        let except = (self.except).map(|it| format!("{:08X}", u32::from_ne_bytes(it.octets())));
+        let except = (self.except).map(|it| match it {
+            IpAddr::V4(it) => as_listed(&it.octets()),
+            IpAddr::V6(it) => as_listed(&it.octets()),
+        });
         let is_listener = |line: &str| {
             let mut columns = line.split_whitespace().skip(1).step_by(2);
             let address = columns.next().and_then(|local| local.strip_suffix(&suffix));

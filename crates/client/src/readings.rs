@@ -2,7 +2,6 @@
 
 use std::io::{self, Read, Write};
 use std::os::unix::net::UnixStream;
-use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -15,8 +14,8 @@ const LIMIT_S: u64 = 2;
 const ANSWER_BYTES_MAX: u64 = 4 << 20;
 /// Where `erl_call` finds the brokers' cookie.
 const BROKER_HOME: &str = "/var/lib/rabbitmq";
-/// `quorate up` writes it if the brokers use TLS.
-const BROKER_TLS: &str = "/etc/rabbitmq/inter-node-tls.config";
+/// `quorate up` writes the options of the brokers' tools into it if they use TLS or IPv6.
+const BROKER_ENVIRONMENT: &str = "/etc/rabbitmq/rabbitmq-env.conf";
 
 /// What can be read from here. A remote client can read nothing.
 pub fn sources(
@@ -54,28 +53,20 @@ fn statistics(socket: &str) -> io::Result<String> {
     io::read_to_string(stream.take(ANSWER_BYTES_MAX))
 }
 
-/// `erl_call` has no TLS. A bare Erlang system still starts faster than RabbitMQ's tools.
-fn alarms_with_tls() -> Command {
-    const ASK: &str = r#"{ok, _} = net_kernel:start([undefined, shortnames]), {ok, Host} = inet:gethostname(),
-        Broker = list_to_atom("rabbit@" ++ Host), net_kernel:connect_node(Broker),
+/// `erl_call` has neither TLS nor IPv6. A bare Erlang system still starts faster than RabbitMQ's tools.
+fn alarms_through_erlang() -> Command {
+    const ASK: &str = r#"{ok, _} = net_kernel:start([undefined, shortnames]),
+        Broker = list_to_atom(os:getenv("NODENAME")), net_kernel:connect_node(Broker),
         io:format("~w", [rpc:call(Broker, rabbit_alarm, get_alarms, [])]), halt()."#;
-    let mut command = Command::new("timeout");
+    const START: &str = r#". "$1"; export NODENAME="${NODENAME:-rabbit@$(hostname -s)}"
+        exec timeout "$2" erl +S 1 +sbwt none -noinput -hidden $CTL_ERL_ARGS -eval "$3""#;
+    let mut command = Command::new("sh");
     command.args([
+        "-c",
+        START,
+        "sh",
+        BROKER_ENVIRONMENT,
         &(3 * LIMIT_S).to_string(),
-        "erl",
-        "+S",
-        "1",
-        "+sbwt",
-        "none",
-        "-noinput",
-        "-hidden",
-    ]);
-    command.args([
-        "-proto_dist",
-        "inet_tls",
-        "-ssl_dist_optfile",
-        BROKER_TLS,
-        "-eval",
         ASK,
     ]);
     command.env("ERL_CRASH_DUMP_SECONDS", "0");
@@ -84,8 +75,9 @@ fn alarms_with_tls() -> Command {
 
 /// RabbitMQ's own tools start an Erlang system, which takes a second of processor time. `erl_call` is a small C program.
 fn alarms() -> Result<String, String> {
-    let mut command = match Path::new(BROKER_TLS).exists() {
-        true => alarms_with_tls(),
+    let environment = std::fs::read_to_string(BROKER_ENVIRONMENT).unwrap_or_default();
+    let mut command = match environment.contains("\nCTL_ERL_ARGS=") {
+        true => alarms_through_erlang(),
         false => {
             let mut command = Command::new("erl_call");
             command.args(["-sname", "rabbit", "-R", "-a", "rabbit_alarm get_alarms []"]);

@@ -1,7 +1,7 @@
 //! Reads certificates, and decides when a host's must be replaced.
 
 use std::collections::BTreeSet;
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
@@ -39,7 +39,10 @@ impl Facts {
         let names = names.iter().flat_map(|it| &it.value.general_names);
         let text = |name: &GeneralName<'_>| match *name {
             GeneralName::DNSName(name) => Some(name.to_owned()),
-            GeneralName::IPAddress(&[a, b, c, d]) => Some(Ipv4Addr::new(a, b, c, d).to_string()),
+            GeneralName::IPAddress(&[a, b, c, d]) => Some(IpAddr::from([a, b, c, d]).to_string()),
+            GeneralName::IPAddress(bytes) => {
+                Some(IpAddr::from(<[u8; 16]>::try_from(bytes).ok()?).to_string())
+            }
             _ => None,
         };
         Ok(Self {

@@ -71,6 +71,8 @@ pub enum Kind {
     DiskLow,
     /// Its last run has failed, and it has not served since.
     Restarting,
+    /// It refuses to change provider options, so it can neither evict a member nor become primary.
+    CannotEvict,
     /// A later version reports it.
     #[serde(other)]
     Unknown,

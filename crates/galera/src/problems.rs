@@ -136,6 +136,13 @@ impl Symptom {
                 format!("the member on {node} has failed, and is started again: {detail}"),
                 "correct the cause; the pause between attempts grows to 60 s".to_owned(),
             ),
+            Kind::CannotEvict => (
+                "galera-cannot-evict",
+                format!(
+                    "the server on {node} refuses to evict members, so a failover waits for Galera's own timeout, and the last of two servers does not continue: {detail}"
+                ),
+                format!("turn the plugin wsrep_provider off, or give the agent's account the privilege SUPER, and restart the server on {node}"),
+            ),
             Kind::Unknown => (
                 "galera-problem",
                 format!("{node} reports a problem: {detail}"),

@@ -16,6 +16,7 @@ mod galera;
 mod haproxy;
 mod mariadb;
 pub mod my_cnf;
+mod outdated;
 mod route;
 mod server;
 mod sessions;

@@ -78,7 +78,7 @@ fn start(call: &Call) -> Outcome {
     create_if_missing(call)?;
     let (log, (sender, events)) = (call.path("log"), mpsc::channel());
     let log_start = server::log_length(&log);
-    server::spawn(server::command(call), &log, &sender, |event| event)?;
+    server::spawn(server::command(call, &[]), &log, &sender, |event| event)?;
     loop {
         match events.recv_timeout(TRY_EVERY) {
             Ok(ProcessEvent::Ready) => return Ok(()),
@@ -104,7 +104,9 @@ fn stop(call: &Call) -> Outcome {
 }
 
 fn monitor(call: &Call) -> Outcome {
-    server::running(call).ok_or_else(Failure::not_running)?;
+    let process = server::running(call).ok_or_else(Failure::not_running)?;
+    // The agent also works without the daemon.
+    let _ = crate::outdated::publish(call, Some(process));
     let level = std::env::var("OCF_CHECK_LEVEL")
         .ok()
         .and_then(|text| text.parse::<u32>().ok());

@@ -126,8 +126,8 @@ pub fn run(command: &mut Command) -> Outcome {
     }
 }
 
-/// The server's command line.
-pub fn command(call: &Call) -> Command {
+/// The server's command line. The resource's own parameters override `defaults`.
+pub fn command(call: &Call, defaults: &[&str]) -> Command {
     let mut command = Command::new(binary(call));
     for (option, name) in [
         ("defaults-file", "config"),
@@ -139,6 +139,7 @@ pub fn command(call: &Call) -> Command {
     ] {
         command.arg(format!("--{option}={}", call.get(name)));
     }
+    command.args(defaults);
     command.args(call.get("additional_parameters").split_whitespace());
     command
 }

@@ -24,6 +24,7 @@ pub mod links;
 pub mod matrix;
 pub mod metrics;
 pub mod operation;
+pub mod outdated;
 pub mod pairing;
 pub mod picture;
 mod promotion_scores;

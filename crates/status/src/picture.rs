@@ -69,6 +69,9 @@ pub struct Picture {
     /// The certificates and token keys of a site's services.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub credentials: Option<Credentials>,
+    /// Servers that run an older program than the one installed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub outdated: Vec<crate::outdated::Outdated>,
     /// Tickets, bans and `stop-all-resources`.
     #[serde(flatten)]
     pub controls: Controls,
@@ -295,6 +298,7 @@ impl Picture {
             galera,
             backups,
             credentials,
+            outdated: crate::outdated::all(state, &resources),
             resources,
             failures,
             moves: moves(state, local.wall_ms),

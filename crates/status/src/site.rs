@@ -71,6 +71,17 @@ pub struct Alarm {
     pub kind: String,
 }
 
+/// Where a node's services listen, as it is written before a port: its entry in the option `service-addresses`, or else its name.
+pub fn service_host(state: &ClusterState, node: &str) -> String {
+    let pairs = state.option("service-addresses").unwrap_or_default();
+    let mut pairs = pairs.split_whitespace().filter_map(|it| it.split_once('='));
+    match pairs.find(|(name, _)| *name == node) {
+        Some((_, address)) if address.contains(':') => format!("[{address}]"),
+        Some((_, address)) => address.to_owned(),
+        None => node.to_owned(),
+    }
+}
+
 /// The resources that run RabbitMQ.
 pub fn brokers(state: &ClusterState) -> impl Iterator<Item = &Primitive> {
     state.configuration.primitives().filter(|it| {

@@ -29,6 +29,9 @@ pub fn status(picture: &Picture, zone: &TimeZone) -> String {
     if let Some(credentials) = &picture.credentials {
         out += &format!("\n{}", credentials.summary(picture.at_ms));
     }
+    if !picture.outdated.is_empty() {
+        out += &format!("\n{}", crate::outdated::summary(&picture.outdated));
+    }
     failures(&mut out, picture);
     moves(&mut out, picture);
     tickets(&mut out, picture);

@@ -24,6 +24,7 @@ pub const CLUSTER: &[KnownOption] = &[
     applied("no-quorum-policy", Choice(&["stop", "freeze", "ignore", "demote", "fence", "suicide"]), "stop", "what a partition without quorum does")
         .only(&["stop", "freeze", "ignore", "demote"], "use `stop`, which is the actual behavior; the partition with quorum fences the other one"),
     applied("cluster-name", Text, "", "the value of `#cluster-name` in rules"),
+    applied("service-addresses", Text, "", "`NODE=ADDRESS` pairs, separated by spaces: where each node's services listen, if not at its name; Galera's members and `health-url` use them"),
     ignored("node-pending-timeout", Time, "0", "use `detection-time` and `dc-deadtime`: a node is either online or lost, never pending"),
     ignored("cluster-delay", Time, "60s", "use `detection-time` for slow networks and `timeout` for slow operations"),
     ignored("election-timeout", Time, "2min", "use `detection-time`, from which the election timers are derived"),

@@ -27,7 +27,7 @@ pub const META: &[KnownOption] = &[
     applied("critical", Boolean, "true", "a failure may move the resources that this one is colocated with"),
     applied("requires", REQUIREMENTS, "fencing", "what must be true before the resource starts"),
     applied("migration-threshold", Score, "INFINITY", "failures after which the resource leaves the node"),
-    applied("health-url", Text, "", "URL at which a started resource answers once it is ready; `quorate reboot` waits for it, with the node's name for `{node}`"),
+    applied("health-url", Text, "", "URL at which a started resource answers once it is ready; `quorate reboot` waits for it, with the node's name for `{node}` and its service address for `{address}`"),
     applied("failure-timeout", Time, "0", "time after which failures expire"),
     applied("multiple-active", Choice(&["block", "stop_only", "stop_start", "stop_unexpected"]), "stop_start", "what to do when the resource is active on several nodes"),
     applied("allow-migrate", Boolean, "false", "move the resource by live migration"),

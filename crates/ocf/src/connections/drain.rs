@@ -1,7 +1,7 @@
 //! Lets connections finish before a service stops or an address moves. A rule of nftables keeps new ones out meanwhile.
 
 use std::io;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -23,37 +23,48 @@ pub(super) enum Answer {
 
 /// The ports of one address. Each such set has a table of its own, so other rules are not touched.
 pub(super) struct Ports {
-    pub address: Ipv4Addr,
+    pub address: IpAddr,
     pub ports: Vec<u16>,
     pub table: String,
 }
 
 impl Ports {
+    /// The name of the address's family in nftables.
+    fn family(&self) -> &'static str {
+        if self.address.is_ipv4() { "ip" } else { "ip6" }
+    }
+
+    /// The family and the name of the table.
+    fn table(&self) -> String {
+        format!("{} {}", self.family(), self.table.replace(':', "_"))
+    }
+
     /// Creating the table first makes its deletion succeed.
     fn removal(&self) -> String {
-        format!("table ip {0}; delete table ip {0}; ", self.table)
+        format!("table {0}; delete table {0}; ", self.table())
     }
 
     /// The rule expires, so a drain that is killed cannot close a port for ever.
-    fn rule(&self, answer: Answer, except: &[Ipv4Addr], lifetime: Duration) -> String {
+    fn rule(&self, answer: Answer, except: &[IpAddr], lifetime: Duration) -> String {
         let ports = Vec::from_iter(self.ports.iter().map(u16::to_string)).join(", ");
-        let except = String::from_iter(except.iter().map(|it| format!("ip saddr != {it} ")));
+        let ip = self.family();
+        let except = String::from_iter(except.iter().map(|it| format!("{ip} saddr != {it} ")));
         let verdict = match answer {
             Answer::Refusal => "reject with tcp reset",
             Answer::Silence => "drop",
         };
         format!(
-            "table ip {} {{ set ports {{ type inet_service; timeout {}s; elements = {{ {ports} }}; }}; \
+            "table {} {{ set ports {{ type inet_service; timeout {}s; elements = {{ {ports} }}; }}; \
              chain input {{ type filter hook input priority -10; \
-             ip daddr {} {except}tcp dport @ports tcp flags & (syn | ack) == syn {verdict}; }}; }}",
-            self.table,
+             {ip} daddr {} {except}tcp dport @ports tcp flags & (syn | ack) == syn {verdict}; }}; }}",
+            self.table(),
             lifetime.as_secs().max(1),
             self.address,
         )
     }
 
     /// Keeps new connections out, unless they come from `except`.
-    pub fn close(&self, answer: Answer, except: &[Ipv4Addr], lifetime: Duration) -> io::Result<()> {
+    pub fn close(&self, answer: Answer, except: &[IpAddr], lifetime: Duration) -> io::Result<()> {
         let commands = self.removal() + &self.rule(answer, except, lifetime);
         output(Command::new("nft").arg(commands)).map(drop)
     }
@@ -63,8 +74,8 @@ impl Ports {
     }
 
     /// Waits until no connection from outside `except` is left, or until the deadline. Returns how many are left.
-    pub fn wait(&self, except: &[Ipv4Addr], deadline: Instant) -> io::Result<usize> {
-        let counts = |it: &&Connection| !except.contains(it.client.ip());
+    pub fn wait(&self, except: &[IpAddr], deadline: Instant) -> io::Result<usize> {
+        let counts = |it: &&Connection| !except.contains(&it.client.ip());
         loop {
             let left = list(self.address, &self.ports)?
                 .iter()
@@ -78,16 +89,16 @@ impl Ports {
     }
 }
 
-fn of_service(service: SocketAddrV4) -> Ports {
+fn of_service(service: SocketAddr) -> Ports {
     Ports {
-        address: *service.ip(),
+        address: service.ip(),
         ports: vec![service.port()],
         table: format!("quorate_drain_{}_{}", service.ip(), service.port()),
     }
 }
 
 /// Refuses new connections to a service, waits for the open ones, and resets those that are left. Returns their number.
-pub fn begin(service: SocketAddrV4, patience: Duration) -> io::Result<usize> {
+pub fn begin(service: SocketAddr, patience: Duration) -> io::Result<usize> {
     let ports = of_service(service);
     ports.close(Answer::Refusal, &[], patience + STOP_LIMIT)?;
     let left = ports.wait(&[], Instant::now() + patience)?;
@@ -96,6 +107,6 @@ pub fn begin(service: SocketAddrV4, patience: Duration) -> io::Result<usize> {
 }
 
 /// Lets new connections reach a service again.
-pub fn end(service: SocketAddrV4) -> io::Result<()> {
+pub fn end(service: SocketAddr) -> io::Result<()> {
     of_service(service).open()
 }

@@ -1,6 +1,6 @@
 //! `ocf:quorate:address-drain`: lets requests finish before a virtual address moves. It is colocated with the address, and ordered after it.
 
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
@@ -16,7 +16,7 @@ pub const AGENT: Agent = Agent {
     name: "address-drain",
     summary: "Lets requests to a virtual address finish before it moves",
     parameters: &[&[
-        Parameter("ip", None, "The virtual IPv4 address."),
+        Parameter("ip", None, "The virtual IP address."),
         Parameter(
             "ports",
             None,
@@ -48,9 +48,9 @@ pub const AGENT: Agent = Agent {
 };
 
 struct Settings {
-    address: Ipv4Addr,
+    address: IpAddr,
     ports: Vec<u16>,
-    servers: Vec<Ipv4Addr>,
+    servers: Vec<IpAddr>,
     patience: Duration,
 }
 

@@ -9,13 +9,13 @@ pub mod tracker;
 mod wire;
 
 use std::io;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 use std::process::{Command, Stdio};
 
 /// A client's connection to a port of a known address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Connection {
-    client: SocketAddrV4,
+    client: SocketAddr,
     port: u16,
 }
 
@@ -33,32 +33,33 @@ fn output(command: &mut Command) -> io::Result<String> {
 }
 
 /// `ss` for the open connections at an address of this host: at these ports, or at all if there is none.
-fn ss(address: Ipv4Addr, ports: &[u16]) -> Command {
+fn ss(address: IpAddr, ports: &[u16]) -> Command {
     let mut command = Command::new("ss");
     command.args(["-Htn", "state", "established", "state", "close-wait"]);
-    let sources = Vec::from_iter(ports.iter().map(|port| format!("src {address}:{port}")));
-    command.arg(match ports {
-        [] => format!("src {address}"),
-        _ => sources.join(" or "),
+    let source = |port: &u16| format!("src {}", SocketAddr::new(address, *port));
+    command.arg(match (ports, address) {
+        ([], IpAddr::V4(_)) => format!("src {address}"),
+        ([], IpAddr::V6(_)) => format!("src [{address}]"),
+        _ => Vec::from_iter(ports.iter().map(source)).join(" or "),
     });
     command
 }
 
-fn list(address: Ipv4Addr, ports: &[u16]) -> io::Result<Vec<Connection>> {
+fn list(address: IpAddr, ports: &[u16]) -> io::Result<Vec<Connection>> {
     let text = output(&mut ss(address, ports))?;
     Ok(text.lines().filter_map(listed).collect())
 }
 
 /// Resets connections at this end.
-fn reset(address: Ipv4Addr, ports: &[u16]) -> io::Result<()> {
+fn reset(address: IpAddr, ports: &[u16]) -> io::Result<()> {
     output(ss(address, ports).arg("--kill")).map(drop)
 }
 
 /// A line of `ss` ends with the local and the remote address. A socket that also takes IPv6 has them as `[::ffff:ADDRESS]:PORT`.
 fn listed(line: &str) -> Option<Connection> {
     let mut addresses = line.split_whitespace().rev().map(|word| {
-        let word = word.trim_start_matches("[::ffff:").replace(']', "");
-        word.parse::<SocketAddrV4>().ok()
+        let address = word.parse::<SocketAddr>().ok()?;
+        Some(SocketAddr::new(address.ip().to_canonical(), address.port()))
     });
     let (client, own) = (addresses.next()??, addresses.next()??);
     let port = own.port();
@@ -74,15 +75,19 @@ mod tests {
 
     #[test]
     fn a_connection_is_listed_by_its_port_until_it_ends() {
-        for any in ["127.0.0.1:0", "[::]:0"] {
+        for (any, own) in [
+            ("127.0.0.1:0", "127.0.0.1"),
+            ("[::]:0", "127.0.0.1"),
+            ("[::1]:0", "::1"),
+        ] {
             let Ok(listener) = TcpListener::bind(any) else {
                 continue;
             };
-            let (own, port) = (Ipv4Addr::LOCALHOST, listener.local_addr().unwrap().port());
-            let mut client = TcpStream::connect((own, port)).unwrap();
+            let (own, port) = (own.parse().unwrap(), listener.local_addr().unwrap().port());
+            let mut client = TcpStream::connect(SocketAddr::new(own, port)).unwrap();
             let found = list(own, &[1, port]).unwrap();
             assert_eq!(found.len(), 1, "{any}");
-            assert_eq!(client.local_addr().unwrap(), found[0].client.into());
+            assert_eq!(client.local_addr().unwrap(), found[0].client);
             assert_eq!(found[0].port, port);
             drop(listener.accept().unwrap());
             assert_eq!(client.read(&mut [0]).unwrap(), 0);

@@ -49,13 +49,13 @@ impl Table {
 
 #[cfg(test)]
 mod tests {
-    use std::net::SocketAddrV4;
+    use std::net::SocketAddr;
 
     use super::*;
 
     fn connection(number: u32) -> Connection {
         Connection {
-            client: SocketAddrV4::new(number.into(), 40_000),
+            client: SocketAddr::new(number.to_be_bytes().into(), 40_000),
             port: 3306,
         }
     }

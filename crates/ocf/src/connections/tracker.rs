@@ -5,8 +5,8 @@
 
 use std::convert::Infallible;
 use std::fs::{self, File};
-use std::io::{self, Read, Write};
-use std::net::{IpAddr, Ipv4Addr, SocketAddrV4, UdpSocket};
+use std::io::{self, Write};
+use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::Path;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError, mpsc};
@@ -34,11 +34,11 @@ const RECEIVE_BUFFER: usize = 4 << 20;
 #[derive(Debug)]
 pub struct Settings {
     /// The virtual address.
-    pub address: Ipv4Addr,
+    pub address: IpAddr,
     /// The other hosts that can hold it.
-    pub peers: Vec<Ipv4Addr>,
+    pub peers: Vec<IpAddr>,
     /// This host's own address and port, as its peers know them.
-    pub listen: SocketAddrV4,
+    pub listen: SocketAddr,
     /// A file that keeps the known connections across an outage of all hosts.
     pub file: Option<PathBuf>,
 }
@@ -84,12 +84,13 @@ pub fn run(settings: Settings) -> io::Result<Infallible> {
     errors.recv().map_err(io::Error::other)?
 }
 
-fn raw_socket() -> io::Result<Socket> {
-    Socket::new(Domain::IPV4, Type::RAW, Some(Protocol::TCP))
+fn raw_socket(address: IpAddr) -> io::Result<Socket> {
+    let domain = Domain::for_address(SocketAddr::new(address, 0));
+    Socket::new(domain, Type::RAW, Some(Protocol::TCP))
 }
 
-/// A packet filter that passes the headers of requests for a connection to `address`.
-fn requests_to(address: Ipv4Addr) -> [SockFilter; 8] {
+/// A socket that receives the headers of requests for a connection to `address`, whichever host has it now.
+fn requests_to(address: IpAddr) -> io::Result<UdpSocket> {
     const LOAD_WORD: u16 = 0x20;
     const LOAD_HEADER_LENGTH: u16 = 0xb1;
     const LOAD_BYTE_AFTER_HEADER: u16 = 0x50;
@@ -97,33 +98,45 @@ fn requests_to(address: Ipv4Addr) -> [SockFilter; 8] {
     const JUMP_IF_EQUAL: u16 = 0x15;
     const RETURN: u16 = 0x06;
     let (destination_at, flags_at, syn, ack) = (16, 13, 0x02, 0x10);
-    [
-        SockFilter::new(LOAD_WORD, 0, 0, destination_at),
-        SockFilter::new(JUMP_IF_EQUAL, 0, 5, address.to_bits()),
-        SockFilter::new(LOAD_HEADER_LENGTH, 0, 0, 0),
+    let (socket, mut filter) = (raw_socket(address)?, Vec::new());
+    match address {
+        IpAddr::V4(it) => filter.extend([
+            SockFilter::new(LOAD_WORD, 0, 0, destination_at),
+            SockFilter::new(JUMP_IF_EQUAL, 0, 5, it.to_bits()),
+            SockFilter::new(LOAD_HEADER_LENGTH, 0, 0, 0),
+        ]),
+        // The filter does not get the IP header.
+        IpAddr::V6(_) => {
+            socket.set_freebind_v6(true)?;
+            socket.bind(&SocketAddr::new(address, 0).into())?;
+        }
+    }
+    filter.extend([
         SockFilter::new(LOAD_BYTE_AFTER_HEADER, 0, 0, flags_at),
         SockFilter::new(AND, 0, 0, syn | ack),
         SockFilter::new(JUMP_IF_EQUAL, 0, 1, syn),
         SockFilter::new(RETURN, 0, 0, 64),
         SockFilter::new(RETURN, 0, 0, 0),
-    ]
+    ]);
+    socket.attach_filter(&filter)?;
+    Ok(socket.into())
 }
 
 /// Whether this host has the address. A bind alone proves nothing with `ip_nonlocal_bind`, but no route starts at a foreign address.
-fn holds(address: Ipv4Addr) -> bool {
+fn holds(address: IpAddr) -> bool {
     let socket = UdpSocket::bind((address, 0));
     socket.is_ok_and(|socket| socket.connect((address, PORT)).is_ok())
 }
 
 /// Makes the clients of these connections send a packet to the address.
-fn probe(address: Ipv4Addr, connections: &[Connection]) -> io::Result<()> {
-    let socket = raw_socket()?;
-    socket.bind(&SocketAddrV4::new(address, 0).into())?;
+fn probe(address: IpAddr, connections: &[Connection]) -> io::Result<()> {
+    let socket = raw_socket(address)?;
+    socket.bind(&SocketAddr::new(address, 0).into())?;
     // Packets for a client that is down wait for ARP, and must not hold up the others.
     socket.set_nonblocking(true)?;
     socket.set_send_buffer_size(RECEIVE_BUFFER)?;
     for connection in connections {
-        let client = SocketAddrV4::new(*connection.client.ip(), 0);
+        let client = SocketAddr::new(connection.client.ip(), 0);
         let _ = socket.send_to(&wire::probe(address, *connection), &client.into());
     }
     Ok(())
@@ -167,7 +180,7 @@ impl Tracker {
         let Settings { peers, listen, .. } = &self.settings;
         for datagram in wire::announcements(self.settings.address, connections) {
             for peer in peers {
-                let to = SocketAddrV4::new(*peer, listen.port()).into();
+                let to = SocketAddr::new(*peer, listen.port()).into();
                 let no_wait = rustix::net::SendFlags::DONTWAIT.bits().cast_signed();
                 let _ = SockRef::from(&self.socket).send_to_with_flags(&datagram, &to, no_wait);
             }
@@ -176,16 +189,11 @@ impl Tracker {
 
     /// Announces each connection as it opens, because an API request lasts less than any interval.
     fn announce_new(&self) -> io::Result<Infallible> {
-        let mut socket = raw_socket()?;
-        socket.attach_filter(&requests_to(self.settings.address))?;
-        let mut packet = [0; 64];
+        let (address, mut packet) = (self.settings.address, [0; 64]);
+        let socket = requests_to(address)?;
         loop {
-            let length = socket.read(&mut packet)?;
-            let packet = &packet[..length];
-            // Packets from before the filter was attached may be for another address.
-            if packet.get(16..20) == Some(&self.settings.address.octets())
-                && let Some(connection) = wire::connection_of(packet)
-            {
+            let (length, sender) = socket.recv_from(&mut packet)?;
+            if let Some(connection) = wire::requested(address, sender.ip(), &packet[..length]) {
                 self.announce(&[connection]);
             }
         }
@@ -195,8 +203,7 @@ impl Tracker {
         let mut datagram = [0; 1500];
         loop {
             let (length, sender) = self.socket.recv_from(&mut datagram)?;
-            let is_peer = |peer: &Ipv4Addr| IpAddr::from(*peer) == sender.ip();
-            if self.settings.peers.iter().any(is_peer)
+            if self.settings.peers.contains(&sender.ip())
                 && let Some(all) = wire::announced(self.settings.address, &datagram[..length])
             {
                 self.remember(all);

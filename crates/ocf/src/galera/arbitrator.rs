@@ -54,7 +54,7 @@ fn command(supervisor: &Supervisor<'_>) -> Command {
 pub fn run(supervisor: &mut Supervisor<'_>) -> Outcome<Infallible> {
     let log = supervisor.call.path("log");
     let _ = log.parent().map(std::fs::create_dir_all);
-    let mut started_in = None;
+    let (mut started_in, mut outdated) = (None, crate::outdated::Report::default());
     loop {
         let cluster = supervisor.own.cluster();
         let is_needed = cluster.needs_arbitrator(&supervisor.own.name, started_in);
@@ -72,6 +72,9 @@ pub fn run(supervisor: &mut Supervisor<'_>) -> Outcome<Infallible> {
             supervisor.spawn(command(supervisor))?;
             supervisor.begin_serving();
             started_in = Some(cluster.history().epoch);
+        }
+        if cluster.has_quorum {
+            outdated.update(supervisor.call, supervisor.process());
         }
         supervisor.wait()?;
     }

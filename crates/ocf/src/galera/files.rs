@@ -53,7 +53,7 @@ pub struct DataDirectory {
 
 impl DataDirectory {
     pub fn of(call: &Call) -> Self {
-        let mut recovery = server::command(call);
+        let mut recovery = server::command(call, &[]);
         recovery.args(["--wsrep-recover", "--skip-log-error"]);
         Self {
             path: call.path("datadir"),

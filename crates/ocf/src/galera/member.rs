@@ -16,6 +16,8 @@ use crate::{server, sessions};
 
 /// A change of members often needs one retransmission, and writes pause meanwhile. The default is 1 s. Failure detection is not affected.
 pub const RETRANSMIT: &str = "evs.join_retrans_period=PT0.1S";
+/// With this plugin, which later servers load by default, no provider option can be set at run time. Earlier servers only warn.
+const WITHOUT_OPTIONS_PLUGIN: &str = "--loose-plugin-wsrep-provider=OFF";
 /// How long a server outside the primary component gets to apply what it has received.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(120);
 /// A failure that comes sooner after the start is reported after this time, so that restarts do not spin.
@@ -153,7 +155,7 @@ fn start(
     cluster: &Cluster,
 ) -> Outcome {
     let call = supervisor.call;
-    let mut command = server::command(call);
+    let mut command = server::command(call, &[WITHOUT_OPTIONS_PLUGIN]);
     command.args([
         "--read-only",
         &format!("--plugin-load-add={}", sessions::LOCKS_PLUGIN),

@@ -76,7 +76,7 @@ pub const AGENT: Agent = Agent {
             Parameter(
                 "cluster_address",
                 Some(""),
-                "The gcomm:// address of all members. By default, port 4567 of each server and of the arbitrator.",
+                "The gcomm:// address of all members. By default, port 4567 of each server and of the arbitrator, at the cluster's service-addresses or else at their names.",
             ),
             Parameter(
                 "arbitrator_options",

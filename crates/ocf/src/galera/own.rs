@@ -75,6 +75,11 @@ impl OwnRecord {
         }
     }
 
+    /// Where a member listens.
+    pub fn host_of(&self, member: &str) -> String {
+        quorate_status::site::service_host(&self.snapshot.0, member)
+    }
+
     /// The name of the `galera-writer` resource.
     pub fn writer_resource(&self) -> Option<&str> {
         self.roster.writer_resource(&self.snapshot.0)

@@ -12,8 +12,8 @@ use super::supervisor::Supervisor;
 use super::worker::{Pending, Worker, millis};
 use super::{RunFiles, access, arbitrator, files};
 use crate::call::{Failure, Outcome, write_file};
-use crate::sql::Database;
-use crate::{daemon, sessions};
+use crate::sql::{Database, SqlError};
+use crate::{daemon, outdated, sessions};
 
 /// How often a changing seqno or load is reported.
 const REPORT_EVERY: Duration = Duration::from_secs(5);
@@ -37,6 +37,9 @@ pub struct Running<'s, 'c> {
     /// The seqno and the load, as they were last reported.
     reported: [Option<(String, Instant)>; 2],
     socket_filter: Option<String>,
+    /// The server's answer to an eviction without members, and when it was asked.
+    eviction_test: Option<(Result<(), String>, Instant)>,
+    outdated: outdated::Report,
 }
 
 impl<'s, 'c> Running<'s, 'c> {
@@ -55,6 +58,8 @@ impl<'s, 'c> Running<'s, 'c> {
             evicted_at: None,
             reported: [None, None],
             socket_filter: None,
+            eviction_test: None,
+            outdated: outdated::Report::default(),
         })
     }
 
@@ -68,7 +73,7 @@ impl<'s, 'c> Running<'s, 'c> {
             let own = &self.supervisor.own;
             let limits = own.roster.limits(millis(transfer_timeout));
             match cluster.step(&own.name, &self.observer.seen, limits) {
-                Step::Continue => {}
+                Step::Continue => self.test_eviction(),
                 Step::Evict(uuids) => uuids.iter().for_each(|uuid| self.evict(uuid)),
                 Step::ForgetEvictions => self.set_option("evs.evict="),
                 Step::BecomePrimary => self.set_option("pc.bootstrap=YES"),
@@ -89,6 +94,8 @@ impl<'s, 'c> Running<'s, 'c> {
             self.supervisor.own.offers_to_write = offer == Offer::Made;
             if cluster.has_quorum && self.supervisor.own.publish().is_ok() {
                 self.report_figures();
+                self.outdated
+                    .update(self.supervisor.call, self.supervisor.process());
             }
             if let Offer::GivenUp(symptom) = offer {
                 (self.supervisor).announce(Notice::WriterMoved, &symptom.explained(&name).1);
@@ -118,18 +125,45 @@ impl<'s, 'c> Running<'s, 'c> {
         }
     }
 
+    /// `None` if the server is busy, or has not answered yet.
+    fn try_option(&mut self, option: &str) -> Option<Result<(), SqlError>> {
+        if self.observer.is_busy() {
+            return None;
+        }
+        let statement = format!("SET GLOBAL wsrep_provider_options = '{option}'");
+        let done = (self.observer.database).submit(move |it| it.query(&statement, WORKER_LIMIT));
+        done.wait(QUERY_LIMIT).map(|answer| answer.map(drop))
+    }
+
     /// After a failure, the next step decides again.
     fn set_option(&mut self, option: &str) {
         if self.observer.is_busy() {
             return;
         }
-        let statement = format!("SET GLOBAL wsrep_provider_options = '{option}'");
-        let done = (self.observer.database).submit(move |it| it.query(&statement, WORKER_LIMIT));
-        self.supervisor.note(&match done.wait(QUERY_LIMIT) {
-            Some(Ok(_)) => format!("Set {option}."),
+        let text = match self.try_option(option) {
+            Some(Ok(())) => format!("Set {option}."),
             Some(Err(error)) => format!("Cannot set {option}: {error}."),
             None => format!("Setting {option}; the server has not answered yet."),
-        });
+        };
+        self.supervisor.note(&text);
+    }
+
+    /// Asks the server whether it evicts, before a failover needs that.
+    fn test_eviction(&mut self) {
+        let (seen, own) = (&self.observer.seen, &self.supervisor.own);
+        let is_due = (self.eviction_test.as_ref())
+            .is_none_or(|(answer, at)| answer.is_err() && at.elapsed() >= REPORT_EVERY);
+        // The test empties the eviction list, and a server with symptoms may refuse any statement.
+        let is_quiet = seen.evicted.is_empty() && seen.findings.symptoms.is_empty();
+        if !(is_due && is_quiet && seen.phase.is_serving() && own.cluster().is_managed(&own.name)) {
+            return;
+        }
+        let answer = match self.try_option("evs.evict=") {
+            Some(Ok(())) => Ok(()),
+            Some(Err(SqlError::Refused(reason))) => Err(reason),
+            _ => return,
+        };
+        self.eviction_test = Some((answer, Instant::now()));
     }
 
     /// The statement waits for as long as a client's write or lock is in its way.
@@ -176,7 +210,13 @@ impl<'s, 'c> Running<'s, 'c> {
         let is_shown = |it: &Symptom| {
             it.kind != Kind::Writable || seen.findings.lasted_ms(it.kind) >= Some(2_000)
         };
-        health.symptoms = symptoms.filter(is_shown).chain(restarting).collect();
+        let refusal = (self.eviction_test.as_ref()).and_then(|(answer, _)| answer.as_ref().err());
+        let refusal = refusal.map(|reason| Symptom::new(Kind::CannotEvict, reason));
+        health.symptoms = symptoms
+            .filter(is_shown)
+            .chain(restarting)
+            .chain(refusal)
+            .collect();
         health.inspection.clone_from(&seen.findings.inspection);
         let by_hand = (seen.view.iter()).filter(|(_, uuid)| seen.unsupervised.contains(uuid));
         health.unsupervised = by_hand.map(|(name, _)| name.clone()).collect();

@@ -103,13 +103,18 @@ impl<'c> Supervisor<'c> {
                 .servers
                 .iter()
                 .chain(&roster.arbitrator)
-                .map(|name| format!("{name}:4567")),
+                .map(|name| format!("{}:4567", self.own.host_of(name))),
         );
         if given.is_empty() {
             format!("gcomm://{}", members.join(","))
         } else {
             given
         }
+    }
+
+    /// The server or the arbitrator, while it runs.
+    pub fn process(&self) -> Option<ProcessId> {
+        self.child.map(|(process, _)| process)
     }
 
     /// Appends a line to the server's log.

@@ -56,6 +56,9 @@ pub struct Args {
     /// IPv4 address to listen on.
     #[arg(short = '4', long, value_name = "IPV4", default_value = "0.0.0.0")]
     ipv4: Ipv4Addr,
+    /// IPv4 or IPv6 address to listen on.
+    #[arg(long, conflicts_with_all = ["ipv4", "ipv6"])]
+    address: Option<IpAddr>,
     /// Report the database as unavailable if it takes longer than this many milliseconds to
     /// respond.
     #[arg(long, value_name = "MS", default_value_t = 2000)]
@@ -107,7 +110,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     } else {
         args.ipv4.into()
     };
-    let address = SocketAddr::new(host, args.port);
+    let address = SocketAddr::new(args.address.unwrap_or(host), args.port);
     runtime.block_on(async {
         let listener = server::bind(address).await.map_err(|error| {
             Error::new(

@@ -1,6 +1,6 @@
 //! `quorate connections track|drain|accept`: what a site's units run so that clients neither wait nor fail.
 
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -20,13 +20,13 @@ enum Command {
     /// Track the connections to a virtual address, and end those of its former holder when it arrives here.
     Track {
         /// The virtual address.
-        address: Ipv4Addr,
+        address: IpAddr,
         /// This host's own address, as the other hosts list it.
         #[arg(long, value_name = "ADDRESS")]
-        own: Ipv4Addr,
+        own: IpAddr,
         /// The other hosts that can hold the virtual address.
         #[arg(long, value_name = "ADDRESS", required = true, num_args = 1.., value_delimiter = ',')]
-        peers: Vec<Ipv4Addr>,
+        peers: Vec<IpAddr>,
         /// The UDP port on which the hosts exchange their connections.
         #[arg(long, default_value_t = tracker::PORT)]
         port: u16,
@@ -38,7 +38,7 @@ enum Command {
     Drain {
         /// Where the service listens.
         #[arg(value_name = "ADDRESS:PORT")]
-        service: SocketAddrV4,
+        service: SocketAddr,
         /// Seconds to wait.
         #[arg(long, default_value_t = 20, value_name = "SECONDS")]
         wait: u16,
@@ -47,7 +47,7 @@ enum Command {
     Accept {
         /// Where the service listens.
         #[arg(value_name = "ADDRESS:PORT")]
-        service: SocketAddrV4,
+        service: SocketAddr,
     },
 }
 
@@ -65,7 +65,7 @@ pub fn run(args: Args, context: &Context) -> Result {
             port,
             file,
         } => {
-            let listen = SocketAddrV4::new(own, port);
+            let listen = SocketAddr::new(own, port);
             let Err(error) = tracker::run(tracker::Settings {
                 address,
                 peers,

@@ -148,7 +148,12 @@ fn health_urls(state: &ClusterState, picture: &Picture, node: &NodeName) -> Vec<
         .filter(|set| set.kind == SetKind::Meta)
         .flat_map(|set| &set.pairs);
     let urls = pairs.filter(|pair| pair.name == HEALTH_URL);
-    urls.filter_map(|pair| Some(pair.value.as_ref()?.replace("{node}", &node.0)))
+    let address = quorate_status::site::service_host(state, &node.0);
+    let fill = |url: &String| {
+        url.replace("{node}", &node.0)
+            .replace("{address}", &address)
+    };
+    urls.filter_map(|pair| pair.value.as_ref().map(fill))
         .collect()
 }
 

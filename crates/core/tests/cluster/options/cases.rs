@@ -31,9 +31,9 @@ fn case(setting: &'static str, scenario: Scenario, text: &str) -> Case {
 }
 
 /// The runner of fence agents applies these, and the tests of `quorate-agents` verify them.
-/// `quorate reboot` applies `health-url`, and `e2e/tests/clients.rs` verifies it.
+/// `quorate reboot` applies `health-url`, and `e2e/tests/clients.rs` verifies it. `quorate/tests/site/slow/todays_systems.rs` verifies `service-addresses`.
 pub fn is_verified_elsewhere(name: &str) -> bool {
-    name.starts_with("pcmk_monitor_") || name == "health-url"
+    name.starts_with("pcmk_monitor_") || ["health-url", "service-addresses"].contains(&name)
 }
 
 /// Time for a cluster to form and start its resources.
