@@ -9,7 +9,7 @@ Release: 1
 Summary: High-availability cluster manager
 License: MIT OR Apache-2.0
 AutoReqProv: no
-Requires: glibc >= %{glibc}, kmod, dbus, (iproute or iproute2)
+Requires: glibc >= %{glibc}, kmod, (dbus or dbus-1), (iproute or iproute2)
 Requires(post): /usr/sbin/groupadd
 Recommends: resource-agents
 

@@ -17,7 +17,8 @@ pub fn main_package(release: &Release) -> io::Result<PathBuf> {
     let architecture = output(Command::new("dpkg").arg("--print-architecture"))?;
     let fields = format!(
         "Depends: libc6 (>= 2.{}), {}passwd, kmod, iproute2, dbus\n\
-         Recommends: resource-agents\nSuggests: fence-agents, cluster-glue, ipmitool\n\
+         Recommends: resource-agents | resource-agents-base, resource-agents | resource-agents-extra\n\
+         Suggests: fence-agents | fence-agents-base, cluster-glue, ipmitool\n\
          Description: high-availability cluster manager\n \
          One daemon for membership, fencing, resource management and the tools around\n \
          them. It runs OCF agents, systemd units and fence agents unchanged.\n",
