@@ -1,27 +1,37 @@
 //! The site file that `quorate blueprint` writes.
 
 use std::collections::BTreeSet;
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use serde_json::json;
 
 use crate::file::Site;
+pub use crate::services::fencing::{PRESETS, Preset};
 use crate::template::template;
 
-/// The packages that `up` installs on the hosts of an OpenStack blueprint.
+/// The values that `distribution` takes.
+pub fn distributions() -> Vec<&'static str> {
+    let names = crate::distribution::ALL.iter().map(|it| it.name);
+    Vec::from_iter([crate::distribution::AUTO].into_iter().chain(names))
+}
+
+/// The packages that `up` installs on the hosts of an OpenStack blueprint. An unknown distribution is taken for the default.
 #[must_use]
-pub fn openstack_packages() -> Vec<String> {
+pub fn openstack_packages(distribution: &str) -> Vec<String> {
     let host = |number: u8| Host {
         name: format!("h{number}"),
         is_tiebreaker: number == 3,
-        address: Ipv4Addr::new(192, 0, 2, number),
+        address: Ipv4Addr::new(192, 0, 2, number).into(),
         bmc: format!("h{number}-bmc"),
     };
+    let known = distributions().into_iter().find(|it| *it == distribution);
     let blueprint = Blueprint {
         hosts: Vec::from([1, 2, 3].map(host)),
-        address: Ipv4Addr::new(192, 0, 2, 100),
+        address: Ipv4Addr::new(192, 0, 2, 100).into(),
         networks: Vec::new(),
         clients: Vec::new(),
+        distribution: known.unwrap_or(crate::distribution::AUTO).to_owned(),
+        fence: &PRESETS[0],
         bmc_user: "admin".to_owned(),
         secrets: "secrets.toml".to_owned(),
     };
@@ -38,7 +48,7 @@ pub struct Host {
     /// Whether it only breaks ties: a tiebreaker or a witness.
     pub is_tiebreaker: bool,
     /// Its address.
-    pub address: Ipv4Addr,
+    pub address: IpAddr,
     /// Its BMC's address.
     pub bmc: String,
 }
@@ -49,12 +59,16 @@ pub struct Blueprint {
     /// The hosts.
     pub hosts: Vec<Host>,
     /// The virtual address.
-    pub address: Ipv4Addr,
+    pub address: IpAddr,
     /// Heartbeat networks.
     pub networks: Vec<String>,
     /// The networks of the clients of the database and the brokers.
     pub clients: Vec<String>,
-    /// The user of the BMCs.
+    /// One of [`distributions`].
+    pub distribution: String,
+    /// How the hosts are fenced.
+    pub fence: &'static Preset,
+    /// The user of the fence devices.
     pub bmc_user: String,
     /// The name of the secrets file.
     pub secrets: String,
@@ -83,6 +97,8 @@ impl Blueprint {
             "clients": self.clients,
             "hosts": Vec::from_iter(hosts),
             "bmc_user": self.bmc_user,
+            "distribution": self.distribution,
+            "fence": self.fence,
             "disks": disks,
         })
     }
@@ -95,6 +111,13 @@ pub(crate) mod tests {
     /// Two controllers and a tiebreaker.
     pub fn example() -> String {
         blueprint(["c1", "c2", "t1"]).openstack()
+    }
+
+    /// The same with another of the [`PRESETS`].
+    pub fn fenced_by(name: &str) -> String {
+        let fence = PRESETS.iter().find(|it| it.name == name).unwrap();
+        let blueprint = blueprint(["c1", "c2", "t1"]);
+        Blueprint { fence, ..blueprint }.openstack()
     }
 
     /// Two servers and a witness.
@@ -112,14 +135,16 @@ pub(crate) mod tests {
         let host = |(name, number): (&str, u8)| Host {
             name: name.into(),
             is_tiebreaker: name == third,
-            address: Ipv4Addr::new(10, 0, 0, number),
+            address: Ipv4Addr::new(10, 0, 0, number).into(),
             bmc: format!("10.0.9.{number}"),
         };
         Blueprint {
             hosts: [(first, 1), (second, 2), (third, 3)].map(host).into(),
-            address: Ipv4Addr::new(10, 0, 0, 100),
+            address: Ipv4Addr::new(10, 0, 0, 100).into(),
             networks: vec!["10.0.1.0/24".into(), "10.0.2.0/24".into()],
             clients: vec!["10.0.5.0/24".into()],
+            distribution: "debian-12".into(),
+            fence: &PRESETS[0],
             bmc_user: "admin".into(),
             secrets: "site.secrets.toml".into(),
         }

@@ -11,7 +11,7 @@ use crate::services::security::{self, authorities};
 use crate::services::{self, backup, rabbitmq};
 use crate::{Problem, Result, line_number, quote};
 
-/// The password of the BMCs. `fencing.HOST` overrides it for one host.
+/// The secret of the fence devices. `fencing.HOST` overrides it for one host.
 pub const FENCING: &str = "fencing";
 
 /// The first lines of a new secrets file.
@@ -133,10 +133,10 @@ impl Secrets {
 
     /// Fails if a secret that only the operator knows is missing.
     pub fn require_given(&self, site: &Site, file: &str) -> Result<()> {
-        let mut hosts = site.hosts.iter().filter(|(_, host)| host.bmc.is_some());
-        if site.fencing.is_some() && hosts.any(|(name, _)| self.fencing(name).is_empty()) {
+        let hosts = services::fencing::hosts_with_secrets(site);
+        if hosts.iter().any(|name| self.fencing(name).is_empty()) {
             return Err(Problem::input(
-                format!("{file} does not contain the password of the BMCs"),
+                format!("{file} does not contain the password of the BMCs or other fence devices"),
                 format!("add the line \"{FENCING}\" = 'PASSWORD'"),
             ));
         }

@@ -1,12 +1,12 @@
 //! `quorate blueprint`: writes a site file to start from.
 
-use std::net::{IpAddr, Ipv4Addr, ToSocketAddrs};
+use std::net::{IpAddr, ToSocketAddrs};
 use std::path::PathBuf;
 
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_client::reader::Source;
-use quorate_site::blueprint::{Blueprint, Host};
+use quorate_site::blueprint::{Blueprint, Host, PRESETS, distributions};
 use quorate_site::file::Site;
 use quorate_site::secrets::{self, Secrets};
 
@@ -45,7 +45,13 @@ pub struct Args {
     disks: Vec<String>,
     /// The virtual address of the database and the APIs.
     #[arg(long, value_name = "ADDRESS")]
-    vip: Ipv4Addr,
+    vip: IpAddr,
+    /// What the hosts run. With `auto`, `quorate up` finds that out.
+    #[arg(long, default_value = "auto", value_parser = distributions())]
+    distribution: String,
+    /// How the hosts are fenced.
+    #[arg(long, default_value = PRESETS[0].name, value_name = "KIND", value_parser = PRESETS.each_ref().map(|it| it.name))]
+    fence: String,
     /// One or two heartbeat networks, such as 10.0.1.0/24 [default: the hosts' own addresses].
     #[arg(long, value_delimiter = ',', value_name = "NETWORKS")]
     heartbeat: Vec<String>,
@@ -55,11 +61,11 @@ pub struct Args {
     /// The address of each host's BMC; `{node}` is replaced with the host's name.
     #[arg(long, default_value = "{node}-bmc", value_name = "PATTERN")]
     bmc: String,
-    /// The user of the BMCs.
-    #[arg(long, default_value = "admin", value_name = "NAME")]
-    bmc_user: String,
-    /// A file whose first line is the password of the BMCs (`-` for standard input).
-    #[arg(long, value_name = "FILE")]
+    /// The user of the BMCs or the hypervisor [default for BMCs: admin].
+    #[arg(long, visible_alias = "fence-user", value_name = "NAME")]
+    bmc_user: Option<String>,
+    /// A file whose first line is that user's password (`-` for standard input).
+    #[arg(long, visible_alias = "fence-password-file", value_name = "FILE")]
     bmc_password_file: Option<PathBuf>,
     /// The site file to create. The secrets file is created beside it.
     #[arg(long, short, default_value = "site.toml", value_name = "FILE")]
@@ -86,23 +92,30 @@ pub fn run(args: Args, context: &Context) -> Result {
     for (number, (text, is_tiebreaker)) in (11..=u8::MAX).zip(all) {
         let (name, address) = match text.split_once('=') {
             Some((name, address)) => (name, Some(parse_address(address)?)),
-            None => (text.as_str(), resolve(text)),
+            None => (text.as_str(), resolve(text, args.vip)),
         };
         unresolved.extend(address.is_none().then_some(name));
         hosts.push(Host {
             name: name.to_owned(),
             is_tiebreaker,
-            address: address.unwrap_or(Ipv4Addr::new(192, 0, 2, number)),
+            address: address.unwrap_or_else(|| match args.vip {
+                IpAddr::V4(_) => IpAddr::from([192, 0, 2, number]),
+                IpAddr::V6(_) => IpAddr::from([0x2001, 0xdb8, 0, 0, 0, 0, 0, number.into()]),
+            }),
             bmc: args.bmc.replace("{node}", name),
         });
     }
     let secrets_path = args.output.with_extension("secrets.toml");
+    let fence = PRESETS.iter().find(|it| it.name == args.fence);
+    let fence = fence.unwrap_or(&PRESETS[0]);
     let blueprint = Blueprint {
         hosts,
         address: args.vip,
         networks: args.heartbeat,
         clients: args.clients,
-        bmc_user: args.bmc_user,
+        distribution: args.distribution,
+        fence,
+        bmc_user: args.bmc_user.unwrap_or_else(|| fence.user.to_owned()),
         secrets: secrets_path
             .file_name()
             .unwrap_or_default()
@@ -134,12 +147,14 @@ pub fn run(args: Args, context: &Context) -> Result {
             secrets::FENCING,
             source.exact_text()?.lines().next().unwrap_or_default(),
         );
-    } else {
-        secrets += &format!("# \"{}\" = 'the password of the BMCs'\n", secrets::FENCING);
-        steps.push(format!(
-            "enter the password of the BMCs in {}",
-            secrets_path.display()
-        ));
+    } else if let Some(password) = fence.password {
+        secrets += &format!("# \"{}\" = '{password}'\n", secrets::FENCING);
+        steps.push(format!("enter {password} in {}", secrets_path.display()));
+    }
+    if text.contains("\"<") {
+        steps.push(format!("replace the values in angle brackets in {name}"));
+    } else if text.contains("\nsbd = ") {
+        steps.push(format!("enter the WWID of the disk for SBD in {name}"));
     }
     secrets += &Secrets::default().generate_missing(&site);
     create_all(&[(&args.output, &text), (&secrets_path, &secrets)])?;
@@ -151,23 +166,19 @@ pub fn run(args: Args, context: &Context) -> Result {
     Ok(Exit::Done)
 }
 
-fn parse_address(text: &str) -> Result<Ipv4Addr> {
+fn parse_address(text: &str) -> Result<IpAddr> {
     let invalid = || {
         Error::new(
             ErrorCode::Usage,
-            format!("`{text}` is not an IPv4 address"),
+            format!("`{text}` is not an IP address"),
             "write a host as NAME=10.0.0.1",
         )
     };
     text.parse().map_err(|_| invalid().exit(Exit::Usage))
 }
 
-fn resolve(name: &str) -> Option<Ipv4Addr> {
-    (name, 0)
-        .to_socket_addrs()
-        .ok()?
-        .find_map(|address| match address.ip() {
-            IpAddr::V4(address) if !address.is_loopback() => Some(address),
-            _ => None,
-        })
+/// An address of the same IP version as `like`.
+fn resolve(name: &str, like: IpAddr) -> Option<IpAddr> {
+    let mut all = (name, 0).to_socket_addrs().ok()?.map(|it| it.ip());
+    all.find(|it| it.is_ipv4() == like.is_ipv4() && !it.is_loopback())
 }

@@ -39,6 +39,11 @@ pub fn run(args: Args, context: &Context) -> Result {
         configuration,
         ..
     } = SiteFiles::read(&args.site, NewSecrets::Save)?;
+    if let Some(name) = site.assumed_distribution() {
+        context.note(&format!(
+            "The files are for {name}. If the hosts run something else, set `distribution` in the site file."
+        ));
+    }
     let mut files = Vec::new();
     if args.client {
         files = client::files(&site, &secrets).map_err(site_error)?;

@@ -33,6 +33,9 @@ pub struct Args {
     /// `--restore=POINT` up to a time or a GTID.
     #[arg(long, value_name = "POINT", num_args = 0..=1, require_equals = true, default_missing_value = "latest", value_parser = super::database::portable_target)]
     restore: Option<String>,
+    /// Also update the hosts' packages within their release: after a backup, one drained host at a time, and while a client is watched.
+    #[arg(long, conflicts_with_all = ["adopt", "restore"])]
+    upgrade: bool,
     #[command(flatten)]
     access: AccessArgs,
 }
@@ -62,6 +65,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         imported,
         format: args.format,
         restore: args.restore,
+        upgrades: args.upgrade,
         program,
     };
     let terminal = Terminal {
@@ -147,6 +151,7 @@ impl Operator for Terminal<'_> {
             return;
         }
         let state = match progress {
+            Progress::Ok if !summary.is_empty() => format!("ok: {summary}"),
             Progress::Ok => format!("ok ({seconds:.1} s)"),
             Progress::Changing => format!("{summary} ..."),
             Progress::Changed => format!("changed ({seconds:.1} s)"),
@@ -167,6 +172,14 @@ impl Operator for Terminal<'_> {
             for line in change.diff.lines().map(str::to_owned).chain(question) {
                 println!("         {line}");
             }
+        }
+    }
+
+    fn warn(&self, text: &str) {
+        let _turn = self.turn.lock();
+        match self.context.json {
+            true => eprintln!("{}", json!({ "warning": text })),
+            false => eprintln!("warning: {text}"),
         }
     }
 

@@ -11,13 +11,36 @@ is_packaged() {
 
 # Installs packages without starting their services.
 install_packages() {
+    forbid_starts
+    dpkg --configure -a && apt-get -o DPkg::Lock::Timeout=300 update -q && apt-get -o DPkg::Lock::Timeout=300 install -q -y --no-install-recommends "$@"
+}
+
+# Until the script ends, no package starts or restarts a service.
+forbid_starts() {
     if [ ! -e /usr/sbin/policy-rc.d ] || grep -q 'quorate up' /usr/sbin/policy-rc.d; then
         printf '#!/bin/sh\n# Temporary: written by quorate up.\nexit 101\n' >/usr/sbin/policy-rc.d
         chmod 755 /usr/sbin/policy-rc.d
         trap 'rm -f /usr/sbin/policy-rc.d' EXIT
     fi
-    export DEBIAN_FRONTEND=noninteractive
-    dpkg --configure -a && apt-get update -q && apt-get -o DPkg::Lock::Timeout=300 install -q -y --no-install-recommends "$@"
+    export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
+}
+
+refresh_package_lists() {
+    apt-get -o DPkg::Lock::Timeout=300 update -q --error-on=any
+}
+
+# Prints the name, the installed version and the new version of each package that has an update.
+list_updates() {
+    local plan
+    plan=$(apt-get --simulate upgrade --with-new-pkgs --no-install-recommends)
+    printf '%s\n' "$plan" | sed -n 's/^Inst \([^ ]*\) \[\([^]]*\)\] (\([^ ]*\) .*/\1 \2 \3/p'
+}
+
+# Edited configuration files stay, and so do those of the site.
+install_updates() {
+    forbid_starts
+    dpkg --force-confold --configure -a &&
+        apt-get -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confold upgrade -q -y --with-new-pkgs --no-install-recommends && sync
 }
 
 # Whether a file is as its package installed it. Two packages copy theirs from /usr/share.

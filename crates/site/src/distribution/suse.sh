@@ -9,7 +9,27 @@ is_packaged() {
 }
 
 install_packages() {
+    forbid_starts
     zypper --non-interactive install "$@"
+}
+
+forbid_starts() {
+    export DISABLE_RESTART_ON_UPDATE=yes
+}
+
+refresh_package_lists() {
+    zypper --non-interactive refresh
+}
+
+list_updates() {
+    local plan
+    plan=$(zypper --non-interactive --no-refresh list-updates)
+    printf '%s\n' "$plan" | awk -F ' *[|] *' '$1 == "v" { print $3, $4, $5 }'
+}
+
+install_updates() {
+    forbid_starts
+    zypper --non-interactive --no-refresh update && sync
 }
 
 is_pristine() {

@@ -5,10 +5,13 @@ use super::{Network, Site};
 impl Site {
     /// A warning if the virtual address seems to be outside the hosts' network.
     ///
-    /// The file does not give that network's size, unless heartbeats use it. Otherwise it is taken to be a /24, or as large as the hosts'
+    /// The file does not give that network's size, unless heartbeats use it. Otherwise it is taken to be a /24 or a /64, or as large as the hosts'
     /// addresses require.
     pub fn address_warning(&self) -> Option<String> {
-        let address = self.address?;
+        // A cloud's agent routes an address from outside the hosts' network.
+        let address = self
+            .address
+            .filter(|_| self.address_resource.is_default())?;
         let holders = self.hosts.values().filter(|host| !host.role.is_witness());
         let hosts = Vec::from_iter(holders.filter_map(|host| host.address));
         let first = *hosts.first()?;
@@ -18,9 +21,10 @@ impl Site {
         };
         let has_all = |network: &Network| hosts.iter().all(|it| network.contains(single(*it)));
         let stated = self.heartbeat_networks.iter().copied();
-        let assumed = (1..=24).rev().map(|prefix| Network {
-            address: (first.to_bits() & u32::MAX << (32 - prefix)).into(),
-            prefix: Some(prefix),
+        let usual = if first.is_ipv4() { 24 } else { 64 };
+        let assumed = (1..=usual).rev().map(|prefix| {
+            let (address, prefix) = (first, Some(prefix));
+            Network { address, prefix }.base()
         });
         let network = stated
             .filter(|it| it.prefix.is_some())

@@ -1,18 +1,21 @@
 //! The site file: its keys and their defaults.
 
 mod addresses;
+mod network;
 mod source;
 mod validate;
 
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use quorate_model::lint::Member;
 use serde::Deserialize;
 
 use crate::distribution::{self, Distribution};
 use crate::services::shared_disk::Storage;
-use crate::services::{backup, fencing, galera, openstack, rabbitmq, security};
+use crate::services::{address, backup, fencing, galera, openstack, rabbitmq, security};
+pub use network::Network;
+pub(crate) use network::in_url;
 pub(crate) use source::Source;
 
 /// A validated site file.
@@ -21,10 +24,12 @@ pub(crate) use source::Source;
 pub struct Site {
     /// The cluster's name.
     pub name: String,
-    #[serde(default = "default_distribution")]
-    distribution: String,
+    distribution: Option<String>,
+    /// The file's name and text, to read it again once the hosts' distribution is known.
+    #[serde(skip)]
+    origin: (String, String),
     /// The virtual address of the database and the APIs.
-    pub address: Option<Ipv4Addr>,
+    pub address: Option<IpAddr>,
     /// Heartbeat networks, for hosts that do not list their own addresses.
     #[serde(default)]
     pub heartbeat_networks: Vec<Network>,
@@ -41,6 +46,8 @@ pub struct Site {
     pub(crate) watchdog_counts: Option<bool>,
     /// The hosts by name.
     pub hosts: BTreeMap<String, Host>,
+    #[serde(default)]
+    pub(crate) address_resource: address::Settings,
     pub(crate) fencing: Option<fencing::Settings>,
     pub(crate) storage: Option<Storage>,
     pub(crate) backup: Option<backup::Settings>,
@@ -74,10 +81,6 @@ impl Kind<'_> {
     }
 }
 
-fn default_distribution() -> String {
-    distribution::ALL[0].name.to_owned()
-}
-
 fn default_detection_ms() -> u64 {
     1000
 }
@@ -89,12 +92,15 @@ pub struct Host {
     /// What it runs.
     pub role: Role,
     /// The address at which its services listen.
-    pub address: Option<Ipv4Addr>,
+    pub address: Option<IpAddr>,
     /// Its heartbeat addresses, in place of the site's networks.
     #[serde(default)]
     pub heartbeat: Vec<String>,
     /// The address or name of its BMC.
     pub bmc: Option<String>,
+    /// Parameters of its fence device, beside those of `[fencing]`.
+    #[serde(default)]
+    pub(crate) fence: BTreeMap<String, toml::Value>,
     /// Where ssh connects, if not to the host's name.
     pub ssh: Option<String>,
 }
@@ -123,70 +129,6 @@ impl Role {
     }
 }
 
-/// An IPv4 network, such as `10.0.1.0/24`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(try_from = "String")]
-pub struct Network {
-    address: Ipv4Addr,
-    prefix: Option<u32>,
-}
-
-impl TryFrom<String> for Network {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        let invalid = || format!("`{text}` is not a network such as 10.0.1.0/24");
-        let (address, prefix) = match text.split_once('/') {
-            Some((address, prefix)) => {
-                let prefix = prefix.parse().ok().filter(|bits| (1..=32).contains(bits));
-                (address, Some(prefix.ok_or_else(invalid)?))
-            }
-            None => (text.as_str(), None),
-        };
-        let address = address.parse().map_err(|_| invalid())?;
-        Ok(Self { address, prefix })
-    }
-}
-
-impl std::fmt::Display for Network {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.prefix {
-            Some(prefix) => write!(formatter, "{}/{prefix}", self.address),
-            None => self.address.fmt(formatter),
-        }
-    }
-}
-
-impl Network {
-    /// Whether an interface is on this network. Without a prefix length, the interface's own applies, as for Corosync's `bindnetaddr`.
-    pub(crate) fn contains(self, interface: Self) -> bool {
-        let host_bits = 32 - self.prefix.or(interface.prefix).unwrap_or(32);
-        (self.address.to_bits() ^ interface.address.to_bits()) >> host_bits == 0
-    }
-
-    pub(crate) fn address(self) -> Ipv4Addr {
-        self.address
-    }
-
-    /// Its first address and its mask. Without a prefix length it is one address.
-    fn base_and_mask(self) -> (Ipv4Addr, Ipv4Addr) {
-        let mask = Ipv4Addr::from(u32::MAX << (32 - self.prefix.unwrap_or(32)));
-        (self.address & mask, mask)
-    }
-
-    /// As nftables and HAProxy take it.
-    pub(crate) fn exact(self) -> String {
-        let address = self.base_and_mask().0;
-        Self { address, ..self }.to_string()
-    }
-
-    /// As the host of a MariaDB account.
-    pub(crate) fn with_mask(self) -> String {
-        let (base, mask) = self.base_and_mask();
-        format!("{base}/{mask}")
-    }
-}
-
 impl Site {
     /// Whether a text looks like a site file.
     pub fn is_one(text: &str) -> bool {
@@ -203,6 +145,15 @@ impl Site {
                 table.name
             )
         })
+    }
+
+    /// The distribution that is assumed, if the file leaves it to `up` and that matters.
+    pub fn assumed_distribution(&self) -> Option<&'static str> {
+        let is_open = self
+            .distribution
+            .as_deref()
+            .is_none_or(|it| it == distribution::AUTO);
+        (is_open && self.kind().has_services()).then(|| self.distribution().name)
     }
 
     /// What the site leaves open.
@@ -243,8 +194,11 @@ impl Site {
     }
 
     pub(crate) fn distribution(&self) -> &'static Distribution {
+        let Some(name) = &self.distribution else {
+            return distribution::UNSTATED;
+        };
         let mut tables = distribution::ALL.iter();
-        let table = tables.find(|table| table.name == self.distribution);
+        let table = tables.find(|table| table.name == name);
         table.unwrap_or(&distribution::ALL[0])
     }
 
@@ -274,13 +228,20 @@ impl Site {
     }
 
     /// The service address of a controller or tiebreaker; validation ensures that it has one.
-    pub(crate) fn address_of(&self, host: &str) -> Ipv4Addr {
-        self.hosts[host].address.unwrap_or(Ipv4Addr::UNSPECIFIED)
+    pub(crate) fn address_of(&self, host: &str) -> IpAddr {
+        self.hosts[host]
+            .address
+            .unwrap_or(Ipv4Addr::UNSPECIFIED.into())
     }
 
     /// The virtual address; validation ensures that a site with a database has one.
-    pub(crate) fn virtual_address(&self) -> Ipv4Addr {
-        self.address.unwrap_or(Ipv4Addr::UNSPECIFIED)
+    pub(crate) fn virtual_address(&self) -> IpAddr {
+        self.address.unwrap_or(Ipv4Addr::UNSPECIFIED.into())
+    }
+
+    /// Whether the services use IPv6; validation ensures that all their addresses are of one kind.
+    pub(crate) fn is_ipv6(&self) -> bool {
+        self.virtual_address().is_ipv6()
     }
 
     /// Whether `up` runs one of `[services]`.
@@ -321,17 +282,4 @@ pub(crate) fn period_s(text: &str) -> Option<u32> {
         .ok()?
         .checked_mul(unit)
         .filter(|it| *it > 0)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_network_without_a_prefix_takes_that_of_the_interface() {
-        let network = |text: &str| Network::try_from(text.to_owned()).unwrap();
-        assert!(network("10.1.0.0").contains(network("10.1.2.3/16")));
-        assert!(!network("10.1.0.0").contains(network("10.1.2.3/24")));
-        assert!(!network("10.1.0.0/24").contains(network("10.1.2.3/16")));
-    }
 }

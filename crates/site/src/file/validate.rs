@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::{Kind, Role, Site, Source};
+use super::{Kind, Site, Source};
 use crate::services::{self, galera, openstack};
 use crate::{Result, distribution};
 
@@ -12,12 +12,23 @@ const HOSTS_MAX: usize = 32;
 impl Site {
     /// Reads and validates the text of the file `name`.
     pub fn parse(name: &str, text: &str) -> Result<Self> {
+        Self::read(name, text, None)
+    }
+
+    /// The same site on the distribution that its hosts run.
+    pub(crate) fn on(&self, distribution: &str) -> Result<Self> {
+        Self::read(&self.origin.0, &self.origin.1, Some(distribution))
+    }
+
+    fn read(name: &str, text: &str, distribution: Option<&str>) -> Result<Self> {
         let source = Source { name, text };
         let mut site: Self = toml::from_str(text).map_err(|error| {
             let offset = error.span().map_or(0, |span| span.start);
             let help = "the keys are described in docs/reference/site-file.md; `quorate blueprint` writes an example";
             source.problem_at(offset, error.message(), help)
         })?;
+        site.origin = (name.to_owned(), text.to_owned());
+        site.distribution = distribution.map(str::to_owned).or(site.distribution);
         openstack::complete(&mut site);
         site.validate_cluster(&source)?;
         site.validate_hosts(&source)?;
@@ -31,12 +42,12 @@ impl Site {
 
     fn validate_cluster(&self, source: &Source<'_>) -> Result<()> {
         source.check_name(&["name"], &self.name, "-_.")?;
-        let known = distribution::ALL.each_ref().map(|table| table.name);
+        let name = self.distribution.as_deref().unwrap_or(distribution::AUTO);
         source.require(
-            known.contains(&self.distribution.as_str()),
+            [distribution::AUTO, self.distribution().name].contains(&name),
             &["distribution"],
-            &format!("unknown distribution `{}`", self.distribution),
-            &format!("use one of: {}", known.join(", ")),
+            &format!("unknown distribution `{name}`"),
+            &format!("use one of: auto, {}", distribution::names()),
         )?;
         source.require(
             (100..=60_000).contains(&self.detection_ms),
@@ -62,18 +73,15 @@ impl Site {
         let mut addresses = Vec::from_iter(self.address);
         for (name, host) in &self.hosts {
             let at = |key| ["hosts", name.as_str(), key];
-            // RabbitMQ's short node names and the resources' IDs cannot contain a dot.
-            source.check_name(
-                &at(""),
-                name,
-                if host.role.has_broker() { "-" } else { "-_." },
-            )?;
+            // An Erlang node's name cannot contain an underscore.
+            let extra = if host.role.has_broker() { "-." } else { "-_." };
+            source.check_name(&at(""), name, extra)?;
             let has_links = !host.heartbeat.is_empty() || !self.heartbeat_networks.is_empty();
             source.require(
                 host.address.is_some() || has_links && !host.role.has_broker(),
                 &at("address"),
                 &format!("host `{name}` has no address"),
-                "add address = \"…\" with the host's own IPv4 address",
+                "add address = \"…\" with the host's own IP address",
             )?;
             if let Some(address) = host.address {
                 source.require(
@@ -81,6 +89,13 @@ impl Site {
                     &at("address"),
                     &format!("the address {address} is used twice"),
                     "each host needs its own address, which differs from the virtual address",
+                )?;
+                source.require(
+                    self.address
+                        .is_none_or(|it| it.is_ipv4() == address.is_ipv4()),
+                    &at("address"),
+                    &format!("{address} and the virtual address are of different IP versions"),
+                    "use IPv4 or IPv6 for all of them; the heartbeat networks may use either",
                 )?;
                 addresses.push(address);
             }
@@ -100,14 +115,6 @@ impl Site {
             if let Some(ssh) = &host.ssh {
                 source.check_name(&at("ssh"), ssh, "-_.@:/[]")?;
             }
-            let needs_bmc = self.fencing.is_some() && host.role != Role::Witness;
-            source.require(
-                !needs_bmc || host.bmc.as_ref().is_some_and(|bmc| !bmc.is_empty()),
-                &at("bmc"),
-                &format!("host `{name}` has no BMC address, so it could not be fenced"),
-                "set bmc = \"…\" to the address or name of its management controller",
-            )?;
-            source.check_text(&at("bmc"), host.bmc.as_deref().unwrap_or("-"))?;
         }
         Ok(())
     }
@@ -140,6 +147,7 @@ impl Site {
             }
             Kind::ControlPlane => self.validate_control_plane(source)?,
         }
+        self.address_resource.validate(source)?;
         source.require(
             self.address.is_some(),
             &["address"],
@@ -187,6 +195,8 @@ mod tests {
             ("detection_ms = 1000", "detektion_ms = 1000"),
             ("detection_ms = 1000", "detection_ms = \"fast\""),
             ("\"debian-12\"", "\"plan9\""),
+            ("\"10.0.0.2\"", "\"fd00::2\""),
+            ("10.0.5.0/24\"]\n", "fd00::/64\"]\n"),
             ("\"tiebreaker\"", "\"arbiter\""),
             ("\"10.0.0.2\"", "\"10.0.0.1\""),
             ("\"10.0.0.2\"", "\"10.0.0.256\""),

@@ -1,5 +1,6 @@
 //! The services that `up` sets up. Each has a folder with its settings, templates, scripts, steps and snapshots.
 
+pub mod address;
 pub mod backup;
 pub mod connections;
 mod endpoint;
@@ -168,6 +169,16 @@ pub trait Service: Sync {
 
     /// Waits for the service, and completes its set-up. The services before it are ready.
     fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        Ok(())
+    }
+
+    /// A host's packages have been updated, and it is still in standby.
+    fn updated(&self, run: &Run<'_>, host: &str) -> Result<()> {
+        Ok(())
+    }
+
+    /// That host is online again. Waits until the service is whole.
+    fn returned(&self, run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
         Ok(())
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use super::*;
-use crate::blueprint::tests::{example, shared_disk_example};
+use crate::blueprint::tests::{example, fenced_by, shared_disk_example};
 
 pub const PASSWORD: &str = r#"p'a"s\s $x@:/,#"#;
 
@@ -77,7 +77,7 @@ apis = [{ unit = "wiki", port = 80, own_port = 8080, health = "/ping" }]
 "#;
 
 /// Together they take every branch of the templates.
-fn examples() -> [(&'static str, String); 16] {
+fn examples() -> [(&'static str, String); 21] {
     let other = without("[security]", &example())
         .replace("\"tiebreaker\"", "\"controller\"")
         .replace("\"quorum\"", "\"mirrored\"")
@@ -109,6 +109,19 @@ fn examples() -> [(&'static str, String); 16] {
         ("three controllers, mirrored queues", other),
         ("own RabbitMQ", example().replace("[rabbitmq]", own_broker)),
         ("openSUSE", example().replace("debian-12", "opensuse")),
+        ("Debian 13", example().replace("debian-12", "debian-13")),
+        ("Ubuntu", example().replace("debian-12", "ubuntu-24.04")),
+        (
+            "IPv6 and names with dots",
+            (example().replace("10.0.5.0/24", "fd00:5::/64"))
+                .replace("\"10.0.0.", "\"fd00::")
+                .replace("c1 =", "\"c1.example.org\" ="),
+        ),
+        (
+            "AWS with a key",
+            fenced_by("aws").replace("[fencing]", "[fencing]\nsecret = \"secret_key\""),
+        ),
+        ("Proxmox", fenced_by("proxmox")),
         ("declared services", example() + DECLARED),
         ("shared disk", shared_disk_example()),
         ("every fencing level", every_fencing_level()),

@@ -81,6 +81,8 @@ pub enum Progress {
 pub trait Operator: Sync {
     /// Shows the state of a step.
     fn show(&self, progress: Progress, change: &Change);
+    /// Shows something that does not stop the run.
+    fn warn(&self, _text: &str) {}
     /// Asks whether something may be overwritten or stopped.
     fn agrees(&self, question: &str) -> bool;
 }
@@ -339,6 +341,23 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
+    /// A step that has no check, and is safe to repeat.
+    pub fn once(&self, step: &Step<'_>, work: impl FnOnce() -> Result<()>) -> Result<()> {
+        let begun = Instant::now();
+        work().map_err(|problem| self.explain(step, problem))?;
+        self.report(step, Progress::Ok, Change::default(), begun);
+        Ok(())
+    }
+
+    /// Reports a finding of a step that changes nothing.
+    pub fn note(&self, step: &Step<'_>, finding: Change) {
+        self.report(step, Progress::Ok, finding, Instant::now());
+    }
+
+    pub fn warn(&self, text: &str) {
+        self.operator.warn(text);
+    }
+
     fn has_changes(&self) -> bool {
         self.changes.lock().is_ok_and(|changes| !changes.is_empty())
     }
@@ -387,7 +406,7 @@ impl<'a> Run<'a> {
 }
 
 /// Repeats an attempt until it succeeds or the time is over.
-pub fn poll(patience: Duration, attempt: impl Fn() -> Result<()>) -> Result<()> {
+pub fn poll<T>(patience: Duration, attempt: impl Fn() -> Result<T>) -> Result<T> {
     let deadline = Instant::now() + patience;
     loop {
         match attempt() {

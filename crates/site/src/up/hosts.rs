@@ -1,7 +1,7 @@
 //! Steps that prepare one host: inspection, packages, Quorate itself, and units that must not start at boot.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 use std::path::Path;
 
 use quorate_model::NATIVE_AGENTS;
@@ -11,7 +11,7 @@ use crate::file::{Kind, Network, Role, Site};
 use crate::host::{Script, cmd, sh};
 use crate::steps::restart::Unit;
 use crate::steps::{self, Change, Run, Step, require};
-use crate::{Problem, Result, render, services};
+use crate::{Problem, Result, distribution, render, services};
 
 pub const PROGRAM: &str = "/usr/sbin/quorate";
 
@@ -67,6 +67,25 @@ pub fn daemon() -> Unit {
     Unit::systemd("quorate")
 }
 
+/// The site for the distribution that its first host runs. [`inspect`] then checks the others.
+pub fn detect(run: &Run<'_>) -> Result<Site> {
+    let host = run.site.names(|role| !role.is_witness())[0];
+    let detect = || {
+        let release = run.sh(host, &sh!(print_release))?;
+        let table = distribution::ALL.iter().find(|it| it.is_release(&release));
+        let unknown = || {
+            let message = format!(
+                "the host runs {}, for which `up` has no packages",
+                release.trim()
+            );
+            Problem::failed(message, format!("install one of {}", distribution::names()))
+        };
+        table.ok_or_else(unknown)
+    };
+    let table = detect().map_err(|problem| run.explain(&Step::new(host, "inspect"), problem))?;
+    run.site.on(table.name)
+}
+
 /// Finds what would make a later step fail, before anything is changed.
 pub fn inspect(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
     let step = Step::new(host, "inspect");
@@ -76,10 +95,7 @@ pub fn inspect(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
 fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
     let (site, own) = (run.site, &run.site.hosts[host]);
     let is_name = |link: &&String| link.parse::<IpAddr>().is_err();
-    let mut to_resolve: Vec<&str> = own.heartbeat.iter().filter(is_name).map(|l| &**l).collect();
-    if own.role.has_broker() {
-        to_resolve.extend(site.brokers());
-    }
+    let to_resolve: Vec<&str> = own.heartbeat.iter().filter(is_name).map(|l| &**l).collect();
     let script = sh!(describe_host, PROGRAM, to_resolve);
     let output = run
         .sh(host, &script)
@@ -105,13 +121,13 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
     )?;
     require(first("systemd") == "yes", "the host does not run systemd")?;
     refuse(
-        site.kind().has_services() && !first("release").starts_with(table.release),
+        site.kind().has_services() && !table.is_release(first("release")),
         format!(
             "the host runs {}, but the site is for {}",
             first("release"),
             table.name
         ),
-        "set `distribution` in the site file",
+        "correct `distribution` in the site file; all hosts of a site run the same one",
     )?;
     refuse(
         is_lacking && first("machine") != std::env::consts::ARCH,
@@ -145,9 +161,9 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
         let known = interfaces
             .iter()
             .filter_map(|text| Network::try_from((*text).to_owned()).ok());
-        let mut matching = known.filter(|i| network.contains(*i)).map(Network::address);
+        let mut matching = known.filter(|i| network.contains(*i)).map(|it| it.address);
         let address = matching.find(|address| Some(*address) != site.address);
-        address.map(IpAddr::V4).ok_or_else(|| network.to_string())
+        address.ok_or_else(|| network.to_string())
     };
     let named = |link: &String| {
         let resolved = all(&format!("name:{link}"));
@@ -156,7 +172,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
         let address = addresses.find(|address| is_own(address) && !address.is_loopback());
         address.ok_or_else(|| link.clone())
     };
-    let own_address = |address: Ipv4Addr| named(&address.to_string());
+    let own_address = |address: IpAddr| named(&address.to_string());
     let service = own.address.map(own_address).transpose();
     let links =
         service.and_then(

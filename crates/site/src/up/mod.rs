@@ -6,6 +6,7 @@ mod adopt;
 mod hosts;
 mod members;
 mod preflight;
+mod upgrade;
 
 use std::path::PathBuf;
 
@@ -40,6 +41,8 @@ pub struct Options {
     pub format: Vec<String>,
     /// Rebuild a lost site from its backups, up to this point.
     pub restore: Option<String>,
+    /// Afterwards, update the packages on one host after the other.
+    pub upgrades: bool,
     /// The executable to copy to hosts that do not have Quorate.
     pub program: PathBuf,
 }
@@ -73,7 +76,43 @@ pub fn up(
             "with [storage], run `quorate up` and then `quorate database restore` on the active server",
         ));
     }
-    round(site, secrets, own_configuration, options, operator)
+    if options.upgrades && !site.kind().has_services() {
+        return Err(Problem::input(
+            "--upgrade needs a site with controllers or [storage]",
+            "put each server in standby, update its packages, and run `quorate online`",
+        ));
+    }
+    let detected = site.assumed_distribution().map(|_| {
+        let remote = Remote::new(options.access.clone())?;
+        hosts::detect(&Run::new(
+            site,
+            secrets,
+            &Connected { site, remote },
+            operator,
+        ))
+    });
+    let detected = detected.transpose()?;
+    if let Some(warning) = detected.as_ref().and_then(Site::warning) {
+        operator.warn(&warning);
+    }
+    let site = detected.as_ref().unwrap_or(site);
+    let on_hosts = |work: fn(&Run<'_>) -> Result<()>| {
+        let remote = Remote::new(options.access.clone())?;
+        let connected = Connected { site, remote };
+        let mut run = Run::new(site, secrets, &connected, operator);
+        run.is_plan = options.is_plan;
+        work(&run).map(|()| run.into_changes())
+    };
+    // A host that an interrupted update has left in standby comes first: the other steps wait for its services.
+    let mut changes = match options.upgrades {
+        true => on_hosts(upgrade::resume)?,
+        false => Vec::new(),
+    };
+    changes.extend(round(site, secrets, own_configuration, options, operator)?);
+    if options.upgrades {
+        changes.extend(on_hosts(upgrade::all)?);
+    }
+    Ok(changes)
 }
 
 /// Runs all steps once. The move of a running site to TLS takes a second round.
@@ -97,6 +136,7 @@ fn round(
         changes = round(&first, secrets, own_configuration, options, operator)?;
         facts = inspect()?;
     }
+    upgrade::refuse_if_unfinished(&run, options.upgrades)?;
     let lead = members::lead(&run, &facts)?;
     let subject = preflight::Subject {
         parts: &parts,

@@ -1,11 +1,15 @@
 # shellcheck shell=dash
 
+print_release() {
+    # shellcheck source=/dev/null
+    . /etc/os-release
+    echo "$ID-${VERSION_ID:-}"
+}
+
 # describe_host PROGRAM NAME...: prints one fact a line, with the addresses of each NAME.
 describe_host() {
     local name unit
-    # shellcheck source=/dev/null
-    . /etc/os-release
-    echo "release $ID-${VERSION_ID:-}"
+    echo "release $(print_release)"
     echo "user $(id -u)"
     echo "machine $(uname -m)"
     [ ! -d /run/systemd/system ] || echo systemd yes
@@ -57,7 +61,7 @@ install_program() {
 # Returns when the daemon runs the installed executable.
 reload_daemon() {
     local former
-    former=$(systemctl show -P MainPID quorate)
+    former=$(systemctl show --value -p MainPID quorate)
     systemctl reload quorate
     while [ "$former" != 0 ] && kill -0 "$former" 2>/dev/null; do sleep 0.1; done
 }
@@ -66,7 +70,7 @@ reload_daemon() {
 units_outside_the_cluster() {
     local unit
     for unit; do
-        [ "$(systemctl show -P UnitFileState "$unit")" != enabled ] || echo enabled "$unit"
+        [ "$(systemctl show --value -p UnitFileState "$unit")" != enabled ] || echo enabled "$unit"
         is_member || ! systemctl -q is-active "$unit" || echo running "$unit"
     done
 }

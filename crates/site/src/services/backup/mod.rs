@@ -262,7 +262,7 @@ pub fn remove(run: &Run<'_>, lead: &str) -> Result<()> {
 }
 
 fn store_address(site: &Site, host: &str) -> String {
-    format!("{}:{}", site.address_of(host), STORE_PORT.port)
+    std::net::SocketAddr::new(site.address_of(host), STORE_PORT.port).to_string()
 }
 
 impl Backup<'_> {

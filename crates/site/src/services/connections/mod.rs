@@ -1,6 +1,6 @@
 //! Clients' connections: the tracker that ends those of a dead host, and the drains before planned work.
 
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 
 use super::{Balancing, Endpoint, Reach, Service, galera, unit_clone};
 use crate::Result;
@@ -69,11 +69,11 @@ impl Service for Connections {
     }
 }
 
-fn controllers(site: &Site) -> Vec<Ipv4Addr> {
+fn controllers(site: &Site) -> Vec<IpAddr> {
     Vec::from_iter(site.controllers().iter().map(|it| site.address_of(it)))
 }
 
 /// Lines for a unit's `[Service]` section. With them, each stop first sends new clients elsewhere, and waits `wait_s` for the others.
-pub fn drain_before_stop(address: Ipv4Addr, ports: &[u16], wait_s: u32) -> String {
-    template!(Systemd, "drain.service", {"address": address, "ports": ports, "wait_s": wait_s})
+pub fn drain_before_stop(address: IpAddr, ports: &[u16], wait_s: u32) -> String {
+    template!(Systemd, "drain.service", {"address": crate::file::in_url(address), "ports": ports, "wait_s": wait_s})
 }

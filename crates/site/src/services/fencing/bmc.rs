@@ -1,9 +1,11 @@
-//! Tells when two hosts have the same BMC.
+//! Tells when the devices of two hosts would power off the same machine.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 use super::Settings;
-use crate::file::Site;
+use crate::Result;
+use crate::file::{Site, Source};
 
 /// The start of the names of agents that control the one machine at their address. Others, such as those for hypervisors and
 /// power distribution units, select the machine by the node's name.
@@ -24,16 +26,62 @@ const BMC_AGENTS: [&str; 11] = [
 /// Agents for blade enclosures whose names start like those.
 const ENCLOSURE_AGENTS: [&str; 2] = ["fence_drac5", "fence_ilo_moonshot"];
 
+/// The parameters that select one of several machines behind an address.
+const SELECTORS: [&str; 3] = ["plug", "port", "systems_uri"];
+
 impl Settings {
-    /// Whether two devices with one address would power off the same machine.
-    fn has_one_machine_per_address(&self) -> bool {
+    fn is_for_bmcs(&self) -> bool {
         let agent = self.agent.as_str();
         BMC_AGENTS.iter().any(|start| agent.starts_with(start))
             && !ENCLOSURE_AGENTS.contains(&agent)
-            || ["plug", "port"]
-                .iter()
-                .any(|name| self.parameters.contains_key(*name))
     }
+
+    /// Whether two devices with one address would power off the same machine.
+    fn has_one_machine_per_address(&self) -> bool {
+        self.is_for_bmcs() || SELECTORS.iter().any(|it| self.parameters.contains_key(*it))
+    }
+}
+
+/// Checks that each host's device can act, and on that host alone.
+pub fn validate(site: &Site, settings: &Settings, source: &Source<'_>) -> Result<()> {
+    let mut machines = BTreeMap::new();
+    for name in super::fenced_hosts(site) {
+        let (host, at) = (&site.hosts[name], |key| ["hosts", name, key]);
+        source.check_settings(&at("fence"), &host.fence)?;
+        let parameters = settings.parameters_of(host);
+        let address = parameters.get("ip").or(host.bmc.as_ref());
+        source.require(
+            address.map_or(!settings.is_for_bmcs(), |it| !it.is_empty()),
+            &at("bmc"),
+            &format!("host `{name}` has no BMC address, so it could not be fenced"),
+            "set bmc = \"…\" to the address or name of its management controller",
+        )?;
+        source.check_text(&at("bmc"), host.bmc.as_deref().unwrap_or("-"))?;
+        let selection = SELECTORS.map(|it| parameters.get(it).cloned());
+        // Without either, the agent selects the machine by the host's name.
+        if !settings.is_for_bmcs() && selection.iter().all(Option::is_none) {
+            continue;
+        }
+        let other = machines.insert((address.map(|it| bmc_endpoint(it)), selection), name);
+        let (key, what, help) = match host.bmc.is_some() && host.fence.is_empty() {
+            true => (
+                "bmc",
+                "BMC",
+                "give each host the address of its own BMC; in `quorate blueprint --bmc`, write {node} for the host's name",
+            ),
+            false => (
+                "fence",
+                "`plug`",
+                "give each host its own, as in fence = { plug = \"…\" }",
+            ),
+        };
+        let message = format!(
+            "`{}` and `{name}` have the same {what}, so fencing one host would power off the other",
+            other.unwrap_or_default()
+        );
+        source.require(other.is_none(), &at(key), &message, help)?;
+    }
+    Ok(())
 }
 
 /// A BMC's host and port, in one spelling. The port is `None` if it is a default.
@@ -85,7 +133,7 @@ pub fn exclusive(site: &Site) -> Vec<(&str, (String, Option<u16>))> {
     {
         return Vec::new();
     }
-    let hosts = site.hosts.iter();
+    let hosts = site.hosts.iter().filter(|(_, host)| host.fence.is_empty());
     hosts
         .filter_map(|(name, host)| Some((name.as_str(), bmc_endpoint(host.bmc.as_ref()?))))
         .collect()
@@ -122,5 +170,13 @@ mod tests {
         site("fence_ipmilan", "10.0.9.1:6231", "10.0.9.1:6232").unwrap();
         site("fence_ipmilan", "fd00::1", "fd00::2").unwrap();
         site("fence_vmware_rest", "vcenter", "vcenter").unwrap();
+    }
+
+    #[test]
+    fn one_virtual_machine_for_two_hosts_is_refused() {
+        let good = crate::blueprint::tests::fenced_by("aws");
+        Site::parse("site.toml", &good).unwrap();
+        let problem = Site::parse("site.toml", &good.replace("of-c2", "of-c1")).unwrap_err();
+        assert!(problem.message.contains("`c1` and `c2`"), "{problem:?}");
     }
 }

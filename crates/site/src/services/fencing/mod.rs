@@ -1,15 +1,19 @@
-//! Fencing through each host's BMC.
+//! A fence device for each host: its BMC, its hypervisor or its cloud.
 
+mod agents;
 mod bmc;
+
+pub use agents::{PRESETS, Preset, packages};
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use quorate_model::stored_secrets;
 use serde::Deserialize;
 use serde_json::json;
 
 use super::Service;
-use crate::file::{Kind, Role, Site, Source, setting_text};
+use crate::file::{Host, Kind, Role, Site, Source, setting_text};
 use crate::host::cmd;
 use crate::secrets::Secrets;
 use crate::steps::Run;
@@ -25,16 +29,48 @@ const PASSWORDS: &str = "/etc/quorate/bmc";
 #[serde(deny_unknown_fields)]
 pub struct Settings {
     pub agent: String,
-    pub user: String,
+    pub user: Option<String>,
+    /// The parameter that gets a host's secret.
+    secret: Option<String>,
+    /// In place of those that are known for the agent.
+    packages: Option<Vec<String>>,
     #[serde(default)]
     pub parameters: BTreeMap<String, toml::Value>,
 }
 
+/// The secret of most agents. They can read it through `password_script`.
+const PASSWORD: &str = "password";
+
+impl Settings {
+    /// The parameter that gets a host's secret, if the agent needs one.
+    fn secret(&self) -> Option<&str> {
+        (self.secret.as_deref()).or(self.user.as_ref().map(|_| PASSWORD))
+    }
+
+    /// The parameters of a host's device, apart from its address, user and secret.
+    fn parameters_of<'a>(&'a self, host: &'a Host) -> BTreeMap<&'a str, String> {
+        let all = self.parameters.iter().chain(&host.fence);
+        let mut parameters = BTreeMap::new();
+        parameters
+            .extend(all.map(|(name, it)| (name.as_str(), setting_text(it).unwrap_or_default())));
+        parameters
+    }
+}
+
 pub struct Fencing;
 
-/// The ID of the device for a host's BMC, if it has one.
-pub fn device_of(site: &Site, host: &str) -> Option<String> {
-    (site.fencing.is_some() && site.hosts[host].bmc.is_some()).then(|| format!("fence-{host}"))
+/// The ID of a host's device, if it has one. A witness runs nothing, so it has one only if the file describes it.
+pub fn device_of(site: &Site, name: &str) -> Option<String> {
+    let host = &site.hosts[name];
+    let is_described = host.role != Role::Witness || host.bmc.is_some() || !host.fence.is_empty();
+    (site.fencing.is_some() && is_described).then(|| format!("fence-{name}"))
+}
+
+/// The hosts whose devices need a secret from the operator.
+pub fn hosts_with_secrets(site: &Site) -> Vec<&str> {
+    let mut hosts = fenced_hosts(site);
+    hosts.retain(|_| site.fencing.iter().any(|it| it.secret().is_some()));
+    hosts
 }
 
 fn fenced_hosts(site: &Site) -> Vec<&str> {
@@ -56,38 +92,54 @@ impl Service for Fencing {
         let Some(settings) = &site.fencing else {
             return Ok(());
         };
-        let mut bmcs = BTreeMap::new();
-        for (name, bmc) in bmc::exclusive(site) {
-            if let Some(other) = bmcs.insert(bmc, name) {
-                source.require(
-                    false,
-                    &["hosts", name, "bmc"],
-                    &format!("`{other}` and `{name}` have the same BMC, so fencing one host would power off the other"),
-                    "give each host the address of its own BMC; in `quorate blueprint --bmc`, write {node} for the host's name",
-                )?;
-            }
+        let at = |key| ["fencing", key];
+        source.check_name(&at("agent"), &settings.agent, "-_/")?;
+        source.check_text(&at("user"), settings.user.as_deref().unwrap_or("-"))?;
+        source.check_name(&at("secret"), settings.secret().unwrap_or(PASSWORD), "-_")?;
+        for package in settings.packages.iter().flatten() {
+            source.check_name(&at("packages"), package, "-_.+")?;
         }
-        source.check_name(&["fencing", "agent"], &settings.agent, "-_")?;
-        source.check_text(&["fencing", "user"], &settings.user)?;
-        source.check_settings(&["fencing", "parameters"], &settings.parameters)
+        source.check_settings(&at("parameters"), &settings.parameters)?;
+        bmc::validate(site, settings, source)
     }
 
-    fn packages(&self, site: &Site, _: Role) -> Vec<&'static str> {
-        match site.fencing {
-            Some(_) => vec!["fence-agents", "ipmitool"],
-            None => Vec::new(),
+    fn packages<'a>(&self, site: &'a Site, _: Role) -> Vec<&'a str> {
+        let Some(settings) = &site.fencing else {
+            return Vec::new();
+        };
+        match &settings.packages {
+            Some(own) => Vec::from_iter(own.iter().map(String::as_str)),
+            None => {
+                let has_bmcs = site.hosts.values().any(|it| it.bmc.is_some());
+                let mut all = packages(site, &settings.agent);
+                all.extend(has_bmcs.then_some("ipmitool"));
+                all
+            }
         }
     }
 
     fn files(&self, site: &Site, secrets: &Secrets, _: &str) -> Vec<File> {
-        let password = |host| File::secret(format!("{PASSWORDS}/{host}"), secrets.fencing(host));
-        Vec::from_iter(fenced_hosts(site).into_iter().map(password))
+        let file = |host| {
+            let path = match site.fencing.as_ref()?.secret()? {
+                PASSWORD => format!("{PASSWORDS}/{host}"),
+                name => {
+                    let file = stored_secrets::file(&device_of(site, host)?, name)?;
+                    format!("{}/{file}", stored_secrets::DIRECTORY)
+                }
+            };
+            Some(File::secret(path, secrets.fencing(host)))
+        };
+        Vec::from_iter(fenced_hosts(site).into_iter().filter_map(file))
     }
 
     fn resources(&self, site: &Site, _: &Secrets) -> String {
         let devices = site.fencing.as_ref().map(|it| devices(site, it));
         let options = match site.kind().has_services() {
-            true => template!(Crm, "options.crm", {"detection_ms": site.detection_ms}),
+            true => {
+                let brokers = site.brokers().into_iter();
+                let addresses = brokers.map(|it| format!("{it}={}", site.address_of(it)));
+                template!(Crm, "options.crm", {"detection_ms": site.detection_ms, "addresses": Vec::from_iter(addresses)})
+            }
             false => String::new(),
         };
         devices.unwrap_or_default() + &options
@@ -128,23 +180,22 @@ fn devices(site: &Site, settings: &Settings) -> String {
             ("pcmk_status_timeout", "10s".to_owned()),
         ]);
     }
-    for (name, value) in &settings.parameters {
-        parameters.insert(name, setting_text(value).unwrap_or_default());
-    }
-    let hosts = fenced_hosts(site).into_iter().map(|name| {
-        json!({
-            "name": name,
-            "device": device_of(site, name),
-            "bmc": site.hosts[name].bmc,
-            "password_file": format!("{PASSWORDS}/{name}"),
-        })
-    });
-    template!(Crm, "devices.crm", {
-        "hosts": Vec::from_iter(hosts),
-        "agent": settings.agent,
-        "user": settings.user,
-        "parameters": parameters,
-    })
+    let device = |name: &str| {
+        let (host, mut parameters) = (&site.hosts[name], parameters.clone());
+        parameters.extend(settings.parameters_of(host));
+        let secret = settings.secret().map(|secret| match secret {
+            PASSWORD => ("password_script", format!("/bin/cat {PASSWORDS}/{name}")),
+            other => (other, stored_secrets::PLACEHOLDER.to_owned()),
+        });
+        let address = host.bmc.clone().map(|it| ("ip", it));
+        let user = settings.user.clone().map(|it| ("username", it));
+        let mut all = Vec::from_iter([address, user, secret].into_iter().flatten());
+        all.retain(|(key, _)| !parameters.contains_key(key));
+        all.extend(parameters);
+        json!({"name": name, "device": device_of(site, name), "parameters": all})
+    };
+    let hosts = Vec::from_iter(fenced_hosts(site).into_iter().map(device));
+    template!(Crm, "devices.crm", {"hosts": hosts, "agent": settings.agent})
 }
 
 #[cfg(test)]

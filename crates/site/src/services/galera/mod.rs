@@ -85,10 +85,10 @@ fn installation(site: &Site) -> Installation {
             arbitrator: "/usr/bin/garbd",
         },
         Family::Suse => Installation {
-            packages: &["mariadb-galera", "galera-3-wsrep-provider", "socat"],
-            provider: "/usr/lib64/galera-3/libgalera_smm.so",
-            arbitrator_package: "galera-3",
-            arbitrator: "/usr/sbin/garbd",
+            packages: &["mariadb-galera", "galera-4-wsrep-provider", "socat"],
+            provider: "/usr/lib64/libgalera_smm.so",
+            arbitrator_package: "galera-4",
+            arbitrator: "/usr/bin/garbd",
         },
     }
 }
@@ -171,6 +171,7 @@ impl Service for Galera {
             "data": DATA_DIRECTORY,
             "host": host,
             "address": site.address_of(host),
+            "is_ipv6": site.is_ipv6(),
             "provider": installation(site).provider,
             "cluster": site.name,
             "members": site.controllers(),
@@ -185,9 +186,7 @@ impl Service for Galera {
                 .iter()
                 .any(|at| at.is_virtual && at.port == CHECK.port)
         };
-        let check_address = super::endpoints(site)
-            .iter()
-            .any(is_shared)
+        let check_address = (site.is_ipv6() || super::endpoints(site).iter().any(is_shared))
             .then(|| site.address_of(host));
         vec![
             File::new(paths.own_option_file, &server)
@@ -228,6 +227,10 @@ impl Service for Galera {
         galera + &unit_clone(site, CHECK_UNIT)
     }
 
+    fn before_files(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        steps::require_transfer_script(run, &options(run.site)["wsrep_sst_method"])
+    }
+
     fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
         steps::prepare_data(run)
     }
@@ -240,6 +243,14 @@ impl Service for Galera {
         steps::wait_for_all(run)?;
         accounts::ensure(run, lead, Passwords::AlsoOld)?;
         steps::restart_in_turn(run, lead)?;
+        steps::wait_for_writer(run, lead)
+    }
+
+    fn returned(&self, run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
+        steps::wait_for_all(run)?;
+        if run.site.hosts[host].role == Role::Controller {
+            mariadb::upgrade_tables(run, host)?;
+        }
         steps::wait_for_writer(run, lead)
     }
 

@@ -2,7 +2,7 @@
 
 use super::{ARBITRATOR_CERTIFICATE, REPLICATION};
 use crate::Result;
-use crate::file::{Role, Site, Source};
+use crate::file::{Role, Site, Source, in_url};
 use crate::services::mariadb;
 use crate::services::security::{self, Tls};
 
@@ -35,11 +35,12 @@ fn own(site: &Site) -> Vec<String> {
 fn fixed(site: &Site, host: &str) -> Vec<String> {
     let suspect_s = site.detection_ms.div_ceil(1000).max(2);
     let is_server = site.hosts[host].role == Role::Controller;
-    let address = site.address_of(host);
+    let address = in_url(site.address_of(host));
     let mut all = vec![format!(
         "gmcast.listen_addr=tcp://{address}:{}",
         REPLICATION.port
     )];
+    all.extend((is_server && site.is_ipv6()).then(|| format!("ist.recv_addr={address}:4568")));
     // Galera refuses a keepalive period above a third of the suspect timeout. The agent gives the arbitrator a shorter one.
     all.extend(is_server.then(|| "evs.keepalive_period=PT0.5S".to_owned()));
     all.push(format!("evs.suspect_timeout=PT{suspect_s}S"));

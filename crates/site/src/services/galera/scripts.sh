@@ -13,7 +13,7 @@ install_system_tables() {
     if [ ! -d "$data/mysql" ]; then
         rm -rf "$new"
         install -d -o mysql -g mysql "$new"
-        quietly mysql_install_db --no-defaults --user=mysql --datadir="$new" --skip-test-db
+        quietly mariadb-install-db --no-defaults --user=mysql --datadir="$new" --skip-test-db
         find "$new" -mindepth 1 -maxdepth 1 ! -name mysql -exec cp -a -t "$data" {} +
         sync -f "$new"
         mv "$new/mysql" "$data/"
@@ -35,14 +35,14 @@ bootstrap_galera() {
     local state="$1/grastate.dat" socket="$3" server
     install -d -o mysql -g mysql "$(dirname "$socket")"
     [ ! -e "$state" ] || sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' "$state"
-    mysqld --user=mysql --socket="$socket" --log-error="$2" --wsrep-cluster-address=gcomm:// --skip-networking >/dev/null 2>&1 &
+    mariadbd --user=mysql --socket="$socket" --log-error="$2" --wsrep-cluster-address=gcomm:// --skip-networking >/dev/null 2>&1 &
     server=$!
-    until mysqladmin --no-defaults --socket="$socket" ping >/dev/null 2>&1; do
+    until mariadb-admin --no-defaults --socket="$socket" ping >/dev/null 2>&1; do
         kill -0 $server 2>/dev/null || { echo 'the server exited'; exit 1; }
         sleep 0.2
     done
     # If this fails, a later step tries again and reports why.
-    mysql --no-defaults --socket="$socket" --user=root -e "$4" >/dev/null 2>&1 || true
+    mariadb --no-defaults --socket="$socket" --user=root -e "$4" >/dev/null 2>&1 || true
     kill $server
     wait $server
     grep -q '^safe_to_bootstrap: 1' "$state"

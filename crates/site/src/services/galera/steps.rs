@@ -20,6 +20,20 @@ fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
     Step::new(host, name).log(mariadb::log()).hint(hint)
 }
 
+/// Without it, a server would start and then fail to join.
+pub fn require_transfer_script(run: &Run<'_>, method: &str) -> Result<()> {
+    let name = format!("wsrep_sst_{method}");
+    let hint = "install the package with Galera's scripts; from MariaDB 12.3 that is mariadb-server-galera";
+    run.each(&run.site.controllers(), |host| {
+        let step = Step::new(host, "state transfers").hint(hint).patience_s(0);
+        run.wait(&step, || {
+            let exists = run.holds(host, &cmd!["command", "-v", name])?;
+            require(exists, format!("{name} is not installed"))
+        })
+    })
+    .map(drop)
+}
+
 /// The databases in a data directory, apart from MariaDB's own.
 fn own_databases(run: &Run<'_>, host: &str) -> Result<String> {
     let script = sh!(own_databases, DATA_DIRECTORY);

@@ -9,6 +9,7 @@ use serde_json::json;
 use super::security::{self, Certificate, PUBLIC_FILE, PUBLIC_SECRET};
 use super::{Reach, Service, galera, unit_clone};
 use crate::Result;
+use crate::distribution::Family;
 use crate::file::{Role, Site};
 use crate::host::sh;
 use crate::secrets::Secrets;
@@ -90,6 +91,10 @@ impl Service for Haproxy {
             File::new("/etc/haproxy/haproxy.cfg", &settings),
         ];
         files.extend(has_public.then(|| File::secret(PUBLIC_FILE, secrets.get(PUBLIC_SECRET))));
+        if site.distribution().family == Family::Suse {
+            let text = template!(Words, "apparmor", {"socket": ADMIN_SOCKET, "state_file": STATE_FILE, "trusted": security::TRUSTED_FILE});
+            files.push(File::new("/etc/apparmor.d/local/haproxy", &text));
+        }
         Vec::from_iter(
             files
                 .into_iter()
@@ -105,8 +110,15 @@ impl Service for Haproxy {
                 "socket": ADMIN_SOCKET,
                 "state_file": STATE_FILE,
                 "copies": site.controllers().len(),
-                "address": site.virtual_address(),
+                "address": super::address::primitive(site, "address", [20, 5]),
             })
+    }
+
+    fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        match run.site.distribution().family == Family::Suse && !run.is_plan {
+            true => run.execute_on(&run.site.controllers(), &sh!(load_haproxy_profile)),
+            false => Ok(()),
+        }
     }
 
     fn refresh(&self, run: &Run<'_>, _: &str) -> Result<()> {

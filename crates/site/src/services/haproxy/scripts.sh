@@ -8,3 +8,7 @@ reload_haproxy() {
 tell_haproxy() {
     if systemctl -q is-active haproxy; then echo "$2" | socat - "$1"; fi
 }
+
+load_haproxy_profile() {
+    [ ! -d /sys/kernel/security/apparmor ] || [ ! -e /etc/apparmor.d/usr.sbin.haproxy ] || apparmor_parser -r /etc/apparmor.d/usr.sbin.haproxy
+}

@@ -272,7 +272,7 @@ fn url_for(run: &Run<'_>, api: &Api, interface: &str) -> String {
 
 /// Gives the site's present URLs to the endpoints that `up` has created at the virtual address. `before` runs on every controller first.
 pub fn move_endpoints(run: &Run<'_>, lead: &str, before: &Script) -> Result<()> {
-    let address = run.site.virtual_address().to_string();
+    let address = crate::file::in_url(run.site.virtual_address());
     let services = run.site.services.values().filter(|it| it.run);
     let apis = Vec::from_iter(services.flat_map(|it| &it.apis));
     let moved = |endpoint: &Value| {

@@ -12,7 +12,7 @@ flush() {
 
 while :; do
     while echo "$query"; do sleep 0.2; done 2>/dev/null |
-        mysql --no-defaults --socket="$1" --user=root --batch --skip-column-names --unbuffered --skip-reconnect 2>/dev/null |
+        mariadb --no-defaults --socket="$1" --user=root --batch --skip-column-names --unbuffered --skip-reconnect 2>/dev/null |
         while read -r answer; do
             [ "$answer" = "${known-}" ] || ! flush "$2" || known=$answer
         done

@@ -9,7 +9,7 @@ use crate::Result;
 use crate::distribution::Family;
 use crate::file::{Site, Source, setting_text};
 use crate::host::{Script, cmd};
-use crate::steps::Run;
+use crate::steps::{Run, Step};
 
 pub const PORT: u16 = 3306;
 pub const ERROR_LOG: &str = "/var/log/mysql/error.log";
@@ -95,7 +95,14 @@ pub fn options(site: &Site, defaults: &[(&str, &str)]) -> BTreeMap<String, Strin
         .is_required()
         .then_some(("require_secure_transport", "ON"));
     let for_tls = Vec::from_iter(for_tls.chain(refusal));
-    let defaults = defaults.iter().chain(&for_backups).chain(&for_tls);
+    // OpenStack does not retry after error 1020.
+    let for_openstack = (site.distribution().has_snapshot_isolation)
+        .then_some(("loose_innodb_snapshot_isolation", "OFF"));
+    let defaults = defaults
+        .iter()
+        .chain(&for_backups)
+        .chain(&for_tls)
+        .chain(&for_openstack);
     let defaults = defaults.map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
     // Of two spellings of one option, the first applies.
     let own = site.mariadb.iter().rev();
@@ -171,10 +178,24 @@ pub fn log() -> Script {
     cmd!["tail", "-n", "15", ERROR_LOG]
 }
 
+/// Brings the system tables of a host's running server up to its version. The other servers do that themselves.
+pub fn upgrade_tables(run: &Run<'_>, host: &str) -> Result<()> {
+    let socket = format!("--socket={}", installation(run.site).socket);
+    let upgrade = cmd![
+        "mariadb-upgrade",
+        "--no-defaults",
+        socket,
+        "--user=root",
+        "--skip-write-binlog"
+    ];
+    let step = Step::new(host, "system tables").log(log());
+    run.once(&step, || run.execute(host, &upgrade.quietly()))
+}
+
 /// Runs statements as root, and returns the rows with tabs between their columns.
 pub fn sql(run: &Run<'_>, host: &str, statements: &str) -> Result<String> {
     let socket = format!("--socket={}", installation(run.site).socket);
     let options = ["--user=root", "--batch", "--skip-column-names"];
-    let client = cmd!["mysql", "--no-defaults", socket, options];
+    let client = cmd!["mariadb", "--no-defaults", socket, options];
     run.sh(host, &client.with_input(statements))
 }

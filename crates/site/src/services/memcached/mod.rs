@@ -34,7 +34,7 @@ impl Service for Memcached {
     }
 
     fn files(&self, site: &Site, _: &Secrets, host: &str) -> Vec<File> {
-        let address = site.security.is_none().then(|| site.address_of(host));
+        let address = (site.security.is_none() && !site.is_ipv6()).then(|| site.address_of(host));
         let file = match site.distribution().family {
             Family::Debian => File::new(
                 "/etc/memcached.conf",

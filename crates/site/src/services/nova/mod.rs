@@ -39,8 +39,12 @@ impl Component for Nova {
         }) + &trust(site)
     }
 
-    fn setup(&self) -> Script {
-        sh!(create_nova_tables)
+    fn setup(&self, site: &Site) -> Script {
+        // Nova would fill an IPv6 address in without its brackets.
+        let host = site
+            .is_ipv6()
+            .then(|| crate::file::in_url(site.virtual_address()));
+        sh!(create_nova_tables, host.as_deref().unwrap_or("{hostname}"))
     }
 
     fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::OpenStack;
 use crate::distribution::Family;
-use crate::file::{Site, setting_text};
+use crate::file::{Site, in_url, setting_text};
 use crate::secrets::Secrets;
 use crate::services::connections::drain_before_stop;
 use crate::services::{keystone, mariadb, memcached, rabbitmq, security};
@@ -38,7 +38,7 @@ pub fn databases(site: &Site, secrets: &Secrets, name: &str) -> String {
     template!(Oslo, "databases.conf", {
         "name": name,
         "password": secrets.get(&mariadb::secret_of(name)),
-        "address": site.virtual_address(),
+        "address": in_url(site.virtual_address()),
         "trusted": site.tls().is_offered().then_some(security::TRUSTED_FILE),
         "databases": [(main, all.first()), ("api_database", all.iter().find(|it| **it == api))],
     })
@@ -81,7 +81,7 @@ impl OpenStack<'_> {
         let wsgi = api.and_then(|api| {
             let script = api.wsgi.as_ref()?;
             let workers = self.settings.workers();
-            Some(json!({"script": script, "address": address, "port": api.own_port(), "workers": workers}))
+            Some(json!({"script": script, "address": in_url(address), "port": api.own_port(), "workers": workers}))
         });
         let text = template!(Systemd, "unit.service", {
             "unit": unit,
@@ -89,6 +89,7 @@ impl OpenStack<'_> {
             "is_openstack": self.settings.openstack,
             "wsgi": wsgi,
             "uwsgi": if is_debian { "/usr/bin/uwsgi" } else { "/usr/sbin/uwsgi" },
+            "names_queues": rabbitmq::replicates_replies(site),
             "drain": drain,
             "stop_s": DRAIN_S + 10,
             "store": self.settings.store,

@@ -30,7 +30,7 @@ pub trait Component: Sync {
         "database"
     }
 
-    /// The template of its [`Settings`]. It gets `is_suse`, and `running` with the names of the services that the site runs.
+    /// The template of its [`Settings`]. It gets `is_suse`, `is_ubuntu`, `has_modules`, and `running` with the names of the services that the site runs.
     fn declaration(&self) -> &'static str;
 
     /// More text for its settings file.
@@ -44,7 +44,7 @@ pub trait Component: Sync {
     }
 
     /// What runs before the commands of its `setup`. It must be safe to repeat.
-    fn setup(&self) -> Script {
+    fn setup(&self, site: &Site) -> Script {
         Script::default()
     }
 
@@ -161,7 +161,10 @@ impl Service for OpenStack<'_> {
         let statements = |unit: &str| {
             let is_single = self.settings.is_single(unit);
             let copies = (!is_single).then(|| site.controllers().len());
-            let health_url = self.settings.api_of(unit).map(|it| it.health_url("{node}"));
+            let health_url = self
+                .settings
+                .api_of(unit)
+                .map(|it| it.health_url("{address}"));
             let is_packaged = self.settings.openstack
                 && self
                     .settings
@@ -194,6 +197,14 @@ impl Service for OpenStack<'_> {
             true => steps::start(run, lead, self),
             false => Ok(()),
         }
+    }
+
+    fn updated(&self, run: &Run<'_>, host: &str) -> Result<()> {
+        steps::upgrade_tables(run, self, host)
+    }
+
+    fn returned(&self, run: &Run<'_>, lead: &str, _: &str) -> Result<()> {
+        steps::wait_for_units(run, lead, self)
     }
 
     fn finish(&self, run: &Run<'_>, lead: &str) -> Result<()> {

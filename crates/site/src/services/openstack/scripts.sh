@@ -10,7 +10,7 @@ reaches_a_broker() {
 # stays_active UNIT: the unit has run for ten seconds.
 stays_active() {
     local since
-    since=$(date -d "$(systemctl show -P ActiveEnterTimestamp "$1")" +%s)
+    since=$(date -d "$(systemctl show --value -p ActiveEnterTimestamp "$1")" +%s)
     { systemctl -q is-active "$1" && [ $(($(date +%s) - since)) -ge 10 ]; } || { echo "$1 does not keep running"; exit 1; }
 }
 

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use super::component;
 use crate::Result;
 use crate::distribution::Family;
-use crate::file::{Site, Source};
+use crate::file::{Site, Source, in_url};
 use crate::services::{glance, keystone};
 
 /// A `[services.NAME]` table.
@@ -28,6 +28,9 @@ pub struct Settings {
     /// Commands that run once, on one controller, before its first start.
     #[serde(default)]
     pub setup: Vec<String>,
+    /// Commands that run after each update of a controller's packages.
+    #[serde(default)]
+    pub upgrade: Vec<String>,
     #[serde(default)]
     pub apis: Vec<Api>,
     /// Units that run on every controller. An API's unit need not be listed.
@@ -61,7 +64,7 @@ pub struct Api {
     /// The path of the health check.
     #[serde(default = "root")]
     pub health: String,
-    /// A WSGI script. With one, `up` writes the unit.
+    /// A WSGI script, or `MODULE:NAME`. With one, `up` writes the unit.
     pub wsgi: Option<String>,
     /// Its type in Keystone's catalog, if it has an entry there.
     pub catalog_type: Option<String>,
@@ -96,7 +99,7 @@ impl Api {
 
     /// Its URL for the site's own services.
     pub fn url(&self, site: &Site) -> String {
-        self.url_at(site.tls().is_offered(), &site.virtual_address().to_string())
+        self.url_at(site.tls().is_offered(), &in_url(site.virtual_address()))
     }
 
     /// Its URL for users.
@@ -153,7 +156,12 @@ pub fn complete(site: &mut Site) {
     let is_suse = site.distribution().family == Family::Suse;
     let running = site.services.iter().filter(|(_, it)| it.run);
     let running = Vec::from_iter(running.map(|(name, _)| name.clone()));
-    let values = serde_json::json!({"is_suse": is_suse, "running": running});
+    let values = serde_json::json!({
+        "is_suse": is_suse,
+        "is_ubuntu": site.distribution().name.starts_with("ubuntu"),
+        "has_modules": site.distribution().has_wsgi_modules,
+        "running": running,
+    });
     for (name, settings) in site.services.iter_mut().filter(|(_, it)| it.run) {
         let Some(component) = component(name) else {
             continue;
@@ -163,6 +171,7 @@ pub fn complete(site: &mut Site) {
         let own: Settings = toml::from_str(&text).expect("each declaration has a snapshot");
         settings.packages.splice(0..0, own.packages);
         settings.setup.splice(0..0, own.setup);
+        settings.upgrade.splice(0..0, own.upgrade);
         settings.logins.splice(0..0, own.logins);
         settings.apis.splice(0..0, own.apis);
         settings.built_in_units = own.units.len();
@@ -239,8 +248,8 @@ fn validate_values(settings: &Settings, source: &Source<'_>, name: &str) -> Resu
     for section in &settings.logins {
         source.check_name(&at("logins"), section, "-_.:")?;
     }
-    for command in &settings.setup {
-        source.check_text(&at("setup"), command.trim())?;
+    for (key, commands) in [("setup", &settings.setup), ("upgrade", &settings.upgrade)] {
+        (commands.iter()).try_for_each(|it| source.check_text(&at(key), it.trim()))?;
     }
     let apis = Vec::from_iter(settings.apis.iter().map(|api| api.unit.clone()));
     let (units, single) = (&settings.units, &settings.single_units);
@@ -258,7 +267,10 @@ fn validate_values(settings: &Settings, source: &Source<'_>, name: &str) -> Resu
     }
     (settings.store.iter()).try_for_each(|path| check_path("store", path))?;
     for api in &settings.apis {
-        let paths = [&api.health].into_iter().chain(&api.wsgi);
+        let module = api.wsgi.as_ref().filter(|it| it.contains(':'));
+        (module.iter()).try_for_each(|it| source.check_name(&at("apis"), it, "_.:"))?;
+        let script = api.wsgi.as_ref().filter(|_| module.is_none());
+        let paths = [&api.health].into_iter().chain(script);
         (paths.chain(&api.repeatable)).try_for_each(|path| check_path("apis", path))?;
         if let Some(kind) = &api.catalog_type {
             source.check_name(&at("apis"), kind, "-_")?;

@@ -2,6 +2,7 @@
 
 use super::OpenStack;
 use crate::Result;
+use crate::file::in_url;
 use crate::host::{Script, cmd, sh};
 use crate::services::{Service, haproxy, keystone, rabbitmq};
 use crate::steps::configuration::{self, Part};
@@ -53,15 +54,27 @@ pub fn prepare_store(
     .map(drop)
 }
 
-fn set_up(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
-    let (name, settings) = (service.name, service.settings);
-    let user = settings.openstack.then_some(["as_user", name]);
+/// Lines of the site file as commands of the service's user.
+fn commands(service: &OpenStack<'_>, lines: &[String]) -> Script {
+    let user = (service.settings.openstack).then_some(["as_user", service.name]);
     let command = |line: &String| cmd![user, Vec::from_iter(line.split_whitespace())].quietly();
-    let script = service
-        .component
-        .map(super::Component::setup)
-        .unwrap_or_default();
-    let script = script.then(settings.setup.iter().map(command).collect());
+    lines.iter().map(command).collect()
+}
+
+/// Within a release, OpenStack's schema changes only add, so the controllers that have not been updated keep working.
+pub fn upgrade_tables(run: &Run<'_>, service: &OpenStack<'_>, host: &str) -> Result<()> {
+    let script = commands(service, &service.settings.upgrade);
+    if !service.settings.run || script == Script::default() {
+        return Ok(());
+    }
+    let step = Step::new(host, format!("{} tables", service.name));
+    run.once(&step, || run.execute(host, &script))
+}
+
+fn set_up(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
+    let name = service.name;
+    let script = service.component.map(|it| it.setup(run.site));
+    let script = (script.unwrap_or_default()).then(commands(service, &service.settings.setup));
     if script == Script::default() {
         return Ok(());
     }
@@ -75,7 +88,7 @@ fn set_up(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
 }
 
 pub fn start(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
-    let (name, controllers) = (service.name, run.site.controllers());
+    let name = service.name;
     set_up(run, lead, service)?;
     // Before the start: a daemon exits if Keystone rejects its user.
     if service.keystone_user() == Some(name) {
@@ -84,17 +97,21 @@ pub fn start(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
     let text = service.resources(run.site, run.secrets);
     configuration::apply(run, lead, &Part::new(name, text))?;
     restart_in_turn(run, lead, service)?;
-    let units = service.own_units();
-    for unit in &units {
-        match service.settings.is_single(unit) {
-            true => wait_ready(run, service, unit, lead)?,
-            false => drop(run.each(&controllers, |host| wait_ready(run, service, unit, host))?),
-        }
-    }
+    wait_for_units(run, lead, service)?;
     match name {
         keystone::NAME => keystone::register_itself(run, lead),
         _ => Ok(()),
     }
+}
+
+pub fn wait_for_units(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
+    service.own_units().into_iter().try_for_each(|unit| {
+        let hosts = match service.settings.is_single(unit) {
+            true => vec![lead],
+            false => run.site.controllers(),
+        };
+        (run.each(&hosts, |host| wait_ready(run, service, unit, host))).map(drop)
+    })
 }
 
 fn restart_in_turn(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
@@ -143,7 +160,7 @@ fn wait_ready(run: &Run<'_>, service: &OpenStack<'_>, unit: &str, host: &str) ->
             };
             return run.execute(host, &check);
         };
-        let url = api.health_url(&run.site.address_of(host).to_string());
+        let url = api.health_url(&in_url(run.site.address_of(host)));
         let options = ["-fsS", "--noproxy", "*", "-m", "30", "-o", "/dev/null"];
         run.execute(host, &cmd!["curl", options, url])?;
         haproxy::is_served(run, unit, host)

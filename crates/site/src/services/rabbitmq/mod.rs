@@ -3,13 +3,14 @@
 mod steps;
 
 use std::borrow::Cow;
+use std::net::IpAddr;
 
 use serde::Deserialize;
 
 use super::connections::drain_before_stop;
 use super::security::{self, Certificate};
 use super::{Balancing, Endpoint, Reach, Service};
-use crate::file::{Role, Site, Source};
+use crate::file::{Role, Site, Source, in_url};
 use crate::host::{cmd, sh};
 use crate::secrets::Secrets;
 use crate::steps::Run;
@@ -44,6 +45,9 @@ const CERTIFICATE: &str = "broker";
 const RELOAD_EVERY_S: u32 = 2;
 /// TLS between the brokers, and from their tools.
 const LINKS_FILE: &str = "/etc/rabbitmq/inter-node-tls.config";
+
+/// The brokers' addresses, whatever their names resolve to.
+const ADDRESSES_FILE: &str = "/etc/rabbitmq/erl_inetrc";
 
 /// The agent for mirrored queues needs these two.
 const PROMOTE_FILE: &str = "/etc/rabbitmq/ocf-promote";
@@ -120,7 +124,30 @@ impl Service for Rabbitmq {
         if let Some(name) = &rabbitmq.cluster_name {
             source.check_text(&["rabbitmq", "cluster_name"], name)?;
         }
+        let brokers = site.brokers();
+        for (index, host) in brokers.iter().enumerate() {
+            let name = short_name(host);
+            source.require(
+                brokers[..index].iter().all(|it| short_name(it) != name),
+                &["hosts", host],
+                &format!("two hosts would have the broker rabbit@{name}"),
+                "give the hosts names that differ before the first dot",
+            )?;
+        }
         if rabbitmq.queues == Queues::Mirrored {
+            let table = site.distribution();
+            source.require(
+                table.can_mirror_queues || site.assumed_distribution().is_some(),
+                &["rabbitmq", "queues"],
+                &format!("the RabbitMQ of {} has no mirrored queues", table.name),
+                "use queues = \"quorum\"",
+            )?;
+            source.require(
+                !site.is_ipv6() && brokers.iter().all(|it| !it.contains('.')),
+                &["rabbitmq", "queues"],
+                "the agent for mirrored queues is not supported with IPv6, or with dots in the hosts' names",
+                "use queues = \"quorum\"",
+            )?;
             // The agent passes it to a shell unquoted.
             source.check_name(&["rabbitmq", "vhost"], &rabbitmq.vhost, "-_./")?;
         }
@@ -181,7 +208,7 @@ impl Service for Rabbitmq {
     }
 
     fn certificate(&self, site: &Site, host: &str) -> Option<Certificate> {
-        let link = format!("{}:{LINK_PORT}", site.address_of(host));
+        let link = format!("{}:{LINK_PORT}", in_url(site.address_of(host)));
         Some(Certificate {
             name: CERTIFICATE,
             group: "rabbitmq",
@@ -196,9 +223,24 @@ impl Service for Rabbitmq {
     fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
         let tls = security::tls_files(site, CERTIFICATE);
         let ports = Vec::from_iter(listeners(site).iter().map(|(port, _)| *port));
-        let environment = template!(Shell, "rabbitmq-env.conf", {"host": host, "links_file": tls.as_ref().map(|_| LINKS_FILE), "reload_ms": 1000 * RELOAD_EVERY_S});
+        let environment = template!(Shell, "rabbitmq-env.conf", {
+            "host": short_name(host),
+            "addresses_file": ADDRESSES_FILE,
+            "is_ipv6": site.is_ipv6(),
+            "links_file": tls.as_ref().map(|_| LINKS_FILE),
+            "reload_ms": 1000 * RELOAD_EVERY_S,
+        });
+        let entry = |host: &&str| {
+            let numbers = match site.address_of(host) {
+                IpAddr::V4(it) => Vec::from(it.octets().map(u16::from)),
+                IpAddr::V6(it) => Vec::from(it.segments()),
+            };
+            (short_name(host).to_owned(), numbers)
+        };
+        let addresses = template!(Words, "erl_inetrc", {"brokers": Vec::from_iter(site.brokers().iter().map(entry)), "is_ipv6": site.is_ipv6()});
         let mut files = vec![
             File::new("/etc/rabbitmq/rabbitmq-env.conf", &environment).restarting(unit()),
+            File::verbatim(ADDRESSES_FILE, &addresses).restarting(unit()),
             // A running broker keeps its cookie, so a new one cannot be introduced by restarting brokers in turn.
             File {
                 user: "rabbitmq",
@@ -219,7 +261,7 @@ impl Service for Rabbitmq {
             });
             files.push(File::drop_in(unit(), &text));
             let poll_ms = (site.detection_ms / 4).clamp(500, 5_000);
-            let text = template!(Words, "advanced.config", {"poll_ms": poll_ms});
+            let text = template!(Words, "advanced.config", {"poll_ms": poll_ms, "has_transient_queues": site.rabbitmq.installed_in.is_some() && !site.distribution().can_replicate_replies});
             files.push(File::verbatim("/etc/rabbitmq/advanced.config", &text).restarting(unit()));
         }
         let settings = template!(Words, "rabbitmq.conf", {
@@ -228,7 +270,7 @@ impl Service for Rabbitmq {
             "tls_port": TLS_PORT,
             "tls": tls,
             "is_mirrored": site.rabbitmq.is_mirrored(),
-            "brokers": site.brokers(),
+            "brokers": Vec::from_iter(site.brokers().into_iter().map(short_name)),
         });
         files.push(File::new("/etc/rabbitmq/rabbitmq.conf", &settings).restarting(unit()));
         if let Some(tls) = &tls {
@@ -279,6 +321,21 @@ impl Service for Rabbitmq {
         steps::replicate_queues(run, lead)?;
         steps::wait_for_address(run)
     }
+
+    fn returned(&self, run: &Run<'_>, _: &str, host: &str) -> Result<()> {
+        steps::wait_for_all(run)?;
+        steps::wait_for_replicas(run, host)
+    }
+}
+
+/// The host's part of its broker's name. Erlang's short names cannot contain a dot.
+pub fn short_name(host: &str) -> &str {
+    host.split('.').next().unwrap_or(host)
+}
+
+/// Whether reply and fanout queues are quorum queues.
+pub fn replicates_replies(site: &Site) -> bool {
+    site.distribution().can_replicate_replies && !site.rabbitmq.is_mirrored()
 }
 
 /// The ports for clients, each with the name of HAProxy's section. The site's own services use the first.
@@ -302,7 +359,7 @@ pub fn url(site: &Site, secrets: &Secrets) -> String {
     let [user, password, vhost] = [user, secrets.get(PASSWORD_SECRET), vhost].map(quote::url);
     format!(
         "rabbit://{user}:{password}@{}:{}/{vhost}",
-        site.virtual_address(),
+        in_url(site.virtual_address()),
         port(site)
     )
 }
@@ -310,7 +367,7 @@ pub fn url(site: &Site, secrets: &Secrets) -> String {
 /// The settings of oslo.messaging. All clients must declare queues and exchanges alike.
 pub fn client_settings(site: &Site, secrets: &Secrets) -> String {
     let trusted = site.tls().is_offered().then_some(security::TRUSTED_FILE);
-    template!(Oslo, "client.conf", {"url": url(site, secrets), "trusted": trusted, "is_mirrored": site.rabbitmq.is_mirrored()})
+    template!(Oslo, "client.conf", {"url": url(site, secrets), "trusted": trusted, "replicates_replies": replicates_replies(site), "is_mirrored": site.rabbitmq.is_mirrored()})
 }
 
 fn unit() -> Unit {

@@ -18,7 +18,7 @@ broker_listens() {
 }
 
 runs_without_tls() {
-    pgrep -af '^[^ ]*beam.smp .* -s rabbit ' | grep -qv inet_tls
+    pgrep -af '^[^ ]*beam.smp .* -s rabbit ' | grep -qvE 'inet6?_tls'
 }
 
 has_no_broker_data() {

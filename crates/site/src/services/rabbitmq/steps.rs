@@ -6,8 +6,9 @@ use serde_json::{Value, json};
 
 use super::{
     BETWEEN_BROKERS, COOKIE_FILE, COOKIE_SECRET, DATA_DIRECTORY, HOME, PASSWORD_SECRET, SCRIPTS,
-    UNIT, listeners, port, unit,
+    UNIT, listeners, port, replicates_replies, short_name, unit,
 };
+use crate::file::in_url;
 use crate::host::{Script, cmd, sh};
 use crate::secrets::random;
 use crate::services::{Endpoint, haproxy};
@@ -20,7 +21,7 @@ const PREPARED: &str = "broker";
 const REPLICATED: &str = "broker.replicas";
 
 fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
-    let log = format!("/var/log/rabbitmq/rabbit@{host}.log");
+    let log = format!("/var/log/rabbitmq/rabbit@{}.log", short_name(host));
     let ports = Endpoint::open_between_hosts(&BETWEEN_BROKERS);
     Step::new(host, name)
         .log(cmd!["tail", "-n", "15", log])
@@ -56,7 +57,7 @@ pub fn inspect_cookies(run: &Run<'_>) -> Result<()> {
 fn listens(run: &Run<'_>, host: &str) -> Script {
     sh!(
         broker_listens,
-        format!("{}:{}", run.site.address_of(host), port(run.site))
+        format!("{}:{}", in_url(run.site.address_of(host)), port(run.site))
     )
 }
 
@@ -95,7 +96,7 @@ pub fn prepare_data(run: &Run<'_>) -> Result<()> {
             if let Some(survivor) = survivor
                 && run.holds(survivor, &unit().is_running)?
             {
-                forget(run, survivor, |name| name == host)?;
+                forget(run, survivor, |name| name == short_name(host))?;
             }
             let owner = ["-o", "rabbitmq", "-g", "rabbitmq", "-m", "750"];
             let script = cmd!["set_aside", DATA_DIRECTORY]
@@ -158,7 +159,7 @@ pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
             let running = members(run, brokers[0], "running_nodes")?;
             let is_whole = brokers
                 .iter()
-                .all(|host| running.iter().any(|name| name == host));
+                .all(|host| running.iter().any(|name| name == short_name(host)));
             require(
                 is_whole,
                 format!(
@@ -170,12 +171,25 @@ pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
     )
 }
 
+/// Waits until each quorum queue could lose another broker than this one.
+pub fn wait_for_replicas(run: &Run<'_>, host: &str) -> Result<()> {
+    let mut others = run.site.brokers().into_iter().filter(|it| *it != host);
+    let check = tool(
+        run,
+        &["rabbitmq-queues", "-q", "check_if_node_is_quorum_critical"],
+    );
+    others.try_for_each(|other| {
+        let step = step(other, "queue replicas").patience_s(600);
+        run.wait(&step, || run.execute(other, &check.clone().quietly()))
+    })
+}
+
 /// Waits until every controller reaches the brokers at the virtual address, before the services are told to.
 pub fn wait_for_address(run: &Run<'_>) -> Result<()> {
     let (port, section) = listeners(run.site)[0];
     let target = format!(
         "TCP:{}:{port},connect-timeout=3",
-        run.site.virtual_address()
+        in_url(run.site.virtual_address())
     );
     run.each(&run.site.controllers(), |host| {
         let step = Step::new(host, "brokers behind the address").journal(&[haproxy::UNIT]);
@@ -239,8 +253,8 @@ fn missing_definitions(run: &Run<'_>, present: &Value) -> (Vec<&'static str>, Va
         let definition = json!({"ha-mode": "exactly", "ha-params": 2, "ha-sync-mode": "automatic"});
         let policy = json!({"vhost": vhost, "name": "ha-queues", "pattern": "^(?!amq.).*", "apply-to": "queues", "priority": 0, "definition": definition});
         wanted.push(("policy", "policies", policy));
-    } else if settings.installed_in.is_none() {
-        // Debian's oslo.messaging cannot make reply queues quorum queues. A reply to one on a dead broker is confirmed, and lost.
+    } else if settings.installed_in.is_none() && !replicates_replies(run.site) {
+        // Debian 12's oslo.messaging cannot make reply queues quorum queues. A reply to one on a dead broker is confirmed, and lost.
         let definition = json!({"ha-mode": "exactly", "ha-params": 2, "ha-sync-mode": "automatic", "ha-promote-on-shutdown": "always"});
         let policy = json!({"vhost": vhost, "name": "ha-replies", "pattern": "^reply_", "apply-to": "queues", "priority": 0, "definition": definition});
         wanted.push(("policy for replies", "policies", policy));
@@ -319,7 +333,9 @@ pub fn replicate_queues(run: &Run<'_>, lead: &str) -> Result<()> {
             ))
         },
         || {
-            forget(run, lead, |name| !brokers.contains(&name))?;
+            forget(run, lead, |name| {
+                brokers.iter().all(|it| short_name(it) != name)
+            })?;
             let queues = cmd![
                 "find",
                 DATA_DIRECTORY,
@@ -331,7 +347,7 @@ pub fn replicate_queues(run: &Run<'_>, lead: &str) -> Result<()> {
             let has_queues = !run.sh(lead, &queues)?.is_empty();
             for host in outdated()? {
                 if has_queues {
-                    let node = format!("rabbit@{host}");
+                    let node = format!("rabbit@{}", short_name(host));
                     let grow = tool(run, &["rabbitmq-queues", "-q", "grow", &node, "all"]);
                     run.execute(lead, &grow.quietly())?;
                 }

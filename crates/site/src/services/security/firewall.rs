@@ -1,6 +1,6 @@
 //! Who may reach each port, as a list and as a table of nftables.
 
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 
 use serde::Serialize;
 
@@ -16,7 +16,7 @@ pub struct Port {
     /// `tcp` or `udp`.
     pub protocol: &'static str,
     /// The virtual address, if it is there. Otherwise it is at the hosts' own addresses.
-    pub address: Option<Ipv4Addr>,
+    pub address: Option<IpAddr>,
     /// What it is for.
     pub purpose: String,
     /// Who needs it, in words.
@@ -30,7 +30,10 @@ pub fn clients(site: &Site) -> Option<Vec<String>> {
     let networks = site.security.as_ref()?.client_networks.as_ref()?;
     let own = addresses(site, &site.all_hosts()).into_iter();
     let own = own.chain([site.virtual_address().to_string()]);
-    Some(own.chain(networks.iter().map(|it| it.exact())).collect())
+    Some(
+        own.chain(networks.iter().map(|it| it.base().to_string()))
+            .collect(),
+    )
 }
 
 fn addresses(site: &Site, hosts: &[&str]) -> Vec<String> {
@@ -72,5 +75,5 @@ pub fn rules(site: &Site) -> String {
     let mut ports = ports(site);
     // A service at the hosts' own addresses may listen at the virtual one too, so its rule comes last.
     ports.sort_by_key(|it| it.address.is_none());
-    template!(Words, "firewall.nft", { "ports": ports })
+    template!(Words, "firewall.nft", {"ports": ports, "ip": if site.is_ipv6() { "ip6" } else { "ip" }})
 }

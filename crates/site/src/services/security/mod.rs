@@ -16,7 +16,7 @@ pub use settings::{Settings, Tls};
 pub use steps::{first_round, inspect_removal, renew};
 pub use warnings::warnings;
 
-use super::{Service, keystone};
+use super::{Service, keystone, rabbitmq};
 use crate::Result;
 use crate::file::{Role, Site, Source};
 use crate::secrets::Secrets;
@@ -167,7 +167,8 @@ impl Security<'_> {
         };
         let services = super::on(site, host).into_iter();
         let services = services.filter_map(|it| it.certificate(site, host).map(service));
-        let mut names = vec![host.to_owned()];
+        let mut names = vec![host.to_owned(), rabbitmq::short_name(host).to_owned()];
+        names.dedup();
         names.extend([site.address_of(host), site.virtual_address()].map(|it| it.to_string()));
         let has_public = self.0.api_certificate.is_some();
         names.extend(self.0.api_name.clone().filter(|_| !has_public));

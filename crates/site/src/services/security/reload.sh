@@ -4,7 +4,7 @@ set -eu
 
 # reload_database SOCKET: this covers Galera's replication too.
 reload_database() {
-    if pidof mariadbd mysqld >/dev/null; then mysql --no-defaults --socket="$1" --user=root -e 'FLUSH LOCAL SSL'; fi
+    if pidof mariadbd mysqld >/dev/null; then mariadb --no-defaults --socket="$1" --user=root -e 'FLUSH LOCAL SSL'; fi
 }
 
 # reload_arbitrator RESOURCE HOST SERVERS: garbd must restart, and its vote is spare only while all servers are synced.
@@ -23,7 +23,7 @@ reload_arbitrator() {
 reload_broker() {
     local tries=30 wanted
     wanted=$(openssl x509 -noout -serial -in "$2")
-    while pgrep -f '^[^ ]*beam.smp .* -s rabbit .*inet_tls' >/dev/null; do
+    while pgrep -f '^[^ ]*beam.smp .* -s rabbit .*inet6?_tls' >/dev/null; do
         sleep $(($3 + 1))
         [ "$(timeout 5 openssl s_client -connect "$1" </dev/null 2>/dev/null | openssl x509 -noout -serial 2>/dev/null)" != "$wanted" ] || return 0
         tries=$((tries - 1))

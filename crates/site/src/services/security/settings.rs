@@ -90,9 +90,16 @@ impl Settings {
                 host.address.is_some(),
                 &["hosts", name],
                 &format!("host `{name}` has no address, so [security] cannot admit it"),
-                "add address = \"…\" with the host's own IPv4 address",
+                "add address = \"…\" with the host's own IP address",
             )?;
         }
+        let mut networks = self.client_networks.iter().flatten();
+        require(
+            networks.all(|it| it.address.is_ipv6() == site.is_ipv6()),
+            "client_networks",
+            "a network is of another IP version than the virtual address, so it could not reach that",
+            "list the networks from which the clients connect to the virtual address",
+        )?;
         require(
             self.key_period_s().is_some(),
             "token_key_rotation",

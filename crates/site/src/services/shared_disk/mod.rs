@@ -60,7 +60,11 @@ impl Service for SharedDisk<'_> {
         packages.extend(mariadb::installation(site).packages);
         packages.extend(["lvm2", "multipath-tools", "kpartx", "parted"]);
         packages.extend([scsi_tools, "e2fsprogs", "procps"]);
-        packages.extend(self.0.can_fence().then_some("fence-agents"));
+        let agents = [
+            self.0.reservations.then_some("fence_mpath"),
+            self.0.sbd.as_ref().map(|_| "fence_sbd"),
+        ];
+        packages.extend((agents.into_iter().flatten()).flat_map(|it| fencing::packages(site, it)));
         packages.extend(self.0.sbd.as_ref().map(|_| "sbd"));
         packages
     }
@@ -119,7 +123,7 @@ impl Service for SharedDisk<'_> {
                 "group": storage.volume_group,
                 "volume": storage.volume_device(),
                 "directory": storage.directory,
-                "address": site.virtual_address(),
+                "address": super::address::primitive(site, "db-address", [60, 10]),
                 "config": paths.option_file,
                 "data": storage.data_directory(),
                 "socket": paths.socket,
@@ -154,6 +158,14 @@ impl Service for SharedDisk<'_> {
 
     fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         steps::start(run, self.0, lead)
+    }
+
+    fn updated(&self, run: &Run<'_>, host: &str) -> Result<()> {
+        server::remove_stray_database(run, self.0, host)
+    }
+
+    fn returned(&self, run: &Run<'_>, lead: &str, _: &str) -> Result<()> {
+        mariadb::upgrade_tables(run, steps::wait_for_database(run, lead)?)
     }
 }
 

@@ -173,3 +173,8 @@ fn initramfs(run: &Run<'_>, host: &str) -> Result<()> {
         &cmd!["rebuild_initramfs"].quietly(),
     )
 }
+
+/// Debian's package creates a database wherever its data directory is empty. Below the mount point, that would hide a missing mount.
+pub fn remove_stray_database(run: &Run<'_>, storage: &Storage, host: &str) -> Result<()> {
+    run.execute(host, &sh!(clear_mount_point, storage.directory))
+}

@@ -8,7 +8,7 @@ runs_shared_database() {
 # log_in_as_root SOCKET PASSWORD: as another user, because root would be let in without a password.
 log_in_as_root() {
     export MYSQL_PWD="$2"
-    setpriv --reuid 65534 --regid 65534 --clear-groups mysql --no-defaults --socket="$1" --user=root -e 'SHOW DATABASES'
+    setpriv --reuid 65534 --regid 65534 --clear-groups mariadb --no-defaults --socket="$1" --user=root -e 'SHOW DATABASES'
 }
 
 # has_database_directories MOUNT_POINT LOG
@@ -44,7 +44,7 @@ change_mysql_ids() {
 confining_profiles() {
     local name
     [ -d /sys/kernel/security/apparmor ] || return 0
-    for name in usr.sbin.mariadbd usr.sbin.mysqld; do
+    for name in mariadbd usr.sbin.mariadbd usr.sbin.mysqld; do
         if grep -qs '^[[:space:]]*[^#[:space:]]' /etc/apparmor.d/$name && [ ! -e /etc/apparmor.d/disable/$name ]; then
             grep -qsF -e "$2.new/** rw" -e "$1/** rw" /etc/apparmor.d/$name /etc/apparmor.d/local/$name || echo $name
         fi
@@ -101,4 +101,8 @@ hidden_volumes() {
 # is_initramfs_newer FILE
 is_initramfs_newer() {
     [ ! -e "$(initramfs_path)" ] || [ "$(initramfs_path)" -nt "$1" ]
+}
+
+clear_mount_point() {
+    mountpoint -q "$1" || set_aside "$1"
 }

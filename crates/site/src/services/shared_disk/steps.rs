@@ -29,9 +29,9 @@ pub fn start(run: &Run<'_>, storage: &Storage, lead: &str) -> Result<()> {
 }
 
 /// Waits until the cluster has started the database, and returns its server.
-fn wait_for_database<'a>(run: &Run<'a>, lead: &'a str) -> Result<&'a str> {
+pub fn wait_for_database<'a>(run: &Run<'a>, lead: &'a str) -> Result<&'a str> {
     let socket = format!("--socket={}", mariadb::installation(run.site).socket);
-    let ping = cmd!["mysqladmin", "--no-defaults", socket, "ping"];
+    let ping = cmd!["mariadb-admin", "--no-defaults", socket, "ping"];
     let find = || {
         let host = run.first_where(&run.site.servers(), &ping)?;
         host.ok_or_else(|| Problem::failed("no server runs the database", ""))

@@ -70,6 +70,14 @@ fn inventory(run: &Run<'_>, storage: &Storage, host: &str) -> Result<(u64, u64, 
 }
 
 pub fn prepare(run: &Run<'_>, storage: &Storage) -> Result<()> {
+    run.each(&run.site.servers(), |host| {
+        run.ensure_that(
+            &Step::new(host, "LVM's devices file"),
+            &sh!(are_devices_known, storage.partitions()),
+            "add the shared disks",
+            &sh!(add_devices, storage.partitions()),
+        )
+    })?;
     let host = owner(run, storage)?;
     let (group, volume, device) = (
         &storage.volume_group,

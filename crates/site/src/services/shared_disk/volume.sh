@@ -1,5 +1,17 @@
 # shellcheck shell=dash
 
+# are_devices_known PARTITION...: where LVM uses a devices file, it sees no other disk, whatever its filter says.
+are_devices_known() {
+    local device
+    [ -e /etc/lvm/devices/system.devices ] && lvmconfig --typeconfig full devices/use_devicesfile | grep -q '=1' || return 0
+    for device; do grep -qF "DEVNAME=$device " /etc/lvm/devices/system.devices || return 1; done
+}
+
+add_devices() {
+    local device
+    for device; do lvmdevices --adddev "$device"; done
+}
+
 # system_ids GROUP: prints the host's name and, if the group exists, its name and system ID.
 system_ids() {
     uname -n
@@ -37,7 +49,7 @@ create_first_database() {
     if [ ! -d "$data" ]; then
         rm -rf "$data.new"
         install -d -o mysql -g mysql "$data.new"
-        quietly mysql_install_db --user=mysql --datadir="$data.new" --skip-test-db
+        quietly mariadb-install-db --user=mysql --datadir="$data.new" --skip-test-db
         sync -f "$directory"
         mv "$data.new" "$data"
     fi
