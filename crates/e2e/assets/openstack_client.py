@@ -21,7 +21,6 @@ from pathlib import Path
 from typing import Any, Callable, NoReturn
 
 import oslo_messaging
-import pika
 import pymysql
 from keystoneauth1 import exceptions, session
 from keystoneauth1.identity import v3
@@ -139,6 +138,9 @@ class Publisher:
         self.channel: Any = None
 
     def connect(self) -> Any:
+        # The controllers lack it, and their callers do not publish.
+        import pika
+
         broker = next(self.brokers)
         credentials = pika.PlainCredentials(broker.username, broker.password)
         tls = pika.SSLOptions(ssl.create_default_context(cafile=TRUSTED), broker.hostname) if TRUSTED else None
@@ -148,6 +150,8 @@ class Publisher:
         return channel
 
     def publish(self) -> None:
+        import pika
+
         channel, self.channel = self.channel, None
         if channel is None:
             channel = self.connect()

@@ -69,6 +69,9 @@ pub const OPENSTACK_PACKAGES: [&str; 10] = [
     "tcpdump",
 ];
 
+/// What builds the hosts of a bare distribution.
+pub const BARE_PACKAGES: [&str; 3] = ["apt-utils", "debian-archive-keyring", "mmdebstrap"];
+
 /// Packages for a lab of virtual machines.
 pub const VM_PACKAGES: [&str; 11] = [
     "dbus",

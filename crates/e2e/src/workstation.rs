@@ -6,7 +6,8 @@ use std::process::Command;
 
 use quorate_lab::run::{command, run};
 use quorate_lab::{
-    BMC_PASSWORD, BMC_USER, Host, IoContext, LAB_ADDRESS, Lab, LabError, Link, VIRTUAL_ADDRESS,
+    BMC_PASSWORD, BMC_USER, Distribution, Host, IoContext, LAB_ADDRESS, Lab, LabError, Link,
+    VIRTUAL_ADDRESS,
 };
 use serde_json::Value;
 
@@ -18,7 +19,31 @@ pub struct Workstation {
     program: PathBuf,
     /// The option by which `up` reaches the hosts.
     access: [String; 2],
+    /// What the hosts run, if not this machine's packages.
+    distribution: Option<Distribution>,
 }
+
+/// The clients are modules of the distribution's own Python.
+pub(crate) const PYTHON: &str = "/usr/bin/python3";
+
+/// What the scenarios add to a blueprint, or run on the hosts.
+const MORE_PACKAGES: [&str; 5] = [
+    "e2fsprogs",
+    "fence-agents-redfish",
+    "glance-api",
+    "neutron-api",
+    "rclone",
+];
+
+/// The OpenStack clients, and `nova-compute`.
+const CLIENT_PACKAGES: [&str; 3] = ["python3-nova", "python3-pika", "python3-pymysql"];
+
+/// Arguments: a root file system and a command. It runs there, in the present directory.
+const IN_ROOT: &str = r#"set -e; root=$1; shift
+    mount --rbind /dev "$root/dev"; mount -t proc proc "$root/proc"
+    for directory in dev/shm tmp var/tmp; do mount -t tmpfs tmpfs "$root/$directory"; done
+    mount --mkdir --bind "$PWD" "$root$PWD"
+    exec unshare --root="$root" --wd="$PWD" "$@""#;
 
 impl Workstation {
     /// The ssh configuration, in the directory.
@@ -34,8 +59,16 @@ impl Workstation {
             access: ["--ssh-config", Self::SSH_CONFIG].map(String::from),
             namespace: lab.namespace_file(),
             program: program.canonicalize().io("cannot find", program)?,
+            distribution: lab.distribution()?,
             directory,
         };
+        if let Some(distribution) = &workstation.distribution {
+            let mut packages = quorate_site::blueprint::openstack_packages(&distribution.name);
+            // Debian 12 has all fence agents in one package.
+            let exists = |it: &&str| distribution.name != "debian-12" || !it.starts_with("fence-");
+            packages.extend(MORE_PACKAGES.into_iter().filter(exists).map(str::to_owned));
+            distribution.provide(&packages)?;
+        }
         if lab.array().is_some() {
             let (program, dir) = (workstation.program.display(), lab.dir());
             let state = dir.parent().unwrap_or(&dir).display();
@@ -130,6 +163,24 @@ impl Workstation {
         command
     }
 
+    /// Python with the OpenStack libraries of the hosts' release. `name` tells its queues from those of other clients.
+    pub fn python(&self, name: &str) -> Result<Command, LabError> {
+        let mut command = match &self.distribution {
+            None => self.command([PYTHON]),
+            Some(distribution) => {
+                let mut command = self.command(["unshare", "--mount", "sh", "-c", IN_ROOT, "sh"]);
+                command.arg(distribution.with_packages(&CLIENT_PACKAGES)?);
+                command.arg(PYTHON);
+                command
+            }
+        };
+        command
+            .env("no_proxy", "*")
+            .env("OSLO_LOCK_PATH", &self.directory)
+            .env("OS_OSLO_MESSAGING_RABBIT__PROCESSNAME", name);
+        Ok(command)
+    }
+
     /// The operator's `quorate`.
     #[must_use]
     pub fn quorate(&self, arguments: &[&str]) -> Command {
@@ -186,6 +237,11 @@ impl Workstation {
             "bmc-password",
         ]))?;
         self.admit_clients()?;
+        // `render` asks no host.
+        let name = self.distribution.as_ref().map(|it| it.name.clone());
+        let name = name.unwrap_or_else(quorate_lab::own_distribution);
+        let text = self.read("site.toml")?;
+        self.write("site.toml", &text.replace("\"auto\"", &format!("{name:?}")))?;
         self.edit(
             "site.toml",
             "lanplus = true",

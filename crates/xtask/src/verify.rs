@@ -73,6 +73,7 @@ pub fn test(arguments: &Test) -> ExitCode {
     .concat();
     if arguments.all {
         packages.extend(install::OPENSTACK_PACKAGES);
+        packages.extend(quorate_e2e::packages::BARE_PACKAGES);
         packages.extend(install::CONTRIB_PACKAGES);
         packages.extend(install::CONSOLE_PACKAGES);
         packages.extend(install::PEER_PACKAGES);
@@ -101,6 +102,7 @@ pub fn test(arguments: &Test) -> ExitCode {
     ]);
     mypy.args([
         "crates/e2e/assets/openstack_client.py",
+        "crates/e2e/assets/redfish.py",
         "crates/e2e/assets/revoke.py",
         "contrib/salt/_states/quorate.py",
     ]);

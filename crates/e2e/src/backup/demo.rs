@@ -30,6 +30,7 @@ pub struct Demo<'a> {
     pub program: &'a Path,
     pub detection_ms: u64,
     pub keeps_lab: bool,
+    pub distribution: Option<String>,
     pub say: &'a dyn Fn(&str),
 }
 
@@ -162,10 +163,10 @@ impl Demo<'_> {
         work: impl FnOnce(&Lab) -> Result<T, LabError>,
     ) -> Result<T, LabError> {
         (self.say)("booting empty hosts");
-        let lab = Lab::up(&LabOptions::new(
-            self.name,
-            &[CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER],
-        ))?;
+        let lab = Lab::up(&LabOptions {
+            distribution: self.distribution.clone(),
+            ..LabOptions::new(self.name, &[CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER])
+        })?;
         let result = work(&lab);
         // A lab that is kept is replaced by the next one of its name.
         if self.keeps_lab {

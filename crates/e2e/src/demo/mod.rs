@@ -18,6 +18,7 @@ use crate::driver::{self, Context, Event, Plan, Played, Step};
 use crate::fault::Fault;
 use crate::galera::Setup;
 use crate::galera::stock::{self, Entry, Sst, Timers};
+use crate::packages::{self, BARE_PACKAGES};
 use crate::program::{Profile, build, build_both};
 use crate::rabbitmq::{self, Agent};
 use crate::scenario::StoragePlan;
@@ -29,6 +30,7 @@ use crate::wait::describe;
 
 /// A database that survives its machine: ten faults, one after the other.
 #[derive(Debug, Args)]
+#[command(group = clap::ArgGroup::new("built_by_up").args(["openstack", "galera", "backup"]))]
 pub struct Demo {
     /// Two servers without a witness.
     #[arg(long)]
@@ -54,6 +56,9 @@ pub struct Demo {
     /// Backups of Galera through failovers and a state transfer, the restore of a dropped table, and the rebuilding of a lost site.
     #[arg(long, conflicts_with_all = ["two_node", "galera", "rabbitmq", "openstack", "storage", "peer", "web", "faults"])]
     backup: bool,
+    /// With --openstack, --galera or --backup: bare hosts of this distribution, on which `quorate up` installs the packages.
+    #[arg(long, value_parser = quorate_lab::DISTRIBUTIONS, requires = "built_by_up", conflicts_with_all = ["agents", "direct", "short_timers", "peer"])]
+    distribution: Option<String>,
     /// Use the RabbitMQ installed under this prefix, which must be below /usr or /var/lib.
     #[arg(long, requires = "openstack", value_name = "DIRECTORY")]
     rabbitmq_in: Option<String>,
@@ -117,10 +122,11 @@ pub struct Demo {
 impl Demo {
     /// Runs it.
     pub fn run(&self) -> ExitCode {
-        let played = match self.backup {
+        let tools = self.distribution.as_ref().map(|_| &BARE_PACKAGES[..]);
+        let played = packages::ensure(tools.unwrap_or_default()).and_then(|()| match self.backup {
             true => self.play_backup(),
             false => self.play(&*self.plan()),
-        };
+        });
         match played {
             Ok(true) => ExitCode::SUCCESS,
             Ok(false) => ExitCode::FAILURE,
@@ -153,6 +159,7 @@ impl Demo {
                 rabbitmq_in: self.rabbitmq_in.clone(),
                 has_compute: !self.no_compute,
                 updates: self.update,
+                is_bare: self.distribution.is_some(),
             })
         } else if self.galera && self.agents != Some(Agents::Stock) && !self.needs_stock_agents() {
             Box::new(GaleraPlan(Setup::Site))
@@ -210,6 +217,7 @@ impl Demo {
         self.say("booting the hosts");
         down_on_interrupt(state_dir(), self.name.clone());
         let mut options = plan.lab(&self.name, &program);
+        options.distribution.clone_from(&self.distribution);
         options
             .install
             .extend(next.map(|next| (NEXT_VERSION.into(), next)));
@@ -252,7 +260,11 @@ impl Demo {
 
     fn play_backup(&self) -> Result<bool, String> {
         // It needs the packages of the OpenStack demo.
-        OpenStackPlan::default().install(false)?;
+        let plan = OpenStackPlan {
+            is_bare: self.distribution.is_some(),
+            ..OpenStackPlan::default()
+        };
+        plan.install(false)?;
         let program = self
             .program
             .clone()
@@ -263,6 +275,7 @@ impl Demo {
             program: &program,
             detection_ms: self.detection_ms,
             keeps_lab: self.keep,
+            distribution: self.distribution.clone(),
             say: &|text| self.say(text),
         };
         self.conclude(&GaleraPlan(Setup::Site), backup::demo::TITLE, demo.play())

@@ -10,6 +10,7 @@ mod manager;
 mod noticed;
 mod second;
 pub(crate) mod services;
+mod update;
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -301,6 +302,8 @@ faults! {
         credentials::renew;
     AuthorityRotated "ca-rotation" "The CA and the token keys are replaced":
         credentials::rotate;
+    PackagesUpdated "update" "The packages are updated on all hosts":
+        update::rebuild_and_install;
     PlannedReboot "reboot" "`quorate reboot` of the host with the address":
         manager::reboot_by_command;
     ControllerReboot "clean-reboot" "`systemctl reboot` of the host with the address":

@@ -104,3 +104,38 @@ fn the_shared_disk_blueprint_passes_check_and_format_names_only_its_disks() {
     let refused = quorate(here, "up site.toml --via false --format 3600b");
     assert_eq!(refused.status.code(), Some(3));
 }
+
+#[test]
+fn each_kind_of_fencing_is_refused_with_placeholders_and_fits_its_agent_without_them() {
+    if !Path::new("/usr/sbin/fence_redfish").exists() {
+        eprintln!("SKIPPED: fence-agents is not installed");
+        return;
+    }
+    for kind in "ipmi redfish libvirt proxmox vmware aws azure gce sbd".split(' ') {
+        let directory = tempfile::tempdir().unwrap();
+        let here = directory.path();
+        fs::write(here.join("password"), "secret\n").unwrap();
+        let mut line = format!(
+            "blueprint openstack --controllers c1=10.0.0.1,c2=10.0.0.2,c3=10.0.0.3 --vip 10.0.0.100 --fence {kind}"
+        );
+        if ["ipmi", "redfish", "proxmox", "vmware"].contains(&kind) {
+            line += " --fence-password-file password";
+        }
+        assert!(quorate(here, &line).status.success(), "{kind}");
+        let text = fs::read_to_string(here.join("site.toml")).unwrap();
+        let is_accepted = quorate(here, "check site.toml").status.success();
+        assert_eq!(is_accepted, !text.contains('<'), "{kind}");
+        let filled = text.replace(['<', '>'], "");
+        for (text, is_good) in [
+            (
+                filled.replacen("parameters = { ", "parameters = { colour = 1, ", 1),
+                false,
+            ),
+            (filled, true),
+        ] {
+            fs::write(here.join("site.toml"), text).unwrap();
+            let output = quorate(here, "check site.toml");
+            assert_eq!(output.status.success(), is_good, "{kind}: {output:?}");
+        }
+    }
+}

@@ -4,8 +4,8 @@ use std::fs::{self, File};
 
 use quorate_lab::{IoContext, LabError, SHARED_DIRECTORY};
 
-use super::load::{PYTHON, Process};
-use crate::Workstation;
+use super::load::Process;
+use crate::workstation::{PYTHON, Workstation};
 
 /// Nova asks Neutron for a server's ports even if it has none. The site file declares Neutron as it would any other service.
 const MORE_SERVICES: &str = r#"
@@ -29,7 +29,11 @@ pub fn add_services(workstation: &Workstation) -> Result<(), LabError> {
     let glance =
         format!("[services.glance]\nstore = {SHARED_DIRECTORY:?}\nrun = true\nworkers = 1");
     let text = workstation.read("site.toml")?;
-    workstation.write("site.toml", &format!("{text}\n{glance}\n{MORE_SERVICES}"))
+    let more = match text.contains("\"debian-12\"") {
+        true => MORE_SERVICES.to_owned(),
+        false => MORE_SERVICES.replace("/usr/bin/neutron-api", "neutron.wsgi.api:application"),
+    };
+    workstation.write("site.toml", &format!("{text}\n{glance}\n{more}"))
 }
 
 /// Starts it with the settings of `quorate render --client`. Its log is `compute.log`.
@@ -44,9 +48,8 @@ pub fn start(workstation: &Workstation) -> Result<Process, LabError> {
         state.display()
     );
     workstation.write("compute.conf", &(own + &workstation.with_own_ca(&settings)))?;
-    let mut command = workstation.command([PYTHON, "-c", PROGRAM]);
-    command.args(["--config-file", "compute.conf"]);
-    command.env("no_proxy", "*");
+    let mut command = workstation.python("nova-compute")?;
+    command.args(["-c", PROGRAM, "--config-file", "compute.conf"]);
     let log = File::create(&log).io("cannot create", &log)?;
     command.stdout(log.try_clone().io("cannot use", "the log")?);
     let child = command.stderr(log).spawn().io("cannot run", PYTHON)?;

@@ -9,11 +9,9 @@ use std::time::{Duration, Instant};
 
 use quorate_lab::{Host, IoContext, LabError, VIRTUAL_ADDRESS};
 
-use crate::Workstation;
+use crate::workstation::{PYTHON, Workstation};
 
 const PROGRAM: &str = include_str!("../../../assets/openstack_client.py");
-/// The clients are modules of the distribution's own Python.
-pub(super) const PYTHON: &str = "/usr/bin/python3";
 /// The clients use the brokers as the site's own services do.
 const SETTINGS: &str = "/etc/nova/nova.conf.d/50-quorate.conf";
 
@@ -126,19 +124,26 @@ impl Load {
     ) -> Result<Self, LabError> {
         let settings = controller.run(["cat", SETTINGS])?;
         workstation.write("client.conf", &workstation.with_own_ca(&settings))?;
-        let mut command = workstation.command([PYTHON, "-c", PROGRAM, "client.conf"]);
+        let mut command = workstation.python("load")?;
         command
+            .args(["-c", PROGRAM, "client.conf"])
             .env("OS_PASSWORD", workstation.secret("keystone.admin")?)
             .env("DATABASE_PASSWORD", workstation.secret("mariadb.nova")?)
-            .env("PUBLIC_KEY", workstation.read("key.pub")?.trim())
-            .env("no_proxy", "*");
+            .env("PUBLIC_KEY", workstation.read("key.pub")?.trim());
         let probes = PROBES.into_iter().chain(has_compute.then_some(SERVERS));
         Self::start(command, probes.collect())
     }
 
     /// Starts callers of the conductor on a controller.
     pub fn inside(controller: &Host) -> Result<Self, LabError> {
-        let command = controller.command([PYTHON, "-c", PROGRAM, SETTINGS])?;
+        let command = controller.command([
+            "env",
+            "OSLO_LOCK_PATH=/run",
+            PYTHON,
+            "-c",
+            PROGRAM,
+            SETTINGS,
+        ])?;
         Self::start(command, vec![INSIDE])
     }
 

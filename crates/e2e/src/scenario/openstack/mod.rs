@@ -115,6 +115,9 @@ impl Scenario for OpenStackScenario<'_> {
             false if changes_credentials(step.fault) => {
                 Expected::new(Expectation::Stays, fenced::NONE)
             }
+            false if step.fault == Fault::PackagesUpdated => {
+                Expected::new(Expectation::Returns, fenced::NONE)
+            }
             false => Expected::new(Expectation::Returns, fenced::ANY),
         };
         Ok(Aim::new(active, other, expected))
@@ -202,6 +205,15 @@ impl Scenario for OpenStackScenario<'_> {
         let has_failed = seen.values().any(|it| !it.errors.is_empty());
         round.require(
             !(has_failed && changes_credentials(round.step.fault)),
+            "a request failed",
+        );
+        // These two hold a bare connection, which ends when its server moves. OpenStack's libraries connect again.
+        let mut requests = seen
+            .iter()
+            .filter(|it| !["queries", "messages"].contains(it.0));
+        let has_failed = requests.any(|(_, it)| !it.errors.is_empty());
+        round.require(
+            !(has_failed && round.step.fault == Fault::PackagesUpdated),
             "a request failed",
         );
         let mut lines = describe(&seen);

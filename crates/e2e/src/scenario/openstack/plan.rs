@@ -32,6 +32,7 @@ pub(super) const FAULTS: &[Fault] = &[
     Fault::FilesLost,
     Fault::CertificatesRenewed,
     Fault::AuthorityRotated,
+    Fault::PackagesUpdated,
     Fault::ControllerStandby,
     Fault::PlannedReboot,
     Fault::ControllerReboot,
@@ -47,6 +48,8 @@ pub(crate) struct OpenStackPlan {
     pub has_compute: bool,
     /// Whether a site that already runs is updated first.
     pub updates: bool,
+    /// The hosts are bare, and install from a mirror.
+    pub is_bare: bool,
 }
 
 impl OpenStackPlan {
@@ -108,7 +111,11 @@ impl Plan for OpenStackPlan {
     }
 
     fn packages(&self) -> Vec<&'static str> {
-        [&PACKAGES[..], &GALERA_PACKAGES, &OPENSTACK_PACKAGES].concat()
+        let services: &[&str] = match self.is_bare {
+            true => &["tcpdump"],
+            false => &OPENSTACK_PACKAGES,
+        };
+        [&PACKAGES[..], &GALERA_PACKAGES, services].concat()
     }
 
     /// `quorate up` installs the program.
@@ -117,7 +124,8 @@ impl Plan for OpenStackPlan {
     }
 
     fn faults(&self) -> Vec<Fault> {
-        FAULTS.to_vec()
+        let has_mirror = |it: &Fault| self.is_bare || *it != Fault::PackagesUpdated;
+        Vec::from_iter(FAULTS.iter().copied().filter(has_mirror))
     }
 
     fn set_up(

@@ -4,6 +4,7 @@ mod adoption;
 mod contrib;
 mod control_plane;
 mod identity;
+mod todays_systems;
 
 use std::path::Path;
 
@@ -11,7 +12,11 @@ use quorate_lab::{Lab, LabOptions};
 
 /// `None` if this machine cannot run a lab.
 fn lab(name: &str, hosts: &[&str]) -> Option<Lab> {
-    match Lab::up(&LabOptions::new(name, hosts)) {
+    lab_of(&LabOptions::new(name, hosts))
+}
+
+fn lab_of(options: &LabOptions) -> Option<Lab> {
+    match Lab::up(options) {
         Err(error) if error.is_about_the_machine() => {
             eprintln!("SKIPPED: {error}");
             None

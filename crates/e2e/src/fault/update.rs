@@ -1,0 +1,54 @@
+//! A rolling update to packages that are rebuilt with a later version.
+
+use quorate_lab::run::{command, run};
+
+use super::{Done, Scene};
+use crate::wait::failure;
+
+/// One for each kind of server.
+const PACKAGES: [&str; 5] = [
+    "galera-arbitrator-4",
+    "haproxy",
+    "mariadb-server-core",
+    "memcached",
+    "rabbitmq-server",
+];
+
+/// Arguments: the mirror, the repository of updates, what is added to each version, and the packages.
+const REBUILD: &str = r#"set -eu; mirror=$1 suffix=$3; cd "$2"; shift 3
+    for package; do
+        dpkg-deb --raw-extract "$(ls -v "$mirror/${package}"_*.deb | tail -n 1)" unpacked
+        sed -i "s/^Version: .*/&$suffix/" unpacked/DEBIAN/control
+        dpkg-deb -Znone --build unpacked "$package.deb" >/dev/null
+        rm -r unpacked
+    done
+    apt-ftparchive packages . >Packages"#;
+
+/// Arguments: the end of the new versions, and the packages. It prints what is still old, on disk or in memory.
+const LEFT_BEHIND: &str = r#"suffix=$1; shift
+    dpkg-query -W -f '${db:Status-Status} ${Package} ${Version}\n' "$@" 2>/dev/null | grep ^installed | grep -vF -e "$suffix"
+    ls -l /proc/[0-9]*/exe 2>/dev/null | grep deleted
+    true"#;
+
+pub(super) fn rebuild_and_install(on: &Scene<'_>) -> Done {
+    let (Some(workstation), Some(distribution)) = (on.workstation, on.lab.distribution()?) else {
+        return Err(failure("the hosts have no package mirror"));
+    };
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+    let suffix = format!("+lab{}", now.as_secs());
+    run(command(["sh", "-c", REBUILD, "sh"])
+        .args([distribution.mirror(), on.lab.updates()])
+        .arg(&suffix)
+        .args(PACKAGES))?;
+    let mut up = workstation.up(&["--yes", "--upgrade"]);
+    if !(up.stdout(std::io::stderr()).status()).is_ok_and(|it| it.success()) {
+        return Err(failure("`quorate up --upgrade` failed"));
+    }
+    on.lab.hosts().iter().try_for_each(|host| {
+        let words = ["sh", "-c", LEFT_BEHIND, "sh", &suffix];
+        match host.run(words.into_iter().chain(PACKAGES))?.trim() {
+            "" => Ok(()),
+            left => Err(failure(format!("{} still has {left}", host.name()))),
+        }
+    })
+}
