@@ -45,7 +45,6 @@ use crate::manager::outbox::{Outbox, Purpose, To};
 use crate::manager::requests::{Origin, Requests};
 use crate::manager::world::{Contact, World};
 use crate::state::ClusterState;
-use crate::state::devices;
 use crate::state::entry::Entry;
 #[cfg(test)]
 use tests::fake::Engine;
@@ -739,21 +738,12 @@ impl Node {
             1 => crate::state::weight::of_node(&self.state, node),
             _ => 0,
         };
-        // Whoever waits gives the other one the time for all devices that must have acted.
-        let turns = match self.is_pair {
-            true => devices::levels(&self.state, &self.name)
-                .first()
-                .map_or(1, Vec::len),
-            false => 1,
-        };
         let settings = Settings {
             detection_ms: detection_ms(
                 option("detection-time").unwrap_or(self.timing.detection_ms),
             ),
-            fence_delay_ms: option("fence-delay")
-                .or_else(|| option("priority-fencing-delay"))
-                .unwrap_or(Settings::default().fence_delay_ms)
-                .saturating_mul(turns.max(1) as u64),
+            fence_delay_ms: self
+                .fence_delay_ms(option("fence-delay").or_else(|| option("priority-fencing-delay"))),
             own_weight: weight(&self.name),
             peer_weight: peer.map_or(0, weight),
             pair_fencing: peer.map_or(PairFencing::NoDevice, |peer| self.pair_fencing(peer)),

@@ -242,6 +242,8 @@ CLIENTS: dict[str, tuple[int, float, Callable[[], Attempt]]] = {
 
 def main() -> None:
     logging.disable(logging.CRITICAL)
+    # oslo.messaging reads the start time of the process group's leader, which may be outside the host.
+    os.setpgrp()
     cfg.CONF(["--config-file", SETTINGS])
     for probe in PROBES:
         count, pause_s, prepare = CLIENTS[probe]

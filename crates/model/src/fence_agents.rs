@@ -15,6 +15,20 @@ pub const SBD_PLUGIN: &str = "external/sbd";
 /// running `sbd` daemon. Its `status` reads the message back, not the power state.
 pub const SBD_AGENT: &str = "fence_sbd";
 
+/// It waits for a message from the target's crash kernel, and does nothing to a node that has failed in another way.
+pub const KDUMP_AGENT: &str = "fence_kdump";
+
+/// The parameter by which an operator accepts a device's success in place of a power state.
+pub const TRUST: &str = "pcmk_trust_success";
+
+/// Whether a successful `off` alone proves that the target's boot has ended. `trust` is the value of [`TRUST`].
+#[must_use]
+pub fn is_success_proof(agent: &str, traits: Traits, trust: Option<&str>) -> bool {
+    let is_trusted = trust.and_then(parse_bool) == Some(true);
+    let is_candidate = traits.role == Role::Power && !traits.reads_power;
+    is_candidate && (is_trusted || [SBD_AGENT, KDUMP_AGENT].contains(&agent))
+}
+
 /// Whether the value of `pcmk_reboot_action`, or of the deprecated `action`, leaves a fenced machine off.
 #[must_use]
 pub fn is_off_action(action: &str) -> bool {
@@ -70,11 +84,6 @@ pub fn unfit<'p>(agent: &str, value: impl Fn(&str) -> Option<&'p str>) -> Option
             "use a power fence device, or accept a reset instead: pcmk_off_action=reboot pcmk_reboot_action=off",
             false,
         ),
-        "fence_kdump" => (
-            "it has no `status` action, so its result cannot be verified; its level fails, and the next level powers the node off during the dump",
-            "remove it; `pcmk_delay_base` on the next device allows time for a dump, but delays every recovery by the same amount",
-            false,
-        ),
         _ => return None,
     };
     Some(Unfit {
@@ -106,7 +115,6 @@ mod tests {
         }
         assert_eq!(verdict("fence_sbd", &["pcmk_host_list"]), None);
         assert_eq!(verdict("fence_sbd", &["method"]), Some(true));
-        assert_eq!(verdict("fence_kdump", &["pcmk_host_list"]), Some(false));
         assert_eq!(verdict("fence_ipmilan", &[]), None);
         assert_eq!(verdict("fence_ipmilan", &["missing_as_off"]), Some(true));
     }

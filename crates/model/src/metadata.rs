@@ -45,6 +45,8 @@ pub struct Parameter {
     pub default: Option<String>,
     /// One line about it.
     pub short: String,
+    /// Its whole description.
+    pub long: String,
 }
 
 /// What values a parameter takes.
@@ -211,6 +213,7 @@ fn parameter(node: roxmltree::Node<'_, '_>) -> Option<Parameter> {
             node.children()
                 .find(|child| child.has_tag_name("shortdesc")),
         ),
+        long: text_of(node.children().find(|child| child.has_tag_name("longdesc"))),
     })
 }
 

@@ -691,16 +691,25 @@ fn without_fencing_neither_of_two_servers_goes_on_alone() {
 }
 
 #[test]
-fn sbd_alone_needs_a_third_voter() {
-    let codes = |nodes: &str| -> Vec<Code> {
+fn a_pair_needs_a_device_that_proves_a_power_off_or_is_trusted() {
+    let (trusted, unproven) = (Code::TrustedDevice, Code::PairWithoutPowerFencing);
+    for (agent, parameters, expected) in [
+        ("fence_sbd", "devices=/dev/a", None),
+        ("fence_kdump", "", Some(unproven)),
+        ("fence_kdump", "pcmk_trust_success=true", Some(unproven)),
+        ("external/ec2", "", Some(unproven)),
+        ("external/ec2", "pcmk_trust_success=true", Some(trusted)),
+        ("fence_brocade", "pcmk_trust_success=true", Some(unproven)),
+    ] {
         let text = format!(
-            "{nodes}primitive a Dummy op monitor interval=10s\n\
-             primitive f stonith:fence_sbd params devices=/dev/a pcmk_host_list=\"n1 n2 n3\"\n"
+            "node n1\nnode n2\nprimitive a Dummy op monitor interval=10s\n\
+             primitive f stonith:{agent} params pcmk_host_list=\"n1 n2\" {parameters}\n"
         );
-        let found = check(&text, &Facts::default()).1.into_iter();
-        let errors = found.filter(|it| it.severity == Severity::Error);
-        errors.map(|it| it.code).collect()
-    };
-    assert_eq!(codes("node n1\nnode n2\n"), [Code::PairWithoutPowerFencing]);
-    assert_eq!(codes("node n1\nnode n2\nnode n3\n"), []);
+        let codes = check(&text, &Facts::default())
+            .1
+            .into_iter()
+            .map(|it| it.code);
+        let found = Vec::from_iter(codes.filter(|it| [trusted, unproven].contains(it)));
+        assert_eq!(found, Vec::from_iter(expected), "{text}");
+    }
 }

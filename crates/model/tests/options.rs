@@ -80,6 +80,11 @@ fn check_reports_exactly_the_options_without_effect_and_says_what_to_use() {
             .flat_map(|it| places.iter().map(move |place| (it, place)))
         {
             let text = place.replace('@', &format!("{}={}", option.name, valid_value(option)));
+            // It has an effect only on a device that cannot read the power state.
+            let text = match option.name {
+                "pcmk_trust_success" => text.replace("fence_apc", "fence_ovh"),
+                _ => text,
+            };
             let expected = match option.effect {
                 Effect::Ignored(instead) => vec![(Severity::Warning, instead.to_owned())],
                 Effect::Record(instead) => vec![(Severity::Note, instead.to_owned())],

@@ -11,13 +11,13 @@ use quorate_core::base::bounds::TEXT_BYTES_MAX;
 use quorate_core::state::running::in_maintenance;
 use quorate_model::crm;
 use quorate_model::diag::{Code, Diagnostic, Severity, Source, Span, render, without_repeats};
-use quorate_model::lint::{self, AgentFact, Facts};
+use quorate_model::lint::{self, AgentFact, Facts, WatchdogUse};
 use quorate_site::render::parts;
 
 use crate::site_files::SiteFiles;
 
 /// The findings of a text. With `adopts`, also what would be lost by adopting it from Pacemaker.
-pub fn findings(text: &str, facts: &Facts, adopts: bool) -> Vec<Diagnostic> {
+pub fn findings(text: &str, facts: &Facts, adopts: Option<WatchdogUse>) -> Vec<Diagnostic> {
     let (document, mut found) = lint::check(text, facts);
     if text.len() > TEXT_BYTES_MAX {
         let message = format!(
@@ -26,10 +26,10 @@ pub fn findings(text: &str, facts: &Facts, adopts: bool) -> Vec<Diagnostic> {
         );
         found.push(Diagnostic::new(Code::TooLarge, message));
     }
-    if !adopts {
+    let Some(watchdog) = adopts else {
         return found;
-    }
-    let lost = lint::lost_in_adoption(&document, facts);
+    };
+    let lost = lint::lost_in_adoption(&document, facts, watchdog);
     found.retain(|it| {
         !lost
             .iter()
@@ -53,13 +53,14 @@ pub fn check(files: &SiteFiles, uses_agents: bool, context: &Context) -> Result<
         facts.agents = facts::gather(&lint::questions(document.configuration())).agents;
     }
     let imported = files.imported_path();
-    let mut found = findings(&whole.text, &facts, imported.is_some());
+    let adopts = imported.as_ref().map(|_| files.site.watchdog_use());
+    let mut found = findings(&whole.text, &facts, adopts);
     // This machine need not be one of the hosts. If it has no agent at all, it certainly is not.
     let has_agents = facts
         .agents
         .values()
         .any(|it| matches!(it, AgentFact::Known(_)));
-    let of_text = findings(&whole.text, &whole.facts(), imported.is_some());
+    let of_text = findings(&whole.text, &whole.facts(), adopts);
     let is_local = |it: &Diagnostic| it.code == Code::MissingAgent && !of_text.contains(it);
     found.retain(|it| has_agents || !is_local(it));
     for finding in found.iter_mut().filter(|it| is_local(it)) {
@@ -86,7 +87,8 @@ pub fn check(files: &SiteFiles, uses_agents: bool, context: &Context) -> Result<
 /// Refuses the errors that no host can excuse. `up` checks the rest on the hosts.
 pub fn before_up(files: &SiteFiles, adopts: bool, context: &Context) -> Result<()> {
     let whole = Whole::of(files);
-    let mut found = findings(&whole.text, &whole.facts(), adopts);
+    let watchdog = adopts.then(|| files.site.watchdog_use());
+    let mut found = findings(&whole.text, &whole.facts(), watchdog);
     // A running cluster may define what the site refers to or overrides, or already run with the error.
     let may_be_excused = |it: &Diagnostic| {
         matches!(it.code, Code::UndefinedReference | Code::DuplicateId) || may_be_inherited(it)

@@ -24,7 +24,7 @@ pub fn site_error(problem: Problem) -> Error {
 }
 
 /// How to reach other hosts.
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Clone, clap::Args)]
 pub struct AccessArgs {
     /// Command prefix for running commands on a host, in place of ssh; `{node}` is replaced with its name.
     #[arg(long, value_name = "COMMAND")]

@@ -13,7 +13,7 @@ mod rates;
 mod rebuilds;
 mod slow;
 
-pub use devices::{Device, Devices, Fencing};
+pub use devices::{Device, Devices, Fencing, SBD_DISK};
 pub use draw::FaultRates;
 pub use fault::{BmcManner, Fault, Manner};
 pub use moment::{Moment, Trigger, Whom};

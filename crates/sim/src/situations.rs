@@ -3,7 +3,7 @@
 use crate::scenario::Moment;
 
 /// What the world counts beside the faults that followed a moment.
-const SEEN: [&str; 55] = [
+const SEEN: [&str; 56] = [
     "a BMC lied fully",
     "a BMC said no and powered off later",
     "a BMC said yes and did nothing",
@@ -41,6 +41,7 @@ const SEEN: [&str; 55] = [
     "a start was said to have worked and had not",
     "a survivor went on alone by an operator's word",
     "a watchdog reset a machine",
+    "SBD reset a machine",
     "a worn disk was refused",
     "a wrong wall clock was set right",
     "a write failed",

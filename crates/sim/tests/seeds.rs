@@ -2,7 +2,7 @@
 
 use quorate_sim::brain::Production;
 use quorate_sim::network::NetworkRates;
-use quorate_sim::scenario::{Scenario, Shapes};
+use quorate_sim::scenario::{Devices, Scenario, Shapes};
 use quorate_sim::trace::Trace;
 use quorate_sim::world::run;
 
@@ -39,4 +39,35 @@ fn a_machine_that_is_stopped_while_it_boots_has_a_clock_afterwards() {
     let scenario = Scenario::draw(1_798_314_866_565, Shapes::Any);
     let outcome = run(&scenario, &Production, Trace::default());
     assert_eq!(outcome.violation, None);
+}
+
+fn passes_with_bmcs(seed: u64) {
+    let mut scenario = Scenario::draw(seed, Shapes::Any);
+    if scenario.shape.devices.devices == Devices::Sbd {
+        scenario.shape.devices.devices = Devices::Bmc;
+    }
+    assert_eq!(
+        run(&scenario, &Production, Trace::default()).violation,
+        None
+    );
+}
+
+#[test]
+fn a_device_that_was_stopped_during_a_fencing_powers_the_peer_on_again() {
+    passes_with_bmcs(1_798_555_947_939);
+}
+
+#[test]
+fn a_machine_is_powered_on_again_after_the_late_off_of_a_dead_leader() {
+    passes_with_bmcs(1_798_559_451_856);
+}
+
+#[test]
+fn a_leaders_own_fencing_is_recorded_although_its_daemon_restarted_meanwhile() {
+    passes_with_bmcs(1_798_559_454_440);
+}
+
+#[test]
+fn an_outlet_in_doubt_is_switched_on_after_a_later_fencing_was_cancelled() {
+    passes_with_bmcs(7_304_612);
 }

@@ -2,7 +2,7 @@
 //!
 //! It serves the leader's transitions, operators and the engine of a pair (design rules R3 and R4), with or
 //! without quorum. Off is confirmed only by what the device reads back; a device that cannot read it back
-//! counts for recovery, never for quorum. Retries are bounded; what failed is said with the way out.
+//! counts for recovery, and for quorum only if its success is a proof. Retries are bounded; what failed is said with the way out.
 
 pub mod begun;
 mod crossed;
@@ -67,6 +67,8 @@ pub struct Finished {
     pub record: FenceRecord,
     /// Who waited for it.
     pub waiters: Vec<Waiter>,
+    /// The target's boot is proven to have ended, which may replace its vote in a pair (R4).
+    pub has_ended_boot: bool,
 }
 
 /// What is to be fenced.
@@ -575,6 +577,13 @@ impl FencingCoordinator {
                     note_error(job, result);
                 }
                 if is_success && seeded::has(Bug::NoReadBack) {
+                    return self.next_in_level(job, context);
+                }
+                if job.device().is_success_proof() {
+                    if !is_success {
+                        return self.try_again(job, context);
+                    }
+                    job.evidence = Evidence::Device;
                     return self.next_in_level(job, context);
                 }
                 // Whatever it said, the power state decides.

@@ -142,7 +142,7 @@ impl Node {
     /// A fencing ended: tells all who waited, and the log.
     fn fenced(&mut self, mut finished: Finished, out: &mut Outbox) {
         let outcome = &mut finished.record.outcome;
-        let is_off = *outcome == FenceOutcome::Confirmed(Evidence::PowerOff);
+        let is_off = finished.has_ended_boot;
         let is_for_a_pair = |waiter: &Waiter| matches!(waiter, Waiter::Pair(_));
         if !is_off && finished.waiters.iter().any(is_for_a_pair) {
             // This node did not go on alone, so the other one may have: a record that counts later, when both speak again,

@@ -251,12 +251,13 @@ impl Node {
         if now.since(since) < self.patience_ms() && !seeded::has(Bug::ElectionNotAwaited) {
             return true;
         }
-        let is_open = self
-            .blocked
-            .iter()
-            .any(|blocked| matches!(blocked, Blocked::FencingPeer { .. }));
-        let limit = crate::state::devices::timeout_ms(&self.state);
-        is_open && now.since(since) < limit
+        let is_within_limit = |blocked: &Blocked| match blocked {
+            Blocked::FencingPeer { peer } => {
+                now.since(since) < crate::state::devices::longest_off_ms(&self.state, peer)
+            }
+            _ => false,
+        };
+        self.blocked.iter().any(is_within_limit)
     }
 
     /// How long a node without a quorum goes on before the policy applies. Whoever can be fenced is not succeeded before that has

@@ -5,17 +5,22 @@
 //! `quorate fence PEER`: this one power-off is done for the operator, by the same rules as any other (R2 to R5). The same
 //! command has a power-off that failed tried again at once.
 
+use quorate_model::fence_agents::SBD_AGENT;
+
 use crate::api::admin::{FenceAction, Response};
 use crate::api::reason::{FenceCause, NodeEvent, Refusal};
 use crate::base::ids::{Boot, NodeName, PairRequest};
 use crate::engine::pair;
-use crate::engine::{Blocked, EngineOutput, PairFencing};
+use crate::engine::{Blocked, EngineOutput, PairFencing, Settings};
 use crate::manager::fencing::{FenceRequest, Waiter};
 use crate::manager::outbox::Outbox;
 use crate::state::devices;
 use crate::state::facts;
 
 use super::Node;
+
+/// The default of `fence-delay` with SBD. The other node's message must be written and read before this node writes its own, or both reset.
+const SBD_DELAY_MS: u64 = 10_000;
 
 /// An operator has the other one of a pair powered off.
 #[derive(Debug)]
@@ -28,6 +33,20 @@ pub(super) struct PairOrder {
 }
 
 impl Node {
+    /// How long the less important node waits, so that the other one has the time for all devices that must act on it.
+    pub(super) fn fence_delay_ms(&self, configured: Option<u64>) -> u64 {
+        let levels = self
+            .is_pair
+            .then(|| devices::levels(&self.state, &self.name));
+        let first = levels.into_iter().flatten().next().unwrap_or_default();
+        let default = match first.iter().any(|device| device.agent == SBD_AGENT) {
+            true => SBD_DELAY_MS,
+            false => Settings::default().fence_delay_ms,
+        };
+        let turns = first.len().max(1) as u64;
+        configured.unwrap_or(default).saturating_mul(turns)
+    }
+
     /// Whether the peer may be powered off for quorum. What only cuts it off from its storage leaves it running (R4): both would lose
     /// that, and neither could go on.
     pub(super) fn pair_fencing(&self, peer: &NodeName) -> PairFencing {

@@ -84,6 +84,14 @@ impl Unlogged {
         state: &ClusterState,
         executor: &Executor,
     ) -> bool {
+        // Only its daemon has restarted, and the device may yet end this boot.
+        let is_same_boot = self
+            .seconded
+            .get(node)
+            .is_some_and(|it| it.record.boot == boot);
+        if is_same_boot && executor.is_ending(node) {
+            return false;
+        }
         let has_ended = |Seconded { record, .. }: &Seconded| {
             record.boot != boot && wall_ms.saturating_sub(record.wall_ms) < SECONDED_MS
         };

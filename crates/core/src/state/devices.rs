@@ -4,12 +4,13 @@ mod coverage;
 pub mod reported;
 mod topology;
 
-pub use coverage::{Gap, gap, gaps};
+pub use coverage::{Gap, can_prove, gap, gaps};
 pub use topology::attribute_of;
 
 use quorate_model::cib::{AttributeSet, Configuration, Constraint, Primitive, Resource, SetKind};
 use quorate_model::fence_agents::{
-    Role, SBD_AGENT, SBD_PLUGIN, TARGETS, Targets, Traits, is_off_action, pairs, unfit,
+    KDUMP_AGENT, Role, SBD_AGENT, SBD_PLUGIN, TARGETS, TRUST, Targets, Traits, is_off_action,
+    is_success_proof, pairs, unfit,
 };
 
 use crate::api::event::AgentCall;
@@ -89,6 +90,12 @@ impl Device {
         !self.unfences && !self.is_precondition()
     }
 
+    /// A successful `off` proves that the target's boot has ended. No power state is read.
+    #[must_use]
+    pub fn is_success_proof(&self) -> bool {
+        !self.unfences && is_success_proof(&self.agent, self.traits, self.own(TRUST))
+    }
+
     /// It is a plugin whose own list decides which nodes it can fence.
     #[must_use]
     pub fn lists_its_targets(&self) -> bool {
@@ -99,8 +106,9 @@ impl Device {
     /// It switches the power, and after a reboot that is to be on again.
     #[must_use]
     pub fn is_switched_back(&self) -> bool {
-        // SBD resets a machine, and has nothing to switch on.
-        self.switches_power() && !self.stays_off() && self.agent != SBD_AGENT
+        // After these a machine boots by itself.
+        let only_resets = [SBD_AGENT, KDUMP_AGENT].contains(&self.agent.as_str());
+        self.switches_power() && !self.stays_off() && !only_resets
     }
 
     /// It lets in the machine on which it runs, whatever target it is given: the agents that say `on_target` of themselves.
@@ -208,7 +216,8 @@ impl Device {
     pub fn tries(&self, action: &str) -> u32 {
         self.of_action(action, "retries")
             .and_then(|text| text.parse().ok())
-            .unwrap_or(2)
+            // A node that has not sent the message of its crash kernel will not send it later.
+            .unwrap_or(if self.agent == KDUMP_AGENT { 1 } else { 2 })
             .clamp(1, 10)
     }
 }
@@ -236,14 +245,15 @@ pub fn all(configuration: &Configuration) -> Vec<Device> {
 /// All fence devices of a cluster, in the order of the configuration.
 #[must_use]
 pub fn of(state: &ClusterState) -> Vec<Device> {
-    read(&state.configuration, Some(&Reports::of(state)))
+    let reports = Reports::of(state).with_absent_nodes(state);
+    read(&state.configuration, Some(&reports))
 }
 
 /// The devices as a log entry's effect depends on them. At protocol level 1 that effect must be the same as on nodes that read no metadata.
 pub(crate) fn for_log(state: &ClusterState) -> Vec<Device> {
     match state.level {
         Level::FIRST => read(&state.configuration, None),
-        _ => of(state),
+        _ => read(&state.configuration, Some(&Reports::of(state))),
     }
 }
 
@@ -402,13 +412,11 @@ pub fn switches(state: &ClusterState, target: &NodeName) -> Vec<Vec<Device>> {
 }
 
 /// Those of these devices that a reboot switches on again: what keeps a node from its storage is none of them, nor what the
-/// operator wants to stay off.
+/// operator wants to stay off. A stopped device is among them, because it finishes what it has begun.
 #[must_use]
 pub fn rebooting(state: &ClusterState, ids: &[String]) -> Vec<Device> {
     let mut devices = of(state);
-    devices.retain(|device| {
-        ids.contains(&device.id) && device.is_switched_back() && !device.is_stopped
-    });
+    devices.retain(|device| ids.contains(&device.id) && device.is_switched_back());
     devices
 }
 
@@ -443,6 +451,15 @@ pub fn timeout_ms(state: &ClusterState) -> u64 {
         .option("stonith-timeout")
         .and_then(document::milliseconds)
         .unwrap_or(TIMEOUT_MS)
+}
+
+/// The longest timeout of an `off` against this node, and at least `stonith-timeout`.
+#[must_use]
+pub fn longest_off_ms(state: &ClusterState, target: &NodeName) -> u64 {
+    let default_ms = timeout_ms(state);
+    let devices = levels(state, target).into_iter().flatten();
+    let timeouts = devices.map(|device| device.call(target, "off", default_ms).timeout_ms);
+    timeouts.fold(default_ms, u64::max)
 }
 
 /// How often a power-off that failed is tried again (`stonith-max-attempts`; what is no number above zero does not count).
@@ -596,6 +613,17 @@ mod tests {
         state.level = Level::SECOND;
         assert_eq!(fenceable(&state), [true, false, false, false]);
         assert!(!of(&state)[0].is_switched_back());
+
+        // n3's report has ended with its boot. The only voter must fence it again after a boot of its own (R6).
+        state.nodes.entry("n3".into()).or_default().ended_at.0 = 7;
+        let voter = crate::state::Member {
+            role: crate::state::MemberRole::Voter,
+            ..Default::default()
+        };
+        state.members.insert("n1".into(), voter.clone());
+        assert_eq!(fenceable(&state), [true, false, true, false]);
+        state.members.insert("n2".into(), voter);
+        assert_eq!(fenceable(&state), [true, false, false, false]);
     }
 
     #[test]
@@ -609,6 +637,18 @@ mod tests {
         assert_eq!(timeout_ms("on"), 1);
         assert_eq!(device.tries("off"), 4);
         assert!(device.stays_off());
+    }
+
+    #[test]
+    fn a_device_may_take_longer_than_the_clusters_timeout() {
+        let text =
+            "primitive st stonith:fence_apc params pcmk_host_list=n1 pcmk_reboot_timeout=120s\n";
+        let state = ClusterState {
+            configuration: document::derive(text),
+            ..ClusterState::default()
+        };
+        let limits = ["n1", "n2"].map(|node| longest_off_ms(&state, &node.into()));
+        assert_eq!(limits, [120_000, TIMEOUT_MS]);
     }
 
     #[test]

@@ -32,7 +32,7 @@ use crate::wait::describe;
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("built_by_up").args(["openstack", "galera", "backup"]))]
 pub struct Demo {
-    /// Two servers without a witness.
+    /// Two servers without a witness. With --storage, SBD is their only fence device.
     #[arg(long)]
     two_node: bool,
     /// Print the results as JSON; progress goes to standard error.
@@ -51,7 +51,7 @@ pub struct Demo {
     #[arg(long, conflicts_with_all = ["two_node", "galera", "rabbitmq", "peer"])]
     openstack: bool,
     /// MariaDB on LVM, multipath and DRBD in virtual machines, with fencing through the disks. It takes most of an hour.
-    #[arg(long, conflicts_with_all = ["two_node", "galera", "rabbitmq", "openstack", "peer", "web", "detection_ms"])]
+    #[arg(long, conflicts_with_all = ["galera", "rabbitmq", "openstack", "peer", "web", "detection_ms"])]
     storage: bool,
     /// Backups of Galera through failovers and a state transfer, the restore of a dropped table, and the rebuilding of a lost site.
     #[arg(long, conflicts_with_all = ["two_node", "galera", "rabbitmq", "openstack", "storage", "peer", "web", "faults"])]
@@ -153,7 +153,9 @@ impl Demo {
                 ..rabbitmq::Setup::default()
             }))
         } else if self.storage {
-            Box::new(StoragePlan)
+            Box::new(StoragePlan {
+                has_witness: !self.two_node,
+            })
         } else if self.openstack {
             Box::new(OpenStackPlan {
                 rabbitmq_in: self.rabbitmq_in.clone(),

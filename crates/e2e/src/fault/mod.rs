@@ -336,6 +336,12 @@ faults! {
         |on| cut_heartbeats(on.active);
     SbdAfterBmc "sbd-after-bmc" "fencing by SBD after a dead BMC":
         |on| bmc_then(on.active, BmcMode::Unreachable, cut_heartbeats);
+    SbdPairSplit "sbd-pair-split" "two servers with SBD lose each other":
+        |on| cut_heartbeats(on.active);
+    SbdPairPowerLoss "sbd-pair-power-loss" "one of two servers with SBD loses power, and stays off":
+        |on| on.active.power_off(), repair |on| on.active.power_on();
+    SbdPairIsolated "sbd-pair-isolated" "one of two servers with SBD loses its peer and the disks":
+        |on| cut(on.active, &Link::PATHS).and_then(|()| cut_heartbeats(on.active));
     FrozenDaemon "frozen-daemon" "frozen daemon, with only a watchdog":
         manager::freeze_daemon;
     OlderAgents "older-agents" "power loss with the older LVM and mysql agents":

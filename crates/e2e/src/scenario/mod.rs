@@ -24,8 +24,13 @@ mod tests {
             [MysqlPlan::default().faults(), SECONDS.to_vec()].concat(),
             GaleraPlan(crate::galera::Setup::Site).faults(),
             RabbitmqPlan(crate::rabbitmq::Setup::default()).faults(),
-            OpenStackPlan::default().faults(),
-            StoragePlan.faults(),
+            OpenStackPlan {
+                is_bare: true,
+                ..OpenStackPlan::default()
+            }
+            .faults(),
+            StoragePlan { has_witness: true }.faults(),
+            StoragePlan { has_witness: false }.faults(),
         ];
         for fault in Fault::ALL {
             assert!(lists.iter().any(|list| list.contains(fault)), "{fault:?}");

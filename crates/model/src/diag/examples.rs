@@ -124,6 +124,9 @@ impl Code {
             Code::PairWithoutPowerFencing => Statements(two!(
                 "primitive f stonith:fence_brocade params pcmk_host_map=\"n1:1;n2:2\"\n"
             )),
+            Code::TrustedDevice => {
+                Statements("primitive f stonith:external/ec2 params pcmk_trust_success=true\n")
+            }
             Code::DeprecatedFenceAction => {
                 Statements("primitive f stonith:fence_apc params action=off\n")
             }

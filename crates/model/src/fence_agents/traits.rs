@@ -61,7 +61,7 @@ const FABRIC_SWITCHES: [&str; 5] = [
 ];
 const WITHOUT_STATUS: [&str; 5] = [
     super::SBD_AGENT,
-    "fence_kdump",
+    super::KDUMP_AGENT,
     "fence_ovh",
     "fence_rcd_serial",
     "fence_watchdog",

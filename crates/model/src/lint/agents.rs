@@ -391,7 +391,7 @@ impl Linter<'_> {
 
 /// What is wrong with a value by the agent's own description.
 fn objection(parameter: &Parameter, value: &str) -> Option<String> {
-    if has_form_of_default(parameter, value) {
+    if has_form_of_default(parameter, value) || is_described(parameter, value) {
         return None;
     }
     let expected = match &parameter.kind {
@@ -413,6 +413,18 @@ fn objection(parameter: &Parameter, value: &str) -> Option<String> {
         _ => return None,
     };
     Some(format!("`{value}` is not {expected}"))
+}
+
+/// A description often names values that the declared type lacks, such as `safe` for a truth value.
+fn is_described(parameter: &Parameter, value: &str) -> bool {
+    let is_gap = |it: char| it.is_whitespace() || "\"'`,;:()[]|=".contains(it);
+    let mut words = parameter
+        .long
+        .split(is_gap)
+        .chain(parameter.short.split(is_gap));
+    let is_it =
+        |word: &str| word == value || word.split('/').any(|it| it.trim_end_matches('.') == value);
+    !value.is_empty() && words.any(is_it)
 }
 
 /// Agents often declare a type that their own default does not have, such as an integer with the default `5s`.

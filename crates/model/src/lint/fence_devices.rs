@@ -5,7 +5,8 @@ use super::view::View;
 use crate::cib::{FencingLevel, SetKind};
 use crate::diag::{Code, Diagnostic, Span};
 use crate::fence_agents::{
-    Role, SBD_AGENT, SBD_PLUGIN, Targets, Traits, Unfit, is_off_action, takes_target, unfit,
+    KDUMP_AGENT, Role, SBD_AGENT, SBD_PLUGIN, TRUST, Targets, Traits, Unfit, is_off_action,
+    is_success_proof, takes_target, unfit,
 };
 use crate::pattern::Pattern;
 use crate::sets::Setting;
@@ -17,9 +18,8 @@ pub(super) struct Device<'a> {
     pub is_stopped: bool,
     pub traits: Traits,
     pub unfit: Option<Unfit>,
-    /// It works only while the target runs an `sbd` daemon.
-    pub needs_sbd: bool,
-    is_sbd: bool,
+    pub agent: String,
+    is_success_proof: bool,
     /// The cluster refuses to use it. That has its own finding.
     is_refused: bool,
 }
@@ -27,6 +27,16 @@ pub(super) struct Device<'a> {
 impl Device<'_> {
     fn is_usable(&self) -> bool {
         !self.is_stopped && !self.is_refused
+    }
+
+    /// It works only while the target runs an `sbd` daemon.
+    pub fn needs_sbd(&self) -> bool {
+        [SBD_AGENT, SBD_PLUGIN, "fence_watchdog"].contains(&self.agent.as_str())
+    }
+
+    /// It can end any boot of its target, and prove that.
+    fn can_confirm(&self) -> bool {
+        self.traits.reads_power || self.is_success_proof && self.agent != KDUMP_AGENT
     }
 }
 
@@ -70,8 +80,8 @@ impl<'a> Linter<'a> {
             is_stopped: view.is_stopped(self.configuration),
             traits,
             unfit,
-            needs_sbd: [SBD_AGENT, SBD_PLUGIN, "fence_watchdog"].contains(&agent),
-            is_sbd: agent == SBD_AGENT,
+            agent: agent.to_owned(),
+            is_success_proof: is_success_proof(agent, traits, value(TRUST)),
             is_refused: agent == SBD_PLUGIN || unfit.is_some_and(|it| it.would_lie),
         }
     }
@@ -111,7 +121,9 @@ impl<'a> Linter<'a> {
             levels.any(|level| level.devices.iter().any(|id| id == device.id))
         };
         let is_assigned = || !device.targets.exclude(node) && is_in_level();
-        device.traits.role != Role::Heuristic && (device.targets.include(node) || is_assigned())
+        device.traits.role != Role::Heuristic
+            && device.agent != KDUMP_AGENT
+            && (device.targets.include(node) || is_assigned())
     }
 
     /// The usable levels of a node, without preconditions. Without a topology each device is a level.
@@ -139,7 +151,7 @@ impl<'a> Linter<'a> {
         levels.filter(|level| !level.is_empty()).collect()
     }
 
-    /// One of two servers gets quorum only from its peer's power being read back as off.
+    /// One of two servers gets quorum only from a proof that its peer's boot has ended.
     pub(super) fn pair_can_confirm(&mut self) {
         let devices = self.read_devices();
         let mut nodes = Vec::new();
@@ -149,10 +161,7 @@ impl<'a> Linter<'a> {
             let obstacles = levels.iter().map(|level| {
                 let is_power = |device: &&&Device<'_>| device.traits.role == Role::Power;
                 match level.iter().any(|device| is_power(&device)) {
-                    true => level
-                        .iter()
-                        .filter(is_power)
-                        .find(|it| !it.traits.reads_power),
+                    true => level.iter().filter(is_power).find(|it| !it.can_confirm()),
                     false => level.first(),
                 }
             });
@@ -164,9 +173,7 @@ impl<'a> Linter<'a> {
         }
         let Some(device) = blamed else { return };
         let label = match device.traits.role {
-            _ if device.is_sbd => {
-                "SBD infers the peer's reset from a timeout, and cannot read its power state"
-            }
+            _ if device.agent == KDUMP_AGENT => "confirms only a kernel crash",
             Role::Fabric => "isolates a node but does not power it off",
             Role::Power | Role::Heuristic => "cannot report the power state",
         };
@@ -174,15 +181,20 @@ impl<'a> Linter<'a> {
             "this two-node cluster cannot survive the loss of {}: no fence device can confirm a power-off",
             nodes.join(" or ")
         );
-        let diagnostic = Diagnostic::new(Code::PairWithoutPowerFencing, message)
+        let mut diagnostic = Diagnostic::new(Code::PairWithoutPowerFencing, message)
             .at(self.spans.get(device.id, ""), label)
             .because("the surviving node gains quorum only after the other node is confirmed to be powered off")
             .help(
                 "add a power device that has a `status` action, such as fence_ipmilan or fence_apc",
             )
-            .help("or add a third voter first: `quorate join --witness`")
-            .about(device.id);
-        self.push(diagnostic);
+            .help("or add a third voter first: `quorate join --witness`");
+        if device.traits.role == Role::Power && !device.is_success_proof {
+            diagnostic = diagnostic.help(format!(
+                "or add `{TRUST}=true` to `{}`, if its agent succeeds only after the machine is off",
+                device.id
+            ));
+        }
+        self.push(diagnostic.about(device.id));
     }
 
     pub(super) fn fence_agents(&mut self) {
@@ -190,6 +202,7 @@ impl<'a> Linter<'a> {
         let mut found = Vec::new();
         for (view, device) in self.device_views().zip(&devices) {
             found.extend(self.sbd(view));
+            found.extend(self.trust(view, device));
             found.extend(self.deprecated_action(view));
             found.extend(self.ignored_target(view, device));
             found.extend(self.idle_heuristic(device, &devices));
@@ -206,6 +219,31 @@ impl<'a> Linter<'a> {
                 .help("use `stonith:fence_sbd params devices=DISK`, and on every server: systemctl enable --now quorate-sbd")
                 .about(id)
         })
+    }
+
+    fn trust(&self, view: &View<'a>, device: &Device<'_>) -> Option<Diagnostic> {
+        let setting = self.device_setting(view, SetKind::Instance, TRUST)?;
+        let (id, pair) = (device.id, setting.pair.id.as_deref());
+        let span = pair.and_then(|pair| self.spans.get(pair, ""));
+        if crate::truth::parse_bool(setting.value) != Some(true) {
+            return None;
+        }
+        let diagnostic = if device.is_success_proof
+            == is_success_proof(&device.agent, device.traits, None)
+        {
+            Diagnostic::new(Code::NoEffect, format!("`{TRUST}` has no effect on `{id}`"))
+                .at(
+                    span,
+                    "it is for power devices that cannot confirm a power-off",
+                )
+                .help("remove the parameter")
+        } else {
+            Diagnostic::new(Code::TrustedDevice, format!("a node counts as powered off as soon as `{id}` reports success"))
+                .at(span, "the power state is not read back")
+                .because("this assumes that the agent succeeds only after the right machine has stopped; otherwise a resource can run on two nodes")
+                .help("test that with `quorate fence check --reset`")
+        };
+        Some(diagnostic.about(id))
     }
 
     fn deprecated_action(&self, view: &View<'a>) -> Option<Diagnostic> {

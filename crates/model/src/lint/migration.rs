@@ -2,16 +2,31 @@
 
 use super::Linter;
 use super::fence_devices::Device;
-use crate::cib::Pair;
+use crate::cib::{Configuration, Pair, Primitive};
 use crate::crm::Document;
 use crate::diag::{Code, Diagnostic, Severity};
-use crate::fence_agents::Role;
+use crate::fence_agents::{KDUMP_AGENT, Role, SBD_AGENT};
 use crate::truth::parse_bool;
+
+/// What the adoption does with each server's watchdog.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WatchdogUse {
+    /// Nothing.
+    None,
+    /// It starts `quorate-sbd.service`.
+    Sbd,
+    /// Quorate's daemon feeds it.
+    Own,
+}
 
 /// Errors for each node that could no longer be fenced, and each resource that could no longer start. `facts` has the future members.
 ///
 /// These are not among the findings of [`super::check`], because a cluster that is set up by hand can have what an adopted one lacks.
-pub fn lost_in_adoption(document: &Document, facts: &super::Facts) -> Vec<Diagnostic> {
+pub fn lost_in_adoption(
+    document: &Document,
+    facts: &super::Facts,
+    watchdog: WatchdogUse,
+) -> Vec<Diagnostic> {
     let mut linter = Linter::new(
         document.configuration(),
         Some(document),
@@ -21,13 +36,24 @@ pub fn lost_in_adoption(document: &Document, facts: &super::Facts) -> Vec<Diagno
     linter.unsupported_agents();
     let fencing = linter.cluster_option("stonith-enabled");
     if fencing.is_none_or(|(value, _)| parse_bool(&value) != Some(false)) {
-        linter.lost_fencing();
+        linter.lost_fencing(watchdog);
     }
     let found = linter.found.into_iter();
     found.map(|it| it.weighing(Severity::Error)).collect()
 }
 
-impl<'a> Linter<'a> {
+/// The option that shows that Pacemaker relies on SBD's watchdog without a disk.
+pub fn watchdog_option(configuration: &Configuration) -> Option<&Pair> {
+    let is_device = |it: &Primitive| it.class.as_deref() == Some("stonith");
+    let has_no_device = !configuration.primitives().any(is_device);
+    let timeout = configuration.option("stonith-watchdog-timeout");
+    let timeout = timeout.filter(|it| crate::times::milliseconds(it.value) != Some(0));
+    let detected = configuration.option("have-watchdog");
+    let detected = detected.filter(|it| has_no_device && parse_bool(it.value) == Some(true));
+    timeout.or(detected).map(|it| it.pair)
+}
+
+impl Linter<'_> {
     fn unsupported_agents(&mut self) {
         let mut found = Vec::new();
         for view in self.views.iter().filter(|view| !view.is_template) {
@@ -52,7 +78,7 @@ impl<'a> Linter<'a> {
         self.found.append(&mut found);
     }
 
-    fn lost_fencing(&mut self) {
+    fn lost_fencing(&mut self, used: WatchdogUse) {
         let devices = self.read_devices();
         let active = || devices.iter().filter(|device| !device.is_stopped);
         for device in active().filter(|it| it.traits.role == Role::Fabric) {
@@ -68,12 +94,18 @@ impl<'a> Linter<'a> {
                 self.push(diagnostic.about(device.id));
             }
         }
-        let watchdog = self.watchdog_option(devices.is_empty());
+        let watchdog = watchdog_option(self.configuration);
+        let has_third = self.facts.members.len() > 2;
         for node in self.facts.members.iter().filter(|it| !it.is_witness) {
             let node = &node.name;
-            let works = |device: &&Device<'_>| device.unfit.is_none() && !device.needs_sbd;
+            let works = |device: &&Device<'_>| match device.agent.as_str() {
+                SBD_AGENT => device.unfit.is_none() && used == WatchdogUse::Sbd,
+                KDUMP_AGENT => false,
+                _ => device.unfit.is_none() && !device.needs_sbd(),
+            };
             let levels = self.levels_of(&devices, node);
-            if levels.iter().any(|level| level.iter().all(works)) {
+            let resets_itself = levels.is_empty() && has_third && used == WatchdogUse::Own;
+            if resets_itself || levels.iter().any(|level| level.iter().all(works)) {
                 continue;
             }
             let diagnostic = Diagnostic::new(
@@ -89,22 +121,16 @@ impl<'a> Linter<'a> {
                 (Some(device), _) => self.blaming(diagnostic, device, node),
                 (None, Some(option)) => diagnostic
                     .at(option.id.as_deref().and_then(|id| self.spans.get(id, "")), "SBD without a disk")
-                    .because("the sbd daemon ends with Corosync, and `up --adopt` does not arm a watchdog")
-                    .help("add a fence device")
-                    .help("or migrate step by step, and set `watchdog` in node.toml: see docs/guides/migrating.md and docs/guides/watchdog.md"),
+                    .because("a watchdog replaces a fence device only with three voters, and if the site file names it")
+                    .help(match has_third {
+                        true => "add watchdog = \"/dev/watchdog\" to the site file",
+                        false => "add a witness and watchdog = \"/dev/watchdog\" to the site file",
+                    })
+                    .help("or add a fence device"),
                 (None, None) => continue,
             };
             self.push(diagnostic.about(node));
         }
-    }
-
-    /// The option that shows that Pacemaker relies on SBD's watchdog.
-    fn watchdog_option(&self, has_no_device: bool) -> Option<&'a Pair> {
-        let timeout = self.configuration.option("stonith-watchdog-timeout");
-        let timeout = timeout.filter(|it| crate::times::milliseconds(it.value) != Some(0));
-        let detected = self.configuration.option("have-watchdog");
-        let detected = detected.filter(|it| has_no_device && parse_bool(it.value) == Some(true));
-        timeout.or(detected).map(|it| it.pair)
     }
 
     fn blaming(&self, diagnostic: Diagnostic, device: &Device<'_>, node: &str) -> Diagnostic {
@@ -114,10 +140,13 @@ impl<'a> Linter<'a> {
             Some(unfit) => diagnostic
                 .because(format!("`{id}`: {}", unfit.why))
                 .help(unfit.help),
-            None if device.needs_sbd => diagnostic
-                .because(format!("`{id}` needs the sbd daemon, which ends with Corosync; `up --adopt` does not start quorate-sbd.service"))
-                .help("add a power fence device")
-                .help("or migrate step by step, and enable that unit for `fence_sbd`: see docs/guides/migrating.md and docs/guides/storage-fencing.md"),
+            None if device.agent == KDUMP_AGENT => diagnostic
+                .because(format!("`{id}` confirms only a kernel crash"))
+                .help("add a power fence device as the next level"),
+            None if device.needs_sbd() => diagnostic
+                .because(format!("`{id}` needs the sbd daemon, which ends with Corosync"))
+                .help("use `stonith:fence_sbd params devices=DISK`, and add sbd = true to the site file, which starts quorate-sbd.service")
+                .help("or import again with `--sbd FILE`, a copy of a node's /etc/sysconfig/sbd or /etc/default/sbd"),
             None => diagnostic
                 .because(format!("Quorate does not query `{id}` for the nodes that it controls, and uses only a node's own fencing levels"))
                 .help(format!("name `{node}` in its pcmk_host_list or pcmk_host_map, and check fencing_topology")),

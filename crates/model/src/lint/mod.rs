@@ -31,7 +31,7 @@ mod view;
 pub use facts::{
     Account, AgentFact, AppArmorProfile, Facts, HostFacts, Member, PROGRAMS, Questions, questions,
 };
-pub use migration::lost_in_adoption;
+pub use migration::{WatchdogUse, lost_in_adoption, watchdog_option};
 pub(crate) use operations::default_timeout_ms;
 pub use storage::{StorageFacts, filter_accepts};
 pub(crate) use view::{View, views};

@@ -1,6 +1,6 @@
 //! Parameters that tell the cluster how to use a fence device.
 
-use super::OptionKind::{Choice, Integer, Text, Time};
+use super::OptionKind::{Boolean, Choice, Integer, Text, Time};
 use super::{KnownOption, STAGGER, applied, ignored};
 
 const TARGETS: &str = "name the device's nodes in `pcmk_host_list` or `pcmk_host_map`";
@@ -25,6 +25,7 @@ pub const FENCING_PARAMETERS: &[KnownOption] = &[
     applied("pcmk_on_action", Text, "on", "the agent's action to use for `on`"),
     applied("pcmk_on_timeout", Time, "", "timeout of `on`, in place of `stonith-timeout`"),
     applied("pcmk_status_timeout", Time, "", "timeout for reading the power state"),
+    applied("pcmk_trust_success", Boolean, "false", "a successful `off` counts as a power-off, for an agent that cannot read the power state"),
     applied("pcmk_monitor_action", Text, "monitor", "the agent's action to use for `monitor`"),
     applied("pcmk_monitor_timeout", Time, "", "timeout of `monitor`, in place of the operation's"),
     applied("pcmk_monitor_retries", Integer, "1", "attempts of `monitor`"),

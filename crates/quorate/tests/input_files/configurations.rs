@@ -88,7 +88,7 @@ fn meta_attributes_under_params_are_moved() {
 }
 
 #[test]
-fn a_value_in_the_form_of_the_agents_default_is_accepted() {
+fn a_value_in_the_form_of_the_agents_default_or_from_its_description_is_accepted() {
     for (kind, default, value, is_accepted) in [
         (ValueKind::Integer, "5s", "5s", true),
         (ValueKind::Integer, "5s", "2min", true),
@@ -100,12 +100,16 @@ fn a_value_in_the_form_of_the_agents_default_is_accepted() {
         (ValueKind::Integer, "false", "true", true),
         (ValueKind::Boolean, "auto", "auto", true),
         (ValueKind::Boolean, "0", "7", false),
+        (ValueKind::Boolean, "0", "safe", true),
+        (ValueKind::Boolean, "0", "saf", false),
+        (ValueKind::Integer, "5", "none", true),
     ] {
         let metadata = AgentMetadata {
             parameters: vec![Parameter {
                 name: "p".to_owned(),
                 kind,
                 default: Some(default.to_owned()),
+                long: "\"safe\": be careful. To turn it off, write none.".to_owned(),
                 ..Parameter::default()
             }],
             ..AgentMetadata::default()

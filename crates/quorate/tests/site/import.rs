@@ -46,24 +46,14 @@ fn a_cluster_that_would_lose_fencing_or_a_resource_is_refused_by_import_check_an
         (
             &PAIR,
             "primitive cloud stonith:external/ec2 params tag=demo",
-            "two-node",
+            "pcmk_trust_success=true",
         ),
         (&TRIO, SCSI, "without `key`"),
         (&TRIO, &format!("{POWER}{SCSI}"), "cannot unfence"),
         (
-            &TRIO,
+            &PAIR,
             "property have-watchdog=true stonith-watchdog-timeout=10s",
-            "fence `gamma`",
-        ),
-        (
-            &TRIO,
-            &(POWER.replace(" gamma", "") + "property fencing-watchdog-timeout=-1"),
-            "fence `gamma`",
-        ),
-        (
-            &TRIO,
-            "primitive disk stonith:fence_sbd params devices=/dev/sdz",
-            "quorate-sbd",
+            "add a witness",
         ),
         (&TRIO, "primitive dump stonith:fence_kdump", "fence `alpha`"),
         (
@@ -120,7 +110,7 @@ fn what_leaves_fencing_intact_is_listed_and_accepted() {
         (
             &TRIO,
             "primitive dump stonith:fence_kdump\nfencing_topology dump power",
-            "`dump`",
+            "Next: quorate up",
         ),
     ] {
         let (directory, output) = import(nodes, &format!("{POWER}{statements}"));
@@ -129,6 +119,63 @@ fn what_leaves_fencing_intact_is_listed_and_accepted() {
         let checked = quorate(directory.path(), "check --no-host site.toml");
         assert!(checked.status.success(), "{}", printed(&checked));
     }
+}
+
+#[test]
+fn sbd_and_trusted_devices_move_as_they_are() {
+    let plugin =
+        "primitive disk stonith:external/sbd params sbd_device=\"/dev/a;/dev/b\" pcmk_delay_max=9";
+    let cloud = "primitive cloud stonith:external/ec2 params pcmk_trust_success=true";
+    let diskless = "property have-watchdog=true stonith-watchdog-timeout=10s";
+    for (nodes, statements, file, wanted) in [
+        (&PAIR[..], plugin, "site.toml", "\nsbd = true"),
+        (&PAIR, plugin, "site.crm", "stonith:fence_sbd"),
+        (&PAIR, plugin, "site.crm", "/dev/a,/dev/b"),
+        (&PAIR, cloud, "site.crm", cloud),
+        (
+            &TRIO,
+            diskless,
+            "site.toml",
+            "\nwatchdog = \"/dev/watchdog\"",
+        ),
+    ] {
+        let (directory, output) = import(nodes, statements);
+        let checked = quorate(directory.path(), "check --no-host site.toml");
+        assert!(output.status.success(), "{}", printed(&output));
+        assert!(checked.status.success(), "{}", printed(&checked));
+        let text = fs::read_to_string(directory.path().join(file)).unwrap();
+        assert!(text.contains(wanted), "{text}");
+    }
+}
+
+#[test]
+fn the_printed_changes_let_a_pair_move() {
+    let (directory, output) = import(&PAIR, "primitive cloud stonith:external/ec2");
+    let (here, text) = (directory.path(), printed(&output));
+    let command = text.lines().find_map(|it| it.split_once("as a witness: "));
+    let command = command.expect(&text).1.replace("ADDRESS", "192.0.2.3");
+    let mut shell = std::process::Command::new("sh");
+    assert!(
+        shell
+            .args(["-c", &command])
+            .current_dir(here)
+            .status()
+            .unwrap()
+            .success()
+    );
+    assert!(quorate(here, "check --no-host site.toml").status.success());
+
+    let (directory, _) = import(&PAIR, "primitive disk stonith:external/sbd");
+    let here = directory.path();
+    fs::write(
+        here.join("sbd"),
+        "#SBD_DEVICE=/dev/old\r\nSBD_DEVICE=\"/dev/a\" # ours\r\n",
+    )
+    .unwrap();
+    let line = "import --corosync corosync.conf --cib old.crm --sbd sbd --output second.toml";
+    assert!(quorate(here, line).status.success());
+    let text = fs::read_to_string(here.join("second.crm")).unwrap();
+    assert!(text.contains("/dev/a") && !text.contains("ours"), "{text}");
 }
 
 #[test]

@@ -5,6 +5,9 @@ use std::fmt::Write;
 use crate::rng::{Rate, Rng};
 use crate::truth::Host;
 
+/// The disk of [`Devices::Sbd`].
+pub const SBD_DISK: &str = "/dev/sbd";
+
 /// Which devices each machine has.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Devices {
@@ -17,6 +20,8 @@ pub enum Devices {
     Outlets,
     /// A BMC, and the gate to the shared disk: both must confirm, and the gate must let a machine in after each boot.
     BmcAndGate,
+    /// Only SBD on a shared disk.
+    Sbd,
 }
 
 /// How machines are fenced.
@@ -80,7 +85,7 @@ impl Fencing {
                 let _ = writeln!(text, "location {name}-elsewhere {name} -inf: {host}");
             }
         };
-        let has_bmc = self.devices != Devices::Outlets;
+        let has_bmc = !matches!(self.devices, Devices::Outlets | Devices::Sbd);
         let has_outlets = matches!(self.devices, Devices::Outlets | Devices::BmcThenOutlets);
         for host in machines {
             if has_bmc {
@@ -91,6 +96,15 @@ impl Fencing {
                     format!("fence-{host}"),
                     Some(*host),
                     "external/ipmi",
+                    parameters,
+                );
+            }
+            if self.devices == Devices::Sbd {
+                let parameters = format!("devices={SBD_DISK} pcmk_host_list={host}");
+                add(
+                    format!("fence-{host}"),
+                    Some(*host),
+                    "fence_sbd",
                     parameters,
                 );
             }
@@ -112,7 +126,7 @@ impl Fencing {
                 names.join(" ")
             );
         }
-        if self.devices != Devices::Bmc {
+        if !matches!(self.devices, Devices::Bmc | Devices::Sbd) {
             text += "fencing_topology";
             for host in machines {
                 let levels = match self.devices {
@@ -160,6 +174,8 @@ pub enum Device {
     Outlet(usize),
     /// Its way to the shared disk.
     Gate,
+    /// Its slot on the SBD disk.
+    Sbd,
 }
 
 impl Device {
@@ -188,6 +204,7 @@ mod tests {
             (Devices::BmcThenOutlets, false, 6, 4),
             (Devices::BmcThenOutlets, true, 6, 4),
             (Devices::Outlets, false, 4, 2),
+            (Devices::Sbd, false, 2, 0),
             (Devices::BmcAndGate, true, 3, 2),
         ] {
             let fencing = Fencing {

@@ -45,6 +45,9 @@ const SOME_WITHOUT_DEVICE: Rate = Rate::percent(50);
 /// And seeds in which some machines have a fence device only.
 const SOME_WITHOUT_WATCHDOG: Rate = Rate::percent(50);
 
+/// Of the pairs that it suits, those that have SBD in place of BMCs.
+const SBD: Rate = Rate::percent(25);
+
 /// What can take a machine out of the cluster: without any of these the others rarely matter.
 const SERIOUS: [FaultKind; 8] = [
     FaultKind::PowerLoss,
@@ -218,7 +221,33 @@ impl Scenario {
             };
             scenario.steps.retain(|step| !lies(step));
         }
+        if scenario.suits_sbd() && origin.fork("sbd").chance(SBD) {
+            scenario.shape.devices.devices = Devices::Sbd;
+        }
         scenario
+    }
+
+    /// A pair with BMCs, in which nothing happens that SBD cannot do or that its rule assumes away (R9).
+    fn suits_sbd(&self) -> bool {
+        let is_excluded = |step: &Step| {
+            matches!(
+                step.fault,
+                Fault::Standstill(_)
+                    | Fault::Bmc {
+                        manner: BmcManner::LiesYes,
+                        ..
+                    }
+                    | Fault::Operate(
+                        Operation::SwitchOff(_)
+                            | Operation::SwitchOn(_)
+                            | Operation::Install(..)
+                            | Operation::HoldLevel(_)
+                    )
+            )
+        };
+        let shape = &self.shape;
+        (shape.machines(), shape.devices.devices, shape.level) == (2, Devices::Bmc, Level::CURRENT)
+            && !self.steps.iter().any(is_excluded)
     }
 }
 

@@ -225,6 +225,7 @@ impl World<'_> {
         self.carry_out(host, life, effects);
         self.step(host, Event::Inventory(runs));
         self.step(host, Event::Listens(self.founder(host).addresses));
+        self.reports_sbd(host, life);
     }
 
     fn panicked(&mut self, host: Host, panic: &(dyn std::any::Any + Send)) {

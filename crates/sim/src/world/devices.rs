@@ -9,10 +9,10 @@ use super::quiet::REACTION;
 use super::{Happening, World};
 use crate::rng::Rate;
 use crate::scenario::{BmcManner, Device, Devices, Fault};
-use crate::time::{MS, Time};
+use crate::time::{MS, SECOND, Time};
 use crate::truth::{Fact, Gate, Host, PowerCause};
 
-fn says(takes: Time, code: i32) -> Course {
+pub(super) fn says(takes: Time, code: i32) -> Course {
     Course {
         takes,
         outcome: Outcome::Exited(code),
@@ -36,7 +36,8 @@ impl World<'_> {
             Device::Bmc if rack.is_dark() => Some(BmcManner::Silent),
             // What switches the outlets is fed as they are.
             Device::Outlet(side) if rack.dead_feeds[side] => Some(BmcManner::Silent),
-            Device::Bmc => rack.bmc.first().copied(),
+            // With SBD, the troubles of a BMC are those of the disk.
+            Device::Bmc | Device::Sbd => rack.bmc.first().copied(),
             // Where there is no BMC, its troubles are those of one of the outlets.
             Device::Outlet(1) if self.scenario.shape.devices.devices == Devices::Outlets => {
                 rack.bmc.first().copied()
@@ -56,7 +57,10 @@ impl World<'_> {
         if matches!(call.action.as_str(), "start" | "stop" | "meta-data") {
             return says(takes, 0);
         }
-        let device = Device::named(&call.resource);
+        let device = match call.agent.as_str() {
+            "fence_sbd" => Device::Sbd,
+            _ => Device::named(&call.resource),
+        };
         let Some(target) = self.target_of(call) else {
             // A device of several machines is asked about itself.
             let is_dead =
@@ -98,6 +102,14 @@ impl World<'_> {
             takes += self.agent_chance.between(2_000, 20_000) * MS;
         }
         match call.action.as_str() {
+            "off" | "reboot" if device == Device::Sbd => {
+                let fails = manner == Some(BmcManner::LiesNo);
+                self.writes_sbd_message(target, takes, fails)
+            }
+            "on" | "power-status" if device == Device::Sbd => Course {
+                outcome: Outcome::NotRun,
+                ..says(takes, 0)
+            },
             "off" | "reboot" | "on" => self.switches(target, device, &call.action, takes),
             "power-status" => self.reads_power(target, device, takes),
             _ => says(takes, 0),
@@ -201,7 +213,7 @@ impl World<'_> {
         }
         let machine = &self.truth.machines[target.0];
         let is_on = match device {
-            Device::Bmc => machine.powered,
+            Device::Bmc | Device::Sbd => machine.powered,
             Device::Outlet(side) => !self.racks[target.0].outlets_off[side],
             // That a machine is kept from the disk does not say that it is off.
             Device::Gate if machine.gate != Gate::Open => {
@@ -217,6 +229,10 @@ impl World<'_> {
 
     /// A device does what it was asked for.
     pub(crate) fn device_acts(&mut self, target: Host, device: Device, on: bool, asked_at: Time) {
+        // The daemon of SBD clears its slot when the machine boots.
+        if device == Device::Sbd && !self.truth.machines[target.0].booted {
+            return;
+        }
         if !on && device != Device::Gate {
             self.fact(&Fact::DeviceActs { target, asked_at });
         }
@@ -227,6 +243,12 @@ impl World<'_> {
                 }
             }
             Device::Bmc => self.power_off(target, PowerCause::Fenced),
+            Device::Sbd => {
+                self.situation("SBD reset a machine");
+                self.power_off(target, PowerCause::Fenced);
+                let back = Happening::PowerBack { host: target };
+                self.queue.push(self.now() + SECOND, back);
+            }
             Device::Outlet(side) => {
                 let was_dark = self.racks[target.0].is_dark();
                 self.racks[target.0].outlets_off[side] = !on;

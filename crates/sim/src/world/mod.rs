@@ -10,6 +10,7 @@ mod operations;
 mod operator;
 mod power;
 mod quiet;
+mod sbd;
 mod shown;
 mod slow;
 mod versions;
@@ -84,6 +85,8 @@ pub(crate) enum Happening {
     Dialled { host: Host, powers: u64, left: u32 },
     /// The power comes back by itself.
     PowerBack { host: Host },
+    /// A daemon publishes its SBD disk.
+    ReportsSbd { host: Host, life: u64 },
     /// A machine under load has no time for its daemon.
     Stalls { host: Host },
     /// It has some again.
@@ -332,6 +335,7 @@ impl<'m> World<'m> {
             Happening::Crashes { host, step } => self.crashes(host, step),
             Happening::Reboots { host, powers } => self.reboots(host, powers),
             Happening::PowerBack { host } => self.power_on(host),
+            Happening::ReportsSbd { host, life } => self.reports_sbd(host, life),
             Happening::Stalls { host } => self.stalls(host),
             Happening::RunsAgain { host } => self.runs_again(host),
             Happening::Arms(number) => self.armed.push(number),

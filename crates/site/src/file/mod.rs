@@ -8,7 +8,7 @@ mod validate;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-use quorate_model::lint::Member;
+use quorate_model::lint::{Member, WatchdogUse};
 use serde::Deserialize;
 
 use crate::distribution::{self, Distribution};
@@ -40,7 +40,10 @@ pub struct Site {
     pub secrets: Option<String>,
     /// A file with more cluster configuration, relative to the site file.
     pub configuration: Option<String>,
-    /// The watchdog device of each server of a site with shared disks.
+    /// The servers of a site without services run SBD with the settings that they have.
+    #[serde(default)]
+    pub(crate) sbd: bool,
+    /// The watchdog device of each server.
     pub(crate) watchdog: Option<String>,
     /// Whether others may rely on it, in place of the hosts' own judgment.
     pub(crate) watchdog_counts: Option<bool>,
@@ -183,6 +186,15 @@ impl Site {
             is_witness: host.role.is_witness(),
         };
         self.hosts.iter().map(member).collect()
+    }
+
+    /// What `up` does with the watchdogs of a cluster that it adopts.
+    pub fn watchdog_use(&self) -> WatchdogUse {
+        match (self.sbd, &self.watchdog) {
+            (true, _) => WatchdogUse::Sbd,
+            (false, Some(_)) => WatchdogUse::Own,
+            (false, None) => WatchdogUse::None,
+        }
     }
 
     pub(crate) fn kind(&self) -> Kind<'_> {

@@ -124,10 +124,16 @@ impl Site {
         let kind = self.kind();
         source.require(
             self.watchdog.is_none() && self.watchdog_counts.is_none()
-                || matches!(kind, Kind::SharedDisk(_)),
+                || !matches!(kind, Kind::ControlPlane),
             &["watchdog"],
-            "`up` sets the watchdog only in a site with [storage]",
+            "`up` does not set the watchdog of controllers",
             "set it in /etc/quorate/node.toml on each host",
+        )?;
+        source.require(
+            !self.sbd || matches!(kind, Kind::Cluster),
+            &["sbd"],
+            "`sbd = true` is for an imported site",
+            "with shared disks, set sbd = \"WWID\" in [storage]",
         )?;
         source.require(
             self.galera == galera::Settings::default() || matches!(kind, Kind::ControlPlane),

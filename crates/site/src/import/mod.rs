@@ -2,6 +2,9 @@
 
 mod corosync;
 mod members;
+mod sbd;
+
+pub use sbd::FILES as SBD_FILES;
 
 use quorate_model::cib::Configuration;
 use quorate_model::crm;
@@ -108,7 +111,14 @@ pub(crate) fn member_names(corosync: &str, configuration: &Configuration) -> Res
 }
 
 /// Converts the text of the Corosync file `name`, and Pacemaker's configuration as crm text. That will be in the file `configuration`.
-pub fn site(name: &str, text: &str, pacemaker: &str, configuration: &str) -> Result<Imported> {
+/// `sbd` has the settings of the `sbd` daemon, if they are known.
+pub fn site(
+    name: &str,
+    text: &str,
+    pacemaker: &str,
+    sbd: &str,
+    configuration: &str,
+) -> Result<Imported> {
     let settings = corosync::parse(name, text)?;
     let document = crm::parse(pacemaker).0;
     let members::Members { hosts, retired } =
@@ -140,6 +150,8 @@ pub fn site(name: &str, text: &str, pacemaker: &str, configuration: &str) -> Res
         return Err(Problem::input("neither file names a node", help));
     }
     let witness = find("quorum.device.net.host").map(|setting| &setting.value);
+    let mut kept = document.configuration().clone();
+    let sbd = sbd::carry_over(&mut kept, sbd, hosts.len() + usize::from(witness.is_some()));
     let site = template!(Toml, "site.toml", {
         "name": find("totem.cluster_name").map_or("cluster", |s| &s.value),
         "configuration": configuration,
@@ -147,9 +159,11 @@ pub fn site(name: &str, text: &str, pacemaker: &str, configuration: &str) -> Res
         "networks": networks,
         "servers": Vec::from_iter(&hosts),
         "witness": witness,
+        "has_sbd": sbd.has_disk,
+        "watchdog": sbd.watchdog,
     });
     let mut omissions = omissions(&settings);
-    let mut kept = document.configuration().clone();
+    omissions.extend(sbd.omissions);
     for node in &retired {
         members::forget(&mut kept, node);
         omissions.push(Omission {
@@ -160,7 +174,7 @@ pub fn site(name: &str, text: &str, pacemaker: &str, configuration: &str) -> Res
     let is_pair = hosts.len() == 2 && witness.is_none();
     Ok(Imported {
         site,
-        configuration: match retired.is_empty() {
+        configuration: match kept == *document.configuration() {
             true => pacemaker.to_owned(),
             false => document
                 .rewritten(&kept)
@@ -220,7 +234,7 @@ mod tests {
         let nodes = nodes
             .iter()
             .fold(String::new(), |all, node| all + "node " + node + "\n");
-        let imported = site("corosync.conf", text, &nodes, "cluster.crm").unwrap();
+        let imported = site("corosync.conf", text, &nodes, "", "cluster.crm").unwrap();
         let omitted = imported.omissions.into_iter().flat_map(|o| o.settings);
         (
             Site::parse("site.toml", &imported.site).unwrap(),
@@ -302,7 +316,7 @@ mod tests {
             ["ring0_addr: 10.0.0.1", "name: b"],
             ["ring0_addr: a-ring0", "name: b"],
         ] {
-            site("c", &listing(listed), "node a\nnode b\n", "cluster.crm").unwrap_err();
+            site("c", &listing(listed), "node a\nnode b\n", "", "cluster.crm").unwrap_err();
         }
     }
 
@@ -313,7 +327,14 @@ mod tests {
             "{kept}node old\nlocation plain app -inf: old\nlocation ruled app rule 1: #uname eq old\n\
              location both app rule -inf: #uname ne a and #uname ne old\n"
         );
-        let imported = site("c", &listing(["name: a", "name: b"]), &text, "cluster.crm").unwrap();
+        let imported = site(
+            "c",
+            &listing(["name: a", "name: b"]),
+            &text,
+            "",
+            "cluster.crm",
+        )
+        .unwrap();
         let wanted = format!("{kept}location both app rule -inf: #uname ne a\n");
         let [got, wanted] = [&imported.configuration, &wanted].map(|it| crm::parse(it).0);
         assert!(
@@ -331,7 +352,7 @@ mod tests {
             "totem {\n token: soon\n}",
             "totem { token: 1 }\n}",
         ] {
-            let problem = site("c", text, "node a", "cluster.crm").unwrap_err();
+            let problem = site("c", text, "node a", "", "cluster.crm").unwrap_err();
             assert!(problem.message.starts_with("c:2:"), "{problem:?}");
         }
     }

@@ -19,6 +19,7 @@ pub mod security;
 pub mod shared_disk;
 #[cfg(test)]
 pub mod tests;
+mod watchdog;
 
 pub use endpoint::{Audience, Balancing, Endpoint, Reach};
 
@@ -50,6 +51,9 @@ pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
         services.push(Box::new(backup::Destination(settings)));
     }
     match site.kind() {
+        Kind::Cluster if site.sbd || site.watchdog.is_some() => {
+            services.push(Box::new(watchdog::Watchdog));
+        }
         Kind::Cluster => {}
         Kind::SharedDisk(storage) => services.push(Box::new(shared_disk::SharedDisk(storage))),
         Kind::ControlPlane => {

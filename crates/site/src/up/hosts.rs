@@ -329,6 +329,26 @@ pub fn autostart(run: &Run<'_>, host: &str) -> Result<()> {
     if units.is_empty() {
         return Ok(());
     }
+    // The site writes some units itself.
+    let files = Vec::from_iter(
+        services
+            .iter()
+            .flat_map(|it| it.files(site, run.secrets, host)),
+    );
+    let is_packaged = |unit: &&String| {
+        let path = format!("/etc/systemd/system/{unit}.service");
+        files.iter().all(|file| file.path != path)
+    };
+    let (names, packaged) = (
+        units.join("|"),
+        Vec::from_iter(units.iter().filter(is_packaged)),
+    );
+    run.ensure_that(
+        &Step::new(host, "unit dependencies"),
+        &sh!(override_wants, "check", names, packaged),
+        "keep systemd from starting the cluster's services",
+        &sh!(override_wants, "write", names, packaged),
+    )?;
     let find = || -> Result<[Vec<String>; 2]> {
         let output = run.sh(host, &sh!(units_outside_the_cluster, units))?;
         let with = |state| {

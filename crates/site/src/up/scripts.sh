@@ -75,6 +75,23 @@ units_outside_the_cluster() {
     done
 }
 
+# override_wants check|write PATTERN UNIT...: a packaged unit that wants one of the cluster's units, which PATTERN matches, would start it behind the cluster's back. A drop-in cannot
+# remove a dependency, so such a unit gets a copy without it. A copy that the operator has made is left alone.
+override_wants() {
+    local mode="$1" head="# Copied from the package by quorate up, without its Wants= for the cluster's services." names="mysql|mysqld|$2" unit packaged copy text
+    shift 2
+    for unit; do
+        packaged=/usr/lib/systemd/system/$unit.service copy=/etc/systemd/system/$unit.service
+        grep -qsE "^Wants=(.* )?($names)\.service" "$packaged" || continue
+        if [ -e "$copy" ] && [ "$(head -n 1 "$copy")" != "$head" ]; then continue; fi
+        text=$(echo "$head"; sed -E "/^Wants=/{:again; s/([= ])($names)\.service ?/\1/; t again}" "$packaged")
+        [ "$(cat "$copy" 2>/dev/null)" != "$text" ] || continue
+        [ "$mode" = write ] || return 1
+        printf '%s\n' "$text" >"$copy"
+    done
+    [ "$mode" = check ] || systemctl daemon-reload
+}
+
 # link_program PROGRAM DIRECTORY: makes the directory anew, and prints a word if the host has the program to link there.
 link_program() {
     rm -rf "$2"

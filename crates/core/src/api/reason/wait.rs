@@ -65,5 +65,5 @@ reasons! {
         "add a fence device for {node}, or add {node} to `pcmk_host_list` or `pcmk_host_map` of a device that controls it \
          (`quorate edit`); then run `quorate fence check {node}`";
     NoPowerReading = "no-power-reading", "no fence device can confirm that it is powered off. If it fails, the other node has no quorum",
-        "add a device that reads the power state (such as fence_ipmilan), or a third voter: `quorate join --witness`";
+        "add a device that reads the power state (such as fence_ipmilan), SBD on a shared disk, or a third voter: `quorate join --witness`";
 }

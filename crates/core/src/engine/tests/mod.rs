@@ -7,6 +7,7 @@ mod majority;
 mod members;
 pub(crate) mod model;
 mod pair;
+mod sbd_model;
 mod snapshots;
 mod survivor;
 

@@ -56,6 +56,7 @@ impl Controller {
             let was_lost = status.is_some_and(|status| status.presence == Presence::Lost);
             if was_lost && !self.open_incidents.contains_key(node) {
                 self.doubted.taken_back.insert(node.clone());
+                self.doubted.inherited.remove(node);
             }
             out.propose(
                 Purpose::Record,
@@ -199,6 +200,9 @@ impl Controller {
                 }
             }
             Presence::Lost => {
+                if !self.open_incidents.contains_key(name) {
+                    self.doubted.inherited.insert(name.clone());
+                }
                 let loss = self.lost_at.entry(name.clone()).or_insert(Loss {
                     since: now,
                     stop_ms: 0,

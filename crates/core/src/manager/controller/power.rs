@@ -36,6 +36,8 @@ pub(super) struct Doubted {
     done: BTreeMap<NodeName, (Boot, BTreeSet<String>)>,
     /// Nodes that an earlier leader had lost, and that this one has taken back.
     pub(super) taken_back: BTreeSet<NodeName>,
+    /// Nodes that an earlier leader had lost, and that are still lost. Its `off` may act after this leader has powered them on.
+    pub(super) inherited: BTreeSet<NodeName>,
 }
 
 impl Controller {
@@ -71,6 +73,9 @@ impl Controller {
                 .devices
                 .retain(|device| done.insert(device.id.clone()));
             if !doubt.devices.is_empty() && !seeded::has(Bug::LeftOff) {
+                if self.doubted.inherited.remove(&doubt.target) {
+                    doubt.unsettled_ms = devices::timeout_ms(state);
+                }
                 all.push(doubt);
             }
         }
@@ -118,6 +123,7 @@ fn rebooted(world: &World<'_>, record: &FenceRecord) -> Option<Doubt> {
         // A late record does not apply to a later boot, which an operator may have ended to work on the machine.
         && (is_back || state.boot(target) == record.boot);
     let mut devices = is_to_be_on.then(|| devices::rebooting(state, &record.devices))?;
+    devices.retain(|device| !device.is_stopped);
     let is_in_doubt = match state.node(target)?.presence {
         // A lone voter is about to fence this node again (R6).
         Presence::Fenced if !is_back => !doubts(world, target),

@@ -125,6 +125,7 @@ fn only_a_device_that_failed_is_given_time() {
     let (name, booting) = (NodeName::from("n1"), NodeName::from("n2"));
     let state = ClusterState::default();
     let finished = Finished {
+        has_ended_boot: false,
         record: FenceRecord {
             target: booting.clone(),
             boot: Boot(7),

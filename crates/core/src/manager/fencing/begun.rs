@@ -367,8 +367,10 @@ impl FencingCoordinator {
                 continue;
             }
             left.next = now.mono.plus(AGAIN_MS);
-            let devices = devices::rebooting(state, &begun.devices);
+            let mut devices = devices::rebooting(state, &begun.devices);
             let is_there = context.is_there(target);
+            // Without that machine, there may be no quorum with which to start a stopped device again.
+            devices.retain(|device| !(is_there && device.is_stopped));
             let is_wanted = match is_there {
                 true => devices.len() > 1,
                 // What went on since a later boot nobody here knows.

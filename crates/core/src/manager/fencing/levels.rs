@@ -52,7 +52,10 @@ fn ending(state: &ClusterState, target: &NodeName) -> Vec<Vec<Device>> {
         for level in &mut levels {
             level.sort_by_key(|device| device.unfences);
         }
-        levels.sort_by_key(|level| !level.iter().any(Device::switches_power));
+        levels.sort_by_key(|level| {
+            let switches = level.iter().any(Device::switches_power);
+            (!switches, !devices::can_prove(level))
+        });
     }
     levels
 }
@@ -77,7 +80,8 @@ fn next_to_reread(job: &Job) -> Option<usize> {
         .collect();
     let (_, earlier) = switches.split_last()?;
     let from = job.reread.map_or(0, |place| place + 1);
-    let next = earlier.iter().copied().find(|place| *place >= from);
+    let is_next = |place: &usize| *place >= from && !members[*place].is_success_proof();
+    let next = earlier.iter().copied().find(is_next);
     next.filter(|_| !seeded::has(Bug::OutletsNotReread))
 }
 

@@ -217,10 +217,13 @@ impl FencingCoordinator {
                 // No answer will come, and the next runner may do better.
                 outlet.called(Outcome::Lost, true, now);
             }
-            // A machine that is being fenced again is not powered on in between. That fencing restores the power when it ends.
-            let is_fenced = jobs.get(target).is_some_and(|job| job.request.action != FenceAction::On);
-            if is_fenced || was_to_stay_off(state, target) {
+            if was_to_stay_off(state, target) {
                 return false;
+            }
+            // A machine that is being fenced again is not powered on in between. The doubt stays, because that fencing may never reach this outlet.
+            if jobs.get(target).is_some_and(|job| job.request.action != FenceAction::On) {
+                (outlet.next, outlet.due, outlet.tries) = (Next::Read, now.plus(PAUSE_MS), 0);
+                return true;
             }
             // A device that an operator has stopped since ends what it has begun, but need not for a machine that has come back.
             if outlet.has_answered && devices::is_out_of_service(state, id) {

@@ -3,7 +3,7 @@
 use super::{Context, Finished, Job};
 use crate::api::admin::FenceAction;
 use crate::api::event::{AgentResult, Outcome};
-use crate::api::evidence::FenceOutcome;
+use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::api::reason::DeviceRefusal;
 use crate::state::FenceRecord;
 use crate::state::devices::Device;
@@ -53,6 +53,20 @@ fn used<'j>(job: &'j Job, outcome: &FenceOutcome) -> Vec<&'j Device> {
     used
 }
 
+/// Whether each power device of the level that has succeeded has read the power as off, or needs no reading.
+fn has_ended_boot(job: &Job, outcome: &FenceOutcome) -> bool {
+    let is_proof = |device: &Device| device.is_success_proof() || job.told.contains(&device.id);
+    match outcome {
+        FenceOutcome::Confirmed(Evidence::PowerOff) => true,
+        FenceOutcome::Confirmed(_) if job.request.action != FenceAction::On => {
+            let level = job.levels[job.level].iter();
+            let mut switches = level.filter(|it| it.switches_power()).peekable();
+            switches.peek().is_some() && switches.all(is_proof)
+        }
+        _ => false,
+    }
+}
+
 pub(super) fn finish(job: &Job, outcome: FenceOutcome, context: &Context<'_>) -> Finished {
     let mut devices = Vec::new();
     for device in used(job, &outcome) {
@@ -66,6 +80,7 @@ pub(super) fn finish(job: &Job, outcome: FenceOutcome, context: &Context<'_>) ->
         FenceAction::On => "on",
     };
     Finished {
+        has_ended_boot: has_ended_boot(job, &outcome),
         record: FenceRecord {
             target: job.request.target.clone(),
             boot: job.request.boot,

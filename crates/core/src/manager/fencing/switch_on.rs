@@ -35,13 +35,14 @@ impl FencingCoordinator {
         let now = context.now.mono;
         let device = job.device().clone();
         match (job.phase, result.outcome) {
-            (Phase::Acting, Outcome::Exited(0)) => {
+            (Phase::Acting, Outcome::Exited(0)) if !device.is_success_proof() => {
                 job.phase = Phase::Reading { since: now };
                 self.run(job, "power-status", context);
                 return None;
             }
             // "Not run": it has no power state to read.
-            (Phase::Reading { .. }, Outcome::Exited(0) | Outcome::NotRun) => {
+            (Phase::Acting, Outcome::Exited(0))
+            | (Phase::Reading { .. }, Outcome::Exited(0) | Outcome::NotRun) => {
                 job.says_off.remove(&device.id);
                 job.used.push(device);
                 return self.next_to_switch_on(job, context);

@@ -349,9 +349,15 @@ fn verdict_of(devices: &str) -> String {
 
 /// The same where one of them cannot be reached.
 fn fenced_for_quorum(devices: &str, dead: &str) -> (Cluster, String) {
+    fenced_for_quorum_with(devices, |cluster| {
+        cluster.dead_bmcs.insert(dead.to_owned());
+    })
+}
+
+fn fenced_for_quorum_with(devices: &str, prepare: impl Fn(&mut Cluster)) -> (Cluster, String) {
     let text = format!("primitive db ocf:heartbeat:mysql\n{devices}");
     let mut cluster = Cluster::new(&["n1", "n2"], &text);
-    cluster.dead_bmcs.insert(dead.to_owned());
+    prepare(&mut cluster);
     cluster.run(1_000);
     let since = Millis(cluster.now);
     cluster.inject("n1", contact("n2", ContactState::Lost { since }));
@@ -392,6 +398,35 @@ fn a_node_that_was_cut_off_from_its_storage_is_not_off() {
         assert_eq!(verdict, "false");
         assert!(cluster.count("ipmi off n1") > 0);
         assert_eq!(cluster.count("san off n1"), 0, "{levels}");
+    }
+}
+
+#[test]
+fn success_replaces_a_vote_only_where_it_is_a_proof() {
+    let verdict = |devices: &str, dead: &str, unreadable: &str| {
+        let (cluster, verdict) = fenced_for_quorum_with(devices, |cluster| {
+            cluster.dead_bmcs.insert(dead.to_owned());
+            let status = format!("{unreadable} power-status n1");
+            cluster.scripted.insert(status, [CANNOT_RUN; 99].into());
+        });
+        (verdict == "true", cluster)
+    };
+    let cloud = "primitive cloud stonith:external/ec2 params pcmk_host_list=n2";
+    let trusted = format!("{cloud} pcmk_trust_success=true\n");
+    assert!(!verdict(cloud, "", "cloud").0);
+    assert!(verdict(&trusted, "", "cloud").0);
+    assert!(!verdict(&trusted, "cloud", "cloud").0);
+
+    // A device that cannot restore quorum does not keep one that can from its turn.
+    let ipmi = "primitive ipmi stonith:external/ipmi params hostname=n2\n";
+    assert!(verdict(&format!("{cloud}\n{ipmi}"), "", "cloud").0);
+
+    let dump =
+        format!("primitive dump stonith:fence_kdump\n{ipmi}fencing_topology n2: dump ipmi\n");
+    for (dead, switched) in [("", 0), ("dump", 1)] {
+        let (is_proven, cluster) = verdict(&dump, dead, "dump");
+        let calls = ["dump off n1", "dump on n1", "ipmi off n1"].map(|it| cluster.count(it));
+        assert_eq!((is_proven, calls), (true, [1, 0, switched]));
     }
 }
 

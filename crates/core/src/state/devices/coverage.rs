@@ -1,5 +1,7 @@
 //! Servers whose loss the cluster could not recover from, because nothing can fence them.
 
+use quorate_model::fence_agents::KDUMP_AGENT;
+
 use super::{Device, of, topology};
 use crate::api::reason::Wait;
 use crate::base::ids::NodeName;
@@ -55,7 +57,15 @@ fn gap_among(devices: &[Device], state: &ClusterState, server: &NodeName) -> Opt
     let is_of_pair = lasting.count() == 2 && state.is_voter(server);
     let status = state.node(server);
     let has_watchdog = status.is_some_and(|status| status.watchdog_ms.is_some());
+    let acts = |level: &Vec<Device>| level.iter().all(|device| device.agent != KDUMP_AGENT);
     match topology::levels(devices, state, server) {
+        Ok(levels) if !levels.iter().any(acts) => Some(
+            Wait::NotFenceable {
+                node: server.clone(),
+                why: format!("{KDUMP_AGENT} confirms only a kernel crash"),
+            }
+            .into(),
+        ),
         Err(_) if has_watchdog && !is_of_pair => None,
         Err(why) => Some(
             Wait::NotFenceable {
@@ -64,16 +74,18 @@ fn gap_among(devices: &[Device], state: &ClusterState, server: &NodeName) -> Opt
             }
             .into(),
         ),
-        Ok(levels) if is_of_pair && !levels.iter().any(|level| confirms_power_off(level)) => {
+        Ok(levels) if is_of_pair && !levels.iter().any(|level| acts(level) && can_prove(level)) => {
             Some(Wait::NoPowerReading.into())
         }
         Ok(_) => None,
     }
 }
 
-/// Rule R4: every power device of the level reads the power state back, and there is one.
-fn confirms_power_off(level: &[Device]) -> bool {
+/// Rule R4: every power device of the level can prove that the target's boot has ended, and there is one.
+#[must_use]
+pub fn can_prove(level: &[Device]) -> bool {
     let switches = level.iter().filter(|device| device.switches_power());
     let mut switches = switches.peekable();
-    switches.peek().is_some() && switches.all(|device| device.traits.reads_power)
+    switches.peek().is_some()
+        && switches.all(|device| device.traits.reads_power || device.is_success_proof())
 }

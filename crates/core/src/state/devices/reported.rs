@@ -10,7 +10,7 @@ use quorate_model::fence_agents::{Traits, names};
 
 use super::Device;
 use crate::base::level::Level;
-use crate::state::ClusterState;
+use crate::state::{ClusterState, Presence};
 
 const PREFIX: &str = "#fence-";
 
@@ -73,6 +73,28 @@ impl<'s> Reports<'s> {
             all.0.remove(SBD_DISKS);
         }
         all
+    }
+
+    /// A node's report ends with its boot, but the only voter must fence that node again after each boot of its own (rule R6). The node is
+    /// taken to watch the voter's disks: Quorate's unit requires SBD's, and `sbd` fails for a node that has never watched them.
+    pub(super) fn with_absent_nodes(mut self, state: &'s ClusterState) -> Self {
+        let mut voters = state.voters();
+        let (Some(reports), Some((voter, _)), None) =
+            (self.0.get_mut(SBD_DISKS), voters.next(), voters.next())
+        else {
+            return self;
+        };
+        let disks = reports
+            .iter()
+            .find(|it| it.node == voter.0)
+            .map(|it| it.value);
+        for (name, node) in &state.nodes {
+            if node.ended_at > node.booted_at && node.presence != Presence::Online {
+                let node = &name.0;
+                reports.extend(disks.map(|value| Report { node, value }));
+            }
+        }
+        self
     }
 
     /// The traits of an agent. If nodes disagree, the report that rules out more wins: fabric over power.

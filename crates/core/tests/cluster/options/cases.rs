@@ -241,6 +241,14 @@ pub fn devices() -> Vec<Case> {
                 "primitive st stonith:fence_apc params pcmk_host_map=n2:7 @",
             )
         },
+        Case {
+            has_devices: false,
+            ..case(
+                "pcmk_trust_success=true",
+                N2_LOST,
+                "primitive st stonith:fence_ovh params pcmk_host_list=n2 @",
+            )
+        },
         case("pcmk_delay_base=1s", N2_LOST, ""),
         case("pcmk_delay_max=3s", N2_LOST, ""),
         case("pcmk_reboot_action=off", N2_LOST, ""),

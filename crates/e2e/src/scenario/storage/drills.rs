@@ -76,6 +76,21 @@ impl StorageScenario<'_> {
                 })?;
                 std::thread::sleep(OBSERVATION);
             }
+            Fault::SbdPairSplit => {
+                wait_until("the passive server is reset", 500, || {
+                    Ok(self.has_ended(&round.other))
+                })?;
+                // It boots while it is still cut off, and must then wait.
+                round.other.wait_ready()?;
+                wait_until("the active server has quorum", 2000, || {
+                    let quorum = round
+                        .active
+                        .output(["quorate", "tool", "crm_node", "--quorum"])?;
+                    Ok(quorum.stdout.starts_with(b"1"))
+                })?;
+                std::thread::sleep(OBSERVATION);
+                round.require(!self.has_ended(&round.active), "both servers were reset");
+            }
             Fault::VolumeGrown => {
                 let has_grown = blocks(&round.active)? > self.before.blocks;
                 round.require(has_grown, "the file system did not grow");
@@ -203,7 +218,8 @@ impl StorageScenario<'_> {
             }
             _ => {}
         }
-        let is_spared = fault == Fault::BothRebooted || !self.has_ended(&round.other);
+        let is_spared = matches!(fault, Fault::BothRebooted | Fault::SbdPairSplit)
+            || !self.has_ended(&round.other);
         round.require(is_spared, "the other server was reset");
     }
 
@@ -213,14 +229,22 @@ impl StorageScenario<'_> {
         self.has_logged(&round.active, "set power 0 (bmc")
             || self.has_logged(&round.active, "set power 1 (bmc")
             || is_fenced_by_disk(fault)
-            || matches!(fault, Fault::HeartbeatsLost | Fault::FrozenDaemon)
+            || matches!(
+                fault,
+                Fault::HeartbeatsLost | Fault::FrozenDaemon | Fault::SbdPairIsolated
+            )
     }
 }
 
 fn is_fenced_by_disk(fault: Fault) -> bool {
     matches!(
         fault,
-        Fault::ReservationsAfterBmc | Fault::Reservations | Fault::Sbd | Fault::SbdAfterBmc
+        Fault::ReservationsAfterBmc
+            | Fault::Reservations
+            | Fault::Sbd
+            | Fault::SbdAfterBmc
+            | Fault::SbdPairSplit
+            | Fault::SbdPairPowerLoss
     )
 }
 

@@ -21,6 +21,7 @@ use self::site::Site;
 use crate::client::{Client, Pace};
 use crate::cluster::{Cluster, Quorate};
 use crate::driver::{Aim, Expectation, Expected, Progress, Round, Scenario, Step, fenced, figures};
+use crate::fault::Fault;
 use crate::fault::services::DATABASE;
 use crate::scenario::mysql::SERVERS;
 use crate::wait::{self, failure};
@@ -58,13 +59,14 @@ impl<'a> StorageScenario<'a> {
             .ok_or_else(|| failure("the lab has no virtual machines"))?;
         let site = Site::write(lab, program)?;
         site.build(say)?;
+        let stage = site.first_stage();
         let client = Client::at_pace(&lab.namespace_file(), site.target()?, Pace::EMULATED);
         let scenario = Self {
             lab,
             cluster: Quorate::attach(lab, &SERVERS, DETECTION_MS)?,
             site,
             client,
-            stage: Stage::Bmc,
+            stage,
             array,
             turns: Turns::default(),
             up_s: begun.elapsed().as_secs_f64(),
@@ -87,8 +89,10 @@ impl<'a> StorageScenario<'a> {
         }
     }
 
+    /// The witness, or else a server.
     fn witness(&self) -> &'a Host {
-        &self.lab.hosts()[2]
+        let hosts = self.lab.hosts();
+        &hosts[hosts.len() - 1]
     }
 
     /// What the array has recorded until now.
@@ -175,7 +179,8 @@ impl Scenario for StorageScenario<'_> {
     }
 
     fn prepare(&mut self, step: Step, progress: Progress<'_>) -> Result<Aim, LabError> {
-        let row = plan::FAULTS.iter().find(|row| row.0 == step.fault);
+        let mut rows = plan::FAULTS.iter().chain(plan::PAIR_FAULTS);
+        let row = rows.find(|row| row.0 == step.fault);
         let &(fault, stage, place) = row.ok_or_else(|| step.refusal())?;
         self.enter(stage, progress)?;
         let (active, passive) = self.servers()?;
@@ -268,6 +273,9 @@ impl Scenario for StorageScenario<'_> {
 
     /// Disks and watchdogs also fence, and a reset by the peer is the fault itself.
     fn fenced(&self, round: &Round<'_>) -> Vec<String> {
+        if round.step.fault == Fault::SbdPairSplit {
+            return vec![round.other.name().to_owned()];
+        }
         let was_fenced = self.was_fenced(round);
         Vec::from_iter(was_fenced.then(|| round.active.name().to_owned()))
     }

@@ -63,12 +63,24 @@ pub(super) const FAULTS: &[(Fault, Stage, Expectation)] = &[
     (Fault::DrbdStaleReplica, Stage::Drbd, Returns),
 ];
 
-/// Two servers and a witness in virtual machines.
-pub(crate) struct StoragePlan;
+pub(super) const PAIR_FAULTS: &[(Fault, Stage, Expectation)] = &[
+    (Fault::SbdPairSplit, Stage::Sbd, Stays),
+    (Fault::SbdPairPowerLoss, Stage::Sbd, Moves),
+    (Fault::SbdPairIsolated, Stage::Sbd, Moves),
+];
+
+/// Two servers in virtual machines.
+pub(crate) struct StoragePlan {
+    /// Without one, SBD is their only fence device.
+    pub has_witness: bool,
+}
 
 impl Plan for StoragePlan {
     fn title(&self) -> &'static str {
-        "two servers and a witness in virtual machines"
+        match self.has_witness {
+            true => "two servers and a witness in virtual machines",
+            false => "two servers with SBD in virtual machines",
+        }
     }
 
     fn packages(&self) -> Vec<&'static str> {
@@ -81,13 +93,20 @@ impl Plan for StoragePlan {
     }
 
     fn lab(&self, name: &str, program: &Path) -> LabOptions {
-        let mut options = lab_options(name, &[SERVERS[0], SERVERS[1], WITNESS], program);
+        let mut hosts = SERVERS.to_vec();
+        hosts.extend(self.has_witness.then_some(WITNESS));
+        let mut options = lab_options(name, &hosts, program);
         options.is_vm = true;
         options
     }
 
     fn faults(&self) -> Vec<Fault> {
-        FAULTS.iter().map(|row| row.0).collect()
+        let rows = if self.has_witness {
+            FAULTS
+        } else {
+            PAIR_FAULTS
+        };
+        rows.iter().map(|row| row.0).collect()
     }
 
     fn set_up(

@@ -56,7 +56,8 @@ impl<'a> Site<'a> {
         workstation.write("bmc-password", BMC_PASSWORD)?;
         let mut blueprint =
             workstation.quorate(&["blueprint", "shared-disk-mysql", "--disks", DATA_DISK]);
-        blueprint.args(["--servers", &hosts[..2].join(","), "--witness", &hosts[2]]);
+        blueprint.args(["--servers", &hosts[..2].join(",")]);
+        blueprint.args(hosts.get(2).map(|witness| format!("--witness={witness}")));
         blueprint.args(["--vip", VIRTUAL_ADDRESS, "--heartbeat", &networks.join(",")]);
         run(blueprint.args([
             "--bmc-user",
@@ -71,11 +72,21 @@ impl<'a> Site<'a> {
         workstation.admit_clients()?;
         workstation.admit_plain_sql()?;
         let text = workstation.read("site.toml")?;
-        Ok(Self {
+        let site = Self {
             lab,
             workstation,
             text,
-        })
+        };
+        site.describe(site.first_stage())?;
+        Ok(site)
+    }
+
+    /// Two servers without a witness have only SBD.
+    pub fn first_stage(&self) -> Stage {
+        match self.lab.hosts().len() {
+            2 => Stage::Sbd,
+            _ => Stage::Bmc,
+        }
     }
 
     /// Builds everything from empty disks, after it has seen `up` refuse a disk that is not empty.
@@ -118,8 +129,8 @@ impl<'a> Site<'a> {
         }
     }
 
-    /// Changes the fencing.
-    pub fn change(&self, from: Stage, to: Stage) -> Result<(), LabError> {
+    /// Writes the site file with the fencing of a stage.
+    fn describe(&self, to: Stage) -> Result<(), LabError> {
         let mut text = self.text.clone();
         if !to.has_bmc() {
             let table = text.find("[fencing]").zip(text.find("[storage]"));
@@ -132,7 +143,12 @@ impl<'a> Site<'a> {
         if to.has_sbd() {
             text = text.replace("# sbd = \"WWID\"", &format!("sbd = \"{SBD_DISK}\""));
         }
-        self.workstation.write("site.toml", &text)?;
+        self.workstation.write("site.toml", &text)
+    }
+
+    /// Changes the fencing.
+    pub fn change(&self, from: Stage, to: Stage) -> Result<(), LabError> {
+        self.describe(to)?;
         if !to.has_sbd() || from.has_sbd() {
             return self.up(&[]);
         }

@@ -236,17 +236,23 @@ pub(super) fn run(
             Some(_) => Vec::new(),
             None => power::read(context, &state, target)?,
         };
-        // SBD has no power state. It is among the node's levels only while the node reports a daemon that obeys it.
+        // These have no power state. SBD is among the node's levels only while the node reports a daemon that obeys it.
         for device in devices::of(&state)
             .iter()
-            .filter(|it| it.agent == SBD_AGENT)
+            .filter(|it| it.is_success_proof())
         {
             if let Some(index) = readings.iter().position(|it| it.device == device.id) {
                 readings.remove(index);
-                context.note(&format!(
-                    "{}: {node} watches the SBD disks; only --reset tests that",
-                    device.id
-                ));
+                let (id, what) = (
+                    &device.id,
+                    match device.agent.as_str() {
+                        SBD_AGENT => {
+                            format!("{node} watches the SBD disks; only --reset tests that")
+                        }
+                        _ => "it cannot read the power state, so it was not tested".to_owned(),
+                    },
+                );
+                context.note(&format!("{id}: {what}"));
             }
         }
         let one = Checked {

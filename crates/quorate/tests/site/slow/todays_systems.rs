@@ -99,7 +99,8 @@ fn eventually(what: &str, host: &Host, mut holds: impl FnMut(&Value) -> bool) {
 }
 
 fn is_whole(status: &Value) -> bool {
-    status["problems"].as_array().is_some_and(Vec::is_empty)
+    let is_empty = |list: &Value| list.as_array().is_some_and(Vec::is_empty);
+    is_empty(&status["blocked"]) && is_empty(&status["galera"][0]["blocked"])
 }
 
 /// Whether a client writes to the database and reaches Keystone at the virtual address.
@@ -160,9 +161,7 @@ fn a_site_with_ipv6_dotted_names_and_redfish_fails_over_and_reports_what_is_out_
     let plugin = "quorate tool crm_resource -r galera -p additional_parameters --parameter-value=--plugin-wsrep-provider=ON";
     t1.shell(plugin).unwrap();
     eventually("the failing eviction is reported", t1, |status| {
-        status["problems"]
-            .to_string()
-            .contains("galera-cannot-evict")
+        status["galera"].to_string().contains("galera-cannot-evict")
     });
     drop(redfish.stdin.take());
     redfish.wait().unwrap();

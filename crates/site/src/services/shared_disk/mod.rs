@@ -5,11 +5,11 @@ mod server;
 mod settings;
 mod steps;
 mod volume;
-mod watchdog;
 
 pub use settings::Storage;
 
 use super::mariadb::{self, ERROR_LOG};
+use super::watchdog::{self, SBD_UNIT};
 use super::{Endpoint, Reach, Service, fencing, security};
 use crate::Result;
 use crate::distribution::Family;
@@ -26,7 +26,6 @@ const VOLUME_GROUP: &str = "db-lvm";
 pub const DATABASE: &str = "db-mysql";
 
 const MULTIPATH_UNIT: &str = "multipathd";
-const SBD_UNIT: &str = "quorate-sbd";
 
 /// LVM reads it after lvm.conf, which stays the operator's.
 const LVM_FILE: &str = "/etc/lvm/lvmlocal.conf";
@@ -146,7 +145,7 @@ impl Service for SharedDisk<'_> {
     }
 
     fn joined(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        watchdog::set_up(run, self.0, lead)
+        watchdog::set_up(run, self.0.sbd.is_some(), lead)
     }
 
     fn refresh(&self, run: &Run<'_>, _: &str) -> Result<()> {

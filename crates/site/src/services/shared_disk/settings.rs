@@ -112,10 +112,10 @@ impl Storage {
             "add a [fencing] table, `reservations`, `sbd` or `watchdog`",
         )?;
         source.require(
-            has_bmcs || site.hosts.len() > 2,
+            has_bmcs || self.sbd.is_some() || site.hosts.len() > 2,
             &["hosts"],
-            "one of two hosts continues alone only after it has read its peer's power as off, which reservations, SBD and watchdogs cannot do",
-            "add a [fencing] table, or a host with role = \"witness\"",
+            "one of two hosts continues alone only after it has powered its peer off or reset it, which reservations and watchdogs cannot do",
+            "add a [fencing] table, `sbd`, or a host with role = \"witness\"",
         )?;
         for (name, _) in site.services.iter().filter(|(_, service)| service.run) {
             source.require(

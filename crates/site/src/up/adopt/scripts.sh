@@ -67,3 +67,7 @@ has_pacemaker_joined() {
     systemctl -q is-active pacemaker && [ "$(crm_node --quorum)" = 1 ] && [ "$(crm_node --partition | wc -w)" -ge "$1" ] &&
         crmadmin --status "$(crm_node --name)" 2>&1 | grep -qE 'S_IDLE|S_NOT_DC'
 }
+
+stop_own_sbd() {
+    is_stopped_and_disabled quorate-sbd || systemctl -q disable --now quorate-sbd
+}

@@ -97,6 +97,10 @@ fn restore(
             &cmd!["systemctl", "-q", "disable", "--now", "quorate"],
         )
     })?;
+    if run.site.sbd {
+        // Pacemaker's own SBD needs the watchdog.
+        run.execute_on(&hosts, &sh!(stop_own_sbd))?;
+    }
     for unit in UNITS.iter().rev() {
         run.each(&hosts, |host| {
             let wanted = [("enabled", "enable"), ("active", "start")].into_iter();

@@ -32,3 +32,7 @@ set_watchdog() {
     fi
     systemctl reload-or-restart quorate
 }
+
+watchdog_can_pause() {
+    systemd-detect-virt -q --vm || grep -qs 'Software Watchdog' /sys/class/watchdog/watchdog0/identity
+}

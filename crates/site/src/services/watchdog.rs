@@ -1,19 +1,66 @@
 //! A server's watchdog, which either Quorate or SBD feeds: the device can be opened only once.
 
-use super::SBD_UNIT;
-use super::settings::Storage;
+use super::Service;
 use crate::Result;
+use crate::file::{Role, Site};
 use crate::host::{Script, cmd, sh};
+use crate::secrets::Secrets;
 use crate::services::mariadb;
+use crate::steps::files::File;
 use crate::steps::restart::Unit;
-use crate::steps::{Change, Run, Step, configuration, items, require};
+use crate::steps::{Change, Run, Step, configuration, insist, items, require};
 use crate::template::template;
 
 const SCRIPTS: &str = include_str!("watchdog.sh");
 
+pub const SBD_UNIT: &str = "quorate-sbd";
+
+/// The watchdogs of a site without services, such as an adopted one. SBD keeps the settings that the hosts have.
+pub struct Watchdog;
+
+impl Service for Watchdog {
+    fn name(&self) -> &str {
+        "watchdog"
+    }
+
+    fn is_on(&self, role: Role) -> bool {
+        !role.is_witness()
+    }
+
+    fn packages<'a>(&self, _: &'a Site, _: Role) -> Vec<&'a str> {
+        Vec::new()
+    }
+
+    fn files(&self, _: &Site, _: &Secrets, _: &str) -> Vec<File> {
+        Vec::new()
+    }
+
+    fn resources(&self, _: &Site, _: &Secrets) -> String {
+        String::new()
+    }
+
+    /// The cluster would find this out only after Pacemaker has been stopped.
+    fn inspect(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        let check = |host: &str| {
+            insist(
+                run.site.watchdog_counts.is_some() || !run.holds(host, &sh!(watchdog_can_pause))?,
+                format!(
+                    "{host} is a virtual machine or has a software watchdog, which stops when the machine is paused or hangs"
+                ),
+                "to rely on it anyway, add watchdog_counts = true to the site file",
+            )
+        };
+        run.each(&run.site.servers(), check).map(drop)
+    }
+
+    fn joined(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        set_up(run, run.site.sbd, lead)
+    }
+}
+
 /// One server after the other, because a change can require a drain.
-pub fn set_up(run: &Run<'_>, storage: &Storage, lead: &str) -> Result<()> {
-    let (site, has_sbd) = (run.site, storage.sbd.is_some());
+pub fn set_up(run: &Run<'_>, has_sbd: bool, lead: &str) -> Result<()> {
+    let site = run.site;
     let own = site.watchdog.as_ref().filter(|_| !has_sbd);
     let wanted = template!(Toml, "watchdog.toml", {"device": own, "counts": site.watchdog_counts});
     let outdated = Unit::systemd(SBD_UNIT).mark();
