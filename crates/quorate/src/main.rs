@@ -17,7 +17,7 @@ mod site_files;
 
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::{CommandFactory, FromArgMatches, Parser};
 use quorate_client::context::Context;
 use quorate_client::error::{EXIT_CODES, Error, ErrorCode, Exit, Result};
 use quorate_client::output;
@@ -66,7 +66,8 @@ fn run() -> ExitCode {
         return tool.run(&arguments[3..], run_verb);
     }
     cli::completion::answer_shell();
-    let cli = Cli::parse_from(arguments);
+    let matches = cli::verbs::grouped(Cli::command()).get_matches_from(arguments);
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let context = Context::from(cli.global);
     match cli.command.run(&context) {
         Ok(exit) => ExitCode::from(exit as u8),

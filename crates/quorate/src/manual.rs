@@ -54,7 +54,11 @@ fn the_command_reference_is_current() {
          [exit codes and JSON](exit-codes.md).\n",
     );
     let command = crate::Cli::command();
-    describe(&command, "quorate", &mut page);
+    describe(
+        &crate::cli::verbs::grouped(command.clone()),
+        "quorate",
+        &mut page,
+    );
     describe_subcommands(&command, "quorate", &mut page);
     assert_current("docs/reference/commands.md", &page);
 }

@@ -1,6 +1,7 @@
 //! What the README's commands call: `cargo xtask demo`, `cargo xtask test`, ...
 
 mod agent_tools;
+mod book;
 mod compare;
 mod conformance;
 mod fuzz;
@@ -45,6 +46,8 @@ enum Task {
     },
     /// Builds Debian packages, an RPM and a tarball.
     Package(package::Package),
+    /// Builds the manual as a web site, with mdBook.
+    Book,
     /// Whole clusters under deterministic simulation.
     Sim(sim::Sim),
     /// Decoders of what comes from outside against inputs that nobody thought of; takes a C++ compiler.
@@ -70,6 +73,7 @@ fn main() -> ExitCode {
         Task::Verify => verify::verify(),
         Task::Install { peer } => install(peer),
         Task::Package(package) => package.run(),
+        Task::Book => book::run(),
         Task::Sim(sim) => sim.run(),
         Task::Fuzz(fuzz) => fuzz.run(),
     }

@@ -3,3 +3,4 @@
 pub mod completion;
 pub mod global;
 pub mod ticker;
+pub mod verbs;

@@ -20,6 +20,9 @@ pub struct Args {
     release: bool,
 }
 
+/// `cargo xtask package` sets it.
+const COMMIT: Option<&str> = option_env!("QUORATE_COMMIT");
+
 /// Prints the version of this program, that of the daemon where one runs, and the level of the cluster.
 pub fn run(args: Args, context: &Context) -> Result {
     let seen = match args.hold.is_some() || args.release {
@@ -32,6 +35,9 @@ pub fn run(args: Args, context: &Context) -> Result {
         return Ok(Exit::Done);
     }
     println!("quorate {version}");
+    if let Some(commit) = COMMIT {
+        println!("built from commit {commit}");
+    }
     let Some((state, local)) = seen else {
         println!("the daemon is not reachable");
         return Ok(Exit::Done);
@@ -113,6 +119,7 @@ fn json(version: &str, seen: Option<&(ClusterState, LocalView)>) -> serde_json::
     });
     serde_json::json!({
         "version": version,
+        "commit": COMMIT,
         "daemon": seen.map(|(_, local)| &local.version),
         "level": seen.map(|(state, _)| state.level.0),
         "held_by": seen.map(|(state, _)| held_by(state)),

@@ -1,6 +1,7 @@
-//! `cargo xtask package`: Debian packages, an RPM and a tarball.
+//! `cargo xtask package`: Debian packages, an RPM and a tarball, with checksums.
 
 mod deb;
+mod licences;
 mod tree;
 
 use std::env::consts::ARCH;
@@ -8,6 +9,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
+
+pub use tree::copy;
 
 use crate::install;
 
@@ -90,14 +93,21 @@ impl Package {
             glibc,
             needs_libgcc,
         };
+        licences::write()?;
+        let mut checksums = Command::new("sha256sum");
         let kinds = [deb::main_package, deb::compat_package, tarball, rpm];
         for kind in kinds
             .into_iter()
             .take(if self.deb_only { 2 } else { kinds.len() })
         {
-            println!("{}", kind(&release)?.display());
+            let file = kind(&release)?;
+            println!("{}", file.display());
+            checksums.args(file.file_name());
         }
-        Ok(())
+        fs::write(
+            "target/SHA256SUMS",
+            output(checksums.current_dir("target"))? + "\n",
+        )
     }
 }
 
@@ -122,6 +132,16 @@ fn compile() -> io::Result<PathBuf> {
     build
         .env("PATH", format!("{}:{path}", tools.display()))
         .env("CARGO_PROFILE_RELEASE_DEBUG", "false");
+    // An unpacked source archive has no commit.
+    let describe = [
+        "describe",
+        "--always",
+        "--dirty",
+        "--exclude=*",
+        "--abbrev=12",
+    ];
+    let commit = output(Command::new("git").args(describe));
+    build.envs(commit.map(|it| ("QUORATE_COMMIT", it)));
     output(build.stderr(Stdio::inherit()))?;
     Ok(format!("target/{target}/release/quorate").into())
 }

@@ -59,6 +59,10 @@ pub fn lay_out(root: &Path, program: &Path, places: &Places) -> io::Result<()> {
             &root.join("usr/share/doc/quorate").join(path),
         )?;
     }
+    copy(
+        Path::new(super::licences::FILE),
+        &root.join("usr/share/doc/quorate/THIRD-PARTY-LICENSES"),
+    )?;
     let link = root.join("usr/share/doc/quorate/contrib");
     std::os::unix::fs::symlink("../../quorate/contrib", link)?;
     for (shell, path) in [
@@ -75,7 +79,7 @@ pub fn lay_out(root: &Path, program: &Path, places: &Places) -> io::Result<()> {
 }
 
 /// Copies a file or a directory tree.
-fn copy(from: &Path, to: &Path) -> io::Result<()> {
+pub fn copy(from: &Path, to: &Path) -> io::Result<()> {
     if from.ends_with("__pycache__") {
         return Ok(());
     }

@@ -3,6 +3,7 @@
 mod adoption;
 mod contrib;
 mod control_plane;
+mod examples;
 mod identity;
 mod todays_systems;
 

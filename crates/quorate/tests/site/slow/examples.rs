@@ -1,0 +1,170 @@
+//! Runs the `console` blocks of the guides on lab hosts. With `UPDATE_DOCS=1`, it records their output in the pages.
+//!
+//! A command begins with `HOST# `, with `admin$ ` for the operator's workstation, or with `lab$ ` for this machine. A block whose first line has
+//! `file=PATH` is written to every host. The pages of one test share a lab, so each must leave it as it was.
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use quorate_e2e::Workstation;
+use quorate_lab::{Lab, LabOptions};
+
+use super::control_plane::{NEEDED, blueprint};
+use super::{has, lab, lab_of};
+use crate::PROGRAM;
+
+/// Success, a configuration with errors, and a cluster that needs attention.
+const EXIT_CODES: [i32; 3] = [0, 3, 6];
+
+struct Recorder<'a> {
+    lab: &'a Lab,
+    workstation: Option<&'a Workstation>,
+}
+
+impl Recorder<'_> {
+    /// What runs a line, if it is a command.
+    fn command(&self, line: &str) -> Option<Command> {
+        let (prompt, text) = line.split_once(' ')?;
+        let script = format!("exec 2>&1; {text}");
+        let mut command = match prompt {
+            "lab$" => {
+                let mut shell = Command::new("sh");
+                shell.args([
+                    "-c",
+                    &format!("quorate() {{ {PROGRAM} \"$@\"; }}; {script}"),
+                ]);
+                shell.env("QUORATE_LAB", self.lab.name());
+                shell
+            }
+            "admin$" => {
+                let config = Workstation::SSH_CONFIG;
+                let own = format!(
+                    r#"quorate() {{ [ $1 != up ] || set -- "$@" --ssh-config {config}; {PROGRAM} "$@"; }}"#
+                );
+                self.workstation?
+                    .command(["sh", "-c", &format!("{own}; {script}")])
+            }
+            _ => {
+                let host = self.lab.host(prompt.strip_suffix('#')?).ok()?;
+                host.command(["sh", "-c", &format!("cd; {script}")])
+                    .unwrap()
+            }
+        };
+        command.stdin(Stdio::null());
+        Some(command)
+    }
+
+    /// Waits as a reader would: until every node is back and the cluster is idle.
+    fn settle(&self) {
+        let is_idle = "[ ! -e /etc/quorate/node.toml ] || { ! quorate --json status | grep -q '\"is_online\": *false' && quorate tool crm_resource --wait; }";
+        let deadline = Instant::now() + Duration::from_secs(300);
+        std::thread::sleep(Duration::from_secs(1));
+        while !self
+            .lab
+            .hosts()
+            .iter()
+            .all(|host| host.shell(is_idle).is_ok())
+        {
+            assert!(Instant::now() < deadline, "the cluster does not settle");
+            std::thread::sleep(Duration::from_secs(1));
+        }
+    }
+
+    /// The body of a block with fresh output.
+    fn replay(&self, body: &str) -> String {
+        let mut fresh = String::new();
+        for line in body.lines() {
+            let Some(mut command) = self.command(line) else {
+                continue;
+            };
+            let output = command.output().unwrap();
+            let text = String::from_utf8_lossy(&output.stdout).replace(PROGRAM, "quorate");
+            eprintln!("{line}\n{text}");
+            assert!(
+                output
+                    .status
+                    .code()
+                    .is_some_and(|it| EXIT_CODES.contains(&it))
+            );
+            fresh.extend(
+                [line]
+                    .into_iter()
+                    .chain(text.lines())
+                    .flat_map(|it| [it.trim_end(), "\n"]),
+            );
+            self.settle();
+        }
+        assert!(!fresh.is_empty(), "no command in {body}");
+        fresh
+    }
+
+    fn record(&self, page: &str) {
+        let path =
+            Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../docs/guides/{page}.md"));
+        let text = std::fs::read_to_string(&path).unwrap();
+        let mut parts = Vec::from_iter(text.split("```").map(str::to_owned));
+        for block in parts.iter_mut().skip(1).step_by(2) {
+            let (kind, body) = block.split_once('\n').unwrap();
+            if let Some((_, file)) = kind.split_once("file=") {
+                (self.lab.hosts().iter()).for_each(|host| host.write(file, body).unwrap());
+            } else if kind == "console" {
+                *block = format!("console\n{}", self.replay(body));
+            }
+        }
+        if std::env::var_os("UPDATE_DOCS").is_some() {
+            std::fs::write(path, parts.join("```")).unwrap();
+        }
+    }
+}
+
+#[test]
+fn the_examples_for_a_cluster_work() {
+    let mut options = LabOptions::new("test-examples", &["alpha", "beta", "gamma"]);
+    options.install = vec![("/usr/sbin/quorate".into(), PROGRAM.into())];
+    let Some(lab) = lab_of(&options) else { return };
+    quorate_lab::example::install(&lab).unwrap();
+    let recorder = Recorder {
+        lab: &lab,
+        workstation: None,
+    };
+    let readme = include_str!("../../../../../README.md").lines();
+    for line in readme.filter(|it| it.starts_with("    quorate lab exec ")) {
+        let mut command = recorder.command(&format!("lab$ {line}")).unwrap();
+        assert!(command.status().unwrap().success(), "{line}");
+    }
+    for page in [
+        "own-service",
+        "operations",
+        "troubleshooting",
+        "fencing",
+        "drills",
+        "monitoring",
+        "remote-access",
+        "nodes",
+        "upgrades",
+    ] {
+        recorder.record(page);
+    }
+}
+
+#[test]
+fn the_examples_for_a_site_work() {
+    let Some(lab) = has(&NEEDED)
+        .then(|| lab("test-site-examples", &["c1", "c2", "t1"]))
+        .flatten()
+    else {
+        return;
+    };
+    let workstation = blueprint(&lab);
+    for table in ["[services.placement]", "[services.nova]"] {
+        workstation.remove_table(table).unwrap();
+    }
+    let recorder = Recorder {
+        lab: &lab,
+        workstation: Some(&workstation),
+    };
+    for page in ["site-example", "galera", "rabbitmq"] {
+        recorder.record(page);
+    }
+}
