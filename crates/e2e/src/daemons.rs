@@ -25,6 +25,23 @@ pub fn alone() -> fs::File {
     file
 }
 
+/// Whether `configure verify` can succeed here. It reports a Pacemaker that is enabled on this machine as an error.
+#[must_use]
+pub fn can_verify() -> bool {
+    let is_enabled = |unit: &str| {
+        Path::new("/etc/systemd/system/multi-user.target.wants")
+            .join(unit)
+            .exists()
+    };
+    let has_peer = ["corosync.service", "pacemaker.service"]
+        .into_iter()
+        .any(is_enabled);
+    if has_peer {
+        eprintln!("SKIPPED: Pacemaker or Corosync is enabled on this machine");
+    }
+    !has_peer
+}
+
 static PORTS: std::sync::atomic::AtomicU16 = std::sync::atomic::AtomicU16::new(21_001);
 
 /// A node. Its daemon is killed when this is dropped.

@@ -7,7 +7,9 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::daemons::{Node, alone, one_resource, single, single_with_resource, where_is};
+use crate::daemons::{
+    Node, alone, can_verify, one_resource, single, single_with_resource, where_is,
+};
 
 #[test]
 fn a_configuration_is_changed_in_every_way_and_keeps_its_comments() {
@@ -360,6 +362,9 @@ fn passwords_are_read_from_standard_input_and_written_for_their_owner_alone() {
 /// What is asked for `--json` is an object, whatever the verb and however it ends.
 #[test]
 fn json_is_an_object_everywhere() {
+    if !can_verify() {
+        return;
+    }
     let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let node = single(root.path());

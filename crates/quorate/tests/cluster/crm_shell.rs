@@ -3,7 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use crate::daemons::{Node, alone, single_with_resource, three_with_resource, where_is};
+use crate::daemons::{
+    Node, alone, can_verify, single_with_resource, three_with_resource, where_is,
+};
 
 fn words(line: &str) -> Vec<&str> {
     ["tool"].into_iter().chain(line.split(' ')).collect()
@@ -36,6 +38,9 @@ fn dummy(root: &Path, id: &str) -> String {
 
 #[test]
 fn scripts_apply_their_configuration_as_one_change() {
+    if !can_verify() {
+        return;
+    }
     let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
     let Some((mut node, _)) = single_with_resource(root.path()) else {
         return;
