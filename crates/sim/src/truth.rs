@@ -183,6 +183,8 @@ pub struct Machine {
     pub is_witness: bool,
     /// It never votes.
     pub is_remote: bool,
+    /// It was admitted, and no leader has shown it as a voter since.
+    pub awaits_vote: bool,
     /// Its daemon has told others that it was removed: it votes no more.
     pub has_left: bool,
     /// When it sent the youngest of its questions that somebody answered who leads or follows it: a lease of its counts from there.

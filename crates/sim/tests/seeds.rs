@@ -71,3 +71,23 @@ fn a_leaders_own_fencing_is_recorded_although_its_daemon_restarted_meanwhile() {
 fn an_outlet_in_doubt_is_switched_on_after_a_later_fencing_was_cancelled() {
     passes_with_bmcs(7_304_612);
 }
+
+#[test]
+fn a_leader_is_elected_soon_after_a_lost_voter_returns() {
+    passes_with_bmcs(1_798_563_253_789);
+}
+
+#[test]
+fn a_node_that_can_be_fenced_waits_for_a_lease_from_each_new_leader() {
+    passes_with_bmcs(7_304_096);
+}
+
+#[test]
+fn an_instance_on_a_node_in_maintenance_needs_no_notification() {
+    passes_with_bmcs(1_798_563_262_524);
+}
+
+#[test]
+fn a_member_that_has_no_vote_yet_does_not_keep_the_last_voter_from_continuing() {
+    passes_with_bmcs(1_798_563_267_359);
+}

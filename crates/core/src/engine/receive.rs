@@ -290,7 +290,7 @@ impl Engine {
 
     fn take_answer(&mut self, from: &NodeName, id: u64, life: Life, answer: &Answer) {
         let detection_ms = self.settings.detection_ms;
-
+        let was_lost = self.contacts.is_lost(from) && self.contacts.life(from).is_some();
         let sent = self.contacts.answered(
             self.now,
             detection_ms,
@@ -301,6 +301,9 @@ impl Engine {
         );
 
         let Some(sent) = sent else { return };
+        if was_lost && self.voters.contains(&id) {
+            self.consensus.voter_returned();
+        }
         self.may_be_undead(from, life.incarnation.boot, sent);
         if self.pair_peer_name().as_ref() == Some(from) {
             self.pair.answered(life.incarnation.boot, sent);

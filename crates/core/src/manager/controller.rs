@@ -313,6 +313,7 @@ impl Controller {
         if !world.may_dispatch() {
             return;
         }
+        self.fence_former_members(world, out);
         self.drive(world, out);
         if let (Some(at), None) = (self.recheck_wall_s, &self.dirty)
             && at.saturating_mul(1_000) <= world.now.wall_ms

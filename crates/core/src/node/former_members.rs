@@ -4,13 +4,10 @@
 //! notices nothing but its own reboot. So after each boot it powers those machines off before it starts anything, as a lone voter does with
 //! its silent members (R6). Each side then starts only after it has ended the other side's boot.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::api::admin::FenceAction;
-use crate::api::reason::FenceCause;
-use crate::base::ids::{Boot, Millis, NodeName};
+use crate::base::ids::NodeName;
 use crate::base::seeded::{self, Bug};
-use crate::manager::fencing::{FenceRequest, Waiter};
 use crate::manager::outbox::Outbox;
 use crate::state::{FenceRecord, devices, facts};
 
@@ -24,18 +21,10 @@ const KEY: &str = "former-members-checked";
 pub(super) struct FormerMembers {
     /// Nothing is left to do in this boot. `None` until this boot knows of a former member.
     is_checked: Option<bool>,
-    attempts: BTreeMap<NodeName, Attempts>,
-    /// Those that keep this leader from planning.
+    /// Those that were confirmed off while this boot waited for that.
+    confirmed: BTreeSet<NodeName>,
+    /// Those that the controller must power off before it plans.
     pub(super) awaited: Vec<NodeName>,
-}
-
-/// The attempts to power one of them off.
-#[derive(Debug, Default)]
-struct Attempts {
-    count: u32,
-    /// When the next one is due; `None` while one is running.
-    next: Option<Millis>,
-    is_confirmed: bool,
 }
 
 impl FormerMembers {
@@ -55,14 +44,15 @@ impl FormerMembers {
 
     /// A fencing was committed. It counts only if this boot was already waiting for it.
     pub(super) fn fenced(&mut self, record: &FenceRecord) {
-        if let Some(attempts) = self.attempts.get_mut(&record.target) {
-            attempts.is_confirmed |= record.outcome.is_confirmed() && !record.is_on();
+        let is_off = record.outcome.is_confirmed() && !record.is_on();
+        if is_off && self.awaited.contains(&record.target) {
+            self.confirmed.insert(record.target.clone());
         }
     }
 }
 
 impl Node {
-    /// Powers off the former members that may have taken over while this machine was down.
+    /// Finds the former members that may have taken over while this machine was down.
     pub(super) fn check_former_members(&mut self, out: &mut Outbox) {
         for name in std::mem::take(&mut self.former_members.awaited) {
             let is_given_up = |engine: &super::Engine| engine.given_up().contains(&name);
@@ -85,14 +75,12 @@ impl Node {
             return self.check_former_members(out);
         }
         // With a second voter, the cluster has run on during the reboot, and it is too late.
-
         let is_alone = self.controller.is_some()
             && self.state.voters().all(|(name, _)| *name == self.name)
             && facts::is_fencing_enabled(&self.state);
-        let attempts = &self.former_members.attempts;
         names.retain(|name| {
             is_alone
-                && !attempts.get(name).is_some_and(|it| it.is_confirmed)
+                && !self.former_members.confirmed.contains(name)
                 && devices::is_covered(&self.state, name)
                 && !seeded::has(Bug::FormerMemberTrusted)
         });
@@ -101,35 +89,7 @@ impl Node {
         }
         // A maintenance starts nothing and fences nothing.
         if !facts::is_in_maintenance(&self.state) {
-            for name in &names {
-                self.power_off_former_member(name, out);
-            }
             self.former_members.awaited = names;
         }
-    }
-
-    fn power_off_former_member(&mut self, name: &NodeName, out: &mut Outbox) {
-        let now = self.now.mono;
-        let attempts = self.former_members.attempts.entry(name.clone());
-        let attempts = attempts.or_default();
-        if self.fencing.is_fencing(name) {
-            return;
-        }
-        let pause_ms = match attempts.count {
-            0 => 0,
-            failures => devices::retries(&self.state).wait_ms(failures),
-        };
-        if *attempts.next.get_or_insert(now.plus(pause_ms)) > now {
-            return;
-        }
-        (attempts.count, attempts.next) = (attempts.count + 1, None);
-        out.fences.push(FenceRequest {
-            target: name.clone(),
-            boot: Boot(0),
-            action: FenceAction::Off,
-            reason: FenceCause::FormerMember.stored(),
-            waiter: Waiter::Action(String::new()),
-            yields_ms: 0,
-        });
     }
 }

@@ -31,7 +31,8 @@ fn may_be_alone(truth: &Truth, host: Host) -> bool {
             let machine = &truth.machines[other.0];
             let is_new = truth.now.saturating_sub(machine.began) < VOTING_TIME;
             let supported = supported_by.get(&other).copied().unwrap_or(0);
-            let votes = machine.daemon && !machine.is_remote && !machine.has_left;
+            let votes =
+                machine.daemon && !machine.is_remote && !machine.has_left && !machine.awaits_vote;
             let in_touch = truth.machines[host.0].in_touch.get(&other);
             let has_hardly_met = machine.began + CATCHING_UP > supported
                 || in_touch.is_some_and(|time| *time < CATCHING_UP);

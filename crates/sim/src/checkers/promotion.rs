@@ -165,6 +165,8 @@ impl Notified {
             // What was ordered by an earlier transition may begin late.
             open.began.transition <= by
                 && is_ordered(&open.what)
+                // No agent is called on a node in maintenance.
+                && !truth.machines[open.listener.0].rests
                 && was_reachable(truth, open.listener, open.began.at)
                 && was_reachable(truth, open.on, open.began.at)
         };

@@ -27,6 +27,14 @@ impl World<'_> {
 
     /// Whoever leads shows its state, and by that whether all machines have a vote again.
     pub(super) fn votes_are_shown(&mut self, state: &[u8]) {
+        if self.truth.machines.iter().any(|it| it.awaits_vote)
+            && let Ok(state) = ClusterState::decode_at(Level::REHEARSED, state)
+        {
+            let voteless = self.voteless(&state);
+            for host in self.truth.hosts().filter(|it| !voteless.contains(it)) {
+                self.truth.machines[host.0].awaits_vote = false;
+            }
+        }
         if self.scenario.keeps_members() || self.scenario.shape.remote {
             return;
         }

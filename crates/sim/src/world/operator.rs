@@ -467,6 +467,7 @@ impl World<'_> {
             return;
         }
         rack.identity = Some(identity.clone());
+        self.truth.machines[host.0].awaits_vote = true;
         if host == Host(0) {
             // The attributes of a node that was removed went with it.
             self.forgets_acknowledged();

@@ -196,9 +196,13 @@ fn election_ticks(node: &RawNode<MemoryLog>, jitter: usize) -> usize {
     if raft.leader_id == 0 {
         return ELECTION_TICKS + jitter;
     }
-    let voters = &node.store().configuration().voters;
-    let turn = voters.iter().position(|id| *id == raft.id).unwrap_or(0);
-    ELECTION_TICKS + (turn * TURN_TICKS).min(JITTER_TICKS)
+    ELECTION_TICKS + (turn(node) * TURN_TICKS).min(JITTER_TICKS)
+}
+
+/// This node's position among the voters.
+fn turn(node: &RawNode<MemoryLog>) -> usize {
+    let mut voters = node.store().configuration().voters.iter();
+    voters.position(|id| *id == node.raft.id).unwrap_or(0)
 }
 
 impl Consensus {
@@ -343,6 +347,18 @@ impl Consensus {
             return u64::MAX;
         };
         u64::try_from(left).unwrap_or(u64::MAX).saturating_sub(1)
+    }
+
+    /// A lost voter is back. Without a leader, this node campaigns in its turn instead of waiting out the election timeout.
+    pub fn voter_returned(&mut self) {
+        let Some(node) = &mut self.node else { return };
+        // A candidate's election may be about to succeed.
+        if node.raft.leader_id != 0 || node.raft.state == StateRole::Candidate {
+            return;
+        }
+        let wait = (turn(node) + 1) * TURN_TICKS;
+        let elapsed = election_ticks(node, self.jitter).saturating_sub(wait);
+        node.raft.election_elapsed = node.raft.election_elapsed.max(elapsed);
     }
 
     /// Whether this node, the only voter, must not lead yet.

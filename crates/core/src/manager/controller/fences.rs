@@ -5,7 +5,7 @@ use quorate_scheduler::plan::ActionKind;
 use crate::api::admin::FenceAction;
 use crate::api::event::LogLevel;
 use crate::api::reason::{FenceCause, NodeEvent, Trigger};
-use crate::base::ids::{Millis, NodeName};
+use crate::base::ids::{Boot, Millis, NodeName};
 use crate::base::seeded::{self, Bug};
 use crate::manager::fencing::{FenceRequest, Finished, Waiter};
 use crate::manager::orders;
@@ -74,7 +74,14 @@ impl Controller {
         let target = &record.target;
         let retries = devices::retries(world.state);
         let known = world.state.node(target);
-        let failures = known.map_or(1, |status| status.failures_with(record));
+        // A former member has no status, but the history has its attempts.
+        let history = world.state.fencing.iter().rev();
+        let earlier = history.filter(|it| it.target == *target);
+        let failed = || earlier.take_while(|it| it.outcome.is_failed()).count();
+        let failures = match known {
+            Some(status) => status.failures_with(record),
+            None => u32::try_from(failed() + 1).unwrap_or(u32::MAX),
+        };
         let until = world.now.mono.plus(retries.wait_ms(failures));
         let held = if record.is_on() {
             &mut self.unfence_after
@@ -142,6 +149,23 @@ impl Controller {
         let wait_ms = cut_off::reset_after_ms(world.state, node, world.detection_ms);
         let reset = wait_ms.map(|wait_ms| world.now.mono.plus(wait_ms.saturating_mul(2)));
         reset.max(self.fence_after.get(node).copied())
+    }
+
+    /// Powers off the machines that `quorate recover` gave up, with the same retries as for members.
+    pub(super) fn fence_former_members(&mut self, world: &World<'_>, out: &mut Outbox) {
+        for target in world.former_members {
+            let is_paused = self.fence_after.get(target) > Some(&world.now.mono);
+            if !world.is_outstanding && !is_paused && self.fencing.insert(target.clone()) {
+                out.fences.push(FenceRequest {
+                    target: target.clone(),
+                    boot: Boot(0),
+                    action: FenceAction::Off,
+                    reason: FenceCause::FormerMember.stored(),
+                    waiter: Waiter::Action(String::new()),
+                    yields_ms: 0,
+                });
+            }
+        }
     }
 
     /// Fencing does not wait for a transition to end, nor for older leases.
