@@ -2,6 +2,7 @@
 //!
 //! The last fault replaces the hosts, so this does not use the driver, whose scenarios keep theirs.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -87,8 +88,7 @@ fn rows(site: &Site<'_>) -> Result<String, LabError> {
 
 /// Counts the rows that are lost, and reports those that should not be there.
 fn compare(result: &mut FaultResult, expected: &str, found: &str) {
-    let [expected, found] =
-        [expected, found].map(|it| std::collections::BTreeSet::from_iter(it.lines()));
+    let [expected, found] = [expected, found].map(|it| BTreeSet::from_iter(it.lines()));
     result.lost_rows = expected.difference(&found).count();
     if expected != found {
         let extra = found.difference(&expected).count();
@@ -304,7 +304,6 @@ impl Demo<'_> {
                 .extend((result.lost_rows > 0).then(|| "acknowledged rows were lost".to_owned()));
             self.end(played, result, lab)?;
         }
-        // The last attempt must succeed, or its row could be committed without being acknowledged.
         until("the client is steady", PATIENCE, 0, || {
             Ok(client.wait_steady(BETWEEN, BETWEEN, BETWEEN * 2))
         })?;
@@ -348,6 +347,18 @@ impl Demo<'_> {
             "the table is dropped, and restored",
             writer,
         );
+        // An insert whose reply a fault has cut off may be committed. The restore must bring it back too.
+        let dropped = rows(site)?;
+        let committed = BTreeSet::from_iter(dropped.lines());
+        if !acknowledged.lines().all(|row| committed.contains(row)) {
+            let problem = "acknowledged rows were missing before the table was dropped";
+            result.problems.push(problem.to_owned());
+        }
+        let unacknowledged = committed.len().saturating_sub(played.acknowledged);
+        (self.say)(&format!(
+            "    it has {} rows; the replies for {unacknowledged} were lost",
+            committed.len()
+        ));
         site.sql("DROP TABLE rows_written")?;
         let mut before = None;
         until("the archive has the statement", PATIENCE, 1000, || {
@@ -375,7 +386,7 @@ impl Demo<'_> {
         let restored = report(other, &["database", "restore", "--to", &before])?;
         let found = rows(site)?;
         result.outage_s = began.elapsed().as_secs_f64();
-        compare(&mut result, acknowledged, &found);
+        compare(&mut result, &dropped, &found);
         wait_healthy(lab)?;
         let query = "SET wsrep_sync_wait = 1; SELECT n FROM demo.rows_written ORDER BY n";
         if writer.run(["mariadb", "-NBe", query])? != found {

@@ -243,6 +243,14 @@ impl Scenario for OpenStackScenario<'_> {
     }
 
     fn conclude(&self) -> Result<(), LabError> {
+        let servers = self.load.servers();
+        let [created, built] = ["created", "deleted"].map(|it| *servers.get(it).unwrap_or(&0));
+        // A fault may spoil the server that is being built, but not most of them.
+        if 2 * built < created {
+            return Err(failure(format!(
+                "only {built} of {created} servers were built"
+            )));
+        }
         if let Some(capture) = &self.capture {
             capture.check(self.lab, &self.workstation)?;
             let refused = closed::expect_stranger_refused(self.lab, &self.workstation, &API_PORTS)?;
