@@ -155,7 +155,12 @@ impl Node {
         }
         for waiter in &finished.waiters {
             match waiter {
-                Waiter::Pair(request) => out.verdicts.push((*request, is_off)),
+                Waiter::Pair(request) => {
+                    out.verdicts.push((*request, is_off));
+                    if is_off {
+                        self.local.peer_is_off(self.now.mono);
+                    }
+                }
                 Waiter::Request(id) => out.answers.push((*id, answer(&finished.record))),
                 Waiter::Action(_) => {}
             }

@@ -77,6 +77,13 @@ impl LocalStop {
         });
     }
 
+    /// The other voter's boot has ended. However long that took, this node now has its full time to become the leader.
+    pub(super) fn peer_is_off(&mut self, now: Millis) {
+        if let Some(wait) = &mut self.wait {
+            wait.since_ms = now.0;
+        }
+    }
+
     /// When it needs the next tick.
     pub(super) fn deadline(&self) -> Millis {
         self.look_at.unwrap_or(Millis(u64::MAX))

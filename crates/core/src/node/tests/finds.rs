@@ -348,6 +348,37 @@ pub(super) fn finds_its_leader_again(cluster: &mut Cluster, node: &str) {
     cluster.inject(node, EngineOutput::Following { leader, term });
 }
 
+#[test]
+fn the_survivor_of_a_pair_keeps_its_resources_after_a_slow_fencing() {
+    let text = "primitive db ocf:heartbeat:mysql\nlocation home db inf: n1\nprimitive ipmi stonith:external/ipmi params hostname=n2\n";
+    let mut cluster = Cluster::new(&["n1", "n2"], text);
+    cluster.run(3_000);
+    let (since, peer) = (Millis(cluster.now), NodeName::from("n2"));
+    loses_quorum(&mut cluster, "n1");
+    cluster.inject("n1", contact("n2", ContactState::Lost { since }));
+    let fencing = crate::engine::Blocked::FencingPeer { peer: peer.clone() };
+    cluster.inject("n1", EngineOutput::Blocked(vec![fencing]));
+    cluster.run(20 * DETECTION_MS);
+    let request = EngineOutput::PairFence {
+        request: PairRequest(1),
+        target: peer,
+        boot: Boot(1),
+        episode: 1,
+    };
+    cluster.inject("n1", request);
+    let has_verdict = (0..1_000).any(|_| {
+        cluster.run(10);
+        cluster.count("verdict true") == 1
+    });
+    assert!(has_verdict);
+    cluster.inject("n1", EngineOutput::Blocked(Vec::new()));
+    cluster.run(DETECTION_MS);
+    assert_eq!(cluster.count("db stop n1"), 0);
+    // The policy still applies if it never leads.
+    cluster.run(10 * DETECTION_MS);
+    assert_eq!(cluster.count("db stop n1"), 1);
+}
+
 /// An election that was disturbed takes a second one. Who can be fenced has no successor before that has happened, and keeps what it runs;
 /// of anybody else the others count on an early stop.
 #[test]
