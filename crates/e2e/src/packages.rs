@@ -147,7 +147,10 @@ fn command(packages: &[&str]) -> String {
 }
 
 fn missing<'a>(packages: &[&'a str]) -> Vec<&'a str> {
-    packages.iter().copied().filter(|p| !installed(p)).collect()
+    // Debian's QEMU conflicts with its backports, so one from elsewhere is accepted.
+    let has_emulator = || Path::new("/usr/bin/qemu-system-x86_64").exists();
+    let is_there = |it: &str| installed(it) || it == "qemu-system-x86" && has_emulator();
+    packages.iter().copied().filter(|p| !is_there(p)).collect()
 }
 
 /// Makes sure that the packages are there. The error says what is missing and how to get it.

@@ -197,6 +197,14 @@ impl Workstation {
         command
     }
 
+    /// `quorate import --from HOST`.
+    #[must_use]
+    pub fn import(&self, host: &str) -> Command {
+        let mut command = self.quorate(&["import", "--from", host]);
+        command.args(&self.access);
+        command
+    }
+
     /// The changes that `quorate up` reports.
     pub fn changes(&self, options: &[&str]) -> Result<Vec<Value>, LabError> {
         let output = quorate_lab::run::output(self.up(options).arg("--json"))?;

@@ -12,6 +12,7 @@ use quorate_lab::{Host, Lab, LabError, Link};
 use self::journal::{led_term, logged_stop};
 use self::operator::Operator;
 pub use self::peer::Peer;
+pub(crate) use self::peer::corosync_settings;
 pub use self::upgrade::NEXT_VERSION;
 
 /// A point of an incident's timeline as the manager recorded it.

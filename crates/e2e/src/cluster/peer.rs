@@ -10,6 +10,30 @@ use crate::cluster::{Call, Cluster, Milestone, calls};
 /// The first demo's group; other configurations say themselves what may run where.
 const WIKI_GROUP: &str = "fs-ip-mysql-g";
 
+/// A `corosync.conf` for these hosts.
+pub(crate) fn corosync_settings(hosts: &[&Host], token_ms: u64) -> String {
+    let mut nodes = String::new();
+    for host in hosts {
+        nodes += &format!(
+            "  node {{\n    name: {}\n    nodeid: {}\n    ring0_addr: {}\n    ring1_addr: {}\n  }}\n",
+            host.name(),
+            host.index(),
+            host.address(Link::Link1),
+            host.address(Link::Link2),
+        );
+    }
+    let two_node = if hosts.len() == 2 {
+        "  two_node: 1\n"
+    } else {
+        ""
+    };
+    format!(
+        "totem {{\n  version: 2\n  cluster_name: wiki\n  transport: knet\n  crypto_cipher: none\n  crypto_hash: none\n  \
+             token: {token_ms}\n}}\nnodelist {{\n{nodes}}}\nquorum {{\n  provider: corosync_votequorum\n{two_node}}}\n\
+             logging {{\n  to_syslog: yes\n  to_stderr: no\n}}\n"
+    )
+}
+
 /// The peer.
 #[derive(Debug)]
 pub struct Peer<'a> {
@@ -37,26 +61,7 @@ impl<'a> Peer<'a> {
             detection: Duration::from_millis(token_ms),
             changes: AtomicU32::new(0),
         };
-        let mut nodes = String::new();
-        for host in lab.hosts() {
-            nodes += &format!(
-                "  node {{\n    name: {}\n    nodeid: {}\n    ring0_addr: {}\n    ring1_addr: {}\n  }}\n",
-                host.name(),
-                host.index(),
-                host.address(Link::Link1),
-                host.address(Link::Link2),
-            );
-        }
-        let two_node = if lab.hosts().len() == 2 {
-            "  two_node: 1\n"
-        } else {
-            ""
-        };
-        let corosync = format!(
-            "totem {{\n  version: 2\n  cluster_name: wiki\n  transport: knet\n  crypto_cipher: none\n  crypto_hash: none\n  \
-             token: {token_ms}\n}}\nnodelist {{\n{nodes}}}\nquorum {{\n  provider: corosync_votequorum\n{two_node}}}\n\
-             logging {{\n  to_syslog: yes\n  to_stderr: no\n}}\n"
-        );
+        let corosync = corosync_settings(&Vec::from_iter(lab.hosts()), token_ms);
         for host in lab.hosts() {
             host.run([
                 "sh",

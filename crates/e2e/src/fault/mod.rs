@@ -342,6 +342,8 @@ faults! {
         |on| on.active.power_off(), repair |on| on.active.power_on();
     SbdPairIsolated "sbd-pair-isolated" "one of two servers with SBD loses its peer and the disks":
         |on| cut(on.active, &Link::PATHS).and_then(|()| cut_heartbeats(on.active));
+    AdoptedPairPowerLoss "adopted-pair-power-loss" "a Pacemaker pair with SBD is adopted, and one server loses power":
+        |on| on.active.power_off(), repair |on| on.active.power_on();
     FrozenDaemon "frozen-daemon" "frozen daemon, with only a watchdog":
         manager::freeze_daemon;
     OlderAgents "older-agents" "power loss with the older LVM and mysql agents":

@@ -14,11 +14,14 @@ packages="
 	mariadb-server resource-agents cluster-glue fence-agents ipmitool sbd"
 
 # By default the initramfs has drivers for all hardware, which an emulated processor takes minutes to pack.
+# Pacemaker's packages are only downloaded, for machines that rehearse an adoption.
 mmdebstrap --mode=root --variant=minbase --include="$(echo $packages)" \
 	--dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-exclude=/usr/share/man/*' \
 	--dpkgopt='path-exclude=/usr/share/locale/*' \
 	--setup-hook='mkdir -p "$1/etc/initramfs-tools/conf.d"' \
 	--setup-hook='printf "MODULES=list\nCOMPRESS=zstd\nCOMPRESSLEVEL=1\nRESUME=none\n" >"$1/etc/initramfs-tools/conf.d/lab"' \
+	--customize-hook='mkdir -p "$1/opt/pacemaker/partial"' \
+	--customize-hook='APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get install -y --download-only --no-install-recommends -o Dir::Cache::archives="$1/opt/pacemaker" pacemaker corosync' \
 	bookworm root
 
 echo "I: making the disk image"

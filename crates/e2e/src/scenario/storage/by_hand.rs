@@ -8,19 +8,20 @@ use serde_json::Value;
 
 use super::failure;
 
-const SETTLE: &str = "quorate tool crm_resource --wait --timeout 300s";
+pub const SETTLE: &str = "quorate tool crm_resource --wait --timeout 300s";
 const GROUP: &str = "lvm-fs-ip-mysql-g";
 
 /// Settings for the `LVM` agent, which requires a `volume_list` that does not name the shared volume group.
 const LVM_SETTINGS: &str =
     "devices {\n filter = [ \"r|/dev/sd*|\" ]\n}\nactivation {\n volume_list = []\n}\n";
 
-/// A Pacemaker configuration with the older agents `LVM`, `mysql` and `external/ipmi`, filled in for the lab.
-fn appendix() -> String {
-    let lifecycle = |start, stop| {
-        format!("op start interval=0 timeout={start} op stop interval=0 timeout={stop}")
-    };
-    let mut text = format!(
+fn lifecycle(start: &str, stop: &str) -> String {
+    format!("op start interval=0 timeout={start} op stop interval=0 timeout={stop}")
+}
+
+/// The database's group with the older agents `LVM` and `mysql`, filled in for the lab.
+pub fn older_agents() -> String {
+    format!(
         r#"node server1
 node server2
 primitive db-fs-p ocf:heartbeat:Filesystem params device=/dev/db-vg/db-vol directory=/dbmnt fstype=ext4 \
@@ -30,10 +31,16 @@ primitive db-mysql-p ocf:heartbeat:mysql params binary=/usr/sbin/mysqld config=/
     pid=/var/run/mysqld/mysqld.pid socket=/var/run/mysqld/mysqld.sock additional_parameters="--bind-address={VIRTUAL_ADDRESS} " \
     {mysql} op monitor interval=20s timeout=30s
 primitive nova-ip-p ocf:heartbeat:IPaddr2 params ip={VIRTUAL_ADDRESS} nic=service op monitor interval=5s
+group {GROUP} db-lvm-p db-fs-p nova-ip-p db-mysql-p meta target-role=Started
 "#,
         lvm = lifecycle("30", "30"),
         mysql = lifecycle("120s", "120s"),
-    );
+    )
+}
+
+/// That group, with `external/ipmi`.
+fn appendix() -> String {
+    let mut text = older_agents();
     for index in 1..=2 {
         let _ = write!(
             text,
@@ -44,9 +51,18 @@ location loc-ipmilan-server{index} ipmilan-server{index}-p -inf: server{index}\n
             lifecycle("60", "60"),
         );
     }
-    text + &format!(
-        "group {GROUP} db-lvm-p db-fs-p nova-ip-p db-mysql-p meta target-role=Started\n"
-    )
+    text
+}
+
+/// Undoes what the `LVM-activate` agent needs.
+pub fn release_volume_group(host: &Host) -> Result<(), LabError> {
+    host.shell("vgchange --yes --systemid '' db-vg && vgchange --setautoactivation y db-vg")
+        .map(drop)
+}
+
+pub fn write_lvm_settings(host: &Host) -> Result<(), LabError> {
+    host.write("/etc/lvm/lvmlocal.conf", LVM_SETTINGS)?;
+    host.run(["sync"]).map(drop)
 }
 
 /// Which of the storage findings `quorate check` reports for the host itself.
@@ -77,16 +93,15 @@ fn findings(host: &Host) -> Result<usize, LabError> {
 pub fn use_appendix(active: &Host, passive: &Host) -> Result<(), LabError> {
     active.shell(&format!("quorate --yes stop db && {SETTLE}"))?;
     active.write("/root/db.crm", &appendix())?;
+    release_volume_group(active)?;
     active.shell(
-        "set -e; vgchange --yes --systemid '' db-vg; vgchange --setautoactivation y db-vg
-         rm /etc/lvm/lvmlocal.conf; echo '/dev/db-vg/db-vol /dbmnt ext4 defaults 0 2' >>/etc/fstab",
+        "set -e; rm /etc/lvm/lvmlocal.conf; echo '/dev/db-vg/db-vol /dbmnt ext4 defaults 0 2' >>/etc/fstab",
     )?;
     let before = findings(active)?;
     active.shell("sed -i /dbmnt/d /etc/fstab")?;
-    for host in [active, passive] {
-        host.write("/etc/lvm/lvmlocal.conf", LVM_SETTINGS)?;
-        host.run(["sync"])?;
-    }
+    [active, passive]
+        .into_iter()
+        .try_for_each(write_lvm_settings)?;
     let after = findings(active)?;
     if (before, after) != (3, 0) {
         return Err(failure(format!(

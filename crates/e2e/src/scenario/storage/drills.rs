@@ -245,6 +245,7 @@ fn is_fenced_by_disk(fault: Fault) -> bool {
             | Fault::SbdAfterBmc
             | Fault::SbdPairSplit
             | Fault::SbdPairPowerLoss
+            | Fault::AdoptedPairPowerLoss
     )
 }
 

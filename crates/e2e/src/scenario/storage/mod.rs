@@ -1,5 +1,6 @@
 //! MariaDB on LVM and multipath in virtual machines, built by `quorate up` from empty disks, then on DRBD.
 
+mod adoption;
 mod audit;
 mod by_hand;
 mod drills;
@@ -128,6 +129,27 @@ impl<'a> StorageScenario<'a> {
         self.wait_served()
     }
 
+    /// Takes the running database away from Pacemaker.
+    fn adopt(&self, progress: Progress<'_>) -> Result<(), LabError> {
+        self.wait_served()?;
+        progress("Pacemaker runs the database; quorate import, and quorate up --adopt");
+        let processes = || Vec::from_iter(self.lab.hosts().iter().map(|it| it.process(DATABASE)));
+        let (began, before, rows) = (Instant::now(), processes(), self.acknowledged());
+        self.site.adopt()?;
+        self.wait_served()?;
+        if processes() != before {
+            return Err(failure("the adoption restarted or moved the database"));
+        }
+        let outage = self.client.longest_outage(began);
+        progress(&format!(
+            "adopted in {:.0} s; {} rows were written meanwhile, with a longest wait of {:.1} s",
+            began.elapsed().as_secs_f64(),
+            self.acknowledged() - rows,
+            outage.map_or(0.0, |it| it.length().as_secs_f64()),
+        ));
+        Ok(())
+    }
+
     fn enter(&mut self, stage: Stage, progress: Progress<'_>) -> Result<(), LabError> {
         if stage == Stage::Drbd && self.stage < Stage::Appendix {
             self.enter(Stage::Appendix, progress)?;
@@ -138,6 +160,10 @@ impl<'a> StorageScenario<'a> {
             match stage {
                 Stage::Appendix => by_hand::use_appendix(active, passive)?,
                 Stage::Drbd => by_hand::use_drbd(active, passive)?,
+                Stage::Adopted => {
+                    adoption::start_pacemaker(active, passive)?;
+                    self.adopt(progress)?;
+                }
                 _ => self.site.change(self.stage, stage)?,
             }
             self.stage = stage;

@@ -24,6 +24,8 @@ pub(super) enum Stage {
     /// A hand-written configuration with the older `LVM` and `mysql` agents.
     Appendix,
     Drbd,
+    /// A pair that Pacemaker ran with SBD, and that Quorate has adopted.
+    Adopted,
 }
 
 impl Stage {
@@ -67,6 +69,7 @@ pub(super) const PAIR_FAULTS: &[(Fault, Stage, Expectation)] = &[
     (Fault::SbdPairSplit, Stage::Sbd, Stays),
     (Fault::SbdPairPowerLoss, Stage::Sbd, Moves),
     (Fault::SbdPairIsolated, Stage::Sbd, Moves),
+    (Fault::AdoptedPairPowerLoss, Stage::Adopted, Moves),
 ];
 
 /// Two servers in virtual machines.

@@ -157,6 +157,17 @@ impl<'a> Site<'a> {
         self.up(&["--format", SBD_DISK])
     }
 
+    /// Replaces the site file with one that is imported from the running Pacemaker, and adopts that cluster.
+    pub fn adopt(&self) -> Result<(), LabError> {
+        let file = self.workstation.path("site.toml");
+        std::fs::remove_file(&file).io("cannot remove", file)?;
+        run(&mut self.workstation.import(self.lab.hosts()[0].name()))?;
+        let accepted = "watchdog_counts = true";
+        self.workstation
+            .edit("site.toml", &format!("# {accepted}"), accepted)?;
+        self.up(&["--adopt"])
+    }
+
     /// How a client reaches the database that the blueprint defines.
     pub fn target(&self) -> Result<Target, LabError> {
         Ok(Target {

@@ -33,14 +33,7 @@ fn a_running_pacemaker_cluster_is_adopted_without_a_restart_and_survives_failed_
     let active = before.iter().position(Option::is_some).unwrap();
 
     let workstation = Workstation::open(&lab, Path::new(PROGRAM)).unwrap();
-    let import = [
-        "import",
-        "--from",
-        SERVERS[0],
-        "--ssh-config",
-        Workstation::SSH_CONFIG,
-    ];
-    assert!(workstation.quorate(&import).status().unwrap().success());
+    assert!(workstation.import(SERVERS[0]).status().unwrap().success());
     assert!(
         workstation.changes(&["--yes"]).is_err(),
         "it ran beside Pacemaker"
