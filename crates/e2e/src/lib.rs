@@ -19,6 +19,7 @@ pub mod packages;
 mod program;
 pub mod publisher;
 pub mod rabbitmq;
+pub mod releases;
 pub mod scenario;
 mod soak;
 mod wait;

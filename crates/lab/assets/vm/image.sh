@@ -21,7 +21,7 @@ mmdebstrap --mode=root --variant=minbase --include="$(echo $packages)" \
 	--setup-hook='mkdir -p "$1/etc/initramfs-tools/conf.d"' \
 	--setup-hook='printf "MODULES=list\nCOMPRESS=zstd\nCOMPRESSLEVEL=1\nRESUME=none\n" >"$1/etc/initramfs-tools/conf.d/lab"' \
 	--customize-hook='mkdir -p "$1/opt/pacemaker/partial"' \
-	--customize-hook='APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get install -y --download-only --no-install-recommends -o Dir::Cache::archives="$1/opt/pacemaker" pacemaker corosync' \
+	--customize-hook='APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get install -y --download-only --no-install-recommends -o Dir::Cache::archives="$1/opt/pacemaker" pacemaker pacemaker-cli-utils corosync' \
 	bookworm root
 
 echo "I: making the disk image"

@@ -1,17 +1,16 @@
-//! A running cluster of the first release is upgraded node by node, and taken back. The release is built from the repository's history.
+//! A running cluster of each release is upgraded node by node, and taken back.
 
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::SystemTime;
 
+use quorate_e2e::releases::Release;
 use serde_json::{Value, json};
 
 use super::wait_for_level;
 use crate::daemons::{Node, alone, form, one_resource, state_of, where_is};
 
-const RELEASE: &str = "eec151df";
 /// With one of five lost and one restarting, the others keep quorum.
 const NODES: [&str; 5] = ["n1", "n2", "n3", "n4", "n5"];
 /// Each resource with the node that it prefers.
@@ -23,40 +22,13 @@ const RESOURCES: [(&str, &str); 5] = [
     ("stranded", "n5"),
 ];
 
-/// Builds the release once, under `target`. `None` if this checkout lacks the commit.
-fn released_program() -> Option<PathBuf> {
-    let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let source = Path::new(env!("CARGO_TARGET_TMPDIR")).join(RELEASE);
-    let program = source.join("target/debug/quorate");
-    if program.exists() {
-        return Some(program);
-    }
-    fs::create_dir_all(&source).unwrap();
-    let archive = source.join("source.tar");
-    let mut export = Command::new("git");
-    export.current_dir(workspace).args(["archive", "--output"]);
-    let exported = export.arg(&archive).arg(RELEASE).status();
-    if !exported.is_ok_and(|status| status.success()) {
-        eprintln!("SKIPPED: this test needs git and the commit {RELEASE}");
-        return None;
-    }
-    let run = |command: &mut Command| {
-        let status = command.current_dir(&source).status().unwrap();
-        assert!(status.success(), "{command:?}");
-    };
-    run(Command::new("tar").arg("-xf").arg(&archive));
-    let build = "build --locked --package quorate --target-dir target";
-    run(Command::new("cargo").args(build.split(' ')));
-    Some(program)
-}
-
 /// The file that exists while `Dummy` runs the resource on that node.
 fn state_file(root: &Path, node: &str, resource: &str) -> PathBuf {
     root.join(format!("{resource}-on-{node}"))
 }
 
 fn configuration(root: &Path) -> String {
-    let mut text = "# Written by the first release.\nproperty stonith-enabled=false\n".to_owned();
+    let mut text = "# Written by an earlier release.\nproperty stonith-enabled=false\n".to_owned();
     for (resource, home) in RESOURCES {
         write!(text, "primitive {resource} ocf:heartbeat:Dummy").unwrap();
         for node in NODES {
@@ -164,9 +136,19 @@ fn is_blocked(status: &Value, resource: &str) -> bool {
 
 #[test]
 fn a_running_cluster_of_the_first_release_is_upgraded_and_taken_back_without_a_restart() {
+    upgrade_and_take_back(Release::FIRST);
+}
+
+#[test]
+fn a_running_cluster_of_the_second_release_is_upgraded_and_taken_back_without_a_restart() {
+    upgrade_and_take_back(Release::SECOND);
+}
+
+fn upgrade_and_take_back(release: Release) {
     let root = tempfile::tempdir().unwrap();
     let root = root.path();
-    let Some(released) = one_resource(root).and_then(|_| released_program()) else {
+    let build = |_| release.program(env!("CARGO_TARGET_TMPDIR"));
+    let Some(released) = one_resource(root).and_then(build) else {
         return;
     };
     let current = Path::new(env!("CARGO_BIN_EXE_quorate"));
@@ -180,7 +162,7 @@ fn a_running_cluster_of_the_first_release_is_upgraded_and_taken_back_without_a_r
         node.until("the lost node's resource", |s| is_blocked(s, "stranded"));
         assert_eq!(copies(root), running, "{}", node.log());
     }
-    wait_for_level(&nodes[0], 1);
+    wait_for_level(&nodes[0], release.level);
 
     current.clone_into(&mut nodes[4].program);
     nodes[4].start();
@@ -191,9 +173,9 @@ fn a_running_cluster_of_the_first_release_is_upgraded_and_taken_back_without_a_r
     let known = knowledge(&nodes[0]);
     assert_eq!(copies(root), running, "{}", nodes[4].log());
 
-    nodes[0].good(&["version", "--hold", "1"]);
+    nodes[0].good(&["version", "--hold", &release.level.to_string()]);
     for node in leader_last(&mut nodes) {
-        wait_for_level(node, 1);
+        wait_for_level(node, release.level);
         install(node, &released);
         assert_eq!(knowledge(node), known, "{}", node.name);
         assert_eq!(copies(root), running, "{}", node.log());

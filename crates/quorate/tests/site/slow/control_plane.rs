@@ -19,7 +19,12 @@ const NOVA: &str = "\"nova_cell0\"]\nrun = true";
 
 /// Writes the site file for the lab's first three hosts. A host named `t1` is the tiebreaker.
 pub fn blueprint(lab: &Lab) -> Workstation {
-    let workstation = Workstation::open(lab, Path::new(PROGRAM)).unwrap();
+    blueprint_with(lab, Path::new(PROGRAM))
+}
+
+/// The same with another release's program.
+pub fn blueprint_with(lab: &Lab, program: &Path) -> Workstation {
+    let workstation = Workstation::open(lab, program).unwrap();
     let (tiebreakers, controllers): (Vec<&Host>, _) = lab.hosts()[..3]
         .iter()
         .partition(|host| host.name() == "t1");
@@ -74,7 +79,7 @@ fn up_with_interruptions(workstation: &Workstation, options: &[&str]) -> BTreeSe
 }
 
 /// Runs a statement through the virtual address, on a new connection.
-fn sql(
+pub fn sql(
     workstation: &Workstation,
     user: &str,
     password: &str,

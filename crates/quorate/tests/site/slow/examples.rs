@@ -118,12 +118,34 @@ impl Recorder<'_> {
     }
 }
 
+/// Hosts as `quorate lab up` leaves them.
+fn example_lab(name: &str, hosts: &[&str]) -> Option<Lab> {
+    let mut options = LabOptions::new(name, hosts);
+    options.install = vec![("/usr/sbin/quorate".into(), PROGRAM.into())];
+    let lab = lab_of(&options)?;
+    quorate_lab::example::install(&lab).unwrap();
+    Some(lab)
+}
+
+#[test]
+fn the_examples_for_two_nodes_work() {
+    let Some(lab) = example_lab("test-pair-examples", &["alpha", "beta"]) else {
+        return;
+    };
+    let recorder = Recorder {
+        lab: &lab,
+        workstation: None,
+    };
+    for page in ["quick-start", "two-nodes"] {
+        recorder.record(page);
+    }
+}
+
 #[test]
 fn the_examples_for_a_cluster_work() {
-    let mut options = LabOptions::new("test-examples", &["alpha", "beta", "gamma"]);
-    options.install = vec![("/usr/sbin/quorate".into(), PROGRAM.into())];
-    let Some(lab) = lab_of(&options) else { return };
-    quorate_lab::example::install(&lab).unwrap();
+    let Some(lab) = example_lab("test-examples", &["alpha", "beta", "gamma"]) else {
+        return;
+    };
     let recorder = Recorder {
         lab: &lab,
         workstation: None,
@@ -143,6 +165,9 @@ fn the_examples_for_a_cluster_work() {
         "remote-access",
         "nodes",
         "upgrades",
+        "promotable-clones",
+        "watchdog",
+        "migrating",
     ] {
         recorder.record(page);
     }
@@ -164,7 +189,7 @@ fn the_examples_for_a_site_work() {
         lab: &lab,
         workstation: Some(&workstation),
     };
-    for page in ["site-example", "galera", "rabbitmq"] {
+    for page in ["site-example", "galera", "rabbitmq", "clients", "clouds"] {
         recorder.record(page);
     }
 }

@@ -6,6 +6,7 @@ mod control_plane;
 mod examples;
 mod identity;
 mod todays_systems;
+mod upgrade;
 
 use std::path::Path;
 

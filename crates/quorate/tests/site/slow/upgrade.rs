@@ -1,0 +1,44 @@
+//! A site that the second release has built, under this release's `up`.
+
+use std::path::Path;
+
+use quorate_e2e::Workstation;
+use quorate_e2e::releases::Release;
+
+use super::control_plane::{NEEDED, blueprint_with, sql, up};
+use super::{has, lab};
+use crate::PROGRAM;
+
+#[test]
+fn a_site_of_the_second_release_keeps_its_data_and_its_site_file() {
+    let released = || Release::SECOND.program(env!("CARGO_TARGET_TMPDIR"));
+    let Some(released) = has(&NEEDED).then(released).flatten() else {
+        return;
+    };
+    let Some(lab) = lab("test-site-upgrade", &["c1", "c2", "t1"]) else {
+        return;
+    };
+    let before = blueprint_with(&lab, &released);
+    before.remove_table("[services.nova]").unwrap();
+    assert!(before.up(&["--yes"]).status().unwrap().success());
+    let password = before.secret("mariadb.keystone").unwrap();
+    let query = |statement| sql(&before, "keystone", &password, statement).unwrap();
+    query("CREATE TABLE test (n INT PRIMARY KEY); INSERT INTO test VALUES (7)");
+    let users = query("SELECT id FROM user ORDER BY id");
+    let site_file = before.read("site.toml").unwrap();
+
+    let after = Workstation::open(&lab, Path::new(PROGRAM)).unwrap();
+    up(&after, &["--yes"]);
+
+    assert_eq!(after.read("site.toml").unwrap(), site_file);
+    assert_eq!(query("SELECT id FROM user ORDER BY id"), users);
+    assert_eq!(
+        query("INSERT INTO test VALUES (8); SELECT sum(n) FROM test"),
+        "15"
+    );
+    for host in lab.hosts() {
+        let version = host.run(["quorate", "version"]).unwrap();
+        assert!(version.contains(env!("CARGO_PKG_VERSION")), "{version}");
+        host.run(["quorate", "status"]).unwrap();
+    }
+}
