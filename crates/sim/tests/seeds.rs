@@ -78,11 +78,6 @@ fn a_leader_is_elected_soon_after_a_lost_voter_returns() {
 }
 
 #[test]
-fn a_node_that_can_be_fenced_waits_for_a_lease_from_each_new_leader() {
-    passes_with_bmcs(7_304_096);
-}
-
-#[test]
 fn an_instance_on_a_node_in_maintenance_needs_no_notification() {
     passes_with_bmcs(1_798_563_262_524);
 }

@@ -183,12 +183,8 @@ impl Node {
         let known = self.local.wait.or_else(earlier);
         let has_leader = self.leader.is_some();
         let had_leader = std::mem::replace(&mut self.local.has_leader, has_leader);
-        // The others rely on no deadline of a node that expects to be fenced, so it can wait for each new leader.
-        let has_deadline = !self.state.has_promises()
-            || self.is_counted_on(&self.state)
-            || self.is_succeeded_unfenced();
         let wait = match known {
-            Some(wait) if wait.is_renewed && has_deadline || had_leader || !has_leader => wait,
+            Some(wait) if wait.is_renewed || had_leader || !has_leader => wait,
             Some(_) => Wait {
                 since_ms: now.0,
                 is_renewed: true,
