@@ -34,7 +34,10 @@ mod slow {
     fn run_lab_commands(page: &str, name: &'static str) -> Option<String> {
         let _down = Down(name);
         drop(lab_up(&LabOptions::new(name, &["alpha"]))?);
-        let lines = page.lines().filter(|line| line.starts_with("    quorate "));
+        let lines = page
+            .lines()
+            .filter_map(|line| line.strip_prefix("lab$ ").or(line.strip_prefix("    ")))
+            .filter(|line| line.starts_with("quorate "));
         // A busy test machine does not keep its usual speed.
         let script = Vec::from_iter(lines)
             .join("\n")
