@@ -304,6 +304,7 @@ impl FencingCoordinator {
 
     /// Whether this node is being fenced.
     #[must_use]
+    #[cfg(test)]
     pub fn is_fencing(&self, target: &NodeName) -> bool {
         self.jobs.contains_key(target)
     }
