@@ -1,6 +1,7 @@
 //! Explains a resource: why here, why not there, why restarted, why stopped, and what if.
 
 use quorate_core::state::view::{leaves, resource_ids};
+use quorate_model::cib::Configuration;
 use quorate_scheduler::event::{self, Event, judge_quorum};
 use quorate_scheduler::explain::{Explanation, explain_only, without_each};
 use quorate_status::explanation::{Report, Scene};
@@ -33,9 +34,8 @@ pub fn live_text(context: &Context, resource: &str) -> Result<String> {
     Ok(report(&question, &inputs::live(context)?, &|_| {})?.text(&clock::zone()))
 }
 
-/// The primitives of a resource.
-fn known(inputs: &Inputs, resource: &str) -> Result<Vec<String>> {
-    let configuration = &inputs.cib.configuration;
+/// The primitives of a resource; at least one.
+pub fn primitives(configuration: &Configuration, resource: &str) -> Result<Vec<String>> {
     let parts = leaves(configuration, resource);
     if !parts.is_empty() {
         return Ok(parts);
@@ -58,7 +58,7 @@ fn known(inputs: &Inputs, resource: &str) -> Result<Vec<String>> {
 
 /// Answers a question. `stage` is told what is being computed.
 pub fn report(question: &Question, inputs: &Inputs, stage: &dyn Fn(&str)) -> Result<Report> {
-    let parts = &known(inputs, &question.resource)?;
+    let parts = &primitives(&inputs.cib.configuration, &question.resource)?;
     stage("collecting the reasons for each placement");
     let lines = Lines::new(&inputs.name, &inputs.text, &inputs.cib);
     let explained = explain_only(&inputs.cib, &inputs.options, parts);

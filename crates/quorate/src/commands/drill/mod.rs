@@ -39,8 +39,8 @@ pub struct Args {
     /// The fault to inject.
     #[arg(value_parser = fault::parser())]
     name: Drill,
-    /// The primitive to observe [default: the last member of the first group, or else the first
-    /// primitive].
+    /// The resource to observe; of a group, its last member [default: the first group, or else the
+    /// first primitive].
     #[arg(long, short)]
     resource: Option<String>,
     /// Connect to this address continuously to measure the outage [default: the virtual IP address
@@ -111,7 +111,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let picture = Picture::new(&state, &local);
     ready::must_be_well(&state, &local, &picture)?;
     let resource = match &args.resource {
-        Some(resource) => resource.clone(),
+        Some(name) => resource::named(&state.configuration, name)?,
         None => resource::default(&state).ok_or_else(|| {
             Error::new(
                 ErrorCode::Usage,

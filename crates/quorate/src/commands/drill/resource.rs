@@ -2,6 +2,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use quorate_client::error::Result;
+use quorate_client::explain;
 use quorate_core::state::ClusterState;
 use quorate_model::cib::{Configuration, Primitive, Resource, SetKind};
 use quorate_status::picture::Picture;
@@ -27,6 +29,12 @@ pub(super) fn default(state: &ClusterState) -> Option<String> {
             _ => None,
         })
     })
+}
+
+/// The primitive that stands for a named resource. A group serves when its last member has started.
+pub(super) fn named(configuration: &Configuration, id: &str) -> Result<String> {
+    let mut primitives = explain::primitives(configuration, id)?;
+    Ok(primitives.pop().unwrap_or_default())
 }
 
 /// Where it is started, with nothing under way.
@@ -108,6 +116,17 @@ pub(super) fn endpoint(configuration: &Configuration, id: &str) -> Option<Socket
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_group_is_observed_by_its_last_member_and_a_typo_is_named() {
+        let (document, _) = quorate_model::crm::parse(
+            "primitive vip IPaddr2\nprimitive web systemd:web\ngroup hello vip web\n",
+        );
+        let named = |id| named(document.configuration(), id).map_err(|it| it.to_string());
+        assert_eq!(named("hello").unwrap(), "web");
+        assert_eq!(named("vip").unwrap(), "vip");
+        assert!(named("helo").unwrap_err().contains("unknown resource"));
+    }
 
     #[test]
     fn the_endpoint_is_the_groups_address_and_the_agents_port() {
