@@ -169,6 +169,12 @@ fn values_and_places_without_effect_are_reported() {
             .any(|it| it.code == Code::UnknownOpAttribute),
         "{misspelt:?}"
     );
+    for (name, is_reported) in [("tcp-port", true), ("tcp_port", false)] {
+        let text = format!("primitive a systemd:a op monitor interval=5s {name}=80");
+        let found = check(&text, &Facts::default()).1;
+        let unknown = found.iter().any(|it| it.code == Code::UnknownOpAttribute);
+        assert_eq!(unknown, is_reported, "{found:?}");
+    }
     let xml = r#"<cib><configuration><crm_config><cluster_property_set id="o">
         <nvpair id="o1" name="enable-acl" value="true"/></cluster_property_set></crm_config></configuration></cib>"#;
     let found = check_xml(xml, &Facts::default()).unwrap().1;

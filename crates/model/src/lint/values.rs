@@ -400,10 +400,12 @@ impl Linter<'_> {
                 .pairs
                 .iter()
                 .filter(|pair| pair.name != "OCF_CHECK_LEVEL" && !is_ignored(&pair.name))
+                .filter(|pair| !LISTENER_ATTRIBUTES.contains(&pair.name.as_str()))
             {
                 let names: Vec<&str> = options::OPERATION
                     .iter()
                     .map(|option| option.name)
+                    .chain(LISTENER_ATTRIBUTES)
                     .collect();
                 if let Some(near) = nearest(&pair.name, names.iter().copied()) {
                     let span = pair.id.as_deref().and_then(|id| self.spans.get(id, ""));
@@ -420,6 +422,9 @@ impl Linter<'_> {
         }
     }
 }
+
+/// Parameters of a monitor that the daemon reads itself.
+const LISTENER_ATTRIBUTES: [&str; 2] = ["tcp_port", "tcp_except"];
 
 fn fence_agent_help(name: &str) -> String {
     let script = if name == "passwd" {
