@@ -23,8 +23,9 @@ pub const OTHERS: Places = Places {
     zsh: "usr/share/zsh/site-functions",
 };
 
-const DOCUMENTATION: [&str; 8] = [
+const DOCUMENTATION: [&str; 9] = [
     "README.md",
+    "SECURITY.md",
     "CHANGELOG.md",
     "CONTRIBUTING.md",
     "docs",
