@@ -1,8 +1,9 @@
-//! `quorate up` builds Galera behind HAProxy on hosts that have only sshd and the distribution's packages.
+//! `quorate up` builds Galera behind HAProxy on hosts that have only sshd and the distribution's packages. It then survives a host.
 
 mod common;
 
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use quorate_e2e::galera::{CONTROLLERS, Site, TIEBREAKER};
 use quorate_lab::{LAB_ADDRESS, Lab, LabOptions, Link, VIRTUAL_ADDRESS};
@@ -20,7 +21,7 @@ const NEEDED: [&str; 6] = [
 ];
 
 #[test]
-fn up_builds_galera_behind_haproxy_and_a_second_run_changes_nothing() {
+fn up_builds_galera_that_a_second_run_leaves_alone_and_that_survives_a_host() {
     if let Some(path) = NEEDED.iter().find(|path| !Path::new(path).exists()) {
         return skip(format!("{path} is not installed (cargo xtask install)"));
     }
@@ -73,4 +74,20 @@ fn up_builds_galera_behind_haproxy_and_a_second_run_changes_nothing() {
     servers[0].run(["quorate", "renew", "--force"]).unwrap();
     assert_eq!(processes()[0][0], before[0][0]);
     assert_eq!(site.sql("SELECT n FROM rows_written").unwrap(), "7\n");
+
+    survives_the_writers_host(&lab, &site);
+}
+
+fn survives_the_writers_host(lab: &Lab, site: &Site<'_>) {
+    let writer = site.sql("SELECT @@hostname").unwrap();
+    lab.slow_boots().unwrap();
+    lab.host(writer.trim()).unwrap().power_off().unwrap();
+    let deadline = Instant::now() + Duration::from_secs(180);
+    while let Err(error) = site.sql("REPLACE INTO rows_written (n) VALUES (8)") {
+        assert!(Instant::now() < deadline, "no server takes writes: {error}");
+        std::thread::sleep(Duration::from_millis(200));
+    }
+    assert_ne!(site.sql("SELECT @@hostname").unwrap(), writer);
+    let rows = site.sql("SELECT DISTINCT n FROM rows_written ORDER BY n");
+    assert_eq!(rows.unwrap(), "7\n8\n");
 }

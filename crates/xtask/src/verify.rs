@@ -24,7 +24,7 @@ const QUICK_BUGS: [&str; 6] = [
 
 /// Tests whose names contain one of these run only with `--all`. A new slow test goes into a module named `slow`. One real failover of each
 /// service stays among the default tests.
-const SLOW: [&str; 22] = [
+const SLOW: [&str; 23] = [
     "slow::",
     "a_daemon_that_dies_again_and_again_stops_what_it_runs_in_time",
     "crmsh_makes_the_same_of_every_construct",
@@ -46,6 +46,7 @@ const SLOW: [&str; 22] = [
     "a_real_watchdog_resets_who_dies_or_hangs_and_nobody_else",
     "drills_are_judged_on_real_hosts",
     "equal_brokers_survive_one",
+    "galera_survives_a_host",
     "the_document_runs_as_it_stands",
 ];
 
