@@ -1,7 +1,7 @@
 //! Runs the `console` blocks of the guides on lab hosts. With `UPDATE_DOCS=1`, it records their output in the pages.
 //!
 //! A command begins with `HOST# `, with `admin$ ` for the operator's workstation, or with `lab$ ` for this machine. A block whose first line has
-//! `file=PATH` is written to every host. The pages of one test share a lab, so each must leave it as it was.
+//! `file=PATH` is written to every host. The pages of one test share a lab, so each must leave it healthy.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -14,8 +14,10 @@ use super::control_plane::{NEEDED, blueprint};
 use super::{has, lab, lab_of};
 use crate::PROGRAM;
 
-/// Success, a configuration with errors, and a cluster that needs attention.
-const EXIT_CODES: [i32; 3] = [0, 3, 6];
+/// Success, a configuration with errors, a cluster that needs attention, and a pipe that `head` has closed.
+const EXIT_CODES: [i32; 4] = [0, 3, 6, 141];
+/// With `pipefail`, a command that fails before a pipe is not recorded as an example.
+const SHELL: [&str; 4] = ["bash", "-o", "pipefail", "-c"];
 
 struct Recorder<'a> {
     lab: &'a Lab,
@@ -29,12 +31,11 @@ impl Recorder<'_> {
         let script = format!("exec 2>&1; {text}");
         let mut command = match prompt {
             "lab$" => {
-                let mut shell = Command::new("sh");
-                shell.args([
-                    "-c",
-                    &format!("quorate() {{ {PROGRAM} \"$@\"; }}; {script}"),
-                ]);
+                let mut shell = Command::new(SHELL[0]);
+                shell.args(&SHELL[1..]);
+                shell.arg(format!("quorate() {{ {PROGRAM} \"$@\"; }}; {script}"));
                 shell.env("QUORATE_LAB", self.lab.name());
+                shell.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
                 shell
             }
             "admin$" => {
@@ -42,13 +43,14 @@ impl Recorder<'_> {
                 let own = format!(
                     r#"quorate() {{ [ $1 != up ] || set -- "$@" --ssh-config {config}; {PROGRAM} "$@"; }}"#
                 );
+                let script = format!("{own}; {script}");
                 self.workstation?
-                    .command(["sh", "-c", &format!("{own}; {script}")])
+                    .command(SHELL.into_iter().chain([&*script]))
             }
             _ => {
                 let host = self.lab.host(prompt.strip_suffix('#')?).ok()?;
-                host.command(["sh", "-c", &format!("cd; {script}")])
-                    .unwrap()
+                let script = format!("cd; {script}");
+                host.command(SHELL.into_iter().chain([&*script])).unwrap()
             }
         };
         command.stdin(Stdio::null());
@@ -72,9 +74,10 @@ impl Recorder<'_> {
     }
 
     /// The body of a block with fresh output.
-    fn replay(&self, body: &str) -> String {
+    fn replay(&self, body: &str, page_so_far: &str) -> String {
         let mut fresh = String::new();
         for line in body.lines() {
+            let line = &*with_printed_gtid(line, &format!("{page_so_far}{fresh}"));
             let Some(mut command) = self.command(line) else {
                 continue;
             };
@@ -104,17 +107,30 @@ impl Recorder<'_> {
             Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../docs/guides/{page}.md"));
         let text = std::fs::read_to_string(&path).unwrap();
         let mut parts = Vec::from_iter(text.split("```").map(str::to_owned));
+        let mut recorded = String::new();
         for block in parts.iter_mut().skip(1).step_by(2) {
             let (kind, body) = block.split_once('\n').unwrap();
             if let Some((_, file)) = kind.split_once("file=") {
                 (self.lab.hosts().iter()).for_each(|host| host.write(file, body).unwrap());
             } else if kind == "console" {
-                *block = format!("console\n{}", self.replay(body));
+                *block = format!("console\n{}", self.replay(body, &recorded));
+                recorded += block;
             }
         }
         if std::env::var_os("UPDATE_DOCS").is_some() {
             std::fs::write(path, parts.join("```")).unwrap();
         }
+    }
+}
+
+/// A GTID differs from run to run, so a command that ends with `--to GTID` gets the last one that was printed, as a reader would copy it.
+fn with_printed_gtid(line: &str, printed: &str) -> String {
+    const OPTION: &str = " --to ";
+    match (line.rsplit_once(OPTION), printed.rsplit_once(OPTION)) {
+        (Some((command, _)), Some((_, rest))) => {
+            format!("{command}{OPTION}{}", rest.lines().next().unwrap())
+        }
+        _ => line.to_owned(),
     }
 }
 
@@ -136,7 +152,7 @@ fn the_examples_for_two_nodes_work() {
         lab: &lab,
         workstation: None,
     };
-    for page in ["quick-start", "two-nodes"] {
+    for page in ["quick-start", "two-nodes", "drbd"] {
         recorder.record(page);
     }
 }
@@ -189,7 +205,17 @@ fn the_examples_for_a_site_work() {
         lab: &lab,
         workstation: Some(&workstation),
     };
-    for page in ["site-example", "galera", "rabbitmq", "clients", "clouds"] {
+    for page in [
+        "site-example",
+        "galera",
+        "rabbitmq",
+        "security",
+        "openstack",
+        "services",
+        "backups",
+        "clients",
+        "clouds",
+    ] {
         recorder.record(page);
     }
 }
