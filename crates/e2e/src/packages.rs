@@ -171,13 +171,15 @@ pub fn ensure(packages: &[&str]) -> Result<(), String> {
             command(&missing)
         ));
     }
-    println!("installing {}", missing.join(" "));
     let what = missing.join(" ");
+    // Standard output is for a task's result, which may be JSON.
+    eprintln!("installing {what}");
     let status = Command::new("sh")
         .args(["-c", INSTALL, "sh", POLICY])
         .args(&missing)
         .env("DEBIAN_FRONTEND", "noninteractive")
         .stdin(Stdio::null())
+        .stdout(std::io::stderr())
         .status();
     match status {
         Ok(status) if status.success() => Ok(()),
