@@ -45,12 +45,12 @@ enum Verb {
     Down,
     /// Show the state of the hosts.
     Status,
-    /// Run a command on a host.
+    /// Run a command or a shell on a host.
     Exec {
         /// The host.
         host: String,
-        /// The command.
-        #[arg(last = true, required = true)]
+        /// The command [default: a shell in root's home directory].
+        #[arg(last = true, default_values = ["sh", "-c", "cd && exec bash -l"], hide_default_value = true)]
         command: Vec<String>,
     },
     /// Run `quorate drill` on the lab's cluster, without needing ssh.
