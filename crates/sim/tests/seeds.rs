@@ -86,3 +86,8 @@ fn an_instance_on_a_node_in_maintenance_needs_no_notification() {
 fn a_member_that_has_no_vote_yet_does_not_keep_the_last_voter_from_continuing() {
     passes_with_bmcs(1_798_563_267_359);
 }
+
+#[test]
+fn a_power_off_is_read_back_although_the_target_responded_just_before_it() {
+    passes_with_bmcs(910_400_397);
+}

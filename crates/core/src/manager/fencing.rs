@@ -215,9 +215,17 @@ impl Job {
             .any(|it| matches!(it, Waiter::Request(_)))
     }
 
-    /// Whether the target is to be treated so although it answers somebody.
+    /// Whether the runner must make the current call even if the target responds to it.
+    ///
+    /// Only a power-off may be refused, never its read-back: a target that has just lost power still counts as responding for up to one
+    /// detection time.
     fn is_sure(&self) -> bool {
-        self.is_sure || !self.was_silent || self.request.action == FenceAction::On
+        self.is_sure || !self.was_silent || !self.is_switching_off()
+    }
+
+    /// Whether the current call is `off`.
+    fn is_switching_off(&self) -> bool {
+        self.phase == Phase::Acting && self.request.action != FenceAction::On
     }
 
     /// Asks the runner to call the device or, with `is_word`, only for the result of an earlier request.
@@ -540,7 +548,7 @@ impl FencingCoordinator {
         let has_not_begun = refusal == DeviceRefusal::NotStarted;
         if has_not_begun || (refusal == DeviceRefusal::TargetResponds && !job.is_sure()) {
             job.is_sure |= !has_not_begun;
-            if job.phase == Phase::Acting && job.request.action != FenceAction::On {
+            if job.is_switching_off() {
                 // Its daemon may have been started anew since it had the device act. One that did nothing is switched on without harm.
                 let device = job.device().clone();
                 if !job.switched_off.contains(&device) {
