@@ -91,3 +91,10 @@ fn a_member_that_has_no_vote_yet_does_not_keep_the_last_voter_from_continuing() 
 fn a_power_off_is_read_back_although_the_target_responded_just_before_it() {
     passes_with_bmcs(910_400_397);
 }
+
+#[test]
+fn a_flipped_bit_in_the_logs_format_version_is_reported_as_damage() {
+    let scenario = Scenario::draw(910_400_836, Shapes::Any);
+    let outcome = run(&scenario, &Production, Trace::default());
+    assert_eq!(outcome.violation, None);
+}

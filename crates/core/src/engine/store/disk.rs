@@ -23,6 +23,10 @@ const CACHE_BYTES: usize = 4 << 20;
 const CHECKSUM_BYTES: usize = 4;
 /// How the database says that a later one made the file.
 const UNKNOWN_FILE: &str = "Expected file format version";
+/// The version of redb's file format that this release writes.
+pub(super) const FILE_VERSION: u8 = 3;
+/// The offsets of that version in the file: each of redb's two commit slots has a copy.
+pub(super) const VERSIONS_AT: [usize; 2] = [64, 192];
 
 /// The open store. It belongs to the one thread that commits.
 #[derive(Debug)]
@@ -81,6 +85,11 @@ pub fn open_at(speaks: Level, backend: impl StorageBackend) -> Result<(Store, Sa
             what: "it is empty".to_owned(),
         });
     }
+    let mut header = [0; VERSIONS_AT[1] + 1];
+    if length >= header.len() as u64 {
+        backend.read(0, &mut header).map_err(failed(DOING))?;
+        check_file_versions(VERSIONS_AT.map(|at| header[at]))?;
+    }
     let disk = Held::new(backend);
     let mut store = Store {
         database: database(disk.clone())?,
@@ -111,6 +120,25 @@ pub fn open_at(speaks: Level, backend: impl StorageBackend) -> Result<(Store, Sa
     saved.records.remove(FORMAT_KEY);
     disk.release().map_err(failed(DOING))?;
     Ok((store, saved))
+}
+
+/// Detects a damaged copy of the file format version. redb reads the version before it verifies the slot's checksum, so it would report
+/// an older or newer format.
+///
+/// If one slot has the current version, the other has the same one, or the next one after an interrupted upgrade.
+fn check_file_versions(versions: [u8; 2]) -> Result<(), StoreError> {
+    match versions {
+        [FILE_VERSION, other] | [other, FILE_VERSION]
+            if other != FILE_VERSION && other != FILE_VERSION + 1 =>
+        {
+            Err(StoreError::Damaged {
+                what: format!(
+                    "its header has conflicting format versions {FILE_VERSION} and {other}"
+                ),
+            })
+        }
+        _ => Ok(()),
+    }
 }
 
 /// What the record of the format says of a file of this level.

@@ -1,3 +1,4 @@
+use super::disk::{FILE_VERSION, VERSIONS_AT};
 use super::faulty::FaultyDisk;
 use super::*;
 use crate::api::batch::{Batch, Saved, StoreOp};
@@ -123,12 +124,34 @@ fn a_newer_versions_disk_is_neither_called_damaged_nor_changed() {
 /// Not only the form of the records may be a later one.
 #[test]
 fn a_newer_databases_file_is_neither_called_damaged_nor_changed() {
-    const VERSIONS_AT: [usize; 2] = [64, 192];
     let mut bytes = fresh().bytes();
     for at in VERSIONS_AT {
         bytes[at] += 1;
     }
     is_too_new(&FaultyDisk::with_image(bytes));
+}
+
+#[test]
+fn an_interrupted_upgrade_of_the_file_format_is_not_reported_as_damage() {
+    for at in VERSIONS_AT {
+        let mut bytes = fresh().bytes();
+        bytes[at] += 1;
+        is_too_new(&FaultyDisk::with_image(bytes));
+    }
+}
+
+#[test]
+fn a_flipped_bit_in_the_file_format_version_is_reported_as_damage() {
+    let image = fresh();
+    for at in VERSIONS_AT {
+        assert_eq!(image.bytes()[at], FILE_VERSION, "redb's format changed");
+        for bit in 0..8 {
+            let damaged = image.copy();
+            damaged.flip(at, bit);
+            let error = open(damaged).unwrap_err();
+            assert!(matches!(error, StoreError::Damaged { .. }), "{error}");
+        }
+    }
 }
 
 /// What the version before has on its disk the next one reads, and gives back when the cluster is taken back.
