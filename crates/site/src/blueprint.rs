@@ -15,7 +15,14 @@ pub fn distributions() -> Vec<&'static str> {
     Vec::from_iter([crate::distribution::AUTO].into_iter().chain(names))
 }
 
-/// The packages that `up` installs on the hosts of an OpenStack blueprint. An unknown distribution is taken for the default.
+/// The packages that `up` installs on a site's hosts.
+#[must_use]
+pub fn packages(site: &Site) -> Vec<String> {
+    let all = (site.hosts.keys()).flat_map(|host| crate::up::wanted_packages(site, host));
+    Vec::from_iter(BTreeSet::from_iter(all.map(str::to_owned)))
+}
+
+/// Those of an OpenStack blueprint. An unknown distribution is taken for the default.
 #[must_use]
 pub fn openstack_packages(distribution: &str) -> Vec<String> {
     let host = |number: u8| Host {
@@ -36,8 +43,7 @@ pub fn openstack_packages(distribution: &str) -> Vec<String> {
         secrets: "secrets.toml".to_owned(),
     };
     let site = Site::parse("site.toml", &blueprint.openstack()).expect("a blueprint is valid");
-    let all = (site.hosts.keys()).flat_map(|host| crate::up::wanted_packages(&site, host));
-    Vec::from_iter(BTreeSet::from_iter(all.map(str::to_owned)))
+    packages(&site)
 }
 
 /// What is known about one host.
@@ -77,20 +83,26 @@ pub struct Blueprint {
 impl Blueprint {
     /// The commented site file of MariaDB on the shared disks with these WWIDs.
     pub fn shared_disk_mysql(&self, disks: &[String]) -> String {
-        self.site(["server", "witness"], Some(disks))
+        self.site("shared-disk", ["server", "witness"], disks)
     }
 
     /// The commented site file of an OpenStack control plane.
     pub fn openstack(&self) -> String {
-        self.site(["controller", "tiebreaker"], None)
+        self.site("openstack", ["controller", "tiebreaker"], &[])
     }
 
-    fn site(&self, [role, third_role]: [&str; 2], disks: Option<&[String]>) -> String {
+    /// The commented site file of Galera behind HAProxy.
+    pub fn mariadb(&self) -> String {
+        self.site("mariadb", ["server", "tiebreaker"], &[])
+    }
+
+    fn site(&self, kind: &str, [role, third_role]: [&str; 2], disks: &[String]) -> String {
         let hosts = self.hosts.iter().map(|host| {
             let role = if host.is_tiebreaker { third_role } else { role };
             json!({"name": host.name, "role": role, "address": host.address, "bmc": host.bmc})
         });
         template!(Toml, "site.toml", {
+            "kind": kind,
             "secrets": self.secrets,
             "address": self.address,
             "networks": self.networks,
@@ -120,6 +132,11 @@ pub(crate) mod tests {
         Blueprint { fence, ..blueprint }.openstack()
     }
 
+    /// Two database servers and a tiebreaker.
+    pub fn database_example() -> String {
+        blueprint(["db1", "db2", "t1"]).mariadb()
+    }
+
     /// Two servers and a witness.
     pub fn shared_disk_example() -> String {
         blueprint(["s1", "s2", "w"]).shared_disk_mysql(&["3600a".into()])
@@ -127,6 +144,7 @@ pub(crate) mod tests {
 
     #[test]
     fn blueprints() {
+        insta::assert_snapshot!("mariadb", database_example());
         insta::assert_snapshot!("openstack", example());
         insta::assert_snapshot!("shared-disk-mysql", shared_disk_example());
     }

@@ -25,11 +25,11 @@ pub struct Args {
         value_name = "HOSTS"
     )]
     controllers: Vec<String>,
-    /// For `openstack`: a third host for two controllers, as NAME or NAME=ADDRESS.
-    #[arg(long, value_name = "HOST")]
+    /// For `mariadb` and `openstack`: a third host for two servers or controllers, as NAME or NAME=ADDRESS.
+    #[arg(long, value_name = "HOST", conflicts_with_all = ["witness", "disks"])]
     tiebreaker: Option<String>,
-    /// For `shared-disk-mysql`: the servers, each as NAME or NAME=ADDRESS.
-    #[arg(long, required_if_eq("kind", "shared-disk-mysql"), value_delimiter = ',', value_name = "HOSTS", conflicts_with_all = ["controllers", "tiebreaker"])]
+    /// For `mariadb` and `shared-disk-mysql`: the servers, each as NAME or NAME=ADDRESS.
+    #[arg(long, required_if_eq_any([("kind", "mariadb"), ("kind", "shared-disk-mysql")]), value_delimiter = ',', value_name = "HOSTS", conflicts_with = "controllers")]
     servers: Vec<String>,
     /// For `shared-disk-mysql`: a third host that only votes, as NAME or NAME=ADDRESS.
     #[arg(long, value_name = "HOST", conflicts_with = "controllers")]
@@ -74,6 +74,8 @@ pub struct Args {
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 enum Kind {
+    /// MariaDB with Galera, behind HAProxy.
+    Mariadb,
     /// Galera, HAProxy, RabbitMQ, Memcached, Keystone and Nova.
     Openstack,
     /// MariaDB on LVM and multipath, on disks that the servers share.
@@ -82,6 +84,11 @@ enum Kind {
 
 /// Writes the two files.
 pub fn run(args: Args, context: &Context) -> Result {
+    if matches!(args.kind, Kind::Mariadb) && (args.witness.is_some() || !args.disks.is_empty()) {
+        let message = "--witness and --disks are options of `blueprint shared-disk-mysql`";
+        let help = "name the third host of a Galera site with --tiebreaker";
+        return Err(Error::new(ErrorCode::Usage, message, help).exit(Exit::Usage));
+    }
     let servers = args.controllers.iter().chain(&args.servers);
     let third = args.tiebreaker.iter().chain(&args.witness);
     let all = servers
@@ -124,6 +131,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     };
     let name = args.output.display().to_string();
     let text = match args.kind {
+        Kind::Mariadb => blueprint.mariadb(),
         Kind::Openstack => blueprint.openstack(),
         Kind::SharedDiskMysql => blueprint.shared_disk_mysql(&args.disks),
     };

@@ -1,6 +1,6 @@
 //! What hosts and deployment tools outside the site need in order to use its database and brokers.
 
-use crate::file::{Kind, Site};
+use crate::file::Site;
 use crate::secrets::Secrets;
 use crate::services::openstack::files::{databases, settings_file, unit_defaults};
 use crate::services::{keystone, mariadb, nova, rabbitmq, security};
@@ -13,16 +13,22 @@ const KOLLA_TRUSTED: &str = "/etc/ssl/certs/ca-certificates.crt";
 
 /// The files, with paths relative to one directory.
 pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
-    if !matches!(site.kind(), Kind::ControlPlane) {
-        let help = "leave out --client; clients need only the site's address and their account";
-        return Err(Problem::input("the site has no controllers", help));
+    if !site.kind().has_services() {
+        let help = "leave out --client";
+        return Err(Problem::input("the site has no database", help));
     }
     let private = |path: &str, text: &str| File::verbatim(path, text).with_mode(0o600);
-    let messaging = rabbitmq::client_settings(site, secrets);
-    let mut files = vec![private("messaging.conf", &messaging)];
     let trusted = security::trusted_file(&security::authorities::trusted(secrets));
     let trusted = site.security.as_ref().map(|_| trusted);
-    files.extend(trusted.iter().map(|it| File::verbatim("ca.pem", &it.text)));
+    let mut files = Vec::from_iter(trusted.iter().map(|it| File::verbatim("ca.pem", &it.text)));
+    if !site.is_control_plane() {
+        let options =
+            |name: &String| private(&format!("{name}.cnf"), &option_file(site, secrets, name));
+        files.extend(site.services.keys().map(options));
+        return Ok(files);
+    }
+    let messaging = rabbitmq::client_settings(site, secrets);
+    files.insert(0, private("messaging.conf", &messaging));
     let names = site.services.iter().filter(|(_, it)| it.openstack);
     let names = Vec::from_iter(names.map(|(name, _)| name.as_str()));
     for name in &names {
@@ -59,6 +65,16 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
     let in_containers = messaging.replace(security::TRUSTED_FILE, KOLLA_TRUSTED);
     files.push(private("kolla/config/global.conf", &in_containers));
     Ok(files)
+}
+
+/// The options with which MariaDB's clients log in to a service's account.
+fn option_file(site: &Site, secrets: &Secrets, name: &str) -> String {
+    template!(Options, "account.cnf", {
+        "address": site.virtual_address(),
+        "user": name,
+        "password": secrets.get(&mariadb::secret_of(name)),
+        "has_tls": site.tls().is_offered(),
+    })
 }
 
 #[cfg(test)]

@@ -24,6 +24,8 @@ pub(crate) use source::Source;
 pub struct Site {
     /// The cluster's name.
     pub name: String,
+    #[serde(rename = "kind")]
+    stated_kind: Option<StatedKind>,
     distribution: Option<String>,
     /// The file's name and text, to read it again once the hosts' distribution is known.
     #[serde(skip)]
@@ -73,8 +75,16 @@ pub(crate) enum Kind<'a> {
     Cluster,
     /// MariaDB on disks that the servers share.
     SharedDisk(&'a Storage),
-    /// Galera, HAProxy, RabbitMQ, Memcached and OpenStack services, on controllers.
-    ControlPlane,
+    /// Galera behind HAProxy. A [control plane](Site::is_control_plane) has more services beside them.
+    Galera,
+}
+
+/// The values of `kind`. Without that key, the roles and tables decide what `up` builds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum StatedKind {
+    /// Only the database.
+    Mariadb,
 }
 
 impl Kind<'_> {
@@ -112,9 +122,9 @@ pub struct Host {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
-    /// Everything of the control plane.
+    /// Galera, HAProxy and the rest of a control plane. The servers of a database site are read as this.
     Controller,
-    /// A vote, Galera's arbitrator and a broker.
+    /// A vote, Galera's arbitrator and, in a control plane, a broker.
     Tiebreaker,
     /// The database on shared disks, and what the `configuration` file places on it.
     Server,
@@ -127,7 +137,7 @@ impl Role {
         matches!(self, Self::Tiebreaker | Self::Witness)
     }
 
-    pub(crate) fn has_broker(self) -> bool {
+    pub(crate) fn is_in_galera(self) -> bool {
         matches!(self, Self::Controller | Self::Tiebreaker)
     }
 }
@@ -200,9 +210,19 @@ impl Site {
     pub(crate) fn kind(&self) -> Kind<'_> {
         match &self.storage {
             Some(storage) => Kind::SharedDisk(storage),
-            None if self.brokers().is_empty() && self.services.is_empty() => Kind::Cluster,
-            None => Kind::ControlPlane,
+            None if self.galera_hosts().is_empty() && self.services.is_empty() => Kind::Cluster,
+            None => Kind::Galera,
         }
+    }
+
+    /// Whether it runs only Galera behind HAProxy.
+    pub(crate) fn is_database_site(&self) -> bool {
+        self.stated_kind == Some(StatedKind::Mariadb)
+    }
+
+    /// Whether it runs RabbitMQ, Memcached and `[services]` beside Galera.
+    pub(crate) fn is_control_plane(&self) -> bool {
+        matches!(self.kind(), Kind::Galera) && !self.is_database_site()
     }
 
     pub(crate) fn distribution(&self) -> &'static Distribution {
@@ -235,8 +255,12 @@ impl Site {
         self.names(|role| role == Role::Tiebreaker)
     }
 
+    pub(crate) fn galera_hosts(&self) -> Vec<&str> {
+        self.names(Role::is_in_galera)
+    }
+
     pub(crate) fn brokers(&self) -> Vec<&str> {
-        self.names(Role::has_broker)
+        self.names(|role| role.is_in_galera() && self.is_control_plane())
     }
 
     /// The service address of a controller or tiebreaker; validation ensures that it has one.

@@ -36,6 +36,13 @@ impl Source<'_> {
         offset
     }
 
+    /// The keys that the file has in a table.
+    pub(super) fn keys(&self, path: &[&str]) -> Vec<String> {
+        let root: toml::Table = toml::from_str(self.text).unwrap_or_default();
+        let table = (path.iter()).try_fold(&root, |table, key| table.get(*key)?.as_table());
+        Vec::from_iter(table.into_iter().flat_map(|it| it.keys().cloned()))
+    }
+
     pub fn require(&self, holds: bool, path: &[&str], message: &str, help: &str) -> Result<()> {
         match holds {
             true => Ok(()),

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::{Kind, Site, Source};
+use super::{Kind, Role, Site, Source};
 use crate::services::{self, galera, openstack};
 use crate::{Result, distribution};
 
@@ -29,6 +29,11 @@ impl Site {
         })?;
         site.origin = (name.to_owned(), text.to_owned());
         site.distribution = distribution.map(str::to_owned).or(site.distribution);
+        if site.is_database_site() {
+            let servers = site.hosts.values_mut().filter(|it| it.role == Role::Server);
+            servers.for_each(|it| it.role = Role::Controller);
+            site.validate_database_site(&source)?;
+        }
         openstack::complete(&mut site);
         site.validate_cluster(&source)?;
         site.validate_hosts(&source)?;
@@ -74,11 +79,15 @@ impl Site {
         for (name, host) in &self.hosts {
             let at = |key| ["hosts", name.as_str(), key];
             // An Erlang node's name cannot contain an underscore.
-            let extra = if host.role.has_broker() { "-." } else { "-_." };
+            let extra = if host.role.is_in_galera() {
+                "-."
+            } else {
+                "-_."
+            };
             source.check_name(&at(""), name, extra)?;
             let has_links = !host.heartbeat.is_empty() || !self.heartbeat_networks.is_empty();
             source.require(
-                host.address.is_some() || has_links && !host.role.has_broker(),
+                host.address.is_some() || has_links && !host.role.is_in_galera(),
                 &at("address"),
                 &format!("host `{name}` has no address"),
                 "add address = \"…\" with the host's own IP address",
@@ -124,9 +133,9 @@ impl Site {
         let kind = self.kind();
         source.require(
             self.watchdog.is_none() && self.watchdog_counts.is_none()
-                || !matches!(kind, Kind::ControlPlane),
+                || !matches!(kind, Kind::Galera),
             &["watchdog"],
-            "`up` does not set the watchdog of controllers",
+            "`up` does not set the watchdog on a site with Galera",
             "set it in /etc/quorate/node.toml on each host",
         )?;
         source.require(
@@ -136,7 +145,7 @@ impl Site {
             "with shared disks, set sbd = \"WWID\" in [storage]",
         )?;
         source.require(
-            self.galera == galera::Settings::default() || matches!(kind, Kind::ControlPlane),
+            self.galera == galera::Settings::default() || matches!(kind, Kind::Galera),
             &["galera"],
             "the site has no controllers, so it does not run Galera",
             "remove the [galera] table",
@@ -145,13 +154,13 @@ impl Site {
             Kind::Cluster => return Ok(()),
             Kind::SharedDisk(_) => {
                 source.require(
-            self.servers().len() >= 2 && self.brokers().is_empty(),
+            self.servers().len() >= 2 && self.galera_hosts().is_empty(),
             &["hosts"],
             "a site with [storage] needs at least two servers, and has no controller or tiebreaker",
             "use the roles `server` and `witness`",
         )?;
             }
-            Kind::ControlPlane => self.validate_control_plane(source)?,
+            Kind::Galera => self.validate_galera(source)?,
         }
         self.address_resource.validate(source)?;
         source.require(
@@ -162,10 +171,39 @@ impl Site {
         )
     }
 
-    fn validate_control_plane(&self, source: &Source<'_>) -> Result<()> {
-        let tiebreakers = self.tiebreakers().len();
+    fn has_galera_majority(&self) -> bool {
+        self.galera_hosts().len() >= 3 && self.tiebreakers().len() <= 1
+    }
+
+    /// Refuses what only other kinds of site use, so that no setting is ignored.
+    fn validate_database_site(&self, source: &Source<'_>) -> Result<()> {
         source.require(
-            self.controllers().len() >= 2 && self.brokers().len() >= 3 && tiebreakers <= 1,
+            self.has_galera_majority(),
+            &["hosts"],
+            "a database site needs at least three servers, or two servers and one tiebreaker",
+            "Galera needs a majority after the loss of one host",
+        )?;
+        let refuse = |table: &[&str], is_unused: fn(&str) -> bool| {
+            source.keys(table).iter().try_for_each(|key| {
+                source.require(
+                    !is_unused(key),
+                    &[table, &[key]].concat(),
+                    &format!("a site with kind = \"mariadb\" does not use `{key}`"),
+                    "remove it; this kind of site runs only Galera and HAProxy",
+                )
+            })
+        };
+        refuse(&[], |key| ["rabbitmq", "storage"].contains(&key))?;
+        refuse(&["security"], |key| {
+            key.starts_with("api_") || key == "token_key_rotation"
+        })?;
+        (self.services.keys())
+            .try_for_each(|name| refuse(&["services", name], |key| key != "databases"))
+    }
+
+    fn validate_galera(&self, source: &Source<'_>) -> Result<()> {
+        source.require(
+            self.has_galera_majority(),
             &["hosts"],
             "a control plane needs at least three controllers, or two controllers and one tiebreaker",
             "Galera and RabbitMQ need a majority after the loss of one host",
@@ -175,7 +213,7 @@ impl Site {
                 false,
                 &["hosts", host, "role"],
                 "a site with controllers cannot have a host with the role `server`",
-                "make it a controller; a `configuration` file can add resources to controllers too",
+                "make it a controller; or set kind = \"mariadb\" for a site that is only a database",
             )?;
         }
         source.require(
@@ -290,6 +328,24 @@ mod tests {
             let place = format!("site.toml:{line}: ");
             assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");
         }
+    }
+
+    #[test]
+    fn a_database_site_refuses_the_settings_of_other_sites() {
+        let good = crate::blueprint::tests::database_example();
+        for (right, wrong) in [
+            ("kind = \"mariadb\"", "kind = \"maria\""),
+            ("[backup]", "[rabbitmq]\n[backup]"),
+            ("tls = true", "api_name = \"db.example.org\""),
+            ("databases = [\"app\"]", "run = true"),
+        ] {
+            let line = line_number(&good, good.find(right).expect(right));
+            let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
+            let place = format!("site.toml:{line}: ");
+            assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");
+        }
+        assert!(Site::parse("site.toml", &good.replace("\"tiebreaker\"", "\"witness\"")).is_err());
+        assert!(Site::parse("site.toml", &good.replace("\"tiebreaker\"", "\"server\"")).is_ok());
     }
 
     #[test]

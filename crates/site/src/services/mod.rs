@@ -56,7 +56,12 @@ pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
         }
         Kind::Cluster => {}
         Kind::SharedDisk(storage) => services.push(Box::new(shared_disk::SharedDisk(storage))),
-        Kind::ControlPlane => {
+        Kind::Galera if site.is_database_site() => {
+            services.push(Box::new(galera::Galera));
+            services.push(Box::new(haproxy::Haproxy));
+            services.push(Box::new(connections::Connections));
+        }
+        Kind::Galera => {
             services.push(Box::new(galera::Galera));
             services.push(Box::new(memcached::Memcached));
             if site.security.is_some() && site.runs(keystone::NAME) {

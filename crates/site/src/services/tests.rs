@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use super::*;
-use crate::blueprint::tests::{example, fenced_by, shared_disk_example};
+use crate::blueprint::tests::{database_example, example, fenced_by, shared_disk_example};
 
 pub const PASSWORD: &str = r#"p'a"s\s $x@:/,#"#;
 
@@ -77,7 +77,7 @@ apis = [{ unit = "wiki", port = 80, own_port = 8080, health = "/ping" }]
 "#;
 
 /// Together they take every branch of the templates.
-fn examples() -> [(&'static str, String); 21] {
+fn examples() -> [(&'static str, String); 22] {
     let other = without("[security]", &example())
         .replace("\"tiebreaker\"", "\"controller\"")
         .replace("\"quorum\"", "\"mirrored\"")
@@ -143,6 +143,7 @@ fn examples() -> [(&'static str, String); 21] {
             "backups on a controller",
             example().replace("[backup]", "[backup]\nhost = \"c1\""),
         ),
+        ("database site", database_example()),
     ]
 }
 
@@ -185,6 +186,27 @@ fn every_generated_file_has_a_snapshot() {
             insta::assert_snapshot!(folder.as_str(), text);
         });
     }
+}
+
+#[test]
+fn a_database_site_has_no_broker_and_no_cache() {
+    let mentions = |text: &str| {
+        let (site, secrets) = inputs(text);
+        let mut all = crate::blueprint::packages(&site);
+        for service in of(&site) {
+            all.push(service.resources(&site, &secrets));
+            all.extend(service.secrets(&site));
+            all.extend(
+                service
+                    .endpoints(&site)
+                    .iter()
+                    .map(|it| it.purpose.to_lowercase()),
+            );
+        }
+        ["galera", "haproxy", "rabbit", "memcache"].map(|name| all.concat().contains(name))
+    };
+    assert_eq!(mentions(&database_example()), [true, true, false, false]);
+    assert_eq!(mentions(&without("[rabbitmq]", &example())), [true; 4]);
 }
 
 #[test]

@@ -48,7 +48,7 @@ pub fn is_new_enough(site: &Site, host: &str) -> Script {
     let agent = match site.kind() {
         Kind::Cluster => None,
         Kind::SharedDisk(_) => Some("mariadb"),
-        Kind::ControlPlane => Some("address-drain"),
+        Kind::Galera => Some("address-drain"),
     };
     let file = match agent.filter(|_| !is_witness) {
         Some(name) => format!("{AGENT_DIRECTORY}/{name}"),

@@ -76,7 +76,7 @@ fn fixed_options(site: &Site) -> Vec<(&'static str, &'static str)> {
         ("sync_binlog", "1"),
     ];
     let own: &[_] = match site.kind() {
-        Kind::ControlPlane => &[
+        Kind::Galera => &[
             ("log_slave_updates", "ON"),
             ("wsrep_gtid_mode", "ON"),
             // The default. A joining server takes its donor's value, so another one would not apply on a running site.
@@ -233,7 +233,7 @@ impl Service for Backup<'_> {
             "jobs": JOBS,
             "witnesses": witnesses,
             "database": database(site).0,
-            "writer": matches!(site.kind(), Kind::ControlPlane).then_some(galera::WRITER),
+            "writer": matches!(site.kind(), Kind::Galera).then_some(galera::WRITER),
         })
     }
 
@@ -269,10 +269,10 @@ impl Backup<'_> {
     fn config(&self, site: &Site) -> String {
         let (settings, (resource, data)) = (self.0, database(site));
         let (every_s, offset_s) = settings.schedule_s().unwrap_or_default();
-        let is_control_plane = matches!(site.kind(), Kind::ControlPlane);
         let mut exports = vec![json!([CLUSTER_EXPORT, ["quorate", "backup"]])];
         exports.extend(
-            is_control_plane.then(|| json!([BROKER_EXPORT, site.rabbitmq.export_command()])),
+            site.is_control_plane()
+                .then(|| json!([BROKER_EXPORT, site.rabbitmq.export_command()])),
         );
         let runs_nova = super::openstack::all(site)
             .into_iter()

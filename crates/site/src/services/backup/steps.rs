@@ -94,7 +94,7 @@ pub fn host_services(run: &Run<'_>, settings: Option<&Settings>) -> Result<()> {
 
 /// Before Galera's first start: restores the database, or makes sure that nothing waits to be restored.
 pub fn prepare_new_site(run: &Run<'_>, settings: &Settings) -> Result<()> {
-    if !matches!(run.site.kind(), Kind::ControlPlane) || has_database(run)? {
+    if !matches!(run.site.kind(), Kind::Galera) || has_database(run)? {
         return Ok(());
     }
     let host = run.site.controllers()[0];
@@ -155,11 +155,17 @@ pub fn finish_rebuild(run: &Run<'_>, settings: &Settings) -> Result<()> {
         return Ok(());
     };
     let exports = format!("{}/exports", saved_files(settings));
-    let summary = format!(
-        "import the saved ones; the former cluster configuration is in {exports}/{CLUSTER_EXPORT}"
-    );
+    let (name, work) = match run.site.is_control_plane() {
+        true => ("saved broker definitions", "import the saved ones"),
+        false => ("rebuild", "finish it"),
+    };
+    let summary =
+        format!("{work}; the former cluster configuration is in {exports}/{CLUSTER_EXPORT}");
     let check = || Ok(Change::unless(!run.is_marked(host, REBUILDING)?, &summary));
-    run.ensure(&Step::new(host, "saved broker definitions"), check, || {
+    run.ensure(&Step::new(host, name), check, || {
+        if !run.site.is_control_plane() {
+            return run.execute(host, &cmd!["unmark", REBUILDING]);
+        }
         let text = run.sh(
             host,
             &cmd!["read_if_present", format!("{exports}/{BROKER_EXPORT}")],

@@ -22,7 +22,7 @@ impl Service for Connections {
     }
 
     fn is_on(&self, role: Role) -> bool {
-        role.has_broker()
+        role.is_in_galera()
     }
 
     fn packages(&self, _: &Site, _: Role) -> Vec<&'static str> {

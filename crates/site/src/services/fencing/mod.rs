@@ -136,8 +136,8 @@ impl Service for Fencing {
         let devices = site.fencing.as_ref().map(|it| devices(site, it));
         let options = match site.kind().has_services() {
             true => {
-                let brokers = site.brokers().into_iter();
-                let addresses = brokers.map(|it| format!("{it}={}", site.address_of(it)));
+                let hosts = site.galera_hosts().into_iter();
+                let addresses = hosts.map(|it| format!("{it}={}", site.address_of(it)));
                 template!(Crm, "options.crm", {"detection_ms": site.detection_ms, "addresses": Vec::from_iter(addresses)})
             }
             false => String::new(),

@@ -100,7 +100,7 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
         missing.push((format!("drop {account}"), format!("DROP USER {account}")));
     }
     let check = format!("'{CHECK_USER}'@'localhost'");
-    if matches!(run.site.kind(), Kind::ControlPlane) && !accounts.contains_key(check.as_str()) {
+    if matches!(run.site.kind(), Kind::Galera) && !accounts.contains_key(check.as_str()) {
         missing.push((format!("add {CHECK_USER}"), create_check_account()));
     }
     let (services, sources) = (run.site.services.keys(), sources(run.site));
@@ -148,7 +148,8 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
                 ])
             {
                 let statement = format!(
-                    "CREATE DATABASE IF NOT EXISTS `{database}` CHARACTER SET utf8; GRANT ALL PRIVILEGES ON `{pattern}`.* TO {account}"
+                    "CREATE DATABASE IF NOT EXISTS `{database}` CHARACTER SET {}; GRANT ALL PRIVILEGES ON `{pattern}`.* TO {account}",
+                    super::character_set(run.site)
                 );
                 missing.push((format!("add database {database}"), statement));
             }
@@ -179,7 +180,7 @@ fn sources(site: &Site) -> Vec<String> {
         site.security.as_ref().map(|it| &it.client_networks),
         site.kind(),
     ) {
-        (Some(_), Kind::ControlPlane) => addresses(site.controllers()),
+        (Some(_), Kind::Galera) => addresses(site.controllers()),
         (Some(Some(networks)), _) => {
             let mut all = addresses(site.all_hosts());
             all.push(site.virtual_address().to_string());

@@ -96,13 +96,17 @@ pub fn options(site: &Site, defaults: &[(&str, &str)]) -> BTreeMap<String, Strin
         .then_some(("require_secure_transport", "ON"));
     let for_tls = Vec::from_iter(for_tls.chain(refusal));
     // OpenStack does not retry after error 1020.
-    let for_openstack = (site.distribution().has_snapshot_isolation)
+    let for_openstack = (site.distribution().has_snapshot_isolation && !site.is_database_site())
         .then_some(("loose_innodb_snapshot_isolation", "OFF"));
+    let character_set = site
+        .is_database_site()
+        .then(|| ("character_set_server", character_set(site)));
     let defaults = defaults
         .iter()
         .chain(&for_backups)
         .chain(&for_tls)
-        .chain(&for_openstack);
+        .chain(&for_openstack)
+        .chain(&character_set);
     let defaults = defaults.map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
     // Of two spellings of one option, the first applies.
     let own = site.mariadb.iter().rev();
@@ -110,6 +114,14 @@ pub fn options(site: &Site, defaults: &[(&str, &str)]) -> BTreeMap<String, Strin
     let mut options = BTreeMap::new();
     options.extend(defaults.chain(own));
     options
+}
+
+/// The character set of new databases. OpenStack's schemas expect three bytes for a character.
+fn character_set(site: &Site) -> &'static str {
+    match site.is_database_site() {
+        true => "utf8mb4",
+        false => "utf8",
+    }
 }
 
 pub fn certificate(site: &Site) -> Certificate {

@@ -114,7 +114,7 @@ impl Service for Rabbitmq {
     }
 
     fn is_on(&self, role: Role) -> bool {
-        role.has_broker()
+        role.is_in_galera()
     }
 
     fn validate(&self, site: &Site, source: &Source<'_>) -> Result<()> {

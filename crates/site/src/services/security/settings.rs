@@ -124,7 +124,7 @@ impl Settings {
                 "give a name that resolves to the virtual address, such as \"cloud.example.org\"",
             )?;
             require(
-                self.tls.is_offered() && matches!(site.kind(), Kind::ControlPlane),
+                self.tls.is_offered() && matches!(site.kind(), Kind::Galera),
                 "api_name",
                 "`api_name` needs a site with controllers and TLS",
                 "remove the line, or set tls = true",

@@ -33,7 +33,7 @@ fn is_running_site(run: &Run<'_>) -> Result<bool> {
 pub fn first_round(run: &Run<'_>) -> Result<Option<Site>> {
     let site = run.site;
     let is_needed = site.tls().is_required()
-        && matches!(site.kind(), Kind::ControlPlane)
+        && matches!(site.kind(), Kind::Galera)
         && !run.is_plan
         && is_running_site(run)?
         && run.marked(&hosts(site), REQUIRED)?.is_none();

@@ -6,10 +6,11 @@ use crate::services::{keystone, nova};
 
 /// One line for each link in clear text, and for each other opening.
 pub fn warnings(site: &Site) -> Vec<String> {
-    let is_control_plane = match site.kind() {
+    let has_galera = match site.kind() {
         Kind::Cluster => return Vec::new(),
-        kind => matches!(kind, Kind::ControlPlane),
+        kind => matches!(kind, Kind::Galera),
     };
+    let is_control_plane = site.is_control_plane();
     let has_apis = site
         .services
         .values()
@@ -18,14 +19,10 @@ pub fn warnings(site: &Site) -> Vec<String> {
     let links = [
         (
             "Galera's replication (ports 4567 and 4568)",
-            is_control_plane,
+            has_galera,
             true,
         ),
-        (
-            "Galera's state transfers (port 4444)",
-            is_control_plane,
-            false,
-        ),
+        ("Galera's state transfers (port 4444)", has_galera, false),
         ("SQL (port 3306)", true, true),
         ("AMQP (port 5672)", is_control_plane, true),
         (
@@ -48,6 +45,10 @@ pub fn warnings(site: &Site) -> Vec<String> {
                 is_control_plane,
                 "any machine on the network can join Galera, and can read and write Memcached",
             ),
+            (
+                site.is_database_site(),
+                "any machine on the network can join Galera",
+            ),
             (true, "the database's accounts are valid from any address"),
             (
                 site.runs(keystone::NAME),
@@ -65,7 +66,7 @@ pub fn warnings(site: &Site) -> Vec<String> {
             ),
             (
                 settings.client_networks.is_none(),
-                "without `client_networks`, any address may try the passwords of the database and the brokers",
+                "without `client_networks`, any address may try the services' passwords",
             ),
         ],
     };

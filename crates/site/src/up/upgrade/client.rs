@@ -59,7 +59,7 @@ impl<'a> Watch<'a> {
     /// A control plane hides each restart. A database on shared disks has to move.
     fn limit(&self) -> Duration {
         Duration::from_secs(match self.run.site.kind() {
-            Kind::ControlPlane => 30,
+            Kind::Galera => 30,
             _ => 900,
         })
     }

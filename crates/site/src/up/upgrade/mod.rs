@@ -138,7 +138,7 @@ pub fn all(run: &Run<'_>) -> Result<()> {
 
 /// The writer, or the server that has the shared disks.
 fn active_server<'a>(run: &Run<'_>, status: &'a Value) -> Option<&'a str> {
-    if matches!(run.site.kind(), Kind::ControlPlane) {
+    if matches!(run.site.kind(), Kind::Galera) {
         return status["galera"][0]["writer"].as_str();
     }
     let mut resources = items(&status["resources"]).iter();
@@ -147,7 +147,7 @@ fn active_server<'a>(run: &Run<'_>, status: &'a Value) -> Option<&'a str> {
 
 /// Asks once for the whole update, and takes a backup.
 fn back_up(run: &Run<'_>, servers: &[&str], active: Option<&str>, due: &[&str]) -> Result<()> {
-    let is_galera = matches!(run.site.kind(), Kind::ControlPlane);
+    let is_galera = matches!(run.site.kind(), Kind::Galera);
     let has_spare_data = |host: &&&str| (Some(**host) == active) != is_galera;
     let host = servers.iter().find(has_spare_data).unwrap_or(&servers[0]);
     let mut question = format!("{} will be drained and updated", due.join(", then "));
