@@ -184,7 +184,7 @@ impl Bmc<'_> {
             run(command(["ip", "-n", &namespace, "address", verb]).args([
                 &address,
                 "dev",
-                Link::Service.name(),
+                Link::Bmc.name(),
             ]))
         };
         if (before == BmcMode::Unreachable) != (mode == BmcMode::Unreachable) {

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::cache::{self, Cache};
-use crate::error::LabError;
+use crate::error::{IoContext, LabError};
 use crate::run::require_programs;
 
 const RECIPE: &str = include_str!("../assets/distribution.sh");
@@ -49,6 +49,14 @@ impl Distribution {
     /// The root file system, which no host changes.
     pub(crate) fn root(&self) -> PathBuf {
         self.directory.join("root")
+    }
+
+    /// Changes if the root file system is built again with other packages.
+    pub(crate) fn fingerprint(&self) -> Result<String, LabError> {
+        let status = self.root().join("var/lib/dpkg/status");
+        Ok(cache::version(
+            &fs::read_to_string(&status).io("cannot read", &status)?,
+        ))
     }
 
     /// The packages. Hosts have them at `/srv/mirror`.

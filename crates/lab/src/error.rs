@@ -46,6 +46,12 @@ pub enum LabError {
         /// Allowed.
         max: usize,
     },
+    /// A lab cannot be saved, or a saved one cannot be restored.
+    #[error("{what}")]
+    Saved {
+        /// Why, and what to do.
+        what: String,
+    },
     /// There is no such lab.
     #[error("no lab named {name:?} in {} ({known}); create it with `quorate lab --name {name} up`", state.display())]
     NoLab {

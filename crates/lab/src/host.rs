@@ -140,6 +140,11 @@ impl Host {
         self.power(&["reset", "1"])
     }
 
+    /// Presses its power button; returns before the shutdown has ended.
+    pub(crate) fn shut_down(&self) -> Result<(), LabError> {
+        self.power(&["shutdown", "1"])
+    }
+
     fn power(&self, what: &[&str]) -> Result<(), LabError> {
         // The lab's own hand at the switch: a BMC that lies has no part in it.
         run(Command::new(self.layout.power_program())
@@ -233,6 +238,17 @@ impl Host {
             .arg(init.to_string());
         command.args(words);
         Ok(command)
+    }
+
+    /// Like [`Host::command`], in a session of its own, as under ssh. Otherwise the process group is outside the host, where its ID reads
+    /// as 0, and oslo.messaging fails on that. The command has no controlling terminal, and signals are passed on to it.
+    pub fn session<S: AsRef<str>>(&self, words: &[S]) -> Result<Command, LabError> {
+        const SESSION: &str = r#"exec 3<&0; setsid env --default-signal "$@" <&3 3<&- &
+            trap 'kill -TERM -$!' HUP INT TERM; wait $!"#;
+        let wrapper = ["sh", "-c", SESSION, "exec"]
+            .into_iter()
+            .filter(|_| !self.is_vm());
+        self.command(wrapper.chain(words.iter().map(AsRef::as_ref)))
     }
 
     /// Runs a command inside the host to its end, whatever its exit code.

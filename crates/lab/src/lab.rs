@@ -13,7 +13,7 @@ use crate::host::Host;
 use crate::interrupt;
 use crate::layout::{BMC_PASSWORD, HOSTS_MAX, Layout, Link, STATE_DEFAULT, check_name, port};
 use crate::net;
-use crate::run::{check_programs, command, run};
+use crate::run::{check_programs, command, output, run};
 use crate::vm;
 
 /// The file in a lab's directory by which the power program knows of [`Lab::slow_boots`].
@@ -104,6 +104,14 @@ pub struct HostStatus {
 impl Lab {
     /// Makes a lab and boots its hosts. What an earlier lab of that name left behind is removed first.
     pub fn up(options: &LabOptions) -> Result<Self, LabError> {
+        Self::up_with(options, |_| Ok(()))
+    }
+
+    /// The same, with a change to the lab before its first boot.
+    pub(crate) fn up_with(
+        options: &LabOptions,
+        prepare: impl FnOnce(&Self) -> Result<(), LabError>,
+    ) -> Result<Self, LabError> {
         interrupt::park_if_interrupted();
         check(options)?;
         let layout = Layout::new(&options.state, &options.name)?;
@@ -115,7 +123,10 @@ impl Lab {
             ephemeral: options.ephemeral,
         };
         // From here on the drop of `lab` cleans up if anything fails; a lasting lab is removed by hand.
-        let made = lab.make(options).and_then(|()| lab.boot());
+        let made = lab
+            .make(options)
+            .and_then(|()| prepare(&lab))
+            .and_then(|()| lab.boot());
         let made = match lab.ephemeral {
             true => made,
             false => made.and_then(|()| lab.release()),
@@ -424,22 +435,17 @@ fn check(options: &LabOptions) -> Result<(), LabError> {
 
 /// Containers often have a root that may make neither namespaces nor loop devices.
 fn check_machine() -> Result<(), LabError> {
-    let refused = |what: &str| LabError::NotPossible {
-        what: what.to_owned(),
-    };
-    if !Path::new("/dev/loop-control").exists() {
-        return Err(refused("loop devices are not available"));
+    let checked = output(&mut command([
+        "sh",
+        "-c",
+        include_str!("../assets/check-machine.sh"),
+    ]))?;
+    match checked.status.success() {
+        true => Ok(()),
+        false => Err(LabError::NotPossible {
+            what: String::from_utf8_lossy(&checked.stdout).trim().to_owned(),
+        }),
     }
-    run(&mut command([
-        "unshare", "--net", "--mount", "--pid", "--fork", "true",
-    ]))
-    .map_err(|error| refused(&error.to_string()))?;
-    let layout = Layout::new(STATE_DEFAULT, "probe")?;
-    let cgroup = layout.cgroup()?;
-    fs::create_dir_all(&cgroup)
-        .map_err(|error| refused(&format!("cannot create a cgroup: {error}")))?;
-    cgroup::remove(&cgroup);
-    Ok(())
 }
 
 /// Removes everything that carries the lab's name, in an order that works from any state it may be in.

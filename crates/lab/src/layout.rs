@@ -18,7 +18,7 @@ pub enum Link {
     Link1,
     /// The second heartbeat link.
     Link2,
-    /// The network of the virtual address, the clients and the BMCs.
+    /// The network of the virtual address and the clients.
     Service,
     /// A virtual machine's first path to the shared disks.
     Path1,
@@ -26,21 +26,24 @@ pub enum Link {
     Path2,
     /// The network on which the lab runs commands in a virtual machine.
     Admin,
+    /// The network of the BMCs.
+    Bmc,
 }
 
 impl Link {
     /// Those that every host has, in the order of its interfaces.
-    pub const ALL: [Self; 3] = [Self::Link1, Self::Link2, Self::Service];
+    pub const ALL: [Self; 4] = [Self::Link1, Self::Link2, Self::Service, Self::Bmc];
     /// A virtual machine's paths to the shared disks.
     pub const PATHS: [Self; 2] = [Self::Path1, Self::Path2];
     /// Those of a virtual machine.
-    pub(crate) const OF_VM: [Self; 6] = [
+    pub(crate) const OF_VM: [Self; 7] = [
         Self::Link1,
         Self::Link2,
         Self::Service,
         Self::Path1,
         Self::Path2,
         Self::Admin,
+        Self::Bmc,
     ];
 
     /// The name: also of the interface inside a host, and of the bridge.
@@ -53,6 +56,7 @@ impl Link {
             Self::Path1 => "path1",
             Self::Path2 => "path2",
             Self::Admin => "admin",
+            Self::Bmc => "bmc",
         }
     }
 
@@ -66,6 +70,7 @@ impl Link {
             Self::Path1 => "10.78.3",
             Self::Path2 => "10.78.4",
             Self::Admin => "10.78.5",
+            Self::Bmc => "10.78.9",
         }
     }
 
@@ -78,6 +83,9 @@ impl Link {
 
 /// The lab's own address on the service network (clients run there).
 pub const LAB_ADDRESS: &str = "10.78.0.254";
+
+/// A second address of the lab on the service network, for a client that no site admits.
+pub const STRANGER_ADDRESS: &str = "10.78.0.253";
 
 /// The virtual address that the demo's configuration uses.
 pub const VIRTUAL_ADDRESS: &str = "10.78.0.100";
@@ -195,7 +203,7 @@ pub fn ipv6(address: &str) -> String {
 /// A host's BMC.
 #[must_use]
 pub fn bmc_address(index: usize) -> String {
-    format!("{}.{}", Link::Service.network(), 200 + index)
+    format!("{}.{}", Link::Bmc.network(), 200 + index)
 }
 
 /// Names become file, cgroup, namespace and host names.

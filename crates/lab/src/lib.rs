@@ -35,6 +35,7 @@ mod lab;
 mod layout;
 mod net;
 pub mod run;
+mod saved;
 pub mod vm;
 
 pub use bmc::BmcMode;
@@ -47,6 +48,7 @@ pub use interrupt::{down_after, down_on_interrupt, park_if_interrupted};
 pub use lab::{HostStatus, Lab, LabOptions, state_dir};
 pub use layout::{
     BMC_PASSWORD, BMC_USER, HOSTS_MAX, LAB_ADDRESS, Link, SHARED_DIRECTORY, STATE_DEFAULT,
-    VIRTUAL_ADDRESS, address, bmc_address, ipv6,
+    STRANGER_ADDRESS, VIRTUAL_ADDRESS, address, bmc_address, ipv6,
 };
 pub use net::inside;
+pub use saved::Saved;

@@ -7,7 +7,7 @@ use std::path::Path;
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 use crate::error::{IoContext, LabError};
-use crate::layout::{LAB_ADDRESS, Layout, Link, bmc_address, ipv6};
+use crate::layout::{LAB_ADDRESS, Layout, Link, STRANGER_ADDRESS, bmc_address, ipv6};
 use crate::run::{command, run, run_with_input};
 
 /// Makes the namespace with its bridges.
@@ -32,8 +32,12 @@ pub(crate) fn make(layout: &Layout, hosts: usize, links: &[Link]) -> Result<(), 
     let service = Link::Service.name();
     batch += &format!("address add {LAB_ADDRESS}/24 broadcast + dev {service}\n");
     batch += &add_ipv6(LAB_ADDRESS);
+    batch += &format!("address add {STRANGER_ADDRESS}/24 dev {service}\n");
+    // Deleting a network's first address deletes the others, so the first is no BMC's.
+    let bmc = Link::Bmc.name();
+    batch += &format!("address add {}.254/24 dev {bmc}\n", Link::Bmc.network());
     for index in 1..=hosts {
-        batch += &format!("address add {}/24 dev {service}\n", bmc_address(index));
+        batch += &format!("address add {}/24 dev {bmc}\n", bmc_address(index));
     }
     run_with_input(
         &mut command(["ip", "-n", &namespace, "-batch", "-"]),

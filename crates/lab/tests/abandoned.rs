@@ -25,7 +25,7 @@ fn options(name: &str, hosts: &[&str]) -> LabOptions {
 /// This test's own program, as the process that is to be killed.
 fn child(test: &str, manner: &str) -> Child {
     Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", test, "--nocapture"])
+        .args(["--exact", &format!("abandoned::{test}"), "--nocapture"])
         .env(CHILD, manner)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

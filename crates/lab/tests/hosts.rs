@@ -212,3 +212,14 @@ fn disks_can_be_full_slow_or_hung() {
     stuck_writer();
     Lab::down(&state_dir(), lab.name()).unwrap();
 }
+
+#[test]
+fn a_session_has_its_process_group_inside_the_host_and_keeps_its_exit_code() {
+    let lab = match Lab::up(&LabOptions::new("test-session", &["n1"])) {
+        Err(error) if error.is_about_the_machine() => return eprintln!("SKIPPED: {error}"),
+        other => other.unwrap(),
+    };
+    let script = "test -e /proc/$(cut -d' ' -f5 /proc/self/stat)/stat && exit 7";
+    let mut session = lab.hosts()[0].session(&["sh", "-c", script]).unwrap();
+    assert_eq!(session.status().unwrap().code(), Some(7));
+}

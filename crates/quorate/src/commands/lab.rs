@@ -2,13 +2,14 @@
 
 mod openstack;
 
+use std::io::IsTerminal;
 use std::path::PathBuf;
 
 use clap::Subcommand;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_lab::vm::{DATA_DISK, SBD_DISK};
-use quorate_lab::{BmcMode, Lab, LabError, LabOptions, Link, example};
+use quorate_lab::{BmcMode, Lab, LabError, LabOptions, Link, Saved, example};
 use quorate_site::blueprint::openstack_packages;
 
 /// Arguments.
@@ -43,6 +44,16 @@ enum Verb {
     },
     /// Remove the lab and all its data.
     Down,
+    /// Shut the hosts down, save their disks and the files in the lab's directory, and boot them again.
+    Save {
+        /// The name to save under, replacing an earlier copy [default: the lab's name].
+        saved: Option<String>,
+    },
+    /// Replace the lab with a saved one, and boot its hosts with this version of Quorate.
+    Restore {
+        /// The name that was given to `save` [default: the lab's name].
+        saved: Option<String>,
+    },
     /// Show the state of the hosts.
     Status,
     /// Run a command or a shell on a host.
@@ -79,8 +90,8 @@ enum Verb {
     Cut {
         /// The host.
         host: String,
-        /// The link to disconnect. `all` is the first three; `path1` and `path2` lead to a virtual machine's shared disks.
-        #[arg(value_parser = ["link1", "link2", "service", "all", "path1", "path2"])]
+        /// The link to disconnect. `all` is the first four; `path1` and `path2` lead to a virtual machine's shared disks.
+        #[arg(value_parser = ["link1", "link2", "service", "bmc", "all", "path1", "path2"])]
         link: String,
     },
     /// Reconnect all links, unfreeze all hosts and restore normal BMC behavior.
@@ -153,6 +164,18 @@ pub fn run(args: Args, context: &Context) -> Result {
             context.note(&openstack::instructions(&lab, distribution.is_some()));
             Ok(exit)
         }
+        Verb::Restore { saved } => {
+            let saved = Saved::open(saved.as_ref().unwrap_or(&name)).map_err(failed)?;
+            let options = LabOptions {
+                state,
+                install: own_program(),
+                ephemeral: false,
+                ..LabOptions::new(&name, &[])
+            };
+            let exit = status(&saved.restore(&options).map_err(failed)?, context)?;
+            context.note("The hosts have booted. Their services may still be starting.");
+            Ok(exit)
+        }
         Verb::Down => {
             Lab::down(&state, &name).map_err(failed)?;
             context.say(&format!("Removed lab {name}."));
@@ -167,13 +190,19 @@ pub fn run(args: Args, context: &Context) -> Result {
 
 fn on_lab(lab: &Lab, verb: Verb, context: &Context) -> Result {
     let done = match verb {
-        Verb::Up { .. } | Verb::Down => unreachable!("handled before the lab is looked up"),
+        Verb::Up { .. } | Verb::Restore { .. } | Verb::Down => {
+            unreachable!("handled before the lab is looked up")
+        }
         Verb::Status => return status(lab, context),
+        Verb::Save { saved } => save(lab, saved.as_deref().unwrap_or(lab.name())),
         Verb::Exec { host, command } => {
             let mut command = lab
                 .host(&host)
                 .and_then(|host| host.wait_init().map(|()| host))
-                .and_then(|host| host.command(command))
+                .and_then(|host| match std::io::stdin().is_terminal() {
+                    true => host.command(&command),
+                    false => host.session(&command),
+                })
                 .map_err(failed)?;
             let status = command.status().map_err(|error| {
                 Error::new(
@@ -234,6 +263,20 @@ fn on_lab(lab: &Lab, verb: Verb, context: &Context) -> Result {
     .map_err(failed)?;
     context.say(&done);
     Ok(Exit::Done)
+}
+
+fn save(lab: &Lab, name: &str) -> std::result::Result<String, LabError> {
+    let running = Vec::from_iter(lab.hosts().iter().filter(|it| it.is_alive()));
+    let saved = Saved::create(lab, name, "");
+    // Also after a failed copy.
+    running.iter().try_for_each(|host| host.power_on())?;
+    let saved = saved?;
+    running.iter().try_for_each(|host| host.wait_ready())?;
+    Ok(format!(
+        "Saved the lab in {}. To return to it, run `quorate lab --name {} restore {name}`.",
+        saved.directory().display(),
+        lab.name()
+    ))
 }
 
 /// `quorate drill` in the lab's network, with one host's daemon behind it; commands reach the other hosts as

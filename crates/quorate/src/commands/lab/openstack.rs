@@ -6,7 +6,8 @@ use std::process::Command;
 use quorate_lab::{BMC_PASSWORD, BMC_USER, Host, Lab, Link, STATE_DEFAULT, VIRTUAL_ADDRESS};
 
 /// Changes a blueprint for the lab: its BMCs need cipher suite 3, and its hosts share a few processors.
-const FIT_TO_LAB: &str = r"-e 's/lanplus = true/&, cipher = 3, power_wait = 0/' -e 's/^detection_ms = 1000/detection_ms = 3000/' -e 's/^run = true/workers = 1\n&/'";
+const FIT_TO_LAB: &str =
+    r"-e 's/lanplus = true/&, cipher = 3/' -e 's/^detection_ms = 1000/detection_ms = 3000/'";
 
 /// A word for the shell, in quotes only if it needs them.
 fn word(text: impl AsRef<Path>) -> String {

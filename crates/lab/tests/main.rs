@@ -1,0 +1,5 @@
+//! The crate's integration tests, in one executable.
+
+mod abandoned;
+mod hosts;
+mod saved;
