@@ -1,6 +1,6 @@
 //! Agents that are missing, broken, hanging or talkative; and a daemon that dies in the middle.
 
-mod common;
+use crate::common;
 
 use std::fs::File;
 use std::io::Write;
@@ -568,7 +568,7 @@ fn in_own_mounts(test: &str) {
     }
     let own = std::env::current_exe().expect("this program");
     let output = unshare(&own)
-        .args([test, "--exact", "--nocapture"])
+        .args([&format!("bad_days::{test}"), "--exact", "--nocapture"])
         .output()
         .expect("it runs");
     let said = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);

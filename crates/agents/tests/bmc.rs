@@ -1,6 +1,6 @@
 //! Fencing over IPMI against a simulated management controller on loopback, with the two kinds of agent.
 
-mod common;
+use crate::common;
 
 use std::fs;
 use std::net::UdpSocket;

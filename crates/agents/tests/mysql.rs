@@ -1,6 +1,6 @@
 //! A real database under its unmodified agent, in a directory of its own.
 
-mod common;
+use crate::common;
 
 use std::path::Path;
 use std::process::Command;

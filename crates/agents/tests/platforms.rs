@@ -1,6 +1,6 @@
 //! Hosts that differ from Debian 12: other directories, kernels without pidfd, init scripts.
 
-mod common;
+use crate::common;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

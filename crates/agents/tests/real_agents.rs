@@ -1,6 +1,6 @@
 //! Agents as Debian installs them, unmodified.
 
-mod common;
+use crate::common;
 mod fence_sweep;
 
 use std::path::Path;

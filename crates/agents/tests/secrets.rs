@@ -1,6 +1,6 @@
 //! Agents that blurt out their passwords. What they say goes into the log, the history and the daemon's journal.
 
-mod common;
+use crate::common;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -1,7 +1,6 @@
 //! Units under a real systemd: that of a lab host, on which this very program runs its cases.
 
-mod common;
-#[path = "systemd/fake.rs"]
+use crate::common;
 mod fake;
 
 use std::fs;
@@ -23,7 +22,7 @@ const UNITS: &str = "/run/systemd/system";
 
 #[test]
 fn units_of_a_real_systemd() {
-    let name = "units_of_a_real_systemd";
+    let name = "systemd::units_of_a_real_systemd";
     if std::env::var_os(INSIDE).is_some() {
         tokio::runtime::Runtime::new().unwrap().block_on(cases());
         return;

@@ -1,6 +1,6 @@
 //! What a start leaves running is watched; its death is noticed at once.
 
-mod common;
+use crate::common;
 
 use std::time::{Duration, Instant};
 

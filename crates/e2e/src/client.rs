@@ -9,7 +9,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use mysql_async::prelude::Queryable;
-use mysql_async::{Conn, Opts, OptsBuilder};
+use mysql_async::{Conn, Opts, OptsBuilder, SslOpts};
 use quorate_lab::{LabError, inside};
 
 /// How often the client writes, and how long it waits.
@@ -50,6 +50,8 @@ pub struct Target {
     pub password: String,
     /// Database with the table `rows_written (n bigint primary key, t timestamp)`.
     pub database: String,
+    /// The file with the CAs that the server is verified against. Without one, the client uses no TLS.
+    pub trusted: Option<PathBuf>,
 }
 
 /// Time without an acknowledged row.
@@ -254,7 +256,13 @@ pub(crate) fn runtime() -> tokio::runtime::Runtime {
 }
 
 fn options(target: &Target) -> Opts {
+    let tls = |file: PathBuf| {
+        SslOpts::default()
+            .with_disable_built_in_roots(true)
+            .with_root_certs(vec![file.into()])
+    };
     OptsBuilder::default()
+        .ssl_opts(target.trusted.clone().map(tls))
         .ip_or_hostname(target.address.clone())
         .tcp_port(target.port)
         .user(Some(target.user.clone()))

@@ -17,14 +17,6 @@ pub const LIMIT: Duration = Duration::from_secs(90);
 /// Detection time of the daemons under test, for the same reason.
 const DETECTION_MS: &str = "3000";
 
-/// One test at a time: each has up to three daemons, and none is about how many a host carries.
-pub fn alone() -> fs::File {
-    let path = std::env::temp_dir().join("quorate-cluster-tests.lock");
-    let file = fs::File::create(path).unwrap();
-    file.lock().unwrap();
-    file
-}
-
 /// Whether `configure verify` can succeed here. It reports a Pacemaker that is enabled on this machine as an error.
 #[must_use]
 pub fn can_verify() -> bool {

@@ -45,6 +45,7 @@ pub fn prepare(servers: &[&Host]) -> Result<(), LabError> {
 #[must_use]
 pub fn target() -> Target {
     Target {
+        trusted: None,
         address: VIRTUAL_ADDRESS.to_owned(),
         port: 3306,
         user: USER.to_owned(),

@@ -1,7 +1,9 @@
 //! Builds the `quorate` that goes onto the hosts.
 
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
+
+use quorate_testing::cargo::{cargo, target};
 
 /// How the binary is built.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,8 +22,7 @@ pub fn build(profile: Profile) -> Result<PathBuf, String> {
 }
 
 fn build_with(profile: Profile, more: &[&str]) -> Result<PathBuf, String> {
-    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    command.args(["build", "--bin", "quorate"]);
+    let mut command = cargo(&["build", "--bin", "quorate"]);
     command.args(more);
     let directory = match profile {
         // Like the `xtask` alias, without --package: the crates that were built for this program are used again.
@@ -40,9 +41,7 @@ fn build_with(profile: Profile, more: &[&str]) -> Result<PathBuf, String> {
     if !status.is_ok_and(|status| status.success()) {
         return Err("the program does not build".to_owned());
     }
-    let target =
-        std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| "target".into(), PathBuf::from);
-    Ok(target.join(directory).join("quorate"))
+    Ok(target().join(directory).join("quorate"))
 }
 
 /// The same, and the version after it, to be installed on hosts that have this one.

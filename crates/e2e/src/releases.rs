@@ -53,6 +53,7 @@ impl Release {
         let script = "tar --touch -xf source.tar && cargo build --locked --package quorate --target-dir ../target &&
             cp ../target/debug/quorate new && mv new quorate";
         let mut build = Command::new("sh");
+        build.env("CARGO_INCREMENTAL", "0");
         let built = build.args(["-c", script]).current_dir(&source).status();
         assert!(built.unwrap().success(), "{} does not build", self.commit);
         Some(program)

@@ -8,7 +8,7 @@ mod table;
 
 use std::cell::Cell;
 use std::path::PathBuf;
-use std::process::{Command, ExitCode};
+use std::process::ExitCode;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use clap::Args;
@@ -207,6 +207,9 @@ impl Soak {
     fn soak(&self, seed: u64) -> Result<Outcome, String> {
         let plan = self.plan();
         plan.install(false)?;
+        if !self.galera && !self.rabbitmq {
+            packages::ensure(&["libfaketime"])?;
+        }
         let (program, next) = match &self.program {
             Some(program) => (program.clone(), self.next_program.clone()),
             None if self.galera || self.rabbitmq => (build(Profile::Dev)?, None),
@@ -307,15 +310,7 @@ impl Soak {
 
 /// The test that is too long to be run with the others.
 fn run_document() -> Result<(), String> {
-    let needed = [&packages::PACKAGES[..], &packages::GALERA_PACKAGES].concat();
-    packages::ensure_root(&needed)?;
-    packages::ensure(&needed)?;
-    build(Profile::Dev)?;
-    let status = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
-        .args(["test", "--package", "quorate-e2e", "--test", "document"])
-        .args(["--", "--nocapture"])
-        .env("QUORATE_LONG_TESTS", "1")
-        .status();
+    let status = quorate_testing::cargo::cargo(&["xtask", "e2e", "document"]).status();
     match status {
         Ok(status) if status.success() => Ok(()),
         Ok(status) => Err(format!("the document's test ended with {status}")),

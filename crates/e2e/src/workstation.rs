@@ -26,15 +26,6 @@ pub struct Workstation {
 /// The clients are modules of the distribution's own Python.
 pub(crate) const PYTHON: &str = "/usr/bin/python3";
 
-/// What the scenarios add to a blueprint, or run on the hosts.
-const MORE_PACKAGES: [&str; 5] = [
-    "e2fsprogs",
-    "fence-agents-redfish",
-    "glance-api",
-    "neutron-api",
-    "rclone",
-];
-
 /// The OpenStack clients, and `nova-compute`.
 const CLIENT_PACKAGES: [&str; 3] = ["python3-nova", "python3-pika", "python3-pymysql"];
 
@@ -53,7 +44,7 @@ impl Workstation {
 
     /// Starts sshd on every host that is not a virtual machine. `program` is the `quorate` that the operator has.
     pub fn open(lab: &Lab, program: &Path) -> Result<Self, LabError> {
-        let directory = lab.dir().join("workstation");
+        let directory = Self::directory(lab);
         fs::create_dir_all(&directory).io("cannot create", &directory)?;
         let mut workstation = Self {
             access: ["--ssh-config", Self::SSH_CONFIG].map(String::from),
@@ -62,13 +53,6 @@ impl Workstation {
             distribution: lab.distribution()?,
             directory,
         };
-        if let Some(distribution) = &workstation.distribution {
-            let mut packages = quorate_site::blueprint::openstack_packages(&distribution.name);
-            // Debian 12 has all fence agents in one package.
-            let exists = |it: &&str| distribution.name != "debian-12" || !it.starts_with("fence-");
-            packages.extend(MORE_PACKAGES.into_iter().filter(exists).map(str::to_owned));
-            distribution.provide(&packages)?;
-        }
         if lab.array().is_some() {
             let (program, dir) = (workstation.program.display(), lab.dir());
             let state = dir.parent().unwrap_or(&dir).display();
@@ -79,16 +63,18 @@ impl Workstation {
             workstation.access = ["--via".to_owned(), via];
             return Ok(workstation);
         }
-        if workstation.path(Self::SSH_CONFIG).exists() {
-            return Ok(workstation);
+        if !workstation.path("known_hosts").exists() {
+            for key in ["key", "host_key"] {
+                let generate = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key];
+                run(&mut workstation.command(generate))?;
+            }
+            lab.hosts()
+                .iter()
+                .try_for_each(|host| workstation.admit(host))?;
         }
-        for key in ["key", "host_key"] {
-            let generate = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key];
-            run(&mut workstation.command(generate))?;
-        }
+        // A restored lab has the keys, but in another directory.
         let mut config = String::new();
         for host in lab.hosts() {
-            workstation.admit(host)?;
             config += &format!(
                 "Host {}\n  HostName {}\n",
                 host.name(),
@@ -105,6 +91,32 @@ impl Workstation {
             &format!("* {}", workstation.read("host_key.pub")?),
         )?;
         Ok(workstation)
+    }
+
+    pub(crate) fn directory(lab: &Lab) -> PathBuf {
+        lab.dir().join("workstation")
+    }
+
+    /// Downloads the packages of `site.toml` into the hosts' mirror. An invalid file is left for `up` to report.
+    pub fn provide_packages(&self) -> Result<(), LabError> {
+        let site = quorate_site::file::Site::parse("site.toml", &self.read("site.toml")?);
+        match (&self.distribution, site) {
+            (Some(distribution), Ok(site)) => {
+                distribution.provide(&quorate_site::blueprint::packages(&site))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Installs a test's own tools on a bare host.
+    pub fn install(&self, host: &Host, packages: &[&str]) -> Result<(), LabError> {
+        let Some(distribution) = &self.distribution else {
+            return Ok(());
+        };
+        distribution.provide(packages)?;
+        let script = r#"apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "$@" && sync -f /root"#;
+        host.run([&["sh", "-c", script, "sh"], packages].concat())
+            .map(drop)
     }
 
     fn admit(&self, host: &Host) -> Result<(), LabError> {
@@ -192,9 +204,21 @@ impl Workstation {
     /// `quorate up site.toml`.
     #[must_use]
     pub fn up(&self, options: &[&str]) -> Command {
+        if let Err(error) = self.provide_packages() {
+            eprintln!("warning: the hosts' mirror may lack packages: {error}");
+        }
         let mut command = self.quorate(&["up", "site.toml"]);
         command.args(&self.access).args(options);
         command
+    }
+
+    /// Runs `quorate up --yes`, with its progress on standard error.
+    pub fn build(&self) -> Result<(), LabError> {
+        let status = self.up(&["--yes"]).stdout(std::io::stderr()).status();
+        match status.io("cannot run", &self.program)?.success() {
+            true => Ok(()),
+            false => Err(crate::wait::failure("`quorate up` failed")),
+        }
     }
 
     /// `quorate import --from HOST`.
@@ -221,15 +245,20 @@ impl Workstation {
     /// Writes `site.toml` with `quorate blueprint`, and adapts it to the lab's BMCs.
     pub fn blueprint(
         &self,
+        kind: &str,
         controllers: &[&Host],
         tiebreaker: Option<&Host>,
     ) -> Result<(), LabError> {
         let named = |host: &&Host| format!("{}={}", host.name(), host.address(Link::Service));
         let networks = [Link::Link1, Link::Link2].map(|link| format!("{}.0/24", link.network()));
         self.write("bmc-password", BMC_PASSWORD)?;
-        let mut command = self.quorate(&["blueprint", "openstack", "--vip", VIRTUAL_ADDRESS]);
+        let mut command = self.quorate(&["blueprint", kind, "--vip", VIRTUAL_ADDRESS]);
         command.args([
-            "--controllers",
+            if kind == "mariadb" {
+                "--servers"
+            } else {
+                "--controllers"
+            },
             &Vec::from_iter(controllers.iter().map(named)).join(","),
         ]);
         command.args(
@@ -245,16 +274,14 @@ impl Workstation {
             "bmc-password",
         ]))?;
         self.admit_clients()?;
-        // `render` asks no host.
+        // `render` asks no host, and assumes the newest release.
         let name = self.distribution.as_ref().map(|it| it.name.clone());
         let name = name.unwrap_or_else(quorate_lab::own_distribution);
-        let text = self.read("site.toml")?;
-        self.write("site.toml", &text.replace("\"auto\"", &format!("{name:?}")))?;
-        self.edit(
-            "site.toml",
-            "lanplus = true",
-            "lanplus = true, cipher = 3, power_wait = 0",
-        )
+        if name != quorate_lab::DISTRIBUTIONS[0] {
+            let text = self.read("site.toml")?;
+            self.write("site.toml", &text.replace("\"auto\"", &format!("{name:?}")))?;
+        }
+        self.edit("site.toml", "lanplus = true", "lanplus = true, cipher = 3")
     }
 
     /// Lets the workstation reach the database and the brokers. An earlier release's blueprint has no such setting.
@@ -288,17 +315,13 @@ impl Workstation {
         )
     }
 
-    /// Adapts `site.toml` to a machine with few cores.
-    pub fn fit_to_lab(&self, detection_ms: u64) -> Result<(), LabError> {
-        let detection = format!("detection_ms = {detection_ms}");
-        self.edit("site.toml", "detection_ms = 1000", &detection)?;
-        self.remove_backups()?;
-        self.edit("site.toml", "\nrun = true", "\nrun = true\nworkers = 1")
-    }
-
-    /// Removes `[backup]` from `site.toml`. A first backup and its restore test would take processor time from the faults.
-    pub fn remove_backups(&self) -> Result<(), LabError> {
-        self.remove_table("[backup]")
+    /// Sets the detection time in `site.toml`.
+    pub fn set_detection(&self, detection_ms: u64) -> Result<(), LabError> {
+        self.edit(
+            "site.toml",
+            "detection_ms = 1000",
+            &format!("detection_ms = {detection_ms}"),
+        )
     }
 
     /// Removes a table of the blueprint from `site.toml`.
@@ -306,15 +329,6 @@ impl Workstation {
         let text = self.read("site.toml")?;
         let tables = text.split("\n\n").filter(|it| !it.starts_with(head));
         self.write("site.toml", &Vec::from_iter(tables).join("\n\n"))
-    }
-
-    /// Lets SQL clients do without TLS, which the lab's own client lacks. All other links keep it.
-    pub fn admit_plain_sql(&self) -> Result<(), LabError> {
-        self.edit(
-            "site.toml",
-            "[mariadb]\n",
-            "[mariadb]\nrequire_secure_transport = \"OFF\"\n",
-        )
     }
 
     /// A value from the site's secrets file, as `quorate` generated it.

@@ -1,6 +1,6 @@
 //! What clients see when an address moves, a service is drained or a node is rebooted.
 
-mod common;
+use crate::common;
 
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{TcpListener, TcpStream};

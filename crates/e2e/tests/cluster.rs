@@ -1,6 +1,6 @@
 //! The whole product: a database under a client's load survives its machine's power loss and its own death.
 
-mod common;
+use crate::common;
 
 use std::time::{Duration, Instant};
 

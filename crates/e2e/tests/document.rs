@@ -2,7 +2,7 @@
 //! commands for the brokers, with nothing changed but what was masked or lost when it was published, and the paths of
 //! Debian. Its text is not part of the source tree: the test looks for it beside the workspace and says so when it is absent.
 
-mod common;
+use crate::common;
 
 use std::time::{Duration, Instant};
 
@@ -153,13 +153,9 @@ fn write_files(text: &str, host: &Host, lab: &Lab) {
 
 #[test]
 fn the_document_runs_as_it_stands() {
-    let name = "the_document_runs_as_it_stands";
-    if std::env::var_os("QUORATE_LONG_TESTS").is_none() {
-        eprintln!("SKIPPED: {name}: it takes minutes (cargo xtask soak --document)");
+    let Some(text) = quorate_testing::document("ms ms-galera galera") else {
         return;
-    }
-    // It was asked for: what is missing is a failure.
-    let text = quorate_testing::document("ms ms-galera galera").expect("the seed document exists");
+    };
     let program = program().expect("the program was built (cargo build -p quorate)");
     let mut options = LabOptions::new(
         "test-document",

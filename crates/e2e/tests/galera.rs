@@ -1,6 +1,6 @@
 //! Galera under its own agent: brought up as documented, interrupted on the way, and through a host's power loss.
 
-mod common;
+use crate::common;
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

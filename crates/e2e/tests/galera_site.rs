@@ -1,41 +1,28 @@
-//! `quorate up` builds Galera behind HAProxy on hosts that have only sshd and the distribution's packages. It then survives a host.
+//! `quorate up` builds Galera behind HAProxy on hosts that have only sshd. It then goes through a failover and a restore.
 
-mod common;
+use crate::common;
 
-use std::path::Path;
 use std::time::{Duration, Instant};
 
-use quorate_e2e::galera::{CONTROLLERS, Site, TIEBREAKER};
-use quorate_lab::{LAB_ADDRESS, Lab, LabOptions, Link, VIRTUAL_ADDRESS};
+use quorate_e2e::galera::{CONTROLLERS, Services, Site};
+use quorate_e2e::saved::wait_healthy;
+use quorate_lab::run::run;
+use quorate_lab::{LAB_ADDRESS, Lab, Link, STRANGER_ADDRESS, VIRTUAL_ADDRESS};
 use quorate_testing::skip;
 use serde_json::Value;
 
-/// Hosts have this machine's packages, and cannot install others.
-const NEEDED: [&str; 6] = [
-    "/usr/bin/garbd",
-    "/usr/bin/mariabackup",
-    "/usr/bin/memcached",
-    "/usr/sbin/haproxy",
-    "/usr/sbin/rabbitmq-server",
-    "/usr/sbin/sshd",
-];
-
 #[test]
-fn up_builds_galera_that_a_second_run_leaves_alone_and_that_survives_a_host() {
-    if let Some(path) = NEEDED.iter().find(|path| !Path::new(path).exists()) {
-        return skip(format!("{path} is not installed (cargo xtask install)"));
-    }
+fn up_builds_a_database_site_that_survives_a_host_and_a_dropped_table() {
     let Some(program) = common::program() else {
         return skip("build the program first (cargo build -p quorate)");
     };
-    let hosts = [CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER];
-    let lab = match Lab::up(&LabOptions::new("test-galera-site", &hosts)) {
-        Err(error) if error.is_about_the_machine() => return skip(error),
-        other => other.unwrap(),
+    let Some(lab) = common::or_skip(Lab::up(&Site::hosts("test-galera-site"))) else {
+        return;
     };
-    let site = Site::write(&lab, &program, 3000).unwrap();
-    (site.workstation.edit("site.toml", "firewall = false\n", "")).unwrap();
+    let site = Site::open(&lab, &program).unwrap();
+    site.write(Services::Database, 3000).unwrap();
     site.up().unwrap();
+    a_client_connects_with_its_rendered_file(&site);
 
     site.sql("INSERT INTO rows_written (n) VALUES (7)").unwrap();
     let servers = CONTROLLERS.map(|name| lab.host(name).unwrap());
@@ -44,7 +31,6 @@ fn up_builds_galera_that_a_second_run_leaves_alone_and_that_survives_a_host() {
         assert_eq!(server.run(["mariadb", "-NBe", query]).unwrap(), "7\n");
     }
 
-    // The lab's namespace also has the BMCs' addresses, which are not in `client_networks`.
     let connects = |from: &str, to: &str| {
         let target = format!("TCP:{to},bind={from}");
         let mut socat = site
@@ -52,9 +38,9 @@ fn up_builds_galera_that_a_second_run_leaves_alone_and_that_survives_a_host() {
             .command(["socat", "-u", "/dev/null", &target]);
         socat.output().unwrap().status.success()
     };
-    let (database, stranger) = (format!("{VIRTUAL_ADDRESS}:3306"), servers[0].bmc_address());
+    let database = format!("{VIRTUAL_ADDRESS}:3306");
     let replication = format!("{}:4567", servers[0].address(Link::Service));
-    assert!(connects(LAB_ADDRESS, &database) && !connects(&stranger, &database));
+    assert!(connects(LAB_ADDRESS, &database) && !connects(STRANGER_ADDRESS, &database));
     assert!(!connects(LAB_ADDRESS, &replication));
     let handshake =
         format!("timeout 20 openssl s_client -quiet -connect {replication} </dev/null 2>&1; true");
@@ -76,14 +62,71 @@ fn up_builds_galera_that_a_second_run_leaves_alone_and_that_survives_a_host() {
     assert_eq!(site.sql("SELECT n FROM rows_written").unwrap(), "7\n");
 
     survives_the_writers_host(&lab, &site);
+    lab.fast_boots();
+    wait_healthy(&lab).unwrap();
+    restores_a_dropped_table(&lab, &site);
+}
+
+fn a_client_connects_with_its_rendered_file(site: &Site<'_>) {
+    let statements = "CREATE TABLE texts (t VARCHAR(9) PRIMARY KEY); INSERT INTO texts VALUES ('𝄞'); SELECT t FROM texts";
+    let client = [
+        "mariadb",
+        "--defaults-file=client/demo.cnf",
+        "-NBe",
+        statements,
+        "demo",
+    ];
+    assert_eq!(run(&mut site.workstation.command(client)).unwrap(), "𝄞\n");
+}
+
+fn restores_a_dropped_table(lab: &Lab, site: &Site<'_>) {
+    site.sql("DROP TABLE rows_written").unwrap();
+    let server = &lab.hosts()[0];
+    let deadline = Instant::now() + Duration::from_secs(180);
+    let before = loop {
+        let list = server
+            .shell("quorate --json database list --schema-changes 1h")
+            .unwrap();
+        let list: Value = serde_json::from_str(&list).unwrap();
+        let mut changes = list["schema_changes"].as_array().unwrap().iter();
+        if let Some(change) =
+            changes.find(|it| it.to_string().contains("DROP TABLE `rows_written`"))
+        {
+            break change["before"].as_str().unwrap().to_owned();
+        }
+        assert!(Instant::now() < deadline, "it is not archived: {list}");
+        std::thread::sleep(Duration::from_millis(500));
+    };
+    server
+        .run(["quorate", "--yes", "database", "restore", "--to", &before])
+        .unwrap();
+    wait_healthy(lab).unwrap();
+    let rows = "SELECT n FROM demo.rows_written ORDER BY n";
+    assert_eq!(site.sql(rows).unwrap(), "7\n8\n");
+    for server in &lab.hosts()[..2] {
+        assert_eq!(server.run(["mariadb", "-NBe", rows]).unwrap(), "7\n8\n");
+    }
 }
 
 fn survives_the_writers_host(lab: &Lab, site: &Site<'_>) {
+    // The proxy survives, so the first client's session is still connecting to the dead writer when it is shut down.
+    let victim = lab
+        .hosts()
+        .iter()
+        .find(|it| !it.has_address(VIRTUAL_ADDRESS))
+        .unwrap();
+    victim
+        .run(["quorate", "galera", "switchover", victim.name()])
+        .unwrap();
     let writer = site.sql("SELECT @@hostname").unwrap();
     lab.slow_boots().unwrap();
     lab.host(writer.trim()).unwrap().power_off().unwrap();
     let deadline = Instant::now() + Duration::from_secs(180);
     while let Err(error) = site.sql("REPLACE INTO rows_written (n) VALUES (8)") {
+        assert!(
+            !error.to_string().contains("status: 124"),
+            "the client hung"
+        );
         assert!(Instant::now() < deadline, "no server takes writes: {error}");
         std::thread::sleep(Duration::from_millis(200));
     }

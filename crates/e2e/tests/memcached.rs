@@ -1,6 +1,6 @@
 //! Memcached on every controller, its clients told of localhost: tokens survive the loss of another controller.
 
-mod common;
+use crate::common;
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;

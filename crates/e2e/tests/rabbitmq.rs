@@ -1,7 +1,7 @@
 //! Three real brokers under their unmodified agents: through the loss of the promoted one's host, and as equals through the
 //! loss of one.
 
-mod common;
+use crate::common;
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -25,11 +25,5 @@ pub mod times;
 pub mod truth;
 pub mod xml;
 
-/// The agents of the provider `quorate` that are part of the executable.
-pub const NATIVE_AGENTS: [&str; 5] = [
-    "mariadb",
-    "galera",
-    "galera-writer",
-    "galera-route",
-    "address-drain",
-];
+mod native_agents;
+pub use native_agents::NATIVE_AGENTS;

@@ -189,7 +189,7 @@ fn values_and_places_without_effect_are_reported() {
 const INTRODUCTION: &str = "\
 # Options
 
-<!-- Generated from crates/model/src/options. To update: UPDATE_DOCS=1 cargo test -p quorate-model --test options -->
+<!-- Generated from crates/model/src/options. To update: UPDATE_DOCS=1 cargo xtask test options -->
 
 Every option either has the effect that is listed here, or `quorate check` reports that it has none (`no-effect`) and names
 what to use instead. Options without effect are still stored and shown, and agents still receive meta attributes as

@@ -1,6 +1,6 @@
 //! Joining: what lets a node in, what keeps it out, and what is left on disk afterwards.
 
-mod common;
+use crate::common;
 
 use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;

@@ -1,6 +1,6 @@
 //! Operators on other machines: what ends their connections.
 
-mod common;
+use crate::common;
 
 use std::io::{Read, Write};
 use std::sync::Arc;

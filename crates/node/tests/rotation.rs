@@ -1,6 +1,6 @@
 //! A rotation of the authority that does not reach everybody, and the next attempt.
 
-mod common;
+use crate::common;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};

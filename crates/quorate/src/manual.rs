@@ -1,6 +1,6 @@
 //! Tests of the manual: the generated pages are current, and every link leads somewhere.
 //!
-//! `UPDATE_DOCS=1 cargo test -p quorate --bin quorate manual::` rewrites the generated pages.
+//! `UPDATE_DOCS=1 cargo xtask test manual::` rewrites the generated pages.
 
 use std::fmt::Write as _;
 use std::fs;

@@ -1,7 +1,10 @@
-//! Test data from outside the repository, and how a test reports that it was skipped.
+//! What tests and tasks need from their machine: packages, Cargo and outside data; and how a test reports that it was skipped.
 //!
 //! The data is third-party work, so it is kept in a directory `shared` next to the workspace, or next to the workspace's parent.
 #![forbid(unsafe_code)]
+
+pub mod cargo;
+pub mod packages;
 
 use std::fmt::Display;
 use std::fs;
@@ -36,8 +39,7 @@ impl Data {
     /// Its directory, if it exists.
     #[must_use]
     pub fn find(self) -> Option<PathBuf> {
-        let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2)?;
-        let parents = workspace.ancestors().skip(1).take(2);
+        let parents = cargo::workspace().ancestors().skip(1).take(2);
         parents
             .map(|parent| parent.join("shared").join(self.name()))
             .find(|directory| directory.is_dir())

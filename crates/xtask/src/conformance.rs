@@ -65,9 +65,7 @@ impl Conformance {
 
 /// The scorer's report on all cases.
 fn score(data: &Path) -> Result<String, String> {
-    let built = Command::new(env!("CARGO"))
-        .args(["build", "-q", "--example", "simulate"])
-        .status();
+    let built = quorate_testing::cargo::cargo(&["build", "-q", "--example", "simulate"]).status();
     if !built.is_ok_and(|status| status.success()) {
         return Err("the example `simulate` does not build".to_owned());
     }

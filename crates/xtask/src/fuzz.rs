@@ -7,7 +7,7 @@ use std::process::{Command, ExitCode};
 
 use clap::Args;
 
-use crate::verify::cargo;
+use quorate_testing::cargo::cargo;
 
 /// Where the targets are.
 const FUZZ: &str = "fuzz";

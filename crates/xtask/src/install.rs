@@ -4,32 +4,40 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-pub use quorate_e2e::packages::*;
+use quorate_testing::cargo::target;
+pub use quorate_testing::packages::*;
 
 /// The token cache client of the tests and what speaks to Memcached for it, from PyPI.
 const TOKEN_CLIENT: [&str; 2] = ["dogpile.cache==1.5.0", "pymemcache==4.0.0"];
 
-/// Packages for the tests of `contrib/`.
-pub const CONTRIB_PACKAGES: [&str; 3] = ["ansible-core", "python3-venv", "sudo"];
-
-/// Packages for the tests of the web page, the terminal view, the metrics and the packages.
-pub const CONSOLE_PACKAGES: [&str; 9] = [
-    "bash-completion",
-    "chromium",
-    "fish",
-    "fonts-dejavu-core",
-    "lintian",
-    "prometheus",
-    "rpm",
-    "tmux",
-    "zsh",
+/// The agents and programs that the default tests run without a lab.
+pub const TESTS: &[&str] = &[
+    "age",
+    "cluster-glue",
+    "curl",
+    "dbus",
+    "drbd-utils",
+    "e2fsprogs",
+    "fence-agents",
+    "galera-4",
+    "haproxy",
+    "ipmitool",
+    "libfaketime",
+    "libxml2-utils",
+    "mariadb-backup",
+    "mariadb-server",
+    "openipmi",
+    "pacemaker-cli-utils",
+    "pacemaker-common",
+    "pacemaker-resource-agents",
+    "procps",
+    "prometheus-hacluster-exporter",
+    "resource-agents",
+    "zstd",
 ];
 
 /// Salt is not in Debian 12.
 const SALT: &str = "salt==3008.4";
-
-/// Packages for the test of PostgreSQL. Its agent depends on Pacemaker.
-pub const POSTGRESQL_PACKAGES: [&str; 2] = ["postgresql", "resource-agents-paf"];
 
 /// Makes sure that the token cache client of the tests lies in `token-client` of the target directory. It is of no use to who may make no
 /// hosts, and only one test needs it: without it that one is skipped.
@@ -86,7 +94,7 @@ pub fn python_environment(name: &str, packages: &[&str], program: &str) -> Resul
 
 /// Installs what a lab of virtual machines needs. A conflict with an installed QEMU then costs only the tests that use one.
 pub fn ensure_virtual_machines() {
-    if let Err(problem) = ensure(&VM_PACKAGES) {
+    if let Err(problem) = ensure(VM) {
         eprintln!("WARNING: the tests in virtual machines will be skipped: {problem}");
     }
 }
@@ -103,17 +111,14 @@ pub fn ensure_lint_tools() {
     let succeeds =
         |command: &mut Command| command.output().is_ok_and(|output| output.status.success());
     for (subcommand, component) in [("fmt", "rustfmt"), ("clippy", "clippy")] {
-        if !succeeds(&mut crate::verify::cargo(&[subcommand, "--version"]))
-            && !succeeds(Command::new("rustup").args(["component", "add", component]))
+        if !succeeds(&mut quorate_testing::cargo::cargo(&[
+            subcommand,
+            "--version",
+        ])) && !succeeds(Command::new("rustup").args(["component", "add", component]))
         {
             eprintln!(
                 "error: {component} is missing, and `rustup component add {component}` failed"
             );
         }
     }
-}
-
-/// Where cargo builds.
-fn target() -> PathBuf {
-    std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| "target".into(), PathBuf::from)
 }

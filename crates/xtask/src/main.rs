@@ -2,42 +2,53 @@
 
 mod agent_tools;
 mod book;
-mod compare;
+mod checks;
 mod conformance;
+mod e2e;
 mod fuzz;
 mod install;
+mod labels;
 mod package;
+mod results;
 mod runner;
 mod sim;
-mod verify;
+mod step;
+mod tally;
+mod test;
 
+use std::ffi::OsString;
+use std::os::unix::process::CommandExt;
 use std::process::ExitCode;
 
 use clap::Parser;
-use quorate_e2e::{Bench, Demo, Soak, dice};
+use quorate_testing::cargo::cargo;
 
 /// The project's own tasks.
 #[derive(Debug, Parser)]
 #[command(name = "xtask", bin_name = "cargo xtask")]
 enum Task {
     /// A database that survives its machine: ten faults, one after the other.
-    Demo(Demo),
+    Demo(Passed),
     /// Random faults from the demo's list, for as long as it is told.
-    Soak(Soak),
+    Soak(Passed),
     /// Measurements; no tests.
-    Bench(Bench),
+    Bench(Passed),
     /// Compare the scheduler with recorded decisions of Pacemaker.
     Conformance(conformance::Conformance),
     /// The scheduler against the installed peer, on random clusters.
-    Compare(compare::Compare),
+    Compare(Passed),
     /// Check that nothing moves when a released program is replaced by this one.
-    Upgrade(compare::Upgrade),
+    Upgrade(Passed),
     /// Which agent calls which tool with which options; writes docs/reference/agent-tools.md.
     AgentTools,
-    /// Format, lints and tests; installs what they need first (as root).
-    Test(verify::Test),
-    /// `test --all`, and also the API documentation, the dependencies' licences and the fuzz targets.
+    /// The tests for every change; installs what they need first (as root).
+    Test(test::Test),
+    /// The tests and demos on lab hosts, and the slow tests, by label.
+    E2e(e2e::E2e),
+    /// Every check and label that has not passed on these sources yet. It can be stopped and resumed.
     Verify,
+    /// The API documentation, the dependencies' licences and the fuzz targets.
+    ReleaseChecks,
     /// Installs what the demo and the tests need: Debian packages, and a client from PyPI.
     Install {
         /// Also those of the comparison with the peer.
@@ -54,6 +65,39 @@ enum Task {
     Fuzz(fuzz::Fuzz),
 }
 
+/// The arguments of a task that the program `quorate-e2e` runs.
+#[derive(Debug, clap::Args)]
+#[command(disable_help_flag = true)]
+struct Passed {
+    #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+    arguments: Vec<OsString>,
+}
+
+impl Passed {
+    fn run(&self, task: &str) -> ExitCode {
+        let error = cargo(&["run", "--bin", "quorate-e2e", "--", task])
+            .args(&self.arguments)
+            .exec();
+        eprintln!("error: cannot run cargo: {error}");
+        ExitCode::FAILURE
+    }
+
+    /// Checks the machine before anything is built or installed.
+    fn run_on_hosts(&self, task: &str) -> ExitCode {
+        let wants_help = self.arguments.iter().any(|it| it == "--help" || it == "-h");
+        match install::check_machine() {
+            Err(why) if !wants_help => {
+                eprintln!("error: cannot run the {task} here: {why}");
+                eprintln!(
+                    "Run it as root on a machine, a virtual machine or a privileged container. `cargo xtask test` works here."
+                );
+                ExitCode::FAILURE
+            }
+            _ => self.run(task),
+        }
+    }
+}
+
 fn main() -> ExitCode {
     // Wherever in the workspace it was called from.
     let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
@@ -63,14 +107,20 @@ fn main() -> ExitCode {
     }
     match Task::parse() {
         Task::Conformance(c) => c.run(),
-        Task::Compare(compare) => compare.run(),
-        Task::Upgrade(upgrade) => upgrade.run(),
-        Task::Demo(demo) => demo.run(),
-        Task::Soak(soak) => soak.run(),
-        Task::Bench(bench) => bench.run(),
+        Task::Compare(compare) => compare.run("compare"),
+        Task::Upgrade(upgrade) => upgrade.run("upgrade"),
+        Task::Demo(demo) => demo.run_on_hosts("demo"),
+        Task::Soak(soak) => soak.run_on_hosts("soak"),
+        Task::Bench(bench) => bench.run("bench"),
         Task::AgentTools => agent_tools::run(),
-        Task::Test(test) => verify::test(&test),
-        Task::Verify => verify::verify(),
+        Task::Test(test) => test.run(),
+        Task::E2e(e2e) => e2e.run(),
+        Task::Verify => e2e::verify(),
+        Task::ReleaseChecks => {
+            let mut tally = tally::Tally::default();
+            checks::release(&mut tally);
+            step::exit(tally.close())
+        }
         Task::Install { peer } => install(peer),
         Task::Package(package) => package.run(),
         Task::Book => book::run(),
@@ -80,10 +130,20 @@ fn main() -> ExitCode {
 }
 
 fn install(peer: bool) -> ExitCode {
-    let mut packages = install::PACKAGES.to_vec();
-    packages.extend(install::GALERA_PACKAGES);
+    use install::{GALERA, LAB, MYSQL, RABBITMQ, SITE, TESTS, UP};
+    let mut packages = [
+        TESTS,
+        LAB,
+        SITE,
+        MYSQL,
+        GALERA,
+        RABBITMQ,
+        UP,
+        &["python3-pip"],
+    ]
+    .concat();
     if peer {
-        packages.extend(install::PEER_PACKAGES);
+        packages.extend(install::PEER);
     }
     match install::ensure(&packages) {
         Ok(()) => {

@@ -1,334 +1,179 @@
-//! The tests' runner, and what comes of a run: how many passed, and which ones found nothing to test with.
-//!
-//! A test that needs something which is not there prints `SKIPPED: why` and returns (`quorate_testing::skip`). The runner takes that for
-//! a success and hides the output. Here the output is read, and the test is counted as skipped.
+//! Builds the test executables, lists their tests, and runs each test in a process of its own.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::io::{BufRead, BufReader};
-use std::path::Path;
-use std::process::Stdio;
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
 
-use quorate_testing::{Data, SKIPPED};
+use quorate_testing::cargo::{cargo, target, workspace};
+use serde_json::Value;
 
-use crate::verify::{cargo, tool};
+use crate::tally::Tally;
 
-/// Where nextest writes the output of every test (`.config/nextest.toml`).
-const REPORT: &str = "target/nextest/default/junit.xml";
+/// A passed test gets a line only if it took this long.
+const NOTABLE: Duration = Duration::from_secs(5);
+/// How much of a failed test's output is printed.
+const LAST_LINES: usize = 120;
 
-/// Words of the reasons for which a test may be skipped where everything is installed (`cargo xtask install`): all others say that the machine
-/// lost something.
-const EXPECTED: [&str; 5] = [
-    // Both bring parts of Pacemaker along; who compares with it installs them (`cargo xtask install --peer`).
-    "crmsh is not installed",
-    "the peer is not installed",
-    // It takes as long as many others together, and has a command of its own.
-    "cargo xtask soak --document",
-    // An update of the distribution is no fault of a change; `cargo xtask agent-tools` writes the page anew.
-    "other packages than the page's",
-    // Debian 12 has no S3 server.
-    "QUORATE_S3_RCLONE",
-];
-
-/// What came of it.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct Told {
-    /// Tests that passed, without those that were skipped in whole or in part.
-    pub passed: usize,
-    /// Tests that failed.
-    pub failed: usize,
-    /// Why something was not tested, and which tests say so.
-    pub skipped: BTreeMap<String, Vec<String>>,
-    /// The same of those that should have found something to test with: they count as failed.
-    pub lost: BTreeMap<String, Vec<String>>,
+#[derive(Debug)]
+pub struct Test {
+    /// `CRATE::PATH` for a unit test, and `CRATE/PATH` for an integration test.
+    pub name: String,
+    path: String,
+    executable: PathBuf,
+    directory: PathBuf,
 }
 
-impl Told {
-    /// Notes one thing that held or not.
-    pub fn count(&mut self, is_good: bool) {
-        if is_good {
-            self.passed += 1;
-        } else {
-            self.failed += 1;
-        }
+/// Builds the programs and the tests of these Cargo targets. Selecting a package would change the dependencies' features, and build them again.
+pub fn build(targets: &[&str]) -> io::Result<Vec<Test>> {
+    let mut build = cargo(&[
+        "test",
+        "--workspace",
+        "--no-run",
+        "--message-format=json-render-diagnostics",
+    ]);
+    let output = build.args(targets).stderr(Stdio::inherit()).output()?;
+    if !output.status.success() {
+        return Err(io::Error::other("the tests do not build"));
     }
-
-    /// Takes it for a failure when a test was skipped for a reason that is not among the expected ones.
-    pub fn allow_expected_only(&mut self) {
-        // Third-party data is no part of this repository.
-        let absences = [Data::Documents, Data::Conformance].map(Data::absence);
-        let is_expected = |why: &String| {
-            absences.contains(why) || EXPECTED.iter().any(|words| why.contains(words))
-        };
-        let skipped = std::mem::take(&mut self.skipped).into_iter();
-        (self.skipped, self.lost) = skipped.partition(|(why, _)| is_expected(why));
-        self.failed += tests_of(&self.lost).len();
-    }
-
-    /// The number of tests that were skipped, and are not counted as failed for that.
-    fn skipped_count(&self) -> usize {
-        let lost = tests_of(&self.lost);
-        tests_of(&self.skipped).difference(&lost).count()
-    }
-
-    /// Looks for a test's word that it was skipped, and returns whether this line is one.
-    fn hear(&mut self, test: &str, line: &str) -> bool {
-        let Some(why) = line.trim().strip_prefix(SKIPPED) else {
-            return false;
-        };
-        // Some name themselves.
-        let own = test.rsplit("::").next().unwrap_or(test);
-        let why = why
-            .strip_prefix(own)
-            .map_or(why, |rest| rest.trim_start_matches(": "));
-        let tests = self.skipped.entry(why.to_owned()).or_default();
-        if !tests.iter().any(|known| known == test) {
-            tests.push(test.to_owned());
-        }
-        true
-    }
-}
-
-/// One test may have several reasons.
-fn tests_of(reasons: &BTreeMap<String, Vec<String>>) -> BTreeSet<&String> {
-    reasons.values().flatten().collect()
-}
-
-/// Runs all tests, whatever fails, except those whose names contain one of `excluded`.
-pub fn run(excluded: &[&str]) -> Told {
-    let skips: Vec<&str> = excluded.iter().flat_map(|name| ["--skip", name]).collect();
-    let Some(mut nextest) = tool("nextest") else {
-        eprintln!(
-            "cargo-nextest is not there and could not be installed: cargo's own runner runs the tests, one at a time"
-        );
-        return plainly(&skips);
-    };
-    // That of an earlier run would pass for this one's.
-    let _ = std::fs::remove_file(REPORT);
-    nextest
-        .args(["run", "--workspace", "--no-fail-fast", "--"])
-        .args(skips);
-    let is_good = nextest
-        .stdin(Stdio::null())
-        .status()
-        .is_ok_and(|status| status.success());
-    let report = std::fs::read_to_string(Path::new(REPORT)).unwrap_or_default();
-    let mut told = read(&report).unwrap_or_else(|error| {
-        eprintln!("{REPORT}: {error}");
-        Told::default()
-    });
-    // What does not even build has no report.
-    if !is_good && told.failed == 0 || is_good && told.passed == 0 {
-        told.failed += 1;
-    }
-    told
-}
-
-/// Reads nextest's report.
-fn read(report: &str) -> Result<Told, roxmltree::Error> {
-    let document = roxmltree::Document::parse(report)?;
-    let mut told = Told::default();
-    let cases = document
-        .descendants()
-        .filter(|node| node.has_tag_name("testcase"));
-    for case in cases {
-        let children = || case.children().filter(roxmltree::Node::is_element);
-        if children().any(|child| matches!(child.tag_name().name(), "failure" | "error")) {
-            told.failed += 1;
-            continue;
-        }
-        let name = case.attribute("name").unwrap_or_default();
-        let output = children().filter(|child| child.tag_name().name().starts_with("system-"));
-        let lines = output.filter_map(|child| child.text()).flat_map(str::lines);
-        if lines.filter(|line| told.hear(name, line)).count() == 0 {
-            told.passed += 1;
-        }
-    }
-    Ok(told)
-}
-
-/// With cargo's own runner.
-fn plainly(skips: &[&str]) -> Told {
-    let mut tests = cargo(&["test", "--workspace", "--tests", "--no-fail-fast", "--"]);
-    tests
-        .args(["--test-threads=1", "--show-output"])
-        .args(skips);
-    let mut listener = Listener::default();
-    let run = tests.stdin(Stdio::null()).stdout(Stdio::piped()).spawn();
-    let is_good = run.is_ok_and(|mut run| {
-        let output = run.stdout.take().map(BufReader::new);
-        for line in output
-            .into_iter()
-            .flat_map(BufRead::lines)
-            .map_while(Result::ok)
+    let mut tests = Vec::new();
+    for line in String::from_utf8_lossy(&output.stdout).lines() {
+        let artifact: Value = serde_json::from_str(line).unwrap_or_default();
+        let directory = artifact["manifest_path"]
+            .as_str()
+            .and_then(|it| Path::new(it).parent());
+        if let (Some(executable), Some(directory)) = (artifact["executable"].as_str(), directory)
+            && artifact["profile"]["test"] == true
         {
-            if listener.hear(&line) {
-                println!("{line}");
-            }
-        }
-        run.wait().is_ok_and(|status| status.success())
-    });
-    let mut told = listener.told;
-    if !is_good && told.failed == 0 {
-        told.failed += 1;
-    }
-    told
-}
-
-/// Follows the output of cargo's runner.
-#[derive(Default)]
-struct Listener {
-    told: Told,
-    /// The output of what passed is being repeated: nobody wants to see it.
-    is_quiet: bool,
-    /// Whose output it is.
-    test: String,
-    /// The skipped tests of the running executable, which its result counts as passed.
-    skipped: BTreeSet<String>,
-}
-
-impl Listener {
-    /// Takes a line; whether it is to be seen.
-    fn hear(&mut self, line: &str) -> bool {
-        if line == "successes:" {
-            self.is_quiet = true;
-        } else if line == "failures:" || line.starts_with("test result: ") {
-            self.is_quiet = false;
-        }
-        if let Some(counts) = line.strip_prefix("test result: ") {
-            let count = |what: &str| {
-                let parts = counts.split(['.', ';']).map(str::trim);
-                let number = parts.filter_map(|part| part.strip_suffix(what)).next();
-                number
-                    .and_then(|number| number.trim().parse().ok())
-                    .unwrap_or(0)
+            let separator = if artifact["target"]["kind"][0] == "test" {
+                "/"
+            } else {
+                "::"
             };
-            let passed: usize = count(" passed");
-            self.told.passed += passed.saturating_sub(std::mem::take(&mut self.skipped).len());
-            self.told.failed += count(" failed");
+            tests.extend(list(Path::new(executable), directory, separator)?);
         }
-        let name = line.strip_prefix("---- ");
-        if let Some(name) = name.and_then(|rest| rest.strip_suffix(" stdout ----")) {
-            name.clone_into(&mut self.test);
-        } else if self.is_quiet && self.told.hear(&self.test, line) {
-            self.skipped.insert(self.test.clone());
-        }
-        !self.is_quiet
     }
+    tests.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(tests)
 }
 
-/// Says what was not tested, and ends with the count.
-pub fn close(told: &Told) {
-    for (why, tests) in &told.skipped {
-        println!("SKIPPED: {why}: {}", tests.join(", "));
+fn list(executable: &Path, directory: &Path, separator: &str) -> io::Result<Vec<Test>> {
+    let output = Command::new(executable)
+        .args(["--list", "--format=terse"])
+        .output()?;
+    if !output.status.success() {
+        return Err(io::Error::other(format!(
+            "{} does not list its tests",
+            executable.display()
+        )));
     }
-    for (why, tests) in &told.lost {
-        println!(
-            "FAILED, for want of something to test with: {why}: {}",
-            tests.join(", ")
-        );
-    }
-    if !told.lost.is_empty() {
-        println!(
-            "Have it installed (crates/xtask/src/install.rs), or say why it need not be there (`EXPECTED` in crates/xtask/src/runner.rs)."
-        );
-    }
-    println!("{} skipped", told.skipped_count());
-    println!("{} passed, {} failed", told.passed, told.failed);
+    let test = |path: &str| Test {
+        name: format!(
+            "{}{separator}{path}",
+            directory.file_name().unwrap_or_default().display()
+        ),
+        path: path.to_owned(),
+        executable: executable.to_owned(),
+        directory: directory.to_owned(),
+    };
+    let text = String::from_utf8_lossy(&output.stdout);
+    Ok(text
+        .lines()
+        .filter_map(|it| it.strip_suffix(": test"))
+        .map(test)
+        .collect())
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// A command that is killed when it has run for so long that it must be hung.
+pub fn guarded(program: &Path, minutes: u64) -> Command {
+    let mut command = Command::new("timeout");
+    command.args([
+        "--foreground",
+        "--verbose",
+        "--kill-after=20",
+        &format!("{minutes}m"),
+    ]);
+    command.arg(program).stdin(Stdio::null());
+    command
+}
 
-    fn skipped_for(why: &str, tests: &[&str]) -> (String, Vec<String>) {
-        let tests = tests.iter().map(|test| (*test).to_owned());
-        (why.to_owned(), tests.collect())
+/// Runs a command with its output in a file. A pipe would stay open for as long as any process that the command has left behind.
+pub fn logged(command: &mut Command, log: &Path) -> (bool, String) {
+    let mut run = || -> io::Result<_> {
+        fs::create_dir_all(log.parent().unwrap_or(log))?;
+        let file = File::create(log)?;
+        let status = command.stdout(file.try_clone()?).stderr(file).status()?;
+        Ok((
+            status.success(),
+            String::from_utf8_lossy(&fs::read(log)?).into_owned(),
+        ))
+    };
+    run().unwrap_or_else(|error| (false, format!("cannot run it: {error}")))
+}
+
+pub fn print_end(output: &str, log: &Path) {
+    let lines = Vec::from_iter(output.lines());
+    println!(
+        "{}",
+        lines[lines.len().saturating_sub(LAST_LINES)..].join("\n")
+    );
+    println!("The whole output is in {}", log.display());
+}
+
+/// How to run some tests.
+#[derive(Debug)]
+pub struct Runner {
+    pub jobs: usize,
+    pub hung_after_minutes: u64,
+    /// Gets a file with each test's output.
+    pub logs: PathBuf,
+}
+
+impl Runner {
+    /// For tests without a lab. Most of their time is spent waiting for daemons, so there are more jobs than cores.
+    pub fn side_by_side() -> Self {
+        Self {
+            jobs: (std::thread::available_parallelism().map_or(1, usize::from) * 2).min(16),
+            hung_after_minutes: 10,
+            logs: target().join("test-logs"),
+        }
     }
 
-    #[test]
-    fn nextests_report_tells_who_found_nothing_to_test_with() {
-        let report = r#"<?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="nextest-run" tests="4" failures="1" errors="0">
-  <testsuite name="quorate-lab::hosts" tests="4">
-    <testcase name="power" classname="x" time="0.1"><system-out>running 1 test
-SKIPPED: not root
-</system-out><system-err></system-err></testcase>
-    <testcase name="of::cables" classname="x" time="0.1">
-      <system-err>SKIPPED: cables: not root
-</system-err></testcase>
-    <testcase name="good" classname="x" time="0.1"><system-out>a word of SKIPPED: things</system-out></testcase>
-    <testcase name="bad" classname="x" time="0.1"><failure type="test failure">panicked</failure></testcase>
-  </testsuite>
-</testsuites>"#;
-        let told = read(report).unwrap();
-        assert_eq!((told.passed, told.skipped_count(), told.failed), (1, 2, 1));
-        assert_eq!(
-            Vec::from_iter(told.skipped),
-            [skipped_for("not root", &["power", "of::cables"])]
-        );
-        assert!(read("").is_err());
+    /// Runs all of them, whatever fails. No test is retried.
+    pub fn run<'a>(&self, tests: impl Iterator<Item = &'a Test> + Send, tally: &mut Tally) {
+        let (queue, tally) = (Mutex::new(tests), Mutex::new(tally));
+        let next = || queue.lock().expect("no job panics").next();
+        std::thread::scope(|scope| {
+            for _ in 0..self.jobs {
+                scope
+                    .spawn(|| std::iter::from_fn(next).for_each(|test| self.run_one(test, &tally)));
+            }
+        });
     }
 
-    #[test]
-    fn a_test_that_lost_what_it_tests_with_has_failed() {
-        let mut told = Told {
-            passed: 10,
-            failed: 1,
-            ..Told::default()
-        };
-        let peer = "SKIPPED: the peer is not installed (apt-get install pacemaker-cli-utils)";
-        told.hear("compares", peer);
-        told.hear("cables", "SKIPPED: cables: not root");
-        told.hear("agents", "SKIPPED: not root");
-        told.hear("agents", "SKIPPED: /usr/sbin/mariadbd is not there");
-        told.hear("reads", &format!("{SKIPPED}{}", Data::Documents.absence()));
-        told.allow_expected_only();
-        assert_eq!((told.passed, told.skipped_count(), told.failed), (10, 2, 3));
-        let skipped: Vec<&String> = told.skipped.values().flatten().collect();
-        assert_eq!(skipped, ["reads", "compares"]);
-        let lost = [
-            skipped_for("/usr/sbin/mariadbd is not there", &["agents"]),
-            skipped_for("not root", &["cables", "agents"]),
-        ];
-        assert_eq!(Vec::from_iter(told.lost), lost);
-    }
-
-    #[test]
-    fn cargos_own_runner_is_followed() {
-        let output = "\
-running 3 tests
-test a ... ok
-test b ... FAILED
-
-successes:
-
----- a stdout ----
-SKIPPED: no agents here
-more words
-
-successes:
-    a
-
-failures:
-
----- b stdout ----
-panicked
-
-failures:
-    b
-
-test result: FAILED. 2 passed; 1 failed; 0 ignored; 0 measured; 0 filtered out; finished in 0.00s
-test result: ok. 12 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out; finished in 0.00s";
-        let mut listener = Listener::default();
-        let seen: Vec<&str> = output.lines().filter(|line| listener.hear(line)).collect();
-        assert!(
-            seen.contains(&"panicked") && !seen.contains(&"more words"),
-            "{seen:?}"
-        );
-        assert_eq!((listener.told.passed, listener.told.failed), (13, 1));
-        assert_eq!(
-            Vec::from_iter(listener.told.skipped),
-            [skipped_for("no agents here", &["a"])]
-        );
+    fn run_one(&self, test: &Test, tally: &Mutex<&mut Tally>) {
+        let log = self
+            .logs
+            .join(test.name.replace('/', "-").replace("::", ".") + ".log");
+        let mut command = guarded(&test.executable, self.hung_after_minutes);
+        command.args(["--exact", &test.path, "--nocapture", "--quiet"]);
+        command
+            .current_dir(&test.directory)
+            .env("CARGO_MANIFEST_DIR", &test.directory);
+        // Otherwise each snapshot test runs `cargo metadata`.
+        command.env("INSTA_WORKSPACE_ROOT", workspace());
+        let began = Instant::now();
+        let (has_succeeded, output) = logged(&mut command, &log);
+        let (took, mut tally) = (began.elapsed(), tally.lock().expect("no job panics"));
+        let line = format!("{:4} s  {}", took.as_secs(), test.name);
+        if !has_succeeded {
+            tally.fail(&test.name);
+            println!("FAIL {line}");
+            print_end(&output, &log);
+        } else if tally.succeed(&test.name, &output) && took >= NOTABLE {
+            println!("ok   {line}");
+        }
     }
 }

@@ -16,7 +16,7 @@ pub struct Sim {
 
 /// The simulator, built with a profile. It is a small program of its own, so that building it needs few crates.
 pub fn command(profile: &str) -> Command {
-    let mut cargo = crate::verify::cargo(&["run", "--profile", profile]);
+    let mut cargo = quorate_testing::cargo::cargo(&["run", "--profile", profile]);
     cargo.args([
         "--package",
         "quorate-sim",

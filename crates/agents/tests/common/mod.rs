@@ -1,5 +1,4 @@
 //! A bench for agents: a directory of its own with an OCF tree and a journal.
-#![allow(dead_code, reason = "each test file uses its part")]
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -3,6 +3,7 @@
 mod cases;
 mod dampening;
 mod disks;
+mod layers;
 mod limits;
 mod notifications;
 mod options;

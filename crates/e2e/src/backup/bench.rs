@@ -44,7 +44,9 @@ impl Backup {
     /// Prints one line of JSON for each size.
     pub fn measure(&self) -> Result<(), String> {
         let needed = Standalone::NEEDED.map(|(package, _)| package);
-        packages::ensure_root(&needed)?;
+        if !packages::is_root() {
+            return Err("this benchmark needs root".to_owned());
+        }
         packages::ensure(&needed)?;
         let program = self
             .program

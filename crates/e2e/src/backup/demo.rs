@@ -7,13 +7,13 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use quorate_lab::run::{command, run};
-use quorate_lab::{Host, Lab, LabError, LabOptions, VIRTUAL_ADDRESS};
+use quorate_lab::{Host, Lab, LabError, VIRTUAL_ADDRESS};
 use serde_json::{Value, json};
 
 use super::risk::{self, Watch};
 use crate::client::Client;
 use crate::driver::{FaultResult, Mark, Played, figures};
-use crate::galera::{self, CONTROLLERS, Site, TIEBREAKER};
+use crate::galera::{self, CONTROLLERS, Services, Site, TIEBREAKER};
 use crate::wait::{failure, until};
 
 pub const TITLE: &str = "backups of Galera and Keystone";
@@ -30,6 +30,8 @@ pub struct Demo<'a> {
     pub name: &'a str,
     pub program: &'a Path,
     pub detection_ms: u64,
+    /// The first site is restored, not built.
+    pub is_saved: bool,
     pub keeps_lab: bool,
     pub distribution: Option<String>,
     pub say: &'a dyn Fn(&str),
@@ -150,23 +152,29 @@ impl Demo<'_> {
     pub fn play(&self) -> Played {
         let mut played = Played::default();
         let copy = std::env::temp_dir().join(format!("quorate-{}-destination", self.name));
-        let remains = self.on_new_hosts(|lab| self.first_site(lab, &copy, &mut played));
-        let rebuilt = remains
-            .and_then(|it| self.on_new_hosts(|lab| self.rebuild(lab, &copy, &it, &mut played)));
+        let mut hosts = Site::hosts(self.name);
+        hosts.distribution = self.distribution.clone().or(hosts.distribution);
+        let first = match self.is_saved {
+            true => Site::restore(&hosts, self.program, Services::Keystone, self.detection_ms),
+            false => Lab::up(&hosts),
+        };
+        let remains =
+            first.and_then(|lab| self.on(lab, |lab| self.first_site(lab, &copy, &mut played)));
+        let rebuilt = remains.and_then(|it| {
+            self.on(Lab::up(&hosts)?, |lab| {
+                self.rebuild(lab, &copy, &it, &mut played)
+            })
+        });
         let _ = std::fs::remove_dir_all(&copy);
         played.stuck = rebuilt.err();
         played
     }
 
-    fn on_new_hosts<T>(
+    fn on<T>(
         &self,
+        lab: Lab,
         work: impl FnOnce(&Lab) -> Result<T, LabError>,
     ) -> Result<T, LabError> {
-        (self.say)("booting empty hosts");
-        let lab = Lab::up(&LabOptions {
-            distribution: self.distribution.clone(),
-            ..LabOptions::new(self.name, &[CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER])
-        })?;
         let result = work(&lab);
         // A lab that is kept is replaced by the next one of its name.
         if self.keeps_lab {
@@ -202,19 +210,22 @@ impl Demo<'_> {
     }
 
     fn first_site(&self, lab: &Lab, copy: &Path, played: &mut Played) -> Result<Remains, LabError> {
-        (self.say)("quorate up site.toml");
-        let site = Site::write(lab, self.program, self.detection_ms)?;
-        let tables = "[services.keystone]\nrun = true\nworkers = 1\n[backup]\n";
-        site.workstation
-            .write("site.toml", &(site.workstation.read("site.toml")? + tables))?;
-        site.up()?;
+        let site = Site::open(lab, self.program)?;
+        if !self.is_saved {
+            (self.say)("quorate up site.toml");
+            site.write(Services::Keystone, self.detection_ms)?;
+            site.up()?;
+        }
+        until("Keystone answers", PATIENCE, 1000, || {
+            Ok(issue_token(&site).is_ok())
+        })?;
         let token = issue_token(&site)?;
         let [writer, _] = wait_healthy(lab)?;
         writer.run(["rabbitmqctl", "-q", "add_vhost", VHOST])?;
         let acknowledged = self.under_load(lab, &site, played)?;
         self.drop_table(lab, &site, &acknowledged, played)?;
 
-        let mut client = Client::start(&lab.namespace_file(), galera::target());
+        let mut client = Client::start(&lab.namespace_file(), galera::target(lab));
         until("the client writes again", PATIENCE, 200, || {
             Ok(client.acknowledged() >= 50)
         })?;
@@ -261,7 +272,7 @@ impl Demo<'_> {
             lab.host(TIEBREAKER)?.path(DESTINATION)?,
             &site.workstation.path("logs"),
         )?;
-        let mut client = Client::start(&lab.namespace_file(), galera::target());
+        let mut client = Client::start(&lab.namespace_file(), galera::target(lab));
         (self.say)("the client writes a row every 20 ms through the virtual address");
         let mut starts = Vec::new();
         for (name, title) in [
@@ -419,8 +430,10 @@ impl Demo<'_> {
             "all hosts are wiped, and the site is rebuilt",
             first,
         );
-        let site = Site::write(lab, self.program, self.detection_ms)?;
+        let site = Site::open(lab, self.program)?;
+        site.write(Services::Keystone, self.detection_ms)?;
         (remains.files.iter()).try_for_each(|(name, text)| site.workstation.write(name, text))?;
+        site.workstation.render_clients()?;
         run(command(["cp", "-rT"])
             .arg(copy)
             .arg(tiebreaker.path(DESTINATION)?))?;

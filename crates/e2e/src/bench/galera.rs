@@ -91,7 +91,10 @@ type Samples = [[Sample; SCENARIOS.len()]; 2];
 impl Galera {
     /// Measures.
     pub fn measure(&self) -> Result<(), String> {
-        GaleraPlan(self.setup(Who::Quorate)).install(self.peer)?;
+        GaleraPlan(self.setup(Who::Quorate)).install(false)?;
+        if self.peer {
+            GaleraPlan(self.setup(Who::Peer)).install(true)?;
+        }
         let program = match &self.program {
             Some(program) => program.clone(),
             None => build(Profile::Release)?,
@@ -147,7 +150,12 @@ impl Galera {
         samples: &mut [Sample; SCENARIOS.len()],
     ) -> Result<(), LabError> {
         let plan = GaleraPlan(self.setup(who));
-        let lab = Lab::up(&plan.lab(&self.name, program))?;
+        let mut options = plan.lab(&self.name, program);
+        // Pacemaker's hosts have this machine's packages, and both sides must run the same MariaDB.
+        if let Some(name) = options.distribution.as_mut().filter(|_| self.peer) {
+            *name = quorate_lab::own_distribution();
+        }
+        let lab = Lab::up(&options)?;
         let is_wanted = |fault: &Fault| {
             let is_named = self.scenarios.iter().any(|name| name == fault.name());
             plan.faults().contains(fault) && (self.scenarios.is_empty() || is_named)

@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use quorate_lab::run::run;
-use quorate_lab::{Lab, LabError, LabOptions, VIRTUAL_ADDRESS};
+use quorate_lab::{Lab, LabError, VIRTUAL_ADDRESS};
 use serde_json::json;
 
 use super::median;
-use crate::galera::{self, CONTROLLERS, Site, TIEBREAKER};
-use crate::packages::{self, GALERA_PACKAGES, PACKAGES};
+use crate::galera::{self, Services, Site};
+use crate::packages;
 use crate::program::{Profile, build};
 use crate::wait::{describe, failure};
 
@@ -33,16 +33,15 @@ pub struct Tls {
 impl Tls {
     /// Prints one line of JSON.
     pub fn measure(&self) -> Result<(), String> {
-        let needed = [&PACKAGES[..], &GALERA_PACKAGES, &["sysbench"]].concat();
-        packages::ensure_root(&needed)?;
+        let needed = [packages::LAB, packages::SITE, &["sysbench"]].concat();
+        packages::check_machine()?;
         packages::ensure(&needed)?;
         let program = (self.program.clone()).map_or_else(|| build(Profile::Release), Ok)?;
         self.compare(&program).map_err(describe)
     }
 
     fn compare(&self, program: &Path) -> Result<(), LabError> {
-        let hosts = [CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER];
-        let lab = |name| Lab::up(&LabOptions::new(name, &hosts));
+        let lab = |name| Lab::up(&Site::hosts(name));
         let labs = [lab("bench-plain")?, lab("bench-tls")?];
         let sites = [
             (self.site(&labs[0], program, false)?, false),
@@ -71,13 +70,13 @@ impl Tls {
 
     fn site<'l>(&self, lab: &'l Lab, program: &Path, has_tls: bool) -> Result<Site<'l>, LabError> {
         eprintln!("building {}", lab.name());
-        let site = Site::write(lab, program, 3000)?;
+        let site = Site::open(lab, program)?;
+        site.write(Services::Database, 3000)?;
         let (workstation, first) = (&site.workstation, &lab.hosts()[0]);
         if !has_tls {
             workstation.edit("site.toml", "tls = true", "tls = false")?;
         }
         site.up()?;
-        site.stop_brokers()?;
         if has_tls {
             // sysbench insists on a client certificate, and reads these three names.
             for (name, file) in [
@@ -89,7 +88,17 @@ impl Tls {
                 workstation.write(&format!("{name}.pem"), &text)?;
             }
         }
-        let encrypted = || site.sql("SHOW GLOBAL STATUS LIKE 'Ssl_finished_accepts'");
+        let encrypted = || {
+            let count = [
+                "mariadb",
+                "-NBe",
+                "SHOW GLOBAL STATUS LIKE 'Ssl_finished_accepts'",
+            ];
+            lab.hosts()[..2]
+                .iter()
+                .map(|server| server.run(count))
+                .collect::<Result<Vec<_>, _>>()
+        };
         let before = encrypted()?;
         self.sysbench(&site, has_tls, "prepare")?;
         match (encrypted()? != before) == has_tls {
@@ -99,7 +108,7 @@ impl Tls {
     }
 
     fn sysbench(&self, site: &Site<'_>, has_tls: bool, verb: &str) -> Result<String, LabError> {
-        let target = galera::target();
+        let target = galera::target(site.lab);
         let mut command = site.workstation.command(["sysbench", "oltp_read_write"]);
         command.args(["--tables=4", "--table-size=25000", "--rand-type=uniform"]);
         run(command.args([

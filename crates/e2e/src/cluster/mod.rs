@@ -186,7 +186,7 @@ fn is_started(resource: &serde_json::Value, is_copy: bool) -> bool {
 }
 
 /// The first resource of a status that is not started as it should be.
-fn unfinished(status: &serde_json::Value) -> Option<String> {
+pub(crate) fn unfinished(status: &serde_json::Value) -> Option<String> {
     // Depth of the clone that the resources are in.
     let mut clone: Option<u64> = None;
     for resource in status["resources"].as_array().into_iter().flatten() {

@@ -18,7 +18,7 @@ use crate::driver::{self, Context, Event, Plan, Played, Step};
 use crate::fault::Fault;
 use crate::galera::Setup;
 use crate::galera::stock::{self, Entry, Sst, Timers};
-use crate::packages::{self, BARE_PACKAGES};
+use crate::packages;
 use crate::program::{Profile, build, build_both};
 use crate::rabbitmq::{self, Agent};
 use crate::scenario::StoragePlan;
@@ -56,9 +56,12 @@ pub struct Demo {
     /// Backups of Galera through failovers and a state transfer, the restore of a dropped table, and the rebuilding of a lost site.
     #[arg(long, conflicts_with_all = ["two_node", "galera", "rabbitmq", "openstack", "storage", "peer", "web", "faults"])]
     backup: bool,
-    /// With --openstack, --galera or --backup: bare hosts of this distribution, on which `quorate up` installs the packages.
+    /// With --openstack, --galera or --backup: bare hosts of this distribution, on which `quorate up` installs the packages [default: debian-13].
     #[arg(long, value_parser = quorate_lab::DISTRIBUTIONS, requires = "built_by_up", conflicts_with_all = ["agents", "direct", "short_timers", "peer"])]
     distribution: Option<String>,
+    /// With --openstack, --galera or --backup: restore the site from a saved copy. It is built and saved first, if need be.
+    #[arg(long, requires = "built_by_up", conflicts_with_all = ["agents", "direct", "short_timers", "peer", "resume", "rabbitmq_in", "no_compute"])]
+    saved: bool,
     /// Use the RabbitMQ installed under this prefix, which must be below /usr or /var/lib.
     #[arg(long, requires = "openstack", value_name = "DIRECTORY")]
     rabbitmq_in: Option<String>,
@@ -93,7 +96,7 @@ pub struct Demo {
     #[arg(long, requires = "galera")]
     short_timers: bool,
     /// Only these faults.
-    #[arg(long = "fault", value_name = "NAME", value_parser = Fault::names(|fault| !fault.is_second()))]
+    #[arg(long = "fault", value_delimiter = ',', value_name = "NAME", value_parser = Fault::names(|fault| !fault.is_second()))]
     faults: Vec<String>,
     /// Milliseconds without an answer after which a node counts as lost; 3000 with --openstack or --backup, whose hosts are busy.
     #[arg(
@@ -122,11 +125,10 @@ pub struct Demo {
 impl Demo {
     /// Runs it.
     pub fn run(&self) -> ExitCode {
-        let tools = self.distribution.as_ref().map(|_| &BARE_PACKAGES[..]);
-        let played = packages::ensure(tools.unwrap_or_default()).and_then(|()| match self.backup {
+        let played = match self.backup {
             true => self.play_backup(),
             false => self.play(&*self.plan()),
-        });
+        };
         match played {
             Ok(true) => ExitCode::SUCCESS,
             Ok(false) => ExitCode::FAILURE,
@@ -161,7 +163,6 @@ impl Demo {
                 rabbitmq_in: self.rabbitmq_in.clone(),
                 has_compute: !self.no_compute,
                 updates: self.update,
-                is_bare: self.distribution.is_some(),
             })
         } else if self.galera && self.agents != Some(Agents::Stock) && !self.needs_stock_agents() {
             Box::new(GaleraPlan(Setup::Site))
@@ -209,6 +210,9 @@ impl Demo {
         }
         let faults = plan.choose(&self.faults)?;
         plan.install(self.peer)?;
+        if faults.contains(&Fault::WrongClock) {
+            packages::ensure(&["libfaketime"])?;
+        }
         let (program, next) = match &self.program {
             Some(program) => (program.clone(), None),
             None if faults.contains(&Fault::Upgrade) => {
@@ -219,12 +223,13 @@ impl Demo {
         self.say("booting the hosts");
         down_on_interrupt(state_dir(), self.name.clone());
         let mut options = plan.lab(&self.name, &program);
-        options.distribution.clone_from(&self.distribution);
+        options.distribution = self.distribution.clone().or(options.distribution);
         options
             .install
             .extend(next.map(|next| (NEXT_VERSION.into(), next)));
         let lab = match self.resume {
             true => Lab::attach(&state_dir(), &self.name),
+            false if self.saved => plan.restore(&options, &program, self.detection_ms),
             false => Lab::up(&options),
         };
         let lab = lab.map_err(describe)?;
@@ -261,12 +266,9 @@ impl Demo {
     }
 
     fn play_backup(&self) -> Result<bool, String> {
-        // It needs the packages of the OpenStack demo.
-        let plan = OpenStackPlan {
-            is_bare: self.distribution.is_some(),
-            ..OpenStackPlan::default()
-        };
-        plan.install(false)?;
+        GaleraPlan(Setup::Site).install(false)?;
+        // For reading the archive with the standard tools.
+        packages::ensure(&["age", "mariadb-server"])?;
         let program = self
             .program
             .clone()
@@ -276,6 +278,7 @@ impl Demo {
             name: &self.name,
             program: &program,
             detection_ms: self.detection_ms,
+            is_saved: self.saved,
             keeps_lab: self.keep,
             distribution: self.distribution.clone(),
             say: &|text| self.say(text),

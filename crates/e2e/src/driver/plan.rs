@@ -28,6 +28,17 @@ pub(crate) trait Plan {
     }
     /// Its hosts.
     fn lab(&self, name: &str, program: &Path) -> LabOptions;
+    /// Its hosts, restored from a saved site. [`Plan::set_up`] then finds the service running.
+    fn restore(
+        &self,
+        _options: &LabOptions,
+        _program: &Path,
+        _detection_ms: u64,
+    ) -> Result<Lab, LabError> {
+        Err(crate::wait::failure(
+            "only a site that `quorate up` builds can be saved",
+        ))
+    }
     /// The faults that it can run, in the demo's order.
     fn faults(&self) -> Vec<Fault>;
     /// The faults that the demo runs for these values of `--fault`.
@@ -79,9 +90,9 @@ pub(crate) trait Plan {
     fn install(&self, has_peer: bool) -> Result<(), String> {
         let mut needed = self.packages();
         if has_peer {
-            needed.extend(packages::PEER_PACKAGES);
+            needed.extend(packages::PEER);
         }
-        packages::ensure_root(&needed)?;
+        packages::check_machine()?;
         packages::ensure(&needed)
     }
 }

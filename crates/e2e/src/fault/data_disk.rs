@@ -23,7 +23,6 @@ fsfreeze --unfreeze /proc/self/fd/8"#;
 
 /// Mounts the lab's spare disk on the data directory, now and at each boot.
 pub fn attach(host: &Host) -> Result<(), LabError> {
-    host.shell("command -v mkfs.ext4 || { apt-get update && apt-get install -y e2fsprogs; }")?;
     host.write("/etc/systemd/system/data-disk.service", MOUNT_UNIT)?;
     host.shell(&format!(
         "set -e; mkfs.ext4 -q -F -m 0 /dev/shared; mkdir -p {DIRECTORY}; systemctl -q enable --now data-disk; \

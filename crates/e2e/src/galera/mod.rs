@@ -3,10 +3,11 @@
 mod site;
 pub mod stock;
 
-use quorate_lab::{Host, LabError, VIRTUAL_ADDRESS};
+use quorate_lab::{Host, Lab, LabError, VIRTUAL_ADDRESS};
 
-pub use site::Site;
+pub use site::{Services, Site};
 
+use crate::Workstation;
 pub use crate::agents::Agents;
 use crate::client::Target;
 
@@ -19,8 +20,6 @@ pub const TIEBREAKER: &str = "tiebreaker";
 /// The clients' account and database.
 const USER: &str = "demo";
 const PASSWORD: &str = "demo";
-/// An account with the same password that may connect to each server directly.
-pub(crate) const OBSERVER: &str = "observer";
 
 /// The table that the client writes to.
 const CLIENT_SCHEMA: &str = "CREATE TABLE IF NOT EXISTS demo.rows_written (n BIGINT UNSIGNED PRIMARY KEY, \
@@ -46,10 +45,12 @@ impl Setup {
     }
 }
 
-/// How the client reaches the database.
+/// How the client reaches the database: with TLS, if `quorate up` has built it.
 #[must_use]
-pub fn target() -> Target {
+pub fn target(lab: &Lab) -> Target {
+    let trusted = Workstation::directory(lab).join(Workstation::TRUSTED);
     Target {
+        trusted: trusted.exists().then_some(trusted),
         address: VIRTUAL_ADDRESS.to_owned(),
         port: 3306,
         user: USER.to_owned(),

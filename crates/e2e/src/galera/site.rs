@@ -3,89 +3,91 @@
 use std::path::Path;
 
 use quorate_lab::run::run;
-use quorate_lab::{BMC_PASSWORD, LAB_ADDRESS, Lab, LabError, VIRTUAL_ADDRESS};
+use quorate_lab::{BMC_PASSWORD, Lab, LabError, LabOptions, VIRTUAL_ADDRESS};
 
-use super::{CLIENT_SCHEMA, CONTROLLERS, OBSERVER, PASSWORD, TIEBREAKER, USER};
-use crate::Workstation;
-use crate::cluster::Quorate;
+use super::{CLIENT_SCHEMA, CONTROLLERS, PASSWORD, TIEBREAKER, USER};
 use crate::scenario::galera::BANK_SCHEMA;
+use crate::{Workstation, saved};
 
-/// The OpenStack blueprint, with the clients' database in place of the OpenStack services.
+/// What a [`Site`] runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Services {
+    /// The `mariadb` blueprint.
+    Database,
+    /// The `openstack` blueprint with Keystone as its only API.
+    Keystone,
+}
+
+/// A blueprint's site with the database of the lab's clients.
 #[derive(Debug)]
 pub struct Site<'l> {
-    lab: &'l Lab,
-    detection_ms: u64,
+    pub(crate) lab: &'l Lab,
     /// Has `site.toml`.
     pub workstation: Workstation,
 }
 
 impl<'l> Site<'l> {
-    /// Writes the site file and its secrets. `program` is the operator's `quorate`.
-    pub fn write(lab: &'l Lab, program: &Path, detection_ms: u64) -> Result<Self, LabError> {
+    /// Its hosts, before anything is installed.
+    #[must_use]
+    pub fn hosts(name: &str) -> LabOptions {
+        saved::bare_hosts(name, &[CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER])
+    }
+
+    /// Its hosts with the site running, from a saved copy.
+    pub fn restore(
+        options: &LabOptions,
+        program: &Path,
+        services: Services,
+        detection_ms: u64,
+    ) -> Result<Lab, LabError> {
+        let name = format!("{services:?}").to_lowercase();
+        saved::restore(&name, options, program, detection_ms, |lab| {
+            let site = Site::open(lab, program)?;
+            site.write(services, detection_ms)?;
+            site.up()
+        })
+    }
+
+    /// `program` is the operator's `quorate`.
+    pub fn open(lab: &'l Lab, program: &Path) -> Result<Self, LabError> {
         let workstation = Workstation::open(lab, program)?;
+        Ok(Self { lab, workstation })
+    }
+
+    /// Writes the site file and its secrets.
+    pub fn write(&self, services: Services, detection_ms: u64) -> Result<(), LabError> {
+        let (lab, workstation) = (self.lab, &self.workstation);
+        let (kind, first_unused) = match services {
+            Services::Database => ("mariadb", "[services.app]"),
+            Services::Keystone => ("openstack", "[services.placement]"),
+        };
         let controllers = [lab.host(CONTROLLERS[0])?, lab.host(CONTROLLERS[1])?];
-        workstation.blueprint(&controllers, Some(lab.host(TIEBREAKER)?))?;
-        workstation.fit_to_lab(detection_ms)?;
-        workstation.admit_plain_sql()?;
-        // The check for two writers connects to each server's own address.
-        let text = workstation
-            .read("site.toml")?
-            .replace("tls = true\n", "tls = true\nfirewall = false\n");
-        let without_services = text.split("[services.").next().unwrap_or_default();
-        workstation.write(
-            "site.toml",
-            &format!("{without_services}[services.{USER}]\n"),
-        )?;
+        workstation.blueprint(kind, &controllers, Some(lab.host(TIEBREAKER)?))?;
+        workstation.set_detection(detection_ms)?;
+        let text = workstation.read("site.toml")?;
+        let kept = text.split(first_unused).next().unwrap_or_default();
+        workstation.write("site.toml", &format!("{kept}[services.{USER}]\n"))?;
         let secrets = format!(
             "\"fencing\" = \"{BMC_PASSWORD}\"\n\"mariadb.root\" = \"root\"\n\"mariadb.{USER}\" = \"{PASSWORD}\"\n"
         );
-        workstation.write("site.secrets.toml", &secrets)?;
-        Ok(Self {
-            lab,
-            detection_ms,
-            workstation,
-        })
+        workstation.write("site.secrets.toml", &secrets)
     }
 
     /// Runs `quorate up`, and creates the workloads' tables through the virtual address.
     pub fn up(&self) -> Result<(), LabError> {
-        self.workstation.changes(&[])?;
-        let observer = format!(
-            "GRANT SELECT ON {USER}.* TO '{OBSERVER}'@'{LAB_ADDRESS}' IDENTIFIED BY '{PASSWORD}'"
-        );
-        self.lab
-            .host(CONTROLLERS[0])?
-            .run(["mariadb", "-e", &observer])?;
+        self.workstation.build()?;
+        self.workstation.render_clients()?;
         self.sql(&format!("{CLIENT_SCHEMA}; {BANK_SCHEMA}"))
             .map(drop)
     }
 
-    /// Runs statements as a client of the virtual address, and returns their rows.
+    /// Runs statements as a client of the virtual address, and returns their rows. A client that hangs ends with status 124.
     pub fn sql(&self, statements: &str) -> Result<String, LabError> {
-        let mut client = self.workstation.command(["mariadb", "--no-defaults"]);
+        let mut client = self
+            .workstation
+            .command(["timeout", "120", "mariadb", "--no-defaults"]);
+        client.args(["--ssl-ca", Workstation::TRUSTED]);
         client.args(["-h", VIRTUAL_ADDRESS, "-u", USER, "-NBe", statements, USER]);
         run(client.env("MYSQL_PWD", PASSWORD))
-    }
-
-    /// The cluster that `up` has built, with RabbitMQ stopped.
-    pub fn into_cluster(self) -> Result<Quorate<'l>, LabError> {
-        self.stop_brokers()?;
-        Quorate::attach(self.lab, &CONTROLLERS, self.detection_ms)
-    }
-
-    /// Every site with Galera has brokers. Here they have no clients, and each of their starts after a fault would take processor time from
-    /// all hosts, which share one machine.
-    pub fn stop_brokers(&self) -> Result<(), LabError> {
-        let first = self.lab.host(CONTROLLERS[0])?;
-        first.run(["quorate", "--yes", "stop", "cl-rabbitmq-server"])?;
-        first.run([
-            "quorate",
-            "tool",
-            "crm_resource",
-            "--wait",
-            "--timeout",
-            "300s",
-        ])?;
-        Ok(())
     }
 }

@@ -285,7 +285,7 @@ pub fn configuration(hosts: &[Host], setup: Options) -> String {
         let (name, address) = (host.name(), host.bmc_address());
         text += &format!(
             "primitive fence-{name} stonith:fence_ipmilan \\\n        params pcmk_host_list=\"{name}\" ip=\"{address}\" \
-             username=\"{BMC_USER}\" password=\"{BMC_PASSWORD}\" lanplus=\"true\" cipher=\"3\" power_wait=\"0\" \\\n        \
+             username=\"{BMC_USER}\" password=\"{BMC_PASSWORD}\" lanplus=\"true\" cipher=\"3\" \\\n        \
              op start interval=\"0\" timeout=\"60\" op stop interval=\"0\" timeout=\"60\" op monitor interval=\"60\" timeout=\"60\"\n\
              location fence-{name}-elsewhere fence-{name} -inf: {name}\n"
         );

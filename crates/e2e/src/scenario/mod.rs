@@ -24,11 +24,7 @@ mod tests {
             [MysqlPlan::default().faults(), SECONDS.to_vec()].concat(),
             GaleraPlan(crate::galera::Setup::Site).faults(),
             RabbitmqPlan(crate::rabbitmq::Setup::default()).faults(),
-            OpenStackPlan {
-                is_bare: true,
-                ..OpenStackPlan::default()
-            }
-            .faults(),
+            OpenStackPlan::default().faults(),
             StoragePlan { has_witness: true }.faults(),
             StoragePlan { has_witness: false }.faults(),
         ];

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use quorate_lab::{Lab, LabError};
+
 /// The program that is put onto the hosts; none where it was not built (`cargo build -p quorate`).
 pub fn program() -> Option<PathBuf> {
     built("debug/quorate")
@@ -9,10 +11,17 @@ pub fn program() -> Option<PathBuf> {
 
 /// What lies there in the target directory, if it does.
 pub fn built(path: &str) -> Option<PathBuf> {
-    let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(
-        || PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../../target")),
-        PathBuf::from,
-    );
-    let path = target.join(path);
+    let path = quorate_testing::cargo::target().join(path);
     path.exists().then_some(path)
+}
+
+/// The lab, or `None` and a skipped test if this machine cannot run one.
+pub fn or_skip(lab: Result<Lab, LabError>) -> Option<Lab> {
+    match lab {
+        Err(error) if error.is_about_the_machine() => {
+            quorate_testing::skip(error);
+            None
+        }
+        other => Some(other.unwrap_or_else(|error| panic!("{error}"))),
+    }
 }

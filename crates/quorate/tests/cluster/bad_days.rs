@@ -8,15 +8,14 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 
-use crate::daemons::{
-    Node, alone, join_by, one_resource, single, single_with_resource, start_after, state_of, three,
+use crate::cluster::daemons::{
+    Node, join_by, one_resource, single, single_with_resource, start_after, state_of, three,
     where_is,
 };
 
 /// The service manager starts it again only after its end.
 #[test]
 fn a_daemon_that_fails_ends_also_where_nobody_reads_its_log() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let stranger = Node::new(root.path(), "n9");
     let (mut log, _reader) = UnixStream::pair().unwrap();
@@ -30,7 +29,6 @@ fn a_daemon_that_fails_ends_also_where_nobody_reads_its_log() {
 
 #[test]
 fn tokens_names_and_verbs_without_a_daemon_are_refused_in_words() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let stranger = Node::new(root.path(), "n9");
     let error = stranger.bad(&["status"]);
@@ -93,7 +91,6 @@ fn tokens_names_and_verbs_without_a_daemon_are_refused_in_words() {
 
 #[test]
 fn a_damaged_store_is_refused_and_the_node_can_be_wiped_and_rejoined() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = three(root.path());
     nodes[2].kill();
@@ -122,7 +119,6 @@ fn a_damaged_store_is_refused_and_the_node_can_be_wiped_and_rejoined() {
 
 #[test]
 fn a_read_only_state_directory_is_refused_with_the_way_out() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut node = Node::new(root.path(), "n1");
     node.init();
@@ -141,7 +137,6 @@ fn a_read_only_state_directory_is_refused_with_the_way_out() {
 
 #[test]
 fn a_full_state_directory_stops_the_daemon_in_words_and_room_brings_it_back() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut node = Node::new(root.path(), "n1");
     node.init();
@@ -175,7 +170,6 @@ fn a_full_state_directory_stops_the_daemon_in_words_and_room_brings_it_back() {
 /// The daemon ended at each order, was started again, and was given the same order again: none of the host's services could be stopped.
 #[test]
 fn whoever_fills_the_runtime_directory_keeps_no_service_from_being_stopped() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some(file) = one_resource(root.path()) else {
         return;
@@ -231,7 +225,6 @@ fn clocks_an_hour_apart_do_no_harm() {
         eprintln!("SKIPPED: this test needs the package libfaketime");
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some(file) = one_resource(root.path()) else {
         return;
@@ -268,7 +261,6 @@ fn clocks_an_hour_apart_do_no_harm() {
 
 #[test]
 fn a_truncated_store_is_refused_in_words() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     // A restore onto a full disk leaves nothing at all.
     for (keep, name) in [(2, "n1"), (1000, "n2"), (u64::MAX, "n3")] {
@@ -291,7 +283,6 @@ fn a_truncated_store_is_refused_in_words() {
 /// The first has the configuration open in an editor while the second applies another one.
 #[test]
 fn of_two_administrators_the_second_gets_a_conflict_with_the_difference() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some((mut node, file)) = single_with_resource(root.path()) else {
         return;
@@ -385,7 +376,6 @@ fn advised(said: &str) -> String {
 
 #[test]
 fn a_configuration_that_would_stop_everything_says_so_before_it_asks() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some((node, file)) = single_with_resource(root.path()) else {
         return;

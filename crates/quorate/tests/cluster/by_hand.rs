@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use crate::daemons::{alone, single};
+use crate::cluster::daemons::single;
 
 /// The variables of each traced call of an action, as the library of the agents writes them down.
 fn environments(traces: &Path, action: &str) -> Vec<BTreeSet<String>> {
@@ -32,7 +32,6 @@ fn environments(traces: &Path, action: &str) -> Vec<BTreeSet<String>> {
 /// Agents of clones refuse to work without what the clone around them says (`galera`: how many may be promoted).
 #[test]
 fn an_agent_called_by_hand_sees_what_it_sees_from_the_cluster() {
-    let _alone = alone();
     if !Path::new("/usr/lib/ocf/resource.d/heartbeat/Dummy").exists() {
         eprintln!("SKIPPED: this test needs the package resource-agents");
         return;

@@ -2,12 +2,11 @@
 
 use std::path::Path;
 
-use crate::daemons::{alone, single, where_is};
+use crate::cluster::daemons::{single, where_is};
 
 /// The node's name is not the host's: the agent must not tell it of somebody else.
 #[test]
 fn a_resource_starts_where_an_agent_found_room() {
-    let _alone = alone();
     if !Path::new("/usr/lib/ocf/resource.d/heartbeat/NodeUtilization").exists() {
         eprintln!("SKIPPED: this test needs the package resource-agents");
         return;

@@ -7,13 +7,12 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::daemons::{
-    Node, alone, can_verify, one_resource, single, single_with_resource, where_is,
+use crate::cluster::daemons::{
+    Node, can_verify, one_resource, single, single_with_resource, where_is,
 };
 
 #[test]
 fn a_configuration_is_changed_in_every_way_and_keeps_its_comments() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some(file) = one_resource(root.path()) else {
         return;
@@ -184,7 +183,6 @@ fn a_configuration_is_changed_in_every_way_and_keeps_its_comments() {
 /// Under the name that the 2011 document uses: what is wrong refuses the whole load, unless it is forced.
 #[test]
 fn crm_configure_load_update_refuses_errors_and_forced_loads_the_rest() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some(file) = one_resource(root.path()) else {
         return;
@@ -220,7 +218,6 @@ fn crm_configure_load_update_refuses_errors_and_forced_loads_the_rest() {
 /// The agent is told what it was started with, not what is configured now: it would stop nothing, and say that all is well.
 #[test]
 fn what_runs_is_stopped_as_it_was_started() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some((node, file)) = single_with_resource(root.path()) else {
         return;
@@ -262,7 +259,6 @@ fn backups(node: &Node) -> Vec<String> {
 
 #[test]
 fn a_backup_is_made_before_every_change_and_none_displaces_another_clusters() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut node = single(root.path());
     let file = root.path().join("c.crm");
@@ -335,7 +331,6 @@ fn a_backup_is_made_before_every_change_and_none_displaces_another_clusters() {
 
 #[test]
 fn passwords_are_read_from_standard_input_and_written_for_their_owner_alone() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let node = single(root.path());
     let said = node.quorate_reads(
@@ -365,7 +360,6 @@ fn json_is_an_object_everywhere() {
     if !can_verify() {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let node = single(root.path());
     let file = root.path().join("c.crm");

@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 
-use crate::daemons::{Node, alone, single, where_is};
+use crate::cluster::daemons::{Node, single, where_is};
 
 #[test]
 fn the_tool_command_has_help() {
@@ -26,7 +26,6 @@ fn the_tool_command_has_help() {
 
 #[test]
 fn unwritable_standard_error_changes_neither_the_work_nor_the_exit_code() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let node = single(root.path());
     let exit_code = |arguments: &[&str]| {
@@ -48,7 +47,7 @@ fn unwritable_standard_error_changes_neither_the_work_nor_the_exit_code() {
     }
 
     // Warnings are printed before the change is made.
-    let Some(file) = crate::daemons::one_resource(root.path()) else {
+    let Some(file) = crate::cluster::daemons::one_resource(root.path()) else {
         return;
     };
     assert!(

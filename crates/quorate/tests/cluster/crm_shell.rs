@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use crate::daemons::{
-    Node, alone, can_verify, single_with_resource, three_with_resource, where_is,
+use crate::cluster::daemons::{
+    Node, can_verify, single_with_resource, three_with_resource, where_is,
 };
 
 fn words(line: &str) -> Vec<&str> {
@@ -41,7 +41,7 @@ fn scripts_apply_their_configuration_as_one_change() {
     if !can_verify() {
         return;
     }
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let Some((mut node, _)) = single_with_resource(root.path()) else {
         return;
     };
@@ -104,7 +104,7 @@ fn scripts_apply_their_configuration_as_one_change() {
 
 #[test]
 fn runbook_commands_have_their_effect() {
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let Some((nodes, home)) = three_with_resource(root.path()) else {
         return;
     };
@@ -168,7 +168,7 @@ fn runbook_commands_have_their_effect() {
 #[test]
 fn agents_are_described_without_a_daemon() {
     let root = tempfile::tempdir().unwrap();
-    if crate::daemons::one_resource(root.path()).is_none() {
+    if crate::cluster::daemons::one_resource(root.path()).is_none() {
         return;
     }
     let node = Node::new(root.path(), "n1");

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::daemons::{Node, alone, one_resource, single, single_with_resource, three, where_is};
+use crate::cluster::daemons::{Node, one_resource, single, single_with_resource, three, where_is};
 
 fn apply(node: &Node, text: &str) -> String {
     let file = node.root.join("site.crm");
@@ -24,7 +24,6 @@ fn blocked<'s>(status: &'s Value, words: &str) -> Option<&'s Value> {
 /// The agents refuse the probe with "invalid parameter", and the probe and the stop with "not configured".
 #[test]
 fn a_resource_starts_when_its_parameters_are_corrected() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     if one_resource(root.path()).is_none() {
         return;
@@ -67,7 +66,6 @@ fn a_resource_starts_when_its_parameters_are_corrected() {
 
 #[test]
 fn a_resource_starts_when_its_agent_is_corrected() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     if one_resource(root.path()).is_none() {
         return;
@@ -90,7 +88,6 @@ fn a_resource_starts_when_its_agent_is_corrected() {
 
 #[test]
 fn a_probe_that_finds_the_service_running_is_not_listed() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some((node, _)) = single_with_resource(root.path()) else {
         return;
@@ -110,7 +107,6 @@ fn a_probe_that_finds_the_service_running_is_not_listed() {
 
 #[test]
 fn every_node_waits_for_a_start_and_a_delayed_attribute_moves_nothing() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     if one_resource(root.path()).is_none() {
         return;
@@ -160,7 +156,6 @@ mod slow {
 
     #[test]
     fn a_thousand_resources_start_once_each_without_a_failure() {
-        let _alone = alone();
         if !Path::new("/usr/lib/ocf/resource.d/heartbeat/Dummy").exists() {
             eprintln!("SKIPPED: this test needs the package resource-agents");
             return;

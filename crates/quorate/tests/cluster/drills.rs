@@ -4,12 +4,11 @@ use std::cell::RefCell;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
-use crate::daemons::{alone, single_with_resource, state_of, three, where_is};
+use crate::cluster::daemons::{single_with_resource, state_of, three, where_is};
 
 /// His session may run over the very address that moves.
 #[test]
 fn a_drill_that_loses_its_operator_leaves_no_standby() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some((node, _)) = single_with_resource(root.path()) else {
         return;
@@ -47,7 +46,6 @@ fn a_failover_much_slower_than_the_last_start_fails_the_drill() {
         eprintln!("SKIPPED: this test needs the package resource-agents");
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let nodes = three(root.path());
     // The agent's state file is named after the resource.

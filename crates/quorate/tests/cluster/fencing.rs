@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use quorate_core::api::reason::ExitReason;
 use serde_json::Value;
 
-use crate::daemons::{LIMIT, Node, alone, join_by, start_after, state_of, where_is};
+use crate::cluster::daemons::{LIMIT, Node, join_by, start_after, state_of, where_is};
 
 const SECRETS: &str = "overlay/var/lib/pacemaker/lrm/secrets";
 const SERVICE: &str = "primitive db ocf:test:logged\nlocation home db 100: n3\n";
@@ -146,7 +146,6 @@ fn is_unfenceable(status: &Value, node: &str) -> bool {
 
 #[test]
 fn a_fabric_device_cuts_a_node_off_until_its_next_boot() {
-    let _alone = alone();
     let Some(mut site) = Site::new(3) else { return };
     site.apply(&format!(
         "{SERVICE}primitive san stonith:fence_test_fabric params {MAP}\nlocation near san 100: n1"
@@ -179,7 +178,6 @@ fn a_fabric_device_cuts_a_node_off_until_its_next_boot() {
 
 #[test]
 fn a_server_without_a_device_is_reported_when_it_joins() {
-    let _alone = alone();
     let Some(site) = Site::new(1) else { return };
     site.apply("primitive pdu stonith:fence_test_power params pcmk_host_list=n1");
     site.nodes[0].until("the device running", |s| where_is(s, "pdu").is_some());
@@ -197,7 +195,6 @@ fn a_server_without_a_device_is_reported_when_it_joins() {
 
 #[test]
 fn a_ticket_is_granted_listed_and_revoked() {
-    let _alone = alone();
     let Some(site) = Site::new(1) else { return };
     site.apply(
         "primitive db ocf:test:logged\nrsc_ticket needs site-a: db\n\
@@ -229,7 +226,6 @@ mod slow {
 
     #[test]
     fn a_heuristic_guards_a_power_device_that_has_a_secret_and_a_network_port() {
-        let _alone = alone();
         let Some(mut site) = Site::new(3) else { return };
         let configuration = |more: &str| {
             format!(
@@ -270,7 +266,6 @@ mod slow {
 
     #[test]
     fn a_plugin_is_run_only_for_the_nodes_that_it_lists() {
-        let _alone = alone();
         let Some(mut site) = Site::new(3) else { return };
         let mut text = SERVICE.to_owned();
         for (machine, node) in [("a", "n1"), ("b", "other"), ("c", "n3")] {

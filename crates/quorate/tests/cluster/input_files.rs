@@ -1,10 +1,9 @@
 //! Saved and pasted files against a running cluster.
 
-use crate::daemons::{alone, single};
+use crate::cluster::daemons::single;
 
 #[test]
 fn a_damaged_file_changes_nothing_and_a_windows_file_is_loaded() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let node = single(root.path());
     let path = root.path().join("input");

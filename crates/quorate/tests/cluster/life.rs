@@ -4,13 +4,12 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use crate::daemons::{
-    Node, alone, single, single_with_resource, state_of, three, three_with_resource, where_is,
+use crate::cluster::daemons::{
+    Node, single, single_with_resource, state_of, three, three_with_resource, where_is,
 };
 
 #[test]
 fn three_daemons_survive_kill_9_of_one_and_of_all() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = three(root.path());
     let leader = nodes[1].sees_online(3)["leader"]
@@ -43,7 +42,6 @@ fn three_daemons_survive_kill_9_of_one_and_of_all() {
 /// On a host that is busy, or swaps, it answers in time all the same.
 #[test]
 fn a_daemon_goes_before_others_and_stays_in_memory() {
-    let _alone = alone();
     let field = |file: &str, name: &str| {
         let text = fs::read_to_string(file).unwrap();
         let line = text.lines().find_map(|line| line.strip_prefix(name));
@@ -68,7 +66,6 @@ fn a_daemon_goes_before_others_and_stays_in_memory() {
 
 #[test]
 fn hup_restarts_and_term_drains() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = three(root.path());
     nodes[1].signal("-HUP");
@@ -84,7 +81,6 @@ fn hup_restarts_and_term_drains() {
 
 #[test]
 fn a_killed_daemon_finds_its_resource_again_and_a_stopped_one_hands_it_over() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some((mut nodes, home)) = three_with_resource(root.path()) else {
         return;
@@ -153,7 +149,6 @@ fn a_killed_daemon_finds_its_resource_again_and_a_stopped_one_hands_it_over() {
 /// A simulated daemon always heard first what it had left running; a real one that had a monitor due looked at that first.
 #[test]
 fn a_stop_that_goes_on_while_the_daemon_is_killed_is_not_begun_again() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let agent = Path::new("/usr/lib/ocf/resource.d/heartbeat/Delay");
     if !agent.exists() {
@@ -221,7 +216,6 @@ fn every_single_fault_on_paper(node: &Node) {
 /// What an operator learns without asking: a sentence an event in the log, and his own program with the event.
 #[test]
 fn events_reach_the_log_and_the_alert_program() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some((node, _)) = single_with_resource(root.path()) else {
         return;

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
-use crate::daemons::{LIMIT, Node, alone, state_of, three, where_is};
+use crate::cluster::daemons::{LIMIT, Node, state_of, three, where_is};
 
 const EXPORTER: &str = "/usr/bin/ha_cluster_exporter";
 
@@ -140,7 +140,6 @@ fn the_prometheus_exporter_scrapes_a_cluster() {
     ]) {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = three(root.path());
     let exporter = Exporter::start(&nodes[0]);
@@ -203,7 +202,6 @@ fn stonith_admin_fences_and_reports_it() {
     if !is_installed(&["/usr/sbin/fence_dummy"]) {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = three(root.path());
     let power = root.path().join("power");

@@ -5,13 +5,12 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::daemons::{
-    Node, alone, form, join_by, one_resource, state_of, three_with_resource, where_is,
+use crate::cluster::daemons::{
+    Node, form, join_by, one_resource, state_of, three_with_resource, where_is,
 };
 
 #[test]
 fn one_of_three_goes_on_after_two_are_lost_for_good() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some((mut nodes, home)) = three_with_resource(root.path()) else {
         return;
@@ -104,7 +103,7 @@ fn after_a_reboot_the_survivor_powers_off_the_machine_that_it_gave_up() {
         eprintln!("SKIPPED: this test needs the package fence-agents");
         return;
     }
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let Some(file) = one_resource(root.path()) else {
         return;
     };

@@ -1,10 +1,9 @@
 //! Members that run resources and never vote.
 
-use crate::daemons::{Node, alone, one_resource, single, where_is};
+use crate::cluster::daemons::{Node, one_resource, single, where_is};
 
 #[test]
 fn a_remote_member_runs_what_it_is_told_to_and_never_votes() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some(file) = one_resource(root.path()) else {
         return;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::SystemTime;
 
-use crate::daemons::{Node, alone, one_resource, single, where_is};
+use crate::cluster::daemons::{Node, one_resource, single, where_is};
 
 /// A node that listens on the address that `localhost` has.
 fn on_localhost(cluster: &std::path::Path) -> Node {
@@ -20,7 +20,6 @@ fn on_localhost(cluster: &std::path::Path) -> Node {
 
 #[test]
 fn a_resource_is_stopped_started_and_restarted_with_what_depends_on_it() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some(file) = one_resource(root.path()) else {
         return;
@@ -101,7 +100,6 @@ fn a_resource_is_stopped_started_and_restarted_with_what_depends_on_it() {
 /// He is shown masks instead of passwords, and none of them gets into the configuration.
 #[test]
 fn who_may_operate_may_stop_and_start_from_elsewhere() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some(file) = one_resource(root.path()) else {
         return;
@@ -155,7 +153,6 @@ fn who_may_operate_may_stop_and_start_from_elsewhere() {
 /// The change was made: a script must not make it again because a disk is full.
 #[test]
 fn a_change_that_cannot_be_told_is_no_failure() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let node = single(root.path());
     let full = fs::File::options().write(true).open("/dev/full").unwrap();

@@ -12,8 +12,8 @@ use quorate_node::rotation::client::RotationError;
 use quorate_node::rotation::server::Objection;
 use serde_json::Value;
 
-use crate::daemons::{
-    Node, alone, is_passing, join_by, one_resource, single, state_of, three, where_is,
+use crate::cluster::daemons::{
+    Node, is_passing, join_by, one_resource, single, state_of, three, where_is,
 };
 
 /// A verb of an operator elsewhere: the local socket does not exist for him.
@@ -67,7 +67,6 @@ property stonith-enabled=false
 
 #[test]
 fn remote_operators_do_what_their_role_says_and_see_no_secret() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let nodes = three(root.path());
     let node = &nodes[0];
@@ -173,7 +172,6 @@ fn disturbances(node: &Node) -> Vec<String> {
 
 #[test]
 fn the_authority_is_rotated_while_everything_runs() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some(service) = one_resource(root.path()) else {
         return;
@@ -271,7 +269,6 @@ fn the_authority_is_rotated_while_everything_runs() {
 /// It may be away for weeks, and somebody has the old key.
 #[test]
 fn the_authority_is_replaced_without_a_server_that_is_away() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = three(root.path());
     nodes[0].sees_online(3);
@@ -332,7 +329,6 @@ fn the_authority_is_replaced_without_a_server_that_is_away() {
 /// A witness and a remote member do not have the authority's key.
 #[test]
 fn who_cannot_sign_has_a_server_renew_its_certificate() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = three(root.path());
     let node = &mut nodes[2];
@@ -367,7 +363,6 @@ fn who_cannot_sign_has_a_server_renew_its_certificate() {
 /// A witness often stands in another room: whoever takes it must not get a cluster by it.
 #[test]
 fn a_witness_does_not_replace_the_authority() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let server = single(root.path());
     let mut witness = Node::new(root.path(), "w");
@@ -402,7 +397,6 @@ fn another_user_of_the_host_is_refused_at_the_socket() {
         eprintln!("SKIPPED: only root can ask as another user");
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let node = single(root.path());
     let socket = node.root.join("run/socket");

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use quorate_core::api::reason::LogLine;
 
-use crate::daemons::{LIMIT, Node, alone, single, three};
+use crate::cluster::daemons::{LIMIT, Node, single, three};
 
 fn settings(node: &Node) -> PathBuf {
     node.root.join("etc/node.toml")
@@ -29,7 +29,6 @@ fn until_said(node: &Node, words: &str, times: usize) {
 /// The daemon ended without reading the file, could not start any more, and its node was fenced.
 #[test]
 fn a_reload_with_settings_that_cannot_work_is_refused_and_the_daemon_goes_on() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut node = single(root.path());
     let path = settings(&node);
@@ -56,7 +55,6 @@ fn a_reload_with_settings_that_cannot_work_is_refused_and_the_daemon_goes_on() {
 /// Its peers kept the address that it had joined with: when the second network had its turn, nobody found anybody.
 #[test]
 fn a_nodes_addresses_change_one_after_the_other_and_all_at_once_after_a_drain() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = three(root.path());
     let fresh = Node::new(root.path(), "fresh").addresses.clone();

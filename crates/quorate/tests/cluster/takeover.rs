@@ -2,12 +2,11 @@
 
 use std::fs;
 
-use crate::daemons::{alone, single_with_resource, where_is};
+use crate::cluster::daemons::{single_with_resource, where_is};
 
 /// As `docs/guides/migrating.md` has it: the configuration comes in maintenance, what runs is found, nothing is restarted.
 #[test]
 fn what_runs_already_is_found_in_maintenance_and_goes_on_after_it() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some((mut node, file)) = single_with_resource(root.path()) else {
         return;

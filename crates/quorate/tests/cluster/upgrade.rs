@@ -11,7 +11,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::daemons::{LIMIT, Node, alone, can_verify, where_is};
+use crate::cluster::daemons::{LIMIT, Node, can_verify, where_is};
 
 /// A running node with the released store; `None` where the agents of its configuration are not installed.
 fn upgraded(root: &Path) -> Option<Node> {
@@ -73,7 +73,6 @@ fn assert_nothing_is_lost(node: &Node) {
 
 #[test]
 fn a_store_of_the_first_release_is_upgraded_and_can_be_taken_back() {
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some(mut node) = upgraded(root.path()) else {
         return;
@@ -101,7 +100,6 @@ fn an_error_that_the_first_release_accepted_is_a_warning_in_its_cluster() {
     if !can_verify() {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let Some(node) = upgraded(root.path()) else {
         return;

@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use crate::quorate;
+use crate::site::quorate;
 
 const PLACEHOLDERS: &str = r#"
 "fencing" = "BmcPassword"

@@ -2,6 +2,8 @@
 
 mod deb;
 mod licences;
+#[path = "../../../model/src/native_agents.rs"]
+mod native_agents;
 mod tree;
 
 use std::env::consts::ARCH;
@@ -122,16 +124,14 @@ fn compile() -> io::Result<PathBuf> {
     let mut build = Command::new(tools.join("cargo-zigbuild"));
     build.args([
         "zigbuild",
-        "--release",
+        "--profile=dist",
         "--locked",
         "--package",
         "quorate",
         "--target",
         &format!("{target}.2.{OLDEST_GLIBC}"),
     ]);
-    build
-        .env("PATH", format!("{}:{path}", tools.display()))
-        .env("CARGO_PROFILE_RELEASE_DEBUG", "false");
+    build.env("PATH", format!("{}:{path}", tools.display()));
     // An unpacked source archive has no commit.
     let describe = [
         "describe",
@@ -143,7 +143,7 @@ fn compile() -> io::Result<PathBuf> {
     let commit = output(Command::new("git").args(describe));
     build.envs(commit.map(|it| ("QUORATE_COMMIT", it)));
     output(build.stderr(Stdio::inherit()))?;
-    Ok(format!("target/{target}/release/quorate").into())
+    Ok(format!("target/{target}/dist/quorate").into())
 }
 
 /// To be unpacked at `/`.

@@ -44,7 +44,7 @@ pub fn lay_out(root: &Path, program: &Path, places: &Places) -> io::Result<()> {
         &fs::read("packaging/ocf/clustercheck")?,
         0o755,
     )?;
-    for agent in quorate_model::NATIVE_AGENTS {
+    for agent in super::native_agents::NATIVE_AGENTS {
         let path = format!("usr/lib/ocf/resource.d/quorate/{agent}");
         put(root, &path, &fs::read("packaging/ocf/native")?, 0o755)?;
     }

@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use mysql_async::Conn;
 use mysql_async::prelude::Queryable;
+use mysql_async::{Conn, OptsBuilder};
 use quorate_lab::{Host, LabError, inside};
 
 use crate::client::{Target, connect, runtime};
@@ -34,6 +34,8 @@ struct Record {
     failures: Vec<(Instant, String)>,
     /// How often two servers were writable at once.
     overlaps: usize,
+    /// Whether the observer has had an answer.
+    is_observed: bool,
 }
 
 #[derive(Default)]
@@ -84,11 +86,18 @@ async fn transfers(target: &Target, shared: &Shared) {
     }
 }
 
-async fn is_writable(server: &Target, kept: &mut Option<Conn>) -> bool {
+async fn is_writable(server: &Host, kept: &mut Option<Conn>) -> bool {
     let ask = async {
         let mut connection = match kept.take() {
             Some(connection) => connection,
-            None => connect(server, PROBE_LIMIT).await.ok()?,
+            None => {
+                // The firewall admits only the controllers to a server's own address.
+                let socket = server.socket("/run/mysqld/mysqld.sock").ok()?;
+                let login = OptsBuilder::default()
+                    .user(Some("root"))
+                    .socket(socket.to_str());
+                Conn::new(login).await.ok()?
+            }
         };
         let is_writable: bool = connection
             .query_first("SELECT @@global.read_only = 0")
@@ -100,7 +109,7 @@ async fn is_writable(server: &Target, kept: &mut Option<Conn>) -> bool {
     tokio::time::timeout(PROBE_LIMIT, ask).await == Ok(Some(true))
 }
 
-async fn observe([first, second]: &[Target; 2], shared: &Shared) {
+async fn observe([first, second]: &[Host; 2], shared: &Shared) {
     let (mut to_first, mut to_second) = (None, None);
     while !shared.stop.load(Ordering::Relaxed) {
         // The first one is asked before and after, so that a switchover between two questions is no overlap.
@@ -110,21 +119,17 @@ async fn observe([first, second]: &[Target; 2], shared: &Shared) {
         {
             shared.record().overlaps += 1;
         }
+        shared.record().is_observed |= to_first.is_some();
         tokio::time::sleep(2 * PERIOD).await;
     }
 }
 
 impl Bank {
-    /// Starts it in a network namespace. `servers` are the addresses of the two databases.
-    pub(crate) fn start(namespace: &Path, target: Target, servers: [String; 2]) -> Self {
+    /// Starts it in a network namespace.
+    pub(crate) fn start(namespace: &Path, target: Target, servers: [Host; 2]) -> Self {
         let shared = Arc::new(Shared::default());
         let (namespace, own) = (namespace.to_owned(), Arc::clone(&shared));
         let thread = std::thread::spawn(move || {
-            let servers = servers.map(|address| Target {
-                address,
-                user: crate::galera::OBSERVER.to_owned(),
-                ..target.clone()
-            });
             let work = move || {
                 runtime().block_on(async {
                     tokio::join!(transfers(&target, &own), observe(&servers, &own))
@@ -180,6 +185,10 @@ impl Bank {
         let overlaps = std::mem::take(&mut self.shared.record().overlaps);
         let name = server.name();
         let problems = [
+            (
+                !self.shared.record().is_observed,
+                "the check for two writers cannot log in".to_owned(),
+            ),
             (
                 acknowledged.is_empty(),
                 "no transfer was acknowledged".to_owned(),

@@ -5,7 +5,7 @@ mod plan;
 
 use std::time::{Duration, Instant};
 
-use quorate_lab::{Host, Lab, LabError, Link, VIRTUAL_ADDRESS};
+use quorate_lab::{Host, Lab, LabError, VIRTUAL_ADDRESS};
 use quorate_model::services::joins;
 
 use self::bank::Bank;
@@ -57,14 +57,14 @@ pub struct GaleraScenario<'a> {
 impl<'a> GaleraScenario<'a> {
     /// Waits until the database is served for the first time, and starts the client.
     pub fn start(lab: &'a Lab, cluster: &'a dyn Cluster, agents: Agents) -> Result<Self, LabError> {
-        let servers = [1, 2].map(|index| quorate_lab::address(index, Link::Service));
+        let servers = [0, 1].map(|index| lab.hosts()[index].clone());
         let scenario = Self {
             lab,
             cluster,
             agents,
-            client: Client::start(&lab.namespace_file(), galera::target()),
+            client: Client::start(&lab.namespace_file(), galera::target(lab)),
             bank: (agents == Agents::Native)
-                .then(|| Bank::start(&lab.namespace_file(), galera::target(), servers)),
+                .then(|| Bank::start(&lab.namespace_file(), galera::target(lab), servers)),
             transfer: Transfer::Either,
             joined_before: Vec::new(),
         };

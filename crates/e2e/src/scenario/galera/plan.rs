@@ -2,16 +2,16 @@
 
 use std::path::Path;
 
-use quorate_lab::{LabError, LabOptions};
+use quorate_lab::{Lab, LabError, LabOptions};
 
 use super::GaleraScenario;
 use super::Transfer::{self, Either, Full, Incremental};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Quorate};
 use crate::driver::Expectation::{self, Moves, Returns, Stays};
 use crate::driver::fenced::{ANY, NONE, ONE};
 use crate::driver::{Context, Plan, Scenario, lab_options};
 use crate::fault::{self, Fault};
-use crate::galera::{Agents, CONTROLLERS, Setup, Site, TIEBREAKER, stock};
+use crate::galera::{Agents, CONTROLLERS, Services, Setup, Site, TIEBREAKER, stock};
 use crate::packages;
 
 /// Where the virtual IP must be afterwards, how many hosts must be fenced, and how a database must rejoin.
@@ -54,11 +54,28 @@ impl Plan for GaleraPlan {
     }
 
     fn packages(&self) -> Vec<&'static str> {
-        [&packages::PACKAGES[..], &packages::GALERA_PACKAGES].concat()
+        match self.0 {
+            Setup::Site => [packages::LAB, packages::SITE].concat(),
+            Setup::Stock(_) => [packages::LAB, packages::MYSQL, packages::GALERA].concat(),
+        }
     }
 
     fn lab(&self, name: &str, program: &Path) -> LabOptions {
-        lab_options(name, &[CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER], program)
+        match self.0 {
+            Setup::Site => Site::hosts(name),
+            Setup::Stock(_) => {
+                lab_options(name, &[CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER], program)
+            }
+        }
+    }
+
+    fn restore(
+        &self,
+        options: &LabOptions,
+        program: &Path,
+        detection_ms: u64,
+    ) -> Result<Lab, LabError> {
+        Site::restore(options, program, Services::Database, detection_ms)
     }
 
     fn faults(&self) -> Vec<Fault> {
@@ -85,10 +102,13 @@ impl Plan for GaleraPlan {
         let (lab, setup) = (context.lab, self.0);
         let cluster: Box<dyn Cluster> = match setup {
             Setup::Site => {
-                (context.say)("quorate up site.toml");
-                let site = Site::write(lab, context.program, context.detection_ms)?;
-                site.up()?;
-                Box::new(site.into_cluster()?)
+                let site = Site::open(lab, context.program)?;
+                if !site.workstation.path("site.toml").exists() {
+                    (context.say)("quorate blueprint mariadb, and quorate up site.toml");
+                    site.write(Services::Database, context.detection_ms)?;
+                    site.up()?;
+                }
+                Box::new(Quorate::attach(lab, &CONTROLLERS, context.detection_ms)?)
             }
             Setup::Stock(options) => {
                 (context.say)("bringing up the first database as documented");

@@ -64,7 +64,7 @@ impl Plan for MysqlPlan {
     }
 
     fn packages(&self) -> Vec<&'static str> {
-        packages::PACKAGES.to_vec()
+        [packages::LAB, packages::MYSQL].concat()
     }
 
     fn lab(&self, name: &str, program: &Path) -> LabOptions {

@@ -6,7 +6,9 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use quorate_lab::run::{output, run};
-use quorate_lab::{Host, IoContext, LAB_ADDRESS, Lab, LabError, Link, VIRTUAL_ADDRESS};
+use quorate_lab::{
+    Host, IoContext, LAB_ADDRESS, Lab, LabError, Link, STRANGER_ADDRESS, VIRTUAL_ADDRESS,
+};
 
 use super::load::Process;
 use crate::Workstation;
@@ -108,8 +110,6 @@ pub fn expect_stranger_refused(
     workstation: &Workstation,
     apis: &[&str],
 ) -> Result<usize, LabError> {
-    // The lab's own namespace has the BMCs' addresses.
-    let stranger = lab.hosts()[0].bmc_address();
     let connects = |from: &str, address: &str, port: &str| {
         let target = format!("TCP:{address}:{port},bind={from},connect-timeout=5");
         output(&mut workstation.command(["socat", "-u", "/dev/null", &target]))
@@ -131,7 +131,7 @@ pub fn expect_stranger_refused(
         {
             for address in &addresses {
                 let is_public = address == VIRTUAL_ADDRESS && apis.contains(&port.as_str());
-                if connects(&stranger, address, port)? != is_public {
+                if connects(STRANGER_ADDRESS, address, port)? != is_public {
                     let wrong = if is_public { "cannot reach" } else { "reaches" };
                     return Err(failure(format!("a stranger {wrong} {address}:{port}")));
                 }

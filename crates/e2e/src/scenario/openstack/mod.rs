@@ -4,6 +4,7 @@ mod closed;
 mod compute;
 mod load;
 mod plan;
+mod site;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -13,6 +14,7 @@ use serde_json::{Map, Value, json};
 
 use self::load::{Load, Process, Seen};
 pub(crate) use self::plan::OpenStackPlan;
+pub use self::site::restore;
 use crate::cluster::{Cluster, Quorate};
 use crate::driver::{Aim, Expectation, Expected, Progress, Round, Scenario, Step, fenced, figures};
 use crate::fault::Fault;

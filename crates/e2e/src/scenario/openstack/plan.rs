@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use quorate_lab::{Host, LabError, LabOptions, VIRTUAL_ADDRESS};
+use quorate_lab::{Lab, LabError, LabOptions, VIRTUAL_ADDRESS};
 use serde_json::{Map, Value, json};
 
 use super::closed::Capture;
 use super::load::Load;
-use super::{HOSTS, OpenStackScenario, WITH_DATA_DISK, compute};
+use super::{HOSTS, OpenStackScenario, compute};
 use crate::cluster::Quorate;
 use crate::driver::{Context, Plan, Scenario, figures};
-use crate::fault::{Fault, data_disk};
-use crate::packages::{GALERA_PACKAGES, OPENSTACK_PACKAGES, PACKAGES};
-use crate::wait::{failure, until};
+use crate::fault::Fault;
+use crate::packages::{GALERA, LAB, MYSQL, OPENSTACK, RABBITMQ, SITE, UP};
+use crate::wait::until;
 use crate::workstation::Workstation;
 
 pub(super) const FAULTS: &[Fault] = &[
@@ -48,27 +48,12 @@ pub(crate) struct OpenStackPlan {
     pub has_compute: bool,
     /// Whether a site that already runs is updated first.
     pub updates: bool,
-    /// The hosts are bare, and install from a mirror.
-    pub is_bare: bool,
 }
 
 impl OpenStackPlan {
-    fn write_site(&self, context: &Context<'_>, workstation: &Workstation) -> Result<(), LabError> {
-        let hosts: Vec<&Host> = context.lab.hosts().iter().collect();
-        data_disk::attach(hosts[WITH_DATA_DISK])?;
-        (context.say)("quorate blueprint openstack");
-        workstation.blueprint(&hosts[..2], Some(hosts[2]))?;
-        workstation.fit_to_lab(context.detection_ms)?;
-        if let Some(prefix) = &self.rabbitmq_in {
-            let table = format!("[rabbitmq]\ninstalled_in = {prefix:?}");
-            workstation.edit("site.toml", "[rabbitmq]", &table)?;
-        }
-        if self.has_compute {
-            return compute::add_services(workstation);
-        }
-        let placement = "[services.placement]\nrun = true\nworkers = 1\n";
-        let text = workstation.read("site.toml")?;
-        workstation.write("site.toml", &text.replace(placement, ""))
+    /// Whether the hosts install from a mirror. Only those that boot this machine's root see its own RabbitMQ.
+    fn is_bare(&self) -> bool {
+        self.rabbitmq_in.is_none()
     }
 }
 
@@ -79,13 +64,7 @@ fn up(
 ) -> Result<(Map<String, Value>, Vec<Value>), LabError> {
     (context.say)("quorate up site.toml");
     let begun = Instant::now();
-    let status = workstation
-        .up(&["--yes"])
-        .stdout(std::io::stderr())
-        .status();
-    if !status.is_ok_and(|status| status.success()) {
-        return Err(failure("`quorate up` failed"));
-    }
+    workstation.build()?;
     let up_s = begun.elapsed().as_secs_f64();
     let changes = workstation.changes(&[])?;
     let second_up_s = begun.elapsed().as_secs_f64() - up_s;
@@ -111,20 +90,32 @@ impl Plan for OpenStackPlan {
     }
 
     fn packages(&self) -> Vec<&'static str> {
-        let services: &[&str] = match self.is_bare {
-            true => &["tcpdump"],
-            false => &OPENSTACK_PACKAGES,
+        let services = match self.is_bare() {
+            true => SITE.to_vec(),
+            false => [MYSQL, GALERA, RABBITMQ, UP, OPENSTACK].concat(),
         };
-        [&PACKAGES[..], &GALERA_PACKAGES, services].concat()
+        [LAB, &services, &["tcpdump"]].concat()
     }
 
     /// `quorate up` installs the program.
     fn lab(&self, name: &str, _: &Path) -> LabOptions {
-        LabOptions::new(name, &HOSTS)
+        match self.is_bare() {
+            true => crate::saved::bare_hosts(name, &HOSTS),
+            false => LabOptions::new(name, &HOSTS),
+        }
+    }
+
+    fn restore(
+        &self,
+        options: &LabOptions,
+        program: &Path,
+        detection_ms: u64,
+    ) -> Result<Lab, LabError> {
+        super::restore(options, program, detection_ms)
     }
 
     fn faults(&self) -> Vec<Fault> {
-        let has_mirror = |it: &Fault| self.is_bare || *it != Fault::PackagesUpdated;
+        let has_mirror = |it: &Fault| self.is_bare() || *it != Fault::PackagesUpdated;
         Vec::from_iter(FAULTS.iter().copied().filter(has_mirror))
     }
 
@@ -147,7 +138,8 @@ impl Plan for OpenStackPlan {
         let is_running = lab.hosts()[0].has_address(VIRTUAL_ADDRESS)
             || lab.hosts()[1].has_address(VIRTUAL_ADDRESS);
         if !workstation.path("site.toml").exists() {
-            self.write_site(context, &workstation)?;
+            say("quorate blueprint openstack");
+            self.write_site(lab, &workstation, context.detection_ms)?;
         }
         let site = workstation.read("site.toml")?;
         if site.contains("[security]") {

@@ -45,7 +45,7 @@ impl Plan for RabbitmqPlan {
     }
 
     fn packages(&self) -> Vec<&'static str> {
-        packages::PACKAGES.to_vec()
+        [packages::LAB, packages::RABBITMQ].concat()
     }
 
     fn lab(&self, name: &str, program: &Path) -> LabOptions {

@@ -87,7 +87,7 @@ impl Plan for StoragePlan {
     }
 
     fn packages(&self) -> Vec<&'static str> {
-        packages::VM_PACKAGES.to_vec()
+        packages::VM.to_vec()
     }
 
     /// Without optimization, an emulated processor misses the agents' timeouts.

@@ -29,7 +29,7 @@ const FOR_THE_LAB: [(&str, &str); 6] = [
     ),
     (
         "lanplus = true",
-        "lanplus = true, cipher = 3, power_wait = 0, pcmk_off_retries = 1, pcmk_off_timeout = \"30s\", pcmk_status_timeout = \"30s\"",
+        "lanplus = true, cipher = 3, pcmk_off_retries = 1, pcmk_off_timeout = \"30s\", pcmk_status_timeout = \"30s\"",
     ),
     ("size = \"80%\"", "size = \"50%\""),
     ("mysql_id = 306", "mysql_id = 306\nsbd_timeout_s = 10"),
@@ -68,9 +68,7 @@ impl<'a> Site<'a> {
         for (old, new) in FOR_THE_LAB {
             workstation.edit("site.toml", old, new)?;
         }
-        workstation.remove_backups()?;
         workstation.admit_clients()?;
-        workstation.admit_plain_sql()?;
         let text = workstation.read("site.toml")?;
         let site = Self {
             lab,
@@ -170,7 +168,9 @@ impl<'a> Site<'a> {
 
     /// How a client reaches the database that the blueprint defines.
     pub fn target(&self) -> Result<Target, LabError> {
+        self.workstation.render_clients()?;
         Ok(Target {
+            trusted: Some(self.workstation.path(Workstation::TRUSTED)),
             address: VIRTUAL_ADDRESS.to_owned(),
             port: 3306,
             user: "nova".to_owned(),

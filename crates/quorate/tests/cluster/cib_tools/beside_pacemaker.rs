@@ -3,7 +3,6 @@
 use quorate_model::xml::Element;
 
 use super::{Shell, configured, is_installed};
-use crate::daemons::alone;
 
 /// Arguments of `cibadmin`, applied in this order.
 const CIBADMIN: &str = r#"
@@ -82,7 +81,7 @@ fn has_pacemaker() -> bool {
 
 #[test]
 fn cibadmin_and_crm_ticket_have_the_results_of_the_real_tools() {
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let Some(node) = has_pacemaker().then(|| configured(root.path())).flatten() else {
         return;
     };
@@ -116,7 +115,7 @@ fn cibadmin_and_crm_ticket_have_the_results_of_the_real_tools() {
 
 #[test]
 fn patches_and_verdicts_agree_with_the_real_tools() {
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let Some(node) = has_pacemaker().then(|| configured(root.path())).flatten() else {
         return;
     };

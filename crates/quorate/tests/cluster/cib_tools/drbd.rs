@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use serde_json::Value;
 
 use super::{Shell, is_installed};
-use crate::daemons::{alone, single, state_of, three};
+use crate::cluster::daemons::{single, state_of, three};
 
 const FENCE: &str = "/usr/lib/drbd/crm-fence-peer.9.sh";
 const UNFENCE: &str = "/usr/lib/drbd/crm-unfence-peer.9.sh";
@@ -71,7 +71,7 @@ fn drbds_handlers_keep_outdated_peers_from_being_promoted() {
     if !is_installed(&[FENCE, "/usr/lib/ocf/resource.d/heartbeat/Stateful"]) {
         return;
     }
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let mut nodes = three(root.path());
     let state = |name| {
         format!(
@@ -136,7 +136,7 @@ fn a_handlers_constraint_survives_every_replacement_of_the_configuration() {
     if !is_installed(&["/usr/lib/ocf/resource.d/heartbeat/Stateful"]) {
         return;
     }
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let node = single(root.path());
     let shell = Shell::on(&node);
     let text = "primitive disk ocf:heartbeat:Stateful meta target-role=Stopped\n\
@@ -184,7 +184,7 @@ fn a_handlers_constraint_survives_every_replacement_of_the_configuration() {
 /// The handler places its constraint only if `crm_mon` finds quorum in a copy of the CIB. That CIB does not list a witness.
 #[test]
 fn a_copy_of_the_cib_has_quorum_while_a_witness_leads() {
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let node = single(root.path());
     let leader = Shell::on(&node).good(
         r#"cibadmin -Q | sed 's/dc-uuid="n1"/dc-uuid="witness"/' >cib.xml

@@ -1,11 +1,10 @@
 //! `CIB_file` and `CIB_shadow`.
 
 use super::{Shell, configured};
-use crate::daemons::alone;
 
 #[test]
 fn no_tool_changes_the_cluster_when_a_file_is_selected() {
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let Some(node) = configured(root.path()) else {
         return;
     };
@@ -95,7 +94,7 @@ fn no_tool_changes_the_cluster_when_a_file_is_selected() {
 
 #[test]
 fn crm_mon_reads_a_dump_as_it_reads_the_cluster() {
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let Some(node) = configured(root.path()) else {
         return;
     };

@@ -1,11 +1,11 @@
 //! Changes to a running cluster.
 
 use super::{Shell, configured};
-use crate::daemons::{alone, state_of, where_is};
+use crate::cluster::daemons::{state_of, where_is};
 
 #[test]
 fn cibadmin_changes_only_the_statements_that_it_must() {
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let Some(node) = configured(root.path()) else {
         return;
     };
@@ -51,7 +51,7 @@ fn cibadmin_changes_only_the_statements_that_it_must() {
 
 #[test]
 fn cibadmin_refuses_what_apply_refuses() {
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let Some(node) = configured(root.path()) else {
         return;
     };
@@ -84,7 +84,7 @@ fn cibadmin_refuses_what_apply_refuses() {
 
 #[test]
 fn changes_made_on_a_copy_reach_the_cluster_as_a_patch() {
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let Some(node) = configured(root.path()) else {
         return;
     };
@@ -115,7 +115,7 @@ fn changes_made_on_a_copy_reach_the_cluster_as_a_patch() {
 
 #[test]
 fn crm_ticket_stops_and_starts_what_needs_the_ticket() {
-    let (_alone, root) = (alone(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
     let Some(node) = configured(root.path()) else {
         return;
     };

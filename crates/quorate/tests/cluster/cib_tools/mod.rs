@@ -10,7 +10,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::daemons::{Node, single, where_is};
+use crate::cluster::daemons::{Node, single, where_is};
 
 /// Every kind of object. `DIR` stands for the test's directory.
 const CONFIGURATION: &str = "\

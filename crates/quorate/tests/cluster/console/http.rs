@@ -6,8 +6,8 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::{SECRET, cluster, curl, web, with_login};
-use crate::console::can_run;
-use crate::daemons::{Node, alone, state_of};
+use crate::cluster::console::can_run;
+use crate::cluster::daemons::{Node, state_of};
 
 const JSON: &str = "Content-Type: application/json";
 const NOBODY: u32 = 65534;
@@ -26,7 +26,6 @@ fn the_web_server_checks_origin_user_and_role_and_keeps_secrets() {
     if !can_run(&["/usr/bin/curl"]) {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let node = cluster(root.path(), &["n1"]).remove(0);
     assert_eq!(

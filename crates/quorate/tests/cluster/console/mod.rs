@@ -14,8 +14,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::daemons::{LIMIT, Node, form, start_after, where_is};
-use crate::monitoring::is_installed;
+use crate::cluster::daemons::{LIMIT, Node, form, start_after, where_is};
+use crate::cluster::monitoring::is_installed;
 
 const SECRET: &str = "tiger-9-lily";
 /// What the agent says when it fails. It would steer a browser or a terminal that did not keep it as text.

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::http::call;
 use super::{REPLICAS, add, can_run, cluster, eventually, web};
-use crate::daemons::{alone, state_of, where_is};
+use crate::cluster::daemons::{state_of, where_is};
 
 #[track_caller]
 fn assert_lines(text: &str, wanted: &[&str]) {
@@ -18,7 +18,6 @@ fn a_preview_lists_what_stops_moves_and_is_promoted_and_what_becomes_of_quorum()
     if !can_run(&["/usr/bin/curl"]) {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = cluster(root.path(), &["n1", "n2", "n3"]);
     let pinned = "primitive db SERVICE\nlocation db-only db rule -inf: #uname ne n3\n";

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::http::call;
 use super::{REPLICAS, add, can_run, cluster, curl, web, with_login};
-use crate::daemons::{Node, alone, start_after};
+use crate::cluster::daemons::{Node, start_after};
 
 fn roles_on_n3(status: &Value) -> Vec<&Value> {
     let resources = status["resources"].as_array().into_iter().flatten();
@@ -46,7 +46,6 @@ fn a_node_without_quorum_shows_what_it_really_runs() {
     if !can_run(&[]) {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = cluster(root.path(), &["n1", "n2", "n3"]);
     add(root.path(), &nodes[0], REPLICAS);
@@ -73,7 +72,6 @@ fn passwords_in_urls_and_options_are_shown_nowhere_and_survive_an_edit() {
     if !can_run(&["/usr/bin/curl", "/usr/bin/tar"]) {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let node = cluster(root.path(), &["n1"]).remove(0);
     let options = "--broker amqp://app:madeUpOne@192.0.2.7/ -pmadeUpTwo";

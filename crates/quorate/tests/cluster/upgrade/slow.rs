@@ -9,7 +9,7 @@ use quorate_e2e::releases::Release;
 use serde_json::{Value, json};
 
 use super::wait_for_level;
-use crate::daemons::{Node, alone, form, one_resource, state_of, where_is};
+use crate::cluster::daemons::{Node, form, one_resource, state_of, where_is};
 
 /// With one of five lost and one restarting, the others keep quorum.
 const NODES: [&str; 5] = ["n1", "n2", "n3", "n4", "n5"];
@@ -152,7 +152,6 @@ fn upgrade_and_take_back(release: Release) {
         return;
     };
     let current = Path::new(env!("CARGO_BIN_EXE_quorate"));
-    let _alone = alone();
     let mut nodes = cluster_with_a_past(root, &released);
     let (running, known) = (copies(root), knowledge(&nodes[0]));
     assert_eq!(running.len(), RESOURCES.len(), "{running:?}");

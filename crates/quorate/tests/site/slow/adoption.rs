@@ -11,7 +11,7 @@ use quorate_lab::Host;
 use serde_json::Value;
 
 use super::lab;
-use crate::PROGRAM;
+use crate::site::PROGRAM;
 
 #[test]
 fn a_running_pacemaker_cluster_is_adopted_without_a_restart_and_survives_failed_attempts() {

@@ -9,7 +9,7 @@ use quorate_lab::{Host, Lab, Link};
 use serde_json::{Value, json};
 
 use super::{has, lab};
-use crate::PROGRAM;
+use crate::site::PROGRAM;
 
 const CONTRIB: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../contrib");
 const SALT: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/../salt/bin/salt-call");

@@ -11,10 +11,9 @@ use quorate_e2e::Workstation;
 use quorate_lab::{Host, Lab, Link, VIRTUAL_ADDRESS};
 use serde_json::Value;
 
-use super::{has, lab};
-use crate::PROGRAM;
+use super::bare_lab;
+use crate::site::PROGRAM;
 
-pub const NEEDED: [&str; 2] = ["/usr/sbin/sshd", "/usr/bin/nova-scheduler"];
 const NOVA: &str = "\"nova_cell0\"]\nrun = true";
 
 /// Writes the site file for the lab's first three hosts. A host named `t1` is the tiebreaker.
@@ -29,9 +28,9 @@ pub fn blueprint_with(lab: &Lab, program: &Path) -> Workstation {
         .iter()
         .partition(|host| host.name() == "t1");
     workstation
-        .blueprint(&controllers, tiebreakers.first().copied())
+        .blueprint("openstack", &controllers, tiebreakers.first().copied())
         .unwrap();
-    workstation.fit_to_lab(3000).unwrap();
+    workstation.set_detection(3000).unwrap();
     workstation
 }
 
@@ -86,7 +85,7 @@ pub fn sql(
     statement: &str,
 ) -> Result<String, String> {
     let mut client = workstation.command([
-        "mysql",
+        "mariadb",
         "--no-defaults",
         "--ssl",
         "-N",
@@ -144,10 +143,7 @@ fn host_line(host: &Host) -> String {
 
 #[test]
 fn a_set_up_that_is_interrupted_at_every_step_completes() {
-    let Some(lab) = has(&NEEDED)
-        .then(|| lab("test-steps", &["c1", "c2", "c3"]))
-        .flatten()
-    else {
+    let Some(lab) = bare_lab("debian-13", "test-steps", &["c1", "c2", "c3"]) else {
         return;
     };
     let workstation = blueprint(&lab);
@@ -179,10 +175,7 @@ fn a_set_up_that_is_interrupted_at_every_step_completes() {
 
 #[test]
 fn a_running_site_takes_new_settings_and_controllers_and_keeps_its_data() {
-    let Some(lab) = has(&NEEDED)
-        .then(|| lab("test-day2", &["c1", "c2", "t1", "c3", "c4"]))
-        .flatten()
-    else {
+    let Some(lab) = bare_lab("debian-13", "test-day2", &["c1", "c2", "t1", "c3", "c4"]) else {
         return;
     };
     let host = |name| lab.host(name).unwrap();
@@ -201,6 +194,7 @@ fn a_running_site_takes_new_settings_and_controllers_and_keeps_its_data() {
         .unwrap()
     };
     query("CREATE TABLE test (id INT PRIMARY KEY AUTO_INCREMENT)");
+    workstation.install(host("c1"), &["python3-pika"]).unwrap();
     let publish = format!(
         "import pika, ssl; p = pika.URLParameters('amqps://openstack:{}@{}/openstack')
 p.ssl_options = pika.SSLOptions(ssl.create_default_context(cafile='/etc/ssl/quorate/ca.pem'), p.host); c = pika.BlockingConnection(p).channel()
@@ -265,7 +259,7 @@ c.queue_declare('kept', durable=True, arguments={{'x-queue-type': 'quorum'}}); c
     up_with_interruptions(&workstation, &["--yes"]);
     let newest = host("c4");
     let count = newest
-        .run(["mysql", "-Ne", "SELECT COUNT(*) FROM keystone.test"])
+        .run(["mariadb", "-Ne", "SELECT COUNT(*) FROM keystone.test"])
         .unwrap();
     assert_eq!(count.trim(), rows.to_string());
     let list = "rabbitmqctl -q --formatter json list_queues -p openstack name messages members";
@@ -291,10 +285,7 @@ c.queue_declare('kept', durable=True, arguments={{'x-queue-type': 'quorum'}}); c
 
 #[test]
 fn mirrored_queues_get_their_agent_and_policy() {
-    let Some(lab) = has(&NEEDED)
-        .then(|| lab("test-mirror", &["c1", "c2", "t1"]))
-        .flatten()
-    else {
+    let Some(lab) = bare_lab("debian-12", "test-mirror", &["c1", "c2", "t1"]) else {
         return;
     };
     let workstation = blueprint(&lab);

@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 use quorate_e2e::Workstation;
 use quorate_lab::{Lab, LabOptions};
 
-use super::control_plane::{NEEDED, blueprint};
-use super::{has, lab, lab_of};
-use crate::PROGRAM;
+use super::control_plane::blueprint;
+use super::{bare_lab, lab_of};
+use crate::site::PROGRAM;
 
 /// Success, a configuration with errors, a cluster that needs attention, and a pipe that `head` has closed.
 const EXIT_CODES: [i32; 4] = [0, 3, 6, 141];
@@ -191,16 +191,16 @@ fn the_examples_for_a_cluster_work() {
 
 #[test]
 fn the_examples_for_a_site_work() {
-    let Some(lab) = has(&NEEDED)
-        .then(|| lab("test-site-examples", &["c1", "c2", "t1"]))
-        .flatten()
-    else {
+    let Some(lab) = bare_lab("debian-13", "test-site-examples", &["c1", "c2", "t1"]) else {
         return;
     };
     let workstation = blueprint(&lab);
     for table in ["[services.placement]", "[services.nova]"] {
         workstation.remove_table(table).unwrap();
     }
+    workstation.provide_packages().unwrap();
+    // The guide to backups adds it to the running site.
+    workstation.remove_table("[backup]").unwrap();
     let recorder = Recorder {
         lab: &lab,
         workstation: Some(&workstation),

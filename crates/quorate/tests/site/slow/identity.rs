@@ -1,23 +1,31 @@
 //! Keystone's users and catalog when `up` runs again.
 
+use std::path::Path;
+
+use quorate_e2e::Workstation;
+use quorate_e2e::saved::bare_hosts;
+use quorate_e2e::scenario::openstack::{HOSTS, restore};
 use serde_json::Value;
 
-use super::control_plane::{NEEDED, blueprint, up};
-use super::{has, lab};
+use super::control_plane::up;
+use super::or_skip;
+use crate::site::PROGRAM;
 
 const OPENSTACK: &str = ". /etc/quorate/admin-openrc; openstack";
 
 #[test]
 fn new_passwords_keep_the_endpoints_and_nova_loses_its_system_role() {
-    let Some(lab) = has(&NEEDED)
-        .then(|| lab("test-identity", &["c1", "c2", "t1"]))
-        .flatten()
-    else {
+    let (hosts, program) = (bare_hosts("test-identity", &HOSTS), Path::new(PROGRAM));
+    let Some(lab) = or_skip(restore(&hosts, program, 3000)) else {
         return;
     };
-    let workstation = blueprint(&lab);
-    up(&workstation, &[]);
+    let workstation = Workstation::open(&lab, program).unwrap();
     let host = &lab.hosts()[0];
+    workstation
+        .install(host, &["python3-openstackclient"])
+        .unwrap();
+    // It ends when every API answers.
+    workstation.build().unwrap();
     let openstack = |words: &str| host.shell(&format!("{OPENSTACK} {words}")).unwrap();
     let system_roles = || openstack("role assignment list --user nova --system all -f value");
     assert_eq!(system_roles(), "");
@@ -25,7 +33,7 @@ fn new_passwords_keep_the_endpoints_and_nova_loses_its_system_role() {
     // How earlier versions created the user.
     let password = workstation.secret("keystone.nova").unwrap();
     host.shell(&format!(
-        "runuser -u keystone -- keystone-manage --log-file /dev/null bootstrap --bootstrap-username nova \
+        "setsid -w runuser -u keystone -- keystone-manage --log-file /dev/null bootstrap --bootstrap-username nova \
          --bootstrap-project-name service --bootstrap-password {password}"
     ))
     .unwrap();
@@ -41,7 +49,7 @@ fn new_passwords_keep_the_endpoints_and_nova_loses_its_system_role() {
         serde_json::from_str::<Vec<Value>>(&list).unwrap()
     };
     let before = endpoints();
-    assert_eq!(before.len(), 9);
+    assert_eq!(before.len(), 15);
 
     for name in ["keystone.admin", "keystone.nova"] {
         let old = workstation.secret(name).unwrap();

@@ -5,20 +5,33 @@ mod contrib;
 mod control_plane;
 mod examples;
 mod identity;
+mod printed;
 mod todays_systems;
 mod upgrade;
 
 use std::path::Path;
 
-use quorate_lab::{Lab, LabOptions};
+use quorate_lab::{Lab, LabError, LabOptions};
 
 /// `None` if this machine cannot run a lab.
 fn lab(name: &str, hosts: &[&str]) -> Option<Lab> {
     lab_of(&LabOptions::new(name, hosts))
 }
 
+/// Hosts of a distribution that have only sshd.
+fn bare_lab(distribution: &str, name: &str, hosts: &[&str]) -> Option<Lab> {
+    lab_of(&LabOptions {
+        distribution: Some(distribution.to_owned()),
+        ..LabOptions::new(name, hosts)
+    })
+}
+
 fn lab_of(options: &LabOptions) -> Option<Lab> {
-    match Lab::up(options) {
+    or_skip(Lab::up(options))
+}
+
+fn or_skip(lab: Result<Lab, LabError>) -> Option<Lab> {
+    match lab {
         Err(error) if error.is_about_the_machine() => {
             eprintln!("SKIPPED: {error}");
             None

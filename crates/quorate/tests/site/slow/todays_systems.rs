@@ -7,14 +7,12 @@ use std::time::{Duration, Instant};
 
 use quorate_e2e::Workstation;
 use quorate_lab::run::run;
-use quorate_lab::{
-    BMC_PASSWORD, BMC_USER, Host, LAB_ADDRESS, Lab, LabOptions, Link, VIRTUAL_ADDRESS, ipv6,
-};
+use quorate_lab::{BMC_PASSWORD, BMC_USER, Host, LAB_ADDRESS, Lab, Link, VIRTUAL_ADDRESS, ipv6};
 use serde_json::Value;
 
+use super::bare_lab;
 use super::control_plane::up;
-use super::{has, lab_of};
-use crate::PROGRAM;
+use crate::site::PROGRAM;
 
 const REDFISH: &str = include_str!("../../../../e2e/assets/redfish.py");
 
@@ -78,7 +76,6 @@ fn write_site(lab: &Lab, workstation: &Workstation) {
     }
     edit("ipport = 443", "ipport = 443, ssl_insecure = true");
     edit("detection_ms = 1000", "detection_ms = 3000");
-    edit("\nrun = true", "\nrun = true\nworkers = 1");
     for table in ["[services.placement]", "[services.nova]"] {
         workstation.remove_table(table).unwrap();
     }
@@ -117,13 +114,7 @@ fn serves(workstation: &Workstation) -> bool {
 
 #[test]
 fn a_site_with_ipv6_dotted_names_and_redfish_fails_over_and_reports_what_is_out_of_date() {
-    if !has(&["/usr/bin/mmdebstrap", "/usr/bin/apt-ftparchive"]) {
-        return;
-    }
-    let Some(lab) = lab_of(&LabOptions {
-        distribution: Some("debian-13".to_owned()),
-        ..LabOptions::new("test-today", &["c1", "c2", "t1"])
-    }) else {
+    let Some(lab) = bare_lab("debian-13", "test-today", &["c1", "c2", "t1"]) else {
         return;
     };
     let workstation = Workstation::open(&lab, Path::new(PROGRAM)).unwrap();

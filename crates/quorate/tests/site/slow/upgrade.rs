@@ -5,17 +5,16 @@ use std::path::Path;
 use quorate_e2e::Workstation;
 use quorate_e2e::releases::Release;
 
-use super::control_plane::{NEEDED, blueprint_with, sql, up};
-use super::{has, lab};
-use crate::PROGRAM;
+use super::bare_lab;
+use super::control_plane::{blueprint_with, sql, up};
+use crate::site::PROGRAM;
 
 #[test]
 fn a_site_of_the_second_release_keeps_its_data_and_its_site_file() {
-    let released = || Release::SECOND.program(env!("CARGO_TARGET_TMPDIR"));
-    let Some(released) = has(&NEEDED).then(released).flatten() else {
+    let Some(released) = Release::SECOND.program(env!("CARGO_TARGET_TMPDIR")) else {
         return;
     };
-    let Some(lab) = lab("test-site-upgrade", &["c1", "c2", "t1"]) else {
+    let Some(lab) = bare_lab("debian-12", "test-site-upgrade", &["c1", "c2", "t1"]) else {
         return;
     };
     let before = blueprint_with(&lab, &released);

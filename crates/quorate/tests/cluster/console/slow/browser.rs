@@ -6,7 +6,7 @@ use std::process::{ChildStdout, Command, Stdio};
 
 use serde_json::{Value, json};
 
-use crate::console::{Process, eventually};
+use crate::cluster::console::{Process, eventually};
 
 pub const CHROMIUM: &str = "/usr/bin/chromium";
 

@@ -5,9 +5,9 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::browser::{Browser, CHROMIUM};
-use crate::console::can_run;
-use crate::console::{MARKUP, SECRET, cluster, eventually, web, with_login};
-use crate::daemons::{Node, alone, where_is};
+use crate::cluster::console::can_run;
+use crate::cluster::console::{MARKUP, SECRET, cluster, eventually, web, with_login};
+use crate::cluster::daemons::{Node, where_is};
 
 pub const FITS: &str = "document.documentElement.scrollWidth <= visualViewport.width";
 
@@ -16,7 +16,6 @@ fn the_page_follows_a_failover_and_never_shows_stale_data_as_live() {
     if !can_run(&[CHROMIUM]) {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = cluster(root.path(), &["n1", "n2", "n3"]);
     let (server, url) = web(&nodes[2], &[]);
@@ -167,7 +166,6 @@ fn a_reader_logs_in_and_filters_a_thousand_resources() {
     if !can_run(&[CHROMIUM]) {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let node = cluster(root.path(), &["n1"]).remove(0);
     let line = |number| {

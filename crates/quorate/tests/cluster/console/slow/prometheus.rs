@@ -5,9 +5,8 @@ use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 
-use crate::console::can_run;
-use crate::console::{Process, cluster, curl, eventually, web};
-use crate::daemons::alone;
+use crate::cluster::console::can_run;
+use crate::cluster::console::{Process, cluster, curl, eventually, web};
 
 const CONTRIB: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../contrib");
 
@@ -51,7 +50,6 @@ fn prometheus_scrapes_a_failover_and_every_panel_has_data() {
     if !can_run(&["/usr/bin/prometheus"]) {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = cluster(root.path(), &["n1", "n2", "n3"]);
     let (_server, url) = web(&nodes[2], &[]);

@@ -2,45 +2,35 @@
 
 use std::path::Path;
 
-use quorate_e2e::galera::{CONTROLLERS, Site, TIEBREAKER};
-use quorate_lab::{BmcMode, Host, Lab, LabOptions};
+use quorate_e2e::galera::{CONTROLLERS, Services, Site};
+use quorate_lab::{BmcMode, Host};
 use serde_json::Value;
 
 use super::browser::{Browser, CHROMIUM};
 use super::page::FITS;
 use super::prometheus::site_queries;
-use crate::console::{can_run, eventually};
-use crate::daemons::alone;
+use crate::cluster::console::{can_run, eventually};
 
-const NEEDED: [&str; 6] = [
-    CHROMIUM,
-    "/usr/bin/garbd",
-    "/usr/bin/keystone-manage",
-    "/usr/sbin/haproxy",
-    "/usr/sbin/rabbitmq-server",
-    "/usr/sbin/sshd",
-];
 const UNIT: &str = include_str!("../../../../../../packaging/systemd/quorate-web.service");
 const URL: &str = "http://127.0.0.1:5408/";
 const WIDTH: u32 = 1180;
 
 #[test]
 fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
-    if !can_run(&NEEDED) {
+    if !can_run(&[CHROMIUM]) {
         return;
     }
-    let _alone = alone();
-    let hosts = [CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER];
-    let lab = match Lab::up(&LabOptions::new("console-test", &hosts)) {
+    let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
+    let lab = match Site::restore(
+        &Site::hosts("console-test"),
+        program,
+        Services::Keystone,
+        3000,
+    ) {
         Err(error) if error.is_about_the_machine() => return eprintln!("SKIPPED: {error}"),
         other => other.unwrap(),
     };
-    let site = Site::write(&lab, Path::new(env!("CARGO_BIN_EXE_quorate")), 3000).unwrap();
-    let keystone =
-        "[services.keystone]\ndatabases = [\"keystone\"]\nrun = true\nworkers = 1\n[backup]\n";
-    let text = site.workstation.read("site.toml").unwrap() + keystone;
-    site.workstation.write("site.toml", &text).unwrap();
-    site.up().unwrap();
+    let site = Site::open(&lab, program).unwrap();
     let writer = || {
         site.sql("SELECT @@wsrep_node_name")
             .unwrap_or_default()

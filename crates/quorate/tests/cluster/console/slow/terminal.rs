@@ -4,9 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::console::can_run;
-use crate::console::{MARKUP, SECRET, cluster, eventually};
-use crate::daemons::{Node, alone, state_of, where_is};
+use crate::cluster::console::can_run;
+use crate::cluster::console::{MARKUP, SECRET, cluster, eventually};
+use crate::cluster::daemons::{Node, state_of, where_is};
 
 const TMUX: &str = "/usr/bin/tmux";
 
@@ -73,7 +73,6 @@ fn top_explains_acts_and_follows_a_failover_without_colour() {
     if !can_run(&[TMUX]) {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let mut nodes = cluster(root.path(), &["n1", "n2", "n3"]);
     assert_eq!(nodes[2].quorate(&["top"]).status.code(), Some(2));
@@ -140,7 +139,6 @@ fn top_and_the_command_line_ask_again_if_the_effect_has_changed() {
     if !can_run(&[TMUX]) {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let nodes = cluster(root.path(), &["n1", "n2", "n3"]);
     let top = Terminal::open(&nodes[2], "top", "quorate top");
@@ -177,7 +175,6 @@ fn three_shells_complete_commands_and_the_names_of_the_cluster() {
     if !can_run(&[TMUX, "/usr/bin/zsh", "/usr/bin/fish"]) {
         return;
     }
-    let _alone = alone();
     let root = tempfile::tempdir().unwrap();
     let node = cluster(root.path(), &["n1"]).remove(0);
     for (shell, line) in [

@@ -35,7 +35,7 @@ fn package(version: &str) -> Option<PathBuf> {
         .args([&small, &built])
         .status();
     assert!(strip.unwrap().success());
-    let output = Command::new(env!("CARGO_BIN_EXE_xtask"))
+    let output = Command::new(target.join("debug/xtask"))
         .args(["package", "--deb-only", "--version", version, "--program"])
         .arg(&small)
         .env("DPKG_DEB_COMPRESSOR_TYPE", "gzip")

@@ -4,59 +4,77 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// Packages for the lab, and the agents with what they manage.
-pub const PACKAGES: [&str; 28] = [
-    "cluster-glue",
-    "curl",
+/// What boots lab hosts.
+pub const LAB: &[&str] = &[
     "dbus",
-    "drbd-utils",
     "e2fsprogs",
-    "fence-agents",
-    "iproute2",
-    "iptables",
-    "iputils-ping",
     "ipmitool",
+    "iproute2",
     "kmod",
-    "libfaketime",
-    "libxml2-utils",
-    "mariadb-client",
-    "mariadb-server",
-    "memcached",
     "openipmi",
-    "pacemaker-cli-utils",
-    "pacemaker-common",
-    "pacemaker-resource-agents",
     "procps",
-    "prometheus-hacluster-exporter",
-    "python3-pika",
-    "python3-pip",
-    "rabbitmq-server",
-    "resource-agents",
     "systemd",
     "systemd-container",
 ];
 
-/// Packages for Galera and the load balancer before it, and for `quorate up`, which sets them up over ssh.
-pub const GALERA_PACKAGES: [&str; 15] = [
-    "age",
+/// What builds bare hosts, and the clients of a site. Its services are installed on the hosts only.
+pub const SITE: &[&str] = &[
+    "apt-utils",
+    "curl",
+    "debian-archive-keyring",
+    "mariadb-client",
+    "mmdebstrap",
+    "openssh-client",
+    "socat",
+];
+
+/// MariaDB with Debian's agents, for hosts that boot this machine's root.
+pub const MYSQL: &[&str] = &[
+    "cluster-glue",
+    "curl",
+    "fence-agents",
+    "mariadb-server",
+    "psmisc",
+    "resource-agents",
+];
+
+/// The same for Galera, beside [`MYSQL`].
+pub const GALERA: &[&str] = &[
     "galera-4",
     "galera-arbitrator-4",
     "haproxy",
+    "iptables",
     "libxml2-utils",
-    "logrotate",
     "mariadb-backup",
+    "pacemaker-resource-agents",
+    "rsync",
+    "socat",
+];
+
+/// The same for RabbitMQ and Memcached.
+pub const RABBITMQ: &[&str] = &[
+    "fence-agents",
+    "iptables",
+    "memcached",
+    "pacemaker-resource-agents",
+    "python3-pika",
+    "rabbitmq-server",
+    "resource-agents",
+];
+
+/// What `quorate up` needs on such hosts, beside the services.
+pub const UP: &[&str] = &[
+    "age",
+    "logrotate",
     "nftables",
     "openssh-client",
     "openssh-server",
     "openssl",
-    "psmisc",
-    "rsync",
-    "socat",
     "zstd",
 ];
 
-/// The OpenStack services, and their clients.
-pub const OPENSTACK_PACKAGES: [&str; 10] = [
+/// The OpenStack services on such hosts.
+pub const OPENSTACK: &[&str] = &[
     "glance-api",
     "keystone",
     "neutron-api",
@@ -66,18 +84,14 @@ pub const OPENSTACK_PACKAGES: [&str; 10] = [
     "placement-api",
     "python3-memcache",
     "python3-pymysql",
-    "tcpdump",
 ];
 
-/// What builds the hosts of a bare distribution.
-pub const BARE_PACKAGES: [&str; 3] = ["apt-utils", "debian-archive-keyring", "mmdebstrap"];
-
-/// Packages for a lab of virtual machines.
-pub const VM_PACKAGES: [&str; 11] = [
+/// What boots virtual machines.
+pub const VM: &[&str] = &[
     "dbus",
     "e2fsprogs",
-    "iproute2",
     "ipmitool",
+    "iproute2",
     "kmod",
     "mmdebstrap",
     "openipmi",
@@ -87,8 +101,8 @@ pub const VM_PACKAGES: [&str; 11] = [
     "xz-utils",
 ];
 
-/// Packages for the comparison with the peer.
-pub const PEER_PACKAGES: [&str; 3] = ["pacemaker", "corosync", "crmsh"];
+/// Pacemaker, for comparisons and migrations.
+pub const PEER: &[&str] = &["corosync", "crmsh", "pacemaker", "pacemaker-cli-utils"];
 
 /// What the packages' daemons are told when they want to start while being installed.
 const POLICY: &str = "#!/bin/sh\n# While a task of this project installs packages: no daemon starts by itself.\nexit 101\n";
@@ -118,24 +132,18 @@ end() {
 trap end EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM HUP
-apt-get update -q && apt-get install -q -y --no-remove --no-install-recommends "$@"
+log=$({ apt-get update -q && apt-get install -q -y --no-remove --no-install-recommends "$@"; } 2>&1) ||
+    { printf '%s\n' "$log" | tail -n 30; exit 1; }
 "#;
 
-/// Hosts on this machine can be made by root only; who is not is told at once what else is missing.
-pub fn ensure_root(packages: &[&str]) -> Result<(), String> {
-    if is_root() {
-        return Ok(());
+/// Fails with the reason if this machine cannot run lab hosts.
+pub fn check_machine() -> Result<(), String> {
+    let script = include_str!("../../lab/assets/check-machine.sh");
+    match Command::new("sh").args(["-c", script]).output() {
+        Ok(output) if output.status.success() => Ok(()),
+        Ok(output) => Err(String::from_utf8_lossy(&output.stdout).trim().to_owned()),
+        Err(error) => Err(format!("cannot run a shell: {error}")),
     }
-    let rest = match missing(packages).as_slice() {
-        [] => "the Debian packages that it needs are installed, so run it as root".to_owned(),
-        missing => format!(
-            "run it as root, then it also installs the Debian packages that are missing here; or do that yourself: {}",
-            command(missing)
-        ),
-    };
-    Err(format!(
-        "it makes hosts on this machine, which root may do only; {rest}"
-    ))
 }
 
 /// How to get packages; their daemons would only be in the way.
@@ -146,11 +154,13 @@ fn command(packages: &[&str]) -> String {
     )
 }
 
-fn missing<'a>(packages: &[&'a str]) -> Vec<&'a str> {
+/// Those of the packages that are not installed.
+pub fn missing<'a>(packages: &[&'a str]) -> Vec<&'a str> {
     // Debian's QEMU conflicts with its backports, so one from elsewhere is accepted.
     let has_emulator = || Path::new("/usr/bin/qemu-system-x86_64").exists();
     let is_there = |it: &str| installed(it) || it == "qemu-system-x86" && has_emulator();
-    packages.iter().copied().filter(|p| !is_there(p)).collect()
+    let unique = std::collections::BTreeSet::from_iter(packages.iter().copied());
+    unique.into_iter().filter(|p| !is_there(p)).collect()
 }
 
 /// Makes sure that the packages are there. The error says what is missing and how to get it.
@@ -173,7 +183,7 @@ pub fn ensure(packages: &[&str]) -> Result<(), String> {
     }
     let what = missing.join(" ");
     // Standard output is for a task's result, which may be JSON.
-    eprintln!("installing {what}");
+    eprintln!("Installing these Debian packages, with their services disabled: {what}");
     let status = Command::new("sh")
         .args(["-c", INSTALL, "sh", POLICY])
         .args(&missing)

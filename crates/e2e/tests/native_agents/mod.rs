@@ -7,10 +7,10 @@ mod slow {
     use std::time::{Duration, Instant};
 
     use quorate_e2e::cluster::Quorate;
-    use quorate_e2e::galera::{self, Agents, CONTROLLERS, Site, TIEBREAKER};
+    use quorate_e2e::galera::{self, Agents, CONTROLLERS, Services, Site};
     use quorate_e2e::scenario::galera::GaleraScenario;
     use quorate_e2e::{Fault, Scenario};
-    use quorate_lab::{Host, Lab, LabOptions};
+    use quorate_lab::{Host, Lab};
     use serde_json::Value;
 
     const PATIENCE: Duration = Duration::from_secs(120);
@@ -21,28 +21,25 @@ mod slow {
     }
 
     fn lab(name: &str) -> Option<Lab> {
-        let mut options = LabOptions::new(name, &[CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER]);
-        options.install = vec![("/usr/sbin/quorate".into(), program())];
-        match Lab::up(&options) {
-            Err(error) if error.is_about_the_machine() => {
-                eprintln!("SKIPPED: {error}");
-                None
-            }
-            other => Some(other.unwrap()),
-        }
+        crate::common::or_skip(Site::restore(
+            &Site::hosts(name),
+            &program(),
+            Services::Database,
+            1000,
+        ))
     }
 
     fn form(lab: &Lab) -> Quorate<'_> {
-        form_with(lab, "")
+        Quorate::attach(lab, &CONTROLLERS, 1000).unwrap()
     }
 
     /// `tables` are added to the site file.
     fn form_with<'l>(lab: &'l Lab, tables: &str) -> Quorate<'l> {
-        let site = Site::write(lab, &program(), 1000).unwrap();
+        let site = Site::open(lab, &program()).unwrap();
         let text = site.workstation.read("site.toml").unwrap() + tables;
         site.workstation.write("site.toml", &text).unwrap();
         site.up().unwrap();
-        site.into_cluster().unwrap()
+        form(lab)
     }
 
     /// Stops the servers and the arbitrator.

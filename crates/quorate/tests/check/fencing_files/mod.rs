@@ -17,7 +17,7 @@ const COMMON: [&str; 7] = [
 /// The other findings' codes after each `(old, new)` was replaced in the file, and the whole output.
 fn check(name: &str, edits: &[(&str, &str)]) -> (Vec<String>, String) {
     let path = format!(
-        "{}/tests/fencing_files/{name}.crm",
+        "{}/tests/check/fencing_files/{name}.crm",
         env!("CARGO_MANIFEST_DIR")
     );
     let mut text = std::fs::read_to_string(path).unwrap();

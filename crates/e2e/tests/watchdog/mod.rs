@@ -1,8 +1,7 @@
 //! What decision 0053 promises, by a real kernel with a (virtual) watchdog card, under a real service manager: who is killed for good or hangs
 //! is reset; who is started again at once, or was stopped in good order, is not.
 
-#[path = "../common/mod.rs"]
-mod common;
+use crate::common;
 mod guest;
 
 use quorate_lab::{Lab, LabOptions};

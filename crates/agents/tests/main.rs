@@ -1,0 +1,11 @@
+//! The crate's integration tests, in one executable.
+
+mod bad_days;
+mod bmc;
+mod common;
+mod mysql;
+mod platforms;
+mod real_agents;
+mod secrets;
+mod systemd;
+mod watch;

@@ -1,0 +1,98 @@
+//! Sites that are built once, and then restored with the newest program.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use quorate_lab::run::{command, run};
+use quorate_lab::{DISTRIBUTIONS, Lab, LabError, LabOptions, Saved};
+use quorate_testing::cargo::workspace;
+use serde_json::Value;
+
+use crate::wait::{failure, until};
+
+/// What decides the contents of a built site's disks, apart from the program.
+const SOURCES: [&str; 7] = [
+    "crates/e2e/src/galera/site.rs",
+    "crates/e2e/src/scenario/openstack/site.rs",
+    "crates/e2e/src/workstation.rs",
+    "crates/lab/src/disk.rs",
+    "crates/site/src",
+    "packaging/ocf",
+    "packaging/systemd",
+];
+const DIGEST: &str = r#"find "$@" -type f ! -name '*.snap*' ! -name tests.rs -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum"#;
+
+/// Hosts of the newest Debian that have only sshd. `QUORATE_LAB_DISTRIBUTION` selects another release.
+#[must_use]
+pub fn bare_hosts(name: &str, hosts: &[&str]) -> LabOptions {
+    let mut options = LabOptions::new(name, hosts);
+    options
+        .distribution
+        .get_or_insert_with(|| DISTRIBUTIONS[0].to_owned());
+    options
+}
+
+/// Restores the site `name`, and waits until it is healthy. If it is missing or out of date, `build` first sets it up on new hosts.
+pub(crate) fn restore(
+    name: &str,
+    options: &LabOptions,
+    program: &Path,
+    detection_ms: u64,
+    build: impl FnOnce(&Lab) -> Result<(), LabError>,
+) -> Result<Lab, LabError> {
+    let digest = run(command(["sh", "-c", DIGEST, "sh"])
+        .args(SOURCES)
+        .current_dir(workspace()))?;
+    let tag = format!("{detection_ms} {digest}");
+    let name = format!(
+        "{name}-{}",
+        options.distribution.as_deref().unwrap_or("own")
+    );
+    let saved = match Saved::open(&name) {
+        Ok(saved) if saved.tag() == tag => saved,
+        _ => {
+            eprintln!("building the site {name}, to save it");
+            let lab = Lab::up(options)?;
+            build(&lab)?;
+            wait_healthy(&lab)?;
+            let began = Instant::now();
+            let saved = Saved::create(&lab, &name, &tag)?;
+            eprintln!("saved {name} in {} s", began.elapsed().as_secs());
+            saved
+        }
+    };
+    let began = Instant::now();
+    let lab = saved.restore(&LabOptions {
+        install: vec![("/usr/sbin/quorate".into(), program.to_owned())],
+        ..options.clone()
+    })?;
+    wait_healthy(&lab)?;
+    eprintln!("restored {name} in {} s", began.elapsed().as_secs());
+    Ok(lab)
+}
+
+/// Waits until `status` reports no problem, all nodes are online, and all resources and both database servers run.
+pub fn wait_healthy(lab: &Lab) -> Result<(), LabError> {
+    let host = &lab.hosts()[lab.hosts().len() - 1];
+    let is_healthy = || {
+        let text = host.run(["quorate", "--json", "status"]).ok()?;
+        let status: Value = serde_json::from_str(&text).ok()?;
+        let members = status["galera"][0]["members"].as_array()?.iter();
+        Some(
+            members.filter(|it| it["state"] == "synced").count() >= 2
+                && status["nodes"]
+                    .as_array()?
+                    .iter()
+                    .all(|it| it["is_online"] == true)
+                && crate::cluster::unfinished(&status).is_none(),
+        )
+    };
+    let patience = Duration::from_secs(420);
+    until("the site is healthy", patience, 1000, || {
+        Ok(is_healthy() == Some(true))
+    })
+    .map_err(|error| {
+        let status = host.shell("quorate status 2>&1; true").unwrap_or_default();
+        failure(format!("{error}:\n{status}"))
+    })
+}

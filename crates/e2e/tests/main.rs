@@ -1,0 +1,16 @@
+//! The crate's integration tests, in one executable.
+
+mod client;
+mod clients;
+mod cluster;
+mod common;
+mod document;
+mod galera;
+mod galera_site;
+mod memcached;
+mod native_agents;
+mod promotable;
+mod rabbitmq;
+mod readme;
+mod saved_sites;
+mod watchdog;

@@ -1,0 +1,161 @@
+//! The labels of `cargo xtask e2e`: everything that needs lab hosts, or is too slow for `cargo xtask test`.
+
+use crate::install::{self, GALERA, LAB, MYSQL, PEER, RABBITMQ, SITE, TESTS, UP, VM};
+use crate::runner::Test;
+
+const BROWSER: &[&str] = &["chromium", "fonts-dejavu-core"];
+
+/// A test belongs to the first label that matches it. Each `site-` label saves the site that the labels after it restore.
+#[rustfmt::skip]
+pub const ALL: &[Label] = &[
+    tests("lab", "The lab itself, systemd units, drains and reboots",
+        &[LAB, MYSQL, UP, &["iputils-ping"]], &["lab/", "agents/systemd::units_of_a_real", "e2e/client::", "e2e/clients::"]),
+    task("mysql", "Ten faults of MariaDB on a shared disk", "demo"),
+    task("mysql-pair", "The same without a witness", "demo --two-node"),
+    tests("drills", "Drills, and the Debian package by its guide", &[LAB, MYSQL], &["e2e/cluster::", "quorate/drills::", "e2e/readme::"]),
+    tests("site-database", "Builds, saves and restores a database site", &[LAB, SITE], &["e2e/saved_sites::the_database"]),
+    task("galera", "Twelve faults of the database site", "demo --galera --saved"),
+    task("galera-more", "Its switchover, freezes, splits and full outages",
+        "demo --galera --saved --fault switchover,server-frozen,host-frozen,both-servers-killed,all-killed,arbitrator-killed,supervisor-killed,galera-split,donor-lost"),
+    tests("galera-days", "Locks, migrations and manual changes on that site", &[LAB, SITE], &["e2e/native_agents::slow::ordinary_days::"]),
+    tests("galera-evictions", "A hundred evictions and rejoins", &[LAB, SITE], &["e2e/native_agents::slow::an_evicted_server"]),
+    tests("galera-agents", "Bootstrap, routes and the OCF interface", &[LAB, SITE], &["e2e/native_agents::slow::"]),
+    tests("site-keystone", "Builds, saves and restores a site with Keystone", &[LAB, SITE], &["e2e/saved_sites::the_keystone"]),
+    task("backup", "Backups through failovers, a restore, and a lost site", "demo --backup --saved"),
+    tests("console-site", "That site, operated from the web page", &[LAB, SITE, BROWSER], &["quorate/cluster::console::slow::site::"]),
+    tests("site-openstack", "Builds, saves and restores a cloud", &[LAB, SITE], &["e2e/saved_sites::the_openstack"]),
+    task("openstack-power", "The cloud loses each host", "demo --openstack --saved --fault c1-power-loss,c2-power-loss,t1-power-loss"),
+    task("openstack-outages", "A partition, and a reset of all hosts", "demo --openstack --saved --fault partition,all-reset"),
+    task("openstack-database", "Faults of the cloud's database",
+        "demo --openstack --saved --fault database-killed,reload-switchover,disk-full,disk-hung,files-lost"),
+    task("openstack-brokers", "Faults of its brokers", "demo --openstack --saved --fault broker-killed,brokers-split,broker-stuck"),
+    task("openstack-tls", "Renewed certificates, and a new CA", "demo --openstack --saved --fault renewal,ca-rotation"),
+    task("openstack-update", "A rolling update of its packages", "demo --openstack --saved --fault update"),
+    task("openstack-planned", "Standby and reboots", "demo --openstack --saved --fault standby,reboot,clean-reboot"),
+    tests("openstack-identity", "New passwords for Keystone's users", &[LAB, SITE], &["quorate/site::slow::identity::"]),
+    tests("up-printed", "The commands that `lab up` prints", &[LAB, SITE], &["quorate/site::slow::printed::"]),
+    tests("up-interrupted", "A set-up that is interrupted at every step", &[LAB, SITE], &["quorate/site::slow::control_plane::a_set_up"]),
+    tests("up-changes", "New settings and controllers on a running site", &[LAB, SITE], &["quorate/site::slow::control_plane::a_running_site"]),
+    tests("up-mirrored", "Mirrored queues on Debian 12", &[LAB, SITE], &["quorate/site::slow::control_plane::mirrored"]),
+    tests("up-ipv6", "IPv6, names with dots, and Redfish", &[LAB, SITE, &["openssl", "python3"]], &["quorate/site::slow::todays_systems::"]),
+    tests("upgrade-cluster", "Running clusters of earlier releases", &[TESTS], &["quorate/cluster::upgrade::slow::"]),
+    tests("upgrade-site", "A site of an earlier release, on Debian 12", &[LAB, SITE], &["quorate/site::slow::upgrade::"]),
+    tests("adoption", "Taking over from a running Pacemaker",
+        &[LAB, MYSQL, UP, PEER], &["quorate/site::slow::adoption::", "quorate/guides::slow::the_migration_guide"]),
+    tests("contrib", "The Salt state and the Ansible role",
+        &[LAB, MYSQL, UP, &["ansible-core", "python3-venv", "sudo"]], &["quorate/site::slow::contrib::"]).preparing(install::ensure_salt),
+    tests("guides-site", "The guides' examples on a site", &[LAB, SITE], &["quorate/site::slow::examples::the_examples_for_a_site"]),
+    tests("guides", "The README's and the other guides' examples", &[LAB, MYSQL, TESTS], &["quorate/site::slow::examples::", "quorate/guides::"]),
+    tests("console", "The web page, `top`, completions and Prometheus",
+        &[TESTS, BROWSER, &["bash-completion", "fish", "prometheus", "tmux", "zsh"]], &["quorate/cluster::console::slow::"]),
+    tests("stock-galera", "Galera with Debian's agents", &[LAB, MYSQL, GALERA], &["e2e/galera::"]),
+    tests("stock-rabbitmq", "RabbitMQ and Memcached with Debian's agents",
+        &[LAB, RABBITMQ, &["python3-pip"]], &["e2e/rabbitmq::", "e2e/memcached::"]).preparing(install::ensure_token_client),
+    task("stock-rabbitmq-faults", "Seven faults of mirrored queues", "demo --rabbitmq"),
+    tests("document", "A published control plane, configured as written", &[LAB, MYSQL, GALERA, RABBITMQ], &["e2e/document::"]),
+    tests("promotable", "Promotable clones beside Pacemaker, and PostgreSQL",
+        &[LAB, MYSQL, PEER, &["postgresql", "resource-agents-paf"]], &["e2e/promotable::"]),
+    tests("vm-watchdog", "A real watchdog", &[VM], &["e2e/watchdog::"]),
+    task("vm-storage", "Reboots and resets with LVM and multipath", "demo --storage --fault both-rebooted,reboot,reset-by-peer,reset-in-return"),
+    task("vm-paths", "Lost links and paths, and a grown volume", "demo --storage --fault all-links-lost,one-path-lost,all-paths-lost,volume-grown"),
+    task("vm-fencing", "Reservations, SBD and the watchdog",
+        "demo --storage --fault reservations-after-bmc,reservations,sbd,sbd-after-bmc,frozen-daemon"),
+    task("vm-drbd", "Debian's older agents, and DRBD", "demo --storage --fault older-agents,drbd-power-loss,drbd-stale-replica"),
+    task("vm-pair", "Two servers with SBD", "demo --storage --two-node"),
+    tests("models",
+        "The longest model searches", &[], &["search::nor_has_it_two_when_one_of_them_dies",
+        "search::from_three_voters_to_a_survivor_that_leads_alone_nothing_is_lost",
+        "search::the_witness_may_leave_while_a_daemon_is_restarted",
+        "search::what_one_of_three_runs_has_one_owner",
+        "search::without_the_librarys_rule_so_does_one_that_comes_back"]),
+    tests("slow",
+        "All other slow tests, and the comparisons with crmsh", &[LAB, TESTS, PEER], &["slow::",
+        "a_daemon_that_dies_again_and_again_stops_what_it_runs_in_time",
+        "crmsh_makes_the_same_of_every_construct",
+        "the_authority_is_replaced_without_a_server_that_is_away",
+        "who_cannot_sign_has_a_server_renew_its_certificate",
+        "a_commit_takes_one_round_trip_and_remote_members_do_not_slow_it",
+        "clusters_without_faults_start_everything_and_fence_nobody",
+        "a_failover_much_slower_than_the_last_start_fails_the_drill",
+        "shrink::tests::what_is_left_is_what_the_violation_needs",
+        "a_machine_that_should_be_off_and_is_not_told_of",
+        "the_installed_crm_simulate_says_the_same",
+        "a_double_mount_is_noticed",
+        "model/crmsh_cases::"]),
+    task("seeds", "Fresh simulator seeds for two minutes", "sim --fresh 1000 --minutes 2 --grave"),
+];
+
+/// What `verify` runs before the labels, and records like them.
+pub const CHECKS: &[Label] = &[
+    task(
+        "ci",
+        "The default tests, lints, seeds and model searches",
+        "test --strict --checks",
+    ),
+    task(
+        "release",
+        "API documentation, fuzz targets and licences",
+        "release-checks",
+    ),
+];
+
+#[derive(Debug)]
+pub struct Label {
+    pub name: &'static str,
+    pub about: &'static str,
+    pub packages: &'static [&'static [&'static str]],
+    /// Installs what Debian does not have.
+    pub prepare: fn(),
+    /// Its tests' names contain one of these.
+    pub patterns: &'static [&'static str],
+    /// The arguments of a `cargo xtask` command, which installs its own packages.
+    pub task: Option<&'static str>,
+}
+
+const fn tests(
+    name: &'static str,
+    about: &'static str,
+    packages: &'static [&'static [&'static str]],
+    patterns: &'static [&'static str],
+) -> Label {
+    Label {
+        name,
+        about,
+        packages,
+        prepare: || (),
+        patterns,
+        task: None,
+    }
+}
+
+const fn task(name: &'static str, about: &'static str, line: &'static str) -> Label {
+    Label {
+        task: Some(line),
+        ..tests(name, about, &[], &[])
+    }
+}
+
+impl Label {
+    const fn preparing(self, prepare: fn()) -> Self {
+        Self { prepare, ..self }
+    }
+
+    pub fn has_virtual_machines(&self) -> bool {
+        self.name.starts_with("vm-")
+    }
+}
+
+/// The label of a test; `None` for a default test.
+pub fn of(test: &str) -> Option<&'static Label> {
+    ALL.iter()
+        .find(|label| label.patterns.iter().any(|it| test.contains(it)))
+}
+
+/// Fails if a pattern matches no test, as it does after a test is renamed.
+pub fn check_patterns(all: &[Test]) -> Result<(), String> {
+    let mut patterns = ALL.iter().flat_map(|label| label.patterns);
+    match patterns.find(|it| !all.iter().any(|test| test.name.contains(*it))) {
+        Some(pattern) => Err(format!("`{pattern}` in {} matches no test", file!())),
+        None => Ok(()),
+    }
+}
