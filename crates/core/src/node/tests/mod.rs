@@ -112,6 +112,8 @@ struct Cluster {
     leader: Option<String>,
     term: u64,
     now: u64,
+    /// The earliest deadline of a node, until one of them changes. Computing it at every step took half the time of these tests.
+    next_tick: Option<u64>,
     pending: Vec<Pending>,
     lost: Vec<(u64, String, u64)>,
     trace: Vec<String>,
@@ -210,6 +212,7 @@ impl Cluster {
             leader: None,
             term: 0,
             now: 1_000_000,
+            next_tick: None,
             pending: Vec::new(),
             lost: Vec::new(),
             trace: Vec::new(),
@@ -451,6 +454,7 @@ impl Cluster {
     }
 
     fn effects(&mut self, name: &str, effects: Vec<Effect>) {
+        self.next_tick = None;
         for effect in effects {
             match effect {
                 Effect::RunAgent { run, call } => self.begin_run(name, run, call),
@@ -502,6 +506,7 @@ impl Cluster {
     /// Lets time pass.
     fn run(&mut self, ms: u64) {
         let end = self.now + ms;
+        self.next_tick = None;
         while self.now < end {
             self.now += 10;
             self.end_runs();
@@ -525,6 +530,13 @@ impl Cluster {
                 if self.leader.as_ref() == Some(&name) && !self.alive().is_empty() {
                     self.elect();
                 }
+            }
+            let nodes = self.hosts.values().filter_map(|host| host.node.as_ref());
+            self.next_tick = self
+                .next_tick
+                .or_else(|| nodes.map(|node| node.deadline().0).min());
+            if self.next_tick.is_none_or(|at| at > self.now) {
+                continue;
             }
             for name in self.alive() {
                 let is_due = self.hosts[&name]
