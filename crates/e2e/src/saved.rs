@@ -32,6 +32,33 @@ pub fn bare_hosts(name: &str, hosts: &[&str]) -> LabOptions {
     options
 }
 
+/// The packages of the blueprint's OpenStack, and of the services and clients that the scenarios add.
+pub(crate) fn openstack_packages(distribution: &str) -> Vec<String> {
+    let more = [
+        "e2fsprogs",
+        "glance-api",
+        "neutron-api",
+        "python3-openstackclient",
+        "python3-pika",
+    ];
+    let mut packages = quorate_site::blueprint::openstack_packages(distribution);
+    packages.extend(more.map(str::to_owned));
+    packages
+}
+
+/// The same hosts with OpenStack's packages, which each controller would take five minutes to install.
+#[must_use]
+pub fn with_openstack(options: &LabOptions) -> LabOptions {
+    LabOptions {
+        preinstalled: options
+            .distribution
+            .as_deref()
+            .map(openstack_packages)
+            .unwrap_or_default(),
+        ..options.clone()
+    }
+}
+
 /// Restores the site `name`, and waits until it is healthy. If it is missing or out of date, `build` first sets it up on new hosts.
 pub(crate) fn restore(
     name: &str,

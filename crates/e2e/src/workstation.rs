@@ -26,9 +26,6 @@ pub struct Workstation {
 /// The clients are modules of the distribution's own Python.
 pub(crate) const PYTHON: &str = "/usr/bin/python3";
 
-/// The OpenStack clients, and `nova-compute`.
-const CLIENT_PACKAGES: [&str; 3] = ["python3-nova", "python3-pika", "python3-pymysql"];
-
 /// Arguments: a root file system and a command. It runs there, in the present directory.
 const IN_ROOT: &str = r#"set -e; root=$1; shift
     mount --rbind /dev "$root/dev"; mount -t proc proc "$root/proc"
@@ -181,7 +178,10 @@ impl Workstation {
             None => self.command([PYTHON]),
             Some(distribution) => {
                 let mut command = self.command(["unshare", "--mount", "sh", "-c", IN_ROOT, "sh"]);
-                command.arg(distribution.with_packages(&CLIENT_PACKAGES)?);
+                command.arg(
+                    distribution
+                        .with_packages(&crate::saved::openstack_packages(&distribution.name))?,
+                );
                 command.arg(PYTHON);
                 command
             }

@@ -3,7 +3,7 @@
 #
 #   bare NEW SUITE                a root file system with systemd and sshd, whose only package sources are the lab's
 #   mirror ROOT MIRROR PACKAGE... downloads the packages and their dependencies into a flat repository
-#   installed NEW ROOT MIRROR PACKAGE...   a copy of the root with those packages, for clients
+#   installed NEW ROOT MIRROR PACKAGE...   a copy of the root with those packages, and their services disabled
 set -eu
 PATH=$PATH:/usr/sbin:/sbin
 export DEBIAN_FRONTEND=noninteractive
@@ -41,7 +41,7 @@ mirror() {
 }
 
 installed() {
-	new=$1
+	new=$1 root=$2
 	cp -a "$2" "$new"
 	mount --bind "$3" "$new/srv/mirror"
 	mount --bind /dev "$new/dev"
@@ -49,9 +49,14 @@ installed() {
 	shift 3
 	printf '#!/bin/sh\nexit 101\n' >"$new/usr/sbin/policy-rc.d"
 	chmod 755 "$new/usr/sbin/policy-rc.d"
-	echo "I: installing the clients"
+	echo "I: installing the packages"
 	chroot "$new" apt-get -qq update
 	chroot "$new" apt-get -qq -y --no-install-recommends install "$@"
+	rm "$new/usr/sbin/policy-rc.d"
+	cd "$new"
+	for link in etc/systemd/system/*.wants/* etc/rc?.d/S*; do
+		[ -L "$root/$link" ] || rm -f "$link"
+	done
 }
 
 "$@"

@@ -47,13 +47,13 @@ impl Distribution {
     }
 
     /// The root file system, which no host changes.
-    pub(crate) fn root(&self) -> PathBuf {
+    fn root(&self) -> PathBuf {
         self.directory.join("root")
     }
 
     /// Changes if the root file system is built again with other packages.
-    pub(crate) fn fingerprint(&self) -> Result<String, LabError> {
-        let status = self.root().join("var/lib/dpkg/status");
+    pub(crate) fn fingerprint(&self, packages: &[String]) -> Result<String, LabError> {
+        let status = self.with_packages(packages)?.join("var/lib/dpkg/status");
         Ok(cache::version(
             &fs::read_to_string(&status).io("cannot read", &status)?,
         ))
@@ -78,10 +78,17 @@ impl Distribution {
     }
 
     /// A root file system that has these packages installed.
-    pub fn with_packages(&self, packages: &[&str]) -> Result<PathBuf, LabError> {
+    pub fn with_packages(&self, packages: &[String]) -> Result<PathBuf, LabError> {
+        if packages.is_empty() {
+            return Ok(self.root());
+        }
+        let packages = &Vec::from_iter(packages.iter().map(String::as_str));
         self.provide(packages)?;
         let version = cache::version(&format!("{RECIPE}{packages:?}"));
-        let (name, what) = (format!("{}-clients-{version}", self.name), "the clients");
+        let (name, what) = (
+            format!("{}-with-{version}", self.name),
+            "a root file system with packages",
+        );
         let entry = Cache::lock()?.entry(&name, what, |new| {
             let paths = [&*new.join("root"), &self.root(), &self.mirror()];
             follow("installed", &paths, packages)

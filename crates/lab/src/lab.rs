@@ -21,6 +21,8 @@ const SLOW_BOOTS: &str = "slow-boots";
 
 /// The file in a lab's directory with the name of its hosts' distribution.
 const DISTRIBUTION: &str = "distribution";
+/// The one with [`LabOptions::preinstalled`].
+const PREINSTALLED: &str = "preinstalled";
 
 /// The power supply's program; see there.
 const POWER_PROGRAM: &str = include_str!("../assets/host-power.sh");
@@ -45,6 +47,8 @@ pub struct LabOptions {
     pub is_vm: bool,
     /// The hosts boot this distribution, with no service installed, instead of this machine's root.
     pub distribution: Option<String>,
+    /// Packages that those hosts already have. They are installed once, in the cache.
+    pub preinstalled: Vec<String>,
 }
 
 impl LabOptions {
@@ -59,6 +63,7 @@ impl LabOptions {
             install: Vec::new(),
             ephemeral: true,
             is_vm: false,
+            preinstalled: Vec::new(),
             distribution: std::env::var("QUORATE_LAB_DISTRIBUTION").ok(),
         }
     }
@@ -214,6 +219,11 @@ impl Lab {
         name.map(|name| Distribution::ensure(&name)).transpose()
     }
 
+    pub(crate) fn preinstalled(&self) -> Vec<String> {
+        let text = fs::read_to_string(self.dir().join(PREINSTALLED)).unwrap_or_default();
+        text.lines().map(str::to_owned).collect()
+    }
+
     /// A second flat repository of the hosts of a [`Distribution`]. It begins empty.
     #[must_use]
     pub fn updates(&self) -> PathBuf {
@@ -325,10 +335,17 @@ impl Lab {
         );
         if let Some(name) = options.distribution.as_ref().filter(|_| !options.is_vm) {
             let distribution = Distribution::ensure(name)?;
-            let (root, mirror) = (distribution.root(), distribution.mirror());
+            let (root, mirror) = (
+                distribution.with_packages(&options.preinstalled)?,
+                distribution.mirror(),
+            );
             environment += &format!("ROOT={}\nMIRROR={}\n", root.display(), mirror.display());
             fs::create_dir(self.updates()).io("cannot create", self.updates())?;
-            for (file, text) in [(DISTRIBUTION, name.as_str()), ("updates/Packages", "")] {
+            for (file, text) in [
+                (DISTRIBUTION, name.as_str()),
+                (PREINSTALLED, &options.preinstalled.join("\n")),
+                ("updates/Packages", ""),
+            ] {
                 fs::write(dir.join(file), text).io("cannot write", dir.join(file))?;
             }
         }

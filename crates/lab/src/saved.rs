@@ -20,12 +20,13 @@ const MANIFEST: &str = "saved.json";
 const FILES: &str = "files";
 const DISK: &str = "disk.img";
 /// Files of a lab's directory that each lab writes for itself.
-const NOT_SAVED: [&str; 6] = [
+const NOT_SAVED: [&str; 7] = [
     "distribution",
     "host-power",
     "hosts",
     "lab.env",
     "owner",
+    "preinstalled",
     "slow-boots",
 ];
 /// Longer than a node takes to stop its resources.
@@ -40,6 +41,7 @@ struct Manifest {
     hosts: Vec<String>,
     /// The name and fingerprint of the root file system. A disk holds only the changes to it.
     distribution: Option<(String, String)>,
+    preinstalled: Vec<String>,
     tag: String,
 }
 
@@ -65,7 +67,7 @@ fn lock_cache() -> Result<(Cache, PathBuf), LabError> {
 
 /// An existing file is overwritten in place, so the hosts' links to the shared disk stay valid.
 fn copy(from: &Path, to: &Path) -> Result<(), LabError> {
-    run(command(["cp", "-aT", "--sparse=always"]).args([from, to])).map(drop)
+    run(command(["cp", "-aT", "--no-preserve=links", "--sparse=always"]).args([from, to])).map(drop)
 }
 
 /// The disks and the site's files have secrets.
@@ -92,12 +94,14 @@ impl Saved {
         if lab.array().is_some() {
             return Err(refused("a lab of virtual machines cannot be saved"));
         }
-        let distribution = lab
-            .distribution()?
-            .map(|it| it.fingerprint().map(|print| (it.name, print)));
+        let distribution = lab.distribution()?.map(|it| {
+            it.fingerprint(&lab.preinstalled())
+                .map(|print| (it.name, print))
+        });
         let manifest = Manifest {
             hosts: lab.hosts().iter().map(|it| it.name().to_owned()).collect(),
             distribution: distribution.transpose()?,
+            preinstalled: lab.preinstalled(),
             tag: tag.to_owned(),
         };
         shut_down(lab)?;
@@ -159,7 +163,7 @@ impl Saved {
             return Err(unusable(&format!("the disk of {host} is missing")));
         }
         if let Some((name, fingerprint)) = &manifest.distribution
-            && Distribution::ensure(name)?.fingerprint()? != *fingerprint
+            && Distribution::ensure(name)?.fingerprint(&manifest.preinstalled)? != *fingerprint
         {
             return Err(unusable(&format!(
                 "the cached {name} now has other packages"
@@ -189,6 +193,7 @@ impl Saved {
             hosts: self.manifest.hosts.clone(),
             distribution: self.manifest.distribution.clone().map(|(name, _)| name),
             install: Vec::new(),
+            preinstalled: self.manifest.preinstalled.clone(),
             is_vm: false,
             ..options.clone()
         };

@@ -154,6 +154,7 @@ impl Demo<'_> {
         let copy = std::env::temp_dir().join(format!("quorate-{}-destination", self.name));
         let mut hosts = Site::hosts(self.name);
         hosts.distribution = self.distribution.clone().or(hosts.distribution);
+        let hosts = crate::saved::with_openstack(&hosts);
         let first = match self.is_saved {
             true => Site::restore(&hosts, self.program, Services::Keystone, self.detection_ms),
             false => Lab::up(&hosts),

@@ -40,8 +40,11 @@ impl<'l> Site<'l> {
         services: Services,
         detection_ms: u64,
     ) -> Result<Lab, LabError> {
-        let name = format!("{services:?}").to_lowercase();
-        saved::restore(&name, options, program, detection_ms, |lab| {
+        let (name, options) = match services {
+            Services::Database => ("database", options.clone()),
+            Services::Keystone => ("keystone", saved::with_openstack(options)),
+        };
+        saved::restore(name, &options, program, detection_ms, |lab| {
             let site = Site::open(lab, program)?;
             site.write(services, detection_ms)?;
             site.up()

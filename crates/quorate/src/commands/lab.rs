@@ -131,6 +131,7 @@ pub fn run(args: Args, context: &Context) -> Result {
                 install: own_program(),
                 ephemeral: false,
                 is_vm: vm,
+                preinstalled: Vec::new(),
                 distribution,
             };
             if vm {

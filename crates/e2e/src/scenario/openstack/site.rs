@@ -57,13 +57,19 @@ fn add_services(workstation: &Workstation) -> Result<(), LabError> {
 
 /// The blueprint's site with Glance and Neutron, from a saved copy.
 pub fn restore(options: &LabOptions, program: &Path, detection_ms: u64) -> Result<Lab, LabError> {
-    saved::restore("openstack", options, program, detection_ms, |lab| {
-        let workstation = Workstation::open(lab, program)?;
-        let plan = OpenStackPlan {
-            has_compute: true,
-            ..OpenStackPlan::default()
-        };
-        plan.write_site(lab, &workstation, detection_ms)?;
-        workstation.build()
-    })
+    saved::restore(
+        "openstack",
+        &saved::with_openstack(options),
+        program,
+        detection_ms,
+        |lab| {
+            let workstation = Workstation::open(lab, program)?;
+            let plan = OpenStackPlan {
+                has_compute: true,
+                ..OpenStackPlan::default()
+            };
+            plan.write_site(lab, &workstation, detection_ms)?;
+            workstation.build()
+        },
+    )
 }

@@ -11,7 +11,7 @@ use quorate_e2e::Workstation;
 use quorate_lab::{Host, Lab, Link, VIRTUAL_ADDRESS};
 use serde_json::Value;
 
-use super::bare_lab;
+use super::openstack_lab;
 use crate::site::PROGRAM;
 
 const NOVA: &str = "\"nova_cell0\"]\nrun = true";
@@ -143,7 +143,7 @@ fn host_line(host: &Host) -> String {
 
 #[test]
 fn a_set_up_that_is_interrupted_at_every_step_completes() {
-    let Some(lab) = bare_lab("debian-13", "test-steps", &["c1", "c2", "c3"]) else {
+    let Some(lab) = openstack_lab("debian-13", "test-steps", &["c1", "c2", "c3"]) else {
         return;
     };
     let workstation = blueprint(&lab);
@@ -175,7 +175,7 @@ fn a_set_up_that_is_interrupted_at_every_step_completes() {
 
 #[test]
 fn a_running_site_takes_new_settings_and_controllers_and_keeps_its_data() {
-    let Some(lab) = bare_lab("debian-13", "test-day2", &["c1", "c2", "t1", "c3", "c4"]) else {
+    let Some(lab) = openstack_lab("debian-13", "test-day2", &["c1", "c2", "t1", "c3", "c4"]) else {
         return;
     };
     let host = |name| lab.host(name).unwrap();
@@ -194,7 +194,6 @@ fn a_running_site_takes_new_settings_and_controllers_and_keeps_its_data() {
         .unwrap()
     };
     query("CREATE TABLE test (id INT PRIMARY KEY AUTO_INCREMENT)");
-    workstation.install(host("c1"), &["python3-pika"]).unwrap();
     let publish = format!(
         "import pika, ssl; p = pika.URLParameters('amqps://openstack:{}@{}/openstack')
 p.ssl_options = pika.SSLOptions(ssl.create_default_context(cafile='/etc/ssl/quorate/ca.pem'), p.host); c = pika.BlockingConnection(p).channel()
@@ -285,7 +284,7 @@ c.queue_declare('kept', durable=True, arguments={{'x-queue-type': 'quorum'}}); c
 
 #[test]
 fn mirrored_queues_get_their_agent_and_policy() {
-    let Some(lab) = bare_lab("debian-12", "test-mirror", &["c1", "c2", "t1"]) else {
+    let Some(lab) = openstack_lab("debian-12", "test-mirror", &["c1", "c2", "t1"]) else {
         return;
     };
     let workstation = blueprint(&lab);

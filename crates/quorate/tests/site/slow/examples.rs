@@ -11,7 +11,7 @@ use quorate_e2e::Workstation;
 use quorate_lab::{Lab, LabOptions};
 
 use super::control_plane::blueprint;
-use super::{bare_lab, lab_of};
+use super::{lab_of, openstack_lab};
 use crate::site::PROGRAM;
 
 /// Success, a configuration with errors, a cluster that needs attention, and a pipe that `head` has closed.
@@ -191,7 +191,7 @@ fn the_examples_for_a_cluster_work() {
 
 #[test]
 fn the_examples_for_a_site_work() {
-    let Some(lab) = bare_lab("debian-13", "test-site-examples", &["c1", "c2", "t1"]) else {
+    let Some(lab) = openstack_lab("debian-13", "test-site-examples", &["c1", "c2", "t1"]) else {
         return;
     };
     let workstation = blueprint(&lab);

@@ -21,9 +21,7 @@ fn new_passwords_keep_the_endpoints_and_nova_loses_its_system_role() {
     };
     let workstation = Workstation::open(&lab, program).unwrap();
     let host = &lab.hosts()[0];
-    workstation
-        .install(host, &["python3-openstackclient"])
-        .unwrap();
+
     // It ends when every API answers.
     workstation.build().unwrap();
     let openstack = |words: &str| host.shell(&format!("{OPENSTACK} {words}")).unwrap();

@@ -18,12 +18,12 @@ fn lab(name: &str, hosts: &[&str]) -> Option<Lab> {
     lab_of(&LabOptions::new(name, hosts))
 }
 
-/// Hosts of a distribution that have only sshd.
-fn bare_lab(distribution: &str, name: &str, hosts: &[&str]) -> Option<Lab> {
-    lab_of(&LabOptions {
+/// Hosts of a distribution with OpenStack's packages, and nothing set up.
+fn openstack_lab(distribution: &str, name: &str, hosts: &[&str]) -> Option<Lab> {
+    lab_of(&quorate_e2e::saved::with_openstack(&LabOptions {
         distribution: Some(distribution.to_owned()),
         ..LabOptions::new(name, hosts)
-    })
+    }))
 }
 
 fn lab_of(options: &LabOptions) -> Option<Lab> {

@@ -10,8 +10,8 @@ use quorate_lab::run::run;
 use quorate_lab::{BMC_PASSWORD, BMC_USER, Host, LAB_ADDRESS, Lab, Link, VIRTUAL_ADDRESS, ipv6};
 use serde_json::Value;
 
-use super::bare_lab;
 use super::control_plane::up;
+use super::openstack_lab;
 use crate::site::PROGRAM;
 
 const REDFISH: &str = include_str!("../../../../e2e/assets/redfish.py");
@@ -114,7 +114,7 @@ fn serves(workstation: &Workstation) -> bool {
 
 #[test]
 fn a_site_with_ipv6_dotted_names_and_redfish_fails_over_and_reports_what_is_out_of_date() {
-    let Some(lab) = bare_lab("debian-13", "test-today", &["c1", "c2", "t1"]) else {
+    let Some(lab) = openstack_lab("debian-13", "test-today", &["c1", "c2", "t1"]) else {
         return;
     };
     let workstation = Workstation::open(&lab, Path::new(PROGRAM)).unwrap();

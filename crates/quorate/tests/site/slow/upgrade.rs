@@ -5,8 +5,8 @@ use std::path::Path;
 use quorate_e2e::Workstation;
 use quorate_e2e::releases::Release;
 
-use super::bare_lab;
 use super::control_plane::{blueprint_with, sql, up};
+use super::openstack_lab;
 use crate::site::PROGRAM;
 
 #[test]
@@ -14,7 +14,7 @@ fn a_site_of_the_second_release_keeps_its_data_and_its_site_file() {
     let Some(released) = Release::SECOND.program(env!("CARGO_TARGET_TMPDIR")) else {
         return;
     };
-    let Some(lab) = bare_lab("debian-12", "test-site-upgrade", &["c1", "c2", "t1"]) else {
+    let Some(lab) = openstack_lab("debian-12", "test-site-upgrade", &["c1", "c2", "t1"]) else {
         return;
     };
     let before = blueprint_with(&lab, &released);
