@@ -136,7 +136,7 @@ impl Load {
 
     /// Starts callers of the conductor on a controller.
     pub fn inside(controller: &Host) -> Result<Self, LabError> {
-        let command = controller.session(&[
+        let command = controller.command([
             "env",
             "OSLO_LOCK_PATH=/run",
             PYTHON,

@@ -93,6 +93,11 @@ impl Scenario for OpenStackScenario<'_> {
             }
         }
         self.wait_served()?;
+        if self.inside.values().any(Load::has_ended) {
+            return Err(failure(
+                "the callers on a controller have exited before the fault",
+            ));
+        }
         let active = self.active()?;
         let other = match step.fault {
             Fault::DataDiskFull | Fault::DataDiskHung => {
