@@ -194,8 +194,7 @@ mod tests {
 
     #[test]
     fn the_view_has_our_tools_and_the_hosts_programs() {
-        if !rustix::process::geteuid().is_root() {
-            eprintln!("SKIPPED: the_view_has_our_tools_and_the_hosts_programs: not root");
+        if !quorate_testing::can_mount() {
             return;
         }
         let directory =

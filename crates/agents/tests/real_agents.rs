@@ -345,8 +345,7 @@ async fn a_delay_can_be_cancelled_and_nothing_is_done() {
 /// An agent that begins with a `PATH` of its own, as `rabbitmq-server-ha` does, and one that names a tool's full path.
 #[tokio::test]
 async fn agents_that_reset_their_path_find_our_tools() {
-    if !rustix::process::geteuid().is_root() {
-        eprintln!("SKIPPED: agents_that_reset_their_path_find_our_tools: not root");
+    if !quorate_testing::can_mount() {
         return;
     }
     let bench = Bench::with("path", |surroundings, directory| {

@@ -460,12 +460,7 @@ pub fn three(root: &Path) -> Vec<Node> {
 
 /// A daemon in a mount namespace of its own, where `script` changes what its state directory is.
 pub fn start_after(node: &mut Node, script: &str) -> bool {
-    if !Command::new("unshare")
-        .args(["--mount", "true"])
-        .status()
-        .is_ok_and(|s| s.success())
-    {
-        skip("this test needs root and mount namespaces");
+    if !quorate_testing::can_mount() {
         return false;
     }
     let script = format!(

@@ -18,6 +18,19 @@ pub fn skip(reason: impl Display) {
     eprintln!("{SKIPPED}{reason}");
 }
 
+/// Whether this process can create mount namespaces, which root in a container often cannot. If not, the running test is reported as skipped.
+#[must_use]
+pub fn can_mount() -> bool {
+    let output = std::process::Command::new("unshare")
+        .args(["--mount", "true"])
+        .output();
+    let has_worked = output.is_ok_and(|it| it.status.success());
+    if !has_worked {
+        skip("this test needs root and mount namespaces");
+    }
+    has_worked
+}
+
 /// A set of data outside the repository.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Data {

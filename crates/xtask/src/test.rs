@@ -139,11 +139,13 @@ fn install_if_root(packages: &[&str]) {
 
 fn announce_omissions(why: &str) {
     println!("These tests are left out on this machine. The summary names each one.");
-    println!("  - The database site, and the tests with mounts or loop devices: {why}.");
+    println!(
+        "  - The database site, the web page, and the tests with mounts or loop devices: {why}."
+    );
     if install::is_root() {
         return;
     }
-    println!("  - Those that run resource agents, backups or the web page: they need root.");
+    println!("  - Those that run resource agents or backups: they need root.");
     let missing = install::missing(install::TESTS).join(" ");
     if !missing.is_empty() {
         println!(

@@ -83,11 +83,9 @@ fn with_login(node: &Node) -> [String; 3] {
 
 /// Whether this machine has the programs, and can give the daemons their own agents.
 fn can_run(programs: &[&str]) -> bool {
-    let is_root = rustix::process::geteuid().is_root();
-    if !is_root {
-        eprintln!("SKIPPED: not root");
-    }
-    is_root && is_installed(programs) && is_installed(&["/usr/sbin/fence_dummy"])
+    quorate_testing::can_mount()
+        && is_installed(programs)
+        && is_installed(&["/usr/sbin/fence_dummy"])
 }
 
 /// Starts the daemons with the test's agent, and a group on n1.
