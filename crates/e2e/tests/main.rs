@@ -4,6 +4,7 @@ mod client;
 mod clients;
 mod cluster;
 mod common;
+mod database_site;
 mod document;
 mod galera;
 mod galera_site;

@@ -14,6 +14,7 @@ pub const ALL: &[Label] = &[
     task("mysql-pair", "The same without a witness", "demo --two-node"),
     tests("drills", "Drills, and the Debian package by its guide", &[LAB, MYSQL], &["e2e/cluster::", "quorate/drills::", "e2e/readme::"]),
     tests("site-database", "Builds, saves and restores a database site", &[LAB, SITE], &["e2e/saved_sites::the_database"]),
+    tests("database-operations", "A new account, a reboot, an update and a rebuild", &[LAB, SITE], &["e2e/database_site::"]),
     task("galera", "Twelve faults of the database site", "demo --galera --saved"),
     task("galera-more", "Its switchover, freezes, splits and full outages",
         "demo --galera --saved --fault switchover,server-frozen,host-frozen,both-servers-killed,all-killed,arbitrator-killed,supervisor-killed,galera-split,donor-lost"),

@@ -1,0 +1,78 @@
+//! An operator's work on a site without brokers: a new account, a reboot, an update, and the rebuild of the lost site.
+
+use quorate_e2e::galera::{Services, Site};
+use quorate_e2e::saved::wait_healthy;
+use quorate_lab::Lab;
+use quorate_lab::run::{command, run};
+use serde_json::Value;
+
+use crate::common;
+
+const DESTINATION: &str = "/var/backups/quorate";
+
+fn as_shop(site: &Site<'_>, statements: &str) -> String {
+    site.workstation.render_clients().unwrap();
+    let client = [
+        "mariadb",
+        "--defaults-file=client/shop.cnf",
+        "-NBe",
+        statements,
+        "shop_reports",
+    ];
+    run(&mut site.workstation.command(client)).unwrap()
+}
+
+#[test]
+fn a_database_site_is_changed_rebooted_updated_and_rebuilt_from_its_backups() {
+    let program = common::program().expect("`cargo xtask e2e` builds it");
+    let hosts = Site::hosts("test-operated");
+    let Some(lab) = common::or_skip(Site::restore(&hosts, &program, Services::Database, 1000))
+    else {
+        return;
+    };
+    let [first, second, tiebreaker] = lab.hosts() else {
+        unreachable!()
+    };
+    let site = Site::open(&lab, &program).unwrap();
+    let workstation = &site.workstation;
+    let shop = "[services.shop]\ndatabases = [\"shop\", \"shop_reports\"]\n[mariadb]";
+    workstation.edit("site.toml", "[mariadb]", shop).unwrap();
+    workstation.build().unwrap();
+    as_shop(
+        &site,
+        "CREATE TABLE t (n INT PRIMARY KEY); INSERT INTO t VALUES (7)",
+    );
+
+    let boot = first.init();
+    workstation.share_access(second).unwrap();
+    second
+        .run(["quorate", "--yes", "reboot", first.name()])
+        .unwrap();
+    assert_ne!(first.init(), boot);
+
+    let server = second.process("mariadbd");
+    second
+        .shell("cd /usr/sbin && cp -p mariadbd new && mv new mariadbd")
+        .unwrap();
+    workstation.changes(&["--yes", "--upgrade"]).unwrap();
+    wait_healthy(&lab).unwrap();
+    assert_ne!(second.process("mariadbd"), server);
+
+    first.run(["quorate", "database", "backup"]).unwrap();
+    [first, second]
+        .iter()
+        .for_each(|it| it.power_off().unwrap());
+    let new_lab = Lab::up(&Site::hosts("test-rebuilt")).unwrap();
+    let rebuilt = Site::open(&new_lab, &program).unwrap();
+    let backups = [tiebreaker, &new_lab.hosts()[2]].map(|it| it.path(DESTINATION).unwrap());
+    run(command(["cp", "-rT"]).args(backups)).unwrap();
+    for file in ["site.toml", "site.secrets.toml"] {
+        std::fs::copy(workstation.path(file), rebuilt.workstation.path(file)).unwrap();
+    }
+    rebuilt.workstation.changes(&["--restore"]).unwrap();
+    assert_eq!(as_shop(&rebuilt, "SELECT n FROM t"), "7\n");
+    assert_eq!(
+        rebuilt.workstation.changes(&[]).unwrap(),
+        Vec::<Value>::new()
+    );
+}
