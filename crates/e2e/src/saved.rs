@@ -98,7 +98,7 @@ pub(crate) fn restore(
     Ok(lab)
 }
 
-/// Waits until `status` reports no problem, all nodes are online, and all resources and both database servers run.
+/// Waits until `status` reports no problem, all nodes are online, all resources and both database servers run, and a restore is proven.
 pub fn wait_healthy(lab: &Lab) -> Result<(), LabError> {
     let host = &lab.hosts()[lab.hosts().len() - 1];
     let is_healthy = || {
@@ -111,6 +111,7 @@ pub fn wait_healthy(lab: &Lab) -> Result<(), LabError> {
                     .as_array()?
                     .iter()
                     .all(|it| it["is_online"] == true)
+                && !status["backups"]["last_test"].is_null()
                 && crate::cluster::unfinished(&status).is_none(),
         )
     };

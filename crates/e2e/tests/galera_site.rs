@@ -51,6 +51,8 @@ fn up_builds_a_database_site_that_survives_a_host_and_a_dropped_table() {
             .contains("certificate required")
     );
 
+    // The first restore test runs a second mariadbd.
+    wait_healthy(&lab).unwrap();
     let processes =
         || servers.map(|host| ["mariadbd", "haproxy"].map(|it| host.process(it).unwrap()));
     let before = processes();

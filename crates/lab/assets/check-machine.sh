@@ -11,6 +11,7 @@ unshare --net --mount --pid --fork true 2>/dev/null || refuse "namespaces cannot
 for hierarchy in /sys/fs/cgroup /sys/fs/cgroup/unified; do
 	[ -e $hierarchy/cgroup.controllers ] || continue
 	mkdir "$hierarchy/quorate-probe-$$" 2>/dev/null || refuse "cgroups cannot be created, as in a container without privileges"
-	exec rmdir "$hierarchy/quorate-probe-$$"
+	rmdir "$hierarchy/quorate-probe-$$"
+	exit
 done
 refuse "no cgroup v2 hierarchy is mounted under /sys/fs/cgroup"
