@@ -10,11 +10,18 @@ use crate::{checks, e2e, install, labels};
 
 /// The only default test with lab hosts. It runs alone.
 const SITE_TEST: &str = "e2e/galera_site::";
-/// The exhaustive searches of protocol models, which `--checks` adds.
-const SEARCHES: [&str; 3] = [
+/// The searches of protocol models, the scheduler's longest random searches and the simulator's tests, which `--checks` adds.
+const SEARCHES: [&str; 10] = [
     "core::engine::tests::model::search::",
     "core::engine::tests::sbd_model::",
     "core::api::promise::model::",
+    "core::engine::tests::model::conformance::",
+    "core::node::tests::conformance::",
+    "scheduler/incremental::",
+    "scheduler/interrupted::",
+    "scheduler/settling::",
+    "sim/",
+    "sim::",
 ];
 
 /// Arguments of `cargo xtask test`.
@@ -90,7 +97,12 @@ impl Test {
             let searches = all
                 .iter()
                 .filter(|it| is_search(it) && labels::of(&it.name).is_none());
-            timed(&runner, "model searches", &Vec::from_iter(searches), tally);
+            timed(
+                &runner,
+                "searches and simulations",
+                &Vec::from_iter(searches),
+                tally,
+            );
         }
         if self.all {
             e2e::run(&Vec::from_iter(labels::ALL), None, tally)?;
