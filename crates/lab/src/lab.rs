@@ -413,6 +413,9 @@ impl Lab {
 
 impl Drop for Lab {
     fn drop(&mut self) {
+        if self.ephemeral && std::thread::panicking() {
+            report!("{}", crate::diagnosis::of(self));
+        }
         if self.ephemeral
             && let Err(error) = remove(&self.layout)
         {

@@ -23,6 +23,7 @@ mod bmc;
 mod cable;
 mod cache;
 mod cgroup;
+pub mod diagnosis;
 mod disk;
 mod disk_trouble;
 mod distribution;

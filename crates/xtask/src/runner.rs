@@ -113,12 +113,12 @@ pub fn logged(command: &mut Command, log: &Path) -> (bool, String) {
     run().unwrap_or_else(|error| (false, format!("cannot run it: {error}")))
 }
 
+/// Prints the end of the output. After a panic a lab describes its hosts at length, so the lines around the first panic take precedence.
 pub fn print_end(output: &str, log: &Path) {
     let lines = Vec::from_iter(output.lines());
-    println!(
-        "{}",
-        lines[lines.len().saturating_sub(LAST_LINES)..].join("\n")
-    );
+    let panic = lines.iter().position(|it| it.contains(" panicked at "));
+    let end = panic.map_or(lines.len(), |at| lines.len().min(at + LAST_LINES * 3 / 4));
+    println!("{}", lines[end.saturating_sub(LAST_LINES)..end].join("\n"));
     println!("The whole output is in {}", log.display());
 }
 

@@ -1,6 +1,5 @@
 //! `cargo xtask demo`: a database that survives its machine, broken in ten ways.
 
-mod diagnosis;
 mod report;
 mod web;
 
@@ -8,7 +7,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args;
-use quorate_lab::{Lab, down_on_interrupt, state_dir};
+use quorate_lab::{Lab, diagnosis, down_on_interrupt, state_dir};
 
 use self::web::WebPage;
 use crate::agents::Agents;

@@ -1,23 +1,25 @@
-//! What a demo prints after a failed drill, before the lab and its evidence are removed.
+//! What is printed after a failed drill or test, before the lab and its evidence are removed.
 
 use std::fmt::Write as _;
 use std::sync::mpsc::channel;
 use std::time::{Duration, SystemTime};
 
-use quorate_lab::{Host, Lab};
+use crate::{Host, Lab};
 
 /// How long a host may take to answer. After a failed drill it may be frozen, or its disk may hang.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 const POWER_EVENTS_MAX: usize = 6;
 
-/// Each host's latest power events, `status` and `history`. All hosts are asked, because their views may differ.
+/// Each host's latest power events, `status`, `history` and warnings. All hosts are asked, because their views may differ.
+#[must_use]
 pub fn of(lab: &Lab) -> String {
     let mut text = String::new();
     for host in lab.hosts() {
         let sections = [
             ("power", power_events(host)),
-            ("quorate status", ask(host, &["status"])),
-            ("quorate history", ask(host, &["history", "-n", "40"])),
+            ("quorate status", ask(host, "quorate status")),
+            ("quorate history", ask(host, "quorate history -n 40")),
+            ("journal", ask(host, "journalctl -q -p warning -n 40")),
         ];
         for (title, content) in sections {
             let _ = write!(text, "\n    --- {}: {title}", host.name());
@@ -41,11 +43,11 @@ fn power_events(host: &Host) -> String {
     text
 }
 
-/// What `quorate` prints on the host, whatever its exit code, or why it printed nothing.
-fn ask(host: &Host, arguments: &'static [&'static str]) -> String {
+/// What a command prints on the host, whatever its exit code, or why it printed nothing.
+fn ask(host: &Host, line: &'static str) -> String {
     let (host, (sender, answer)) = (host.clone(), channel());
     // A command that hangs ends with the lab.
-    std::thread::spawn(move || sender.send(host.output(["quorate"].iter().chain(arguments))));
+    std::thread::spawn(move || sender.send(host.output(line.split(' '))));
     match answer.recv_timeout(ANSWER_TIMEOUT) {
         Ok(Ok(output)) => {
             String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
