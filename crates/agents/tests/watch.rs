@@ -104,7 +104,7 @@ async fn a_stop_is_no_surprise() {
 #[tokio::test]
 async fn who_loses_a_worker_is_stopped_by_its_agent() {
     let bench = Bench::new("watchworker");
-    let script = SERVICE.replace("exec sleep 1000", "sleep 0.3; sleep 1000; true");
+    let script = SERVICE.replace("exec sleep 1000", "sleep 0.3; exec sleep 1000");
     bench.agent("service", &script);
     let mut exits = bench.runner.exits().expect("the first to ask");
     bench.run("service", "start", 60_000).await;
