@@ -129,6 +129,8 @@ mod slow {
         let _cluster = form(&lab);
         stop_galera(&lab);
         let host = &lab.hosts()[0];
+        let site = Site::open(&lab, &program()).unwrap();
+        site.workstation.install(host, &["libxml2-utils"]).unwrap();
         for (agent, options) in [
             ("mariadb", "-o additional_parameters=--wsrep-on=OFF"),
             ("galera", "-o servers=controller01"),

@@ -24,7 +24,15 @@ fn session(host: &Host, login: &[&str], statements: &str) -> Child {
 }
 
 fn through_proxy(host: &Host, statements: &str) -> Child {
-    let login = ["mariadb", "-udemo", "-pdemo", "-h", VIRTUAL_ADDRESS, "demo"];
+    let login = [
+        "mariadb",
+        "--ssl-ca=/etc/ssl/quorate/ca.pem",
+        "-udemo",
+        "-pdemo",
+        "-h",
+        VIRTUAL_ADDRESS,
+        "demo",
+    ];
     session(host, &login, statements)
 }
 
