@@ -17,6 +17,8 @@ const READ_INTERVALS: u32 = 60;
 /// The pause after a job's first failure. It doubles with each further one, up to an hour.
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
 const PAUSE_MAX: Duration = Duration::from_secs(3600);
+/// After a reboot or a standby, this service starts together with the broker whose definitions it exports.
+const NEIGHBOURS_START: Duration = Duration::from_secs(120);
 const HOUSEKEEPING_EVERY_S: u32 = 86_400;
 const HOUSEKEEPING_LIMIT_S: u32 = 3600;
 
@@ -29,6 +31,7 @@ struct Failed {
 struct Runner<'a> {
     config: &'a Config,
     archive: Archive,
+    began: Instant,
     failures: BTreeMap<Job, Failed>,
     contents: Option<Contents>,
     /// The site's files when they were last saved, or when the service started.
@@ -40,6 +43,7 @@ pub fn run(config: &Config, report: &dyn Fn(&JobsReport)) -> Result {
     let mut runner = Runner {
         config,
         archive: Archive::open(&config.destination, &config.key_file)?,
+        began: Instant::now(),
         failures: BTreeMap::new(),
         contents: None,
         site_version: Vec::new(),
@@ -80,15 +84,23 @@ fn contents(catalog: &Catalog) -> Contents {
     }
 }
 
+/// The failures that need an operator. An export that fails while the host's services start keeps its earlier content, and is repeated.
+fn errors(failures: &BTreeMap<Job, Failed>, began: Instant) -> BTreeMap<Job, String> {
+    failures
+        .iter()
+        .filter(|(job, it)| **job != Job::Site || it.at >= began + NEIGHBOURS_START)
+        .map(|(job, it)| (*job, it.message.clone()))
+        .collect()
+}
+
 impl Runner<'_> {
     fn report(&self) -> JobsReport {
-        let errors = self.failures.iter();
         JobsReport {
             at_ms: 0,
             every_s: self.config.schedule.every_s,
             test_every_s: self.config.schedule.test_every_s,
             contents: self.contents.clone(),
-            errors: errors.map(|(job, it)| (*job, it.message.clone())).collect(),
+            errors: errors(&self.failures, self.began),
         }
     }
 
@@ -233,5 +245,26 @@ impl Runner<'_> {
                 return;
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_export_is_reported_once_the_broker_has_had_time_to_start() {
+        let began = Instant::now();
+        let reported = |after_s| {
+            let failed = || Failed {
+                message: String::new(),
+                at: began + Duration::from_secs(after_s),
+                pause: FIRST_PAUSE,
+            };
+            let failures = BTreeMap::from([(Job::Backup, failed()), (Job::Site, failed())]);
+            Vec::from_iter(errors(&failures, began).into_keys())
+        };
+        assert_eq!(reported(5), [Job::Backup]);
+        assert_eq!(reported(155), [Job::Backup, Job::Site]);
     }
 }

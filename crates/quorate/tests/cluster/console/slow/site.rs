@@ -184,7 +184,11 @@ fn reboots(browser: &mut Browser, host: &Host) {
     browser.evaluate(&format!("location.hash = 'node/{name}'"));
     browser.activate(&format!("#details-actions [data-key='reboot {name}']"));
     browser.activate("#confirm");
-    eventually(|| host.init(), |now| now.is_some() && *now != boot);
+    // A refusal appears in the toast.
+    eventually(
+        || (host.init(), browser.evaluate("toast.innerText")),
+        |(now, _)| now.is_some() && *now != boot,
+    );
     eventually(|| host.run(settle).is_ok(), |has_settled| *has_settled);
     browser.sees("#toast", "back with all services");
 }
