@@ -112,6 +112,14 @@ pub(crate) fn is_stopped(role: Option<&str>) -> bool {
     role.is_some_and(|role| role.eq_ignore_ascii_case(STOPPED))
 }
 
+fn is_demoted(role: Option<&str>) -> bool {
+    role.is_some_and(|role| {
+        ["Unpromoted", "Slave"]
+            .iter()
+            .any(|it| role.eq_ignore_ascii_case(it))
+    })
+}
+
 fn parts(configuration: &Configuration) -> Vec<Part<'_>> {
     let mut parts = Vec::new();
     for resource in &configuration.resources {
@@ -245,15 +253,27 @@ fn words_to_start<'a>(
         .role_of_template(configuration)
         .or_else(|| own.wholes.iter().find_map(|whole| role_of(whole)))
         .or_else(|| role_in(&configuration.resource_defaults));
-    let is_silent = own.role().is_none() || is_stopped(own.role());
+    let is_held = is_stopped(own.role()) || is_demoted(own.role());
+    let is_silent = own.role().is_none() || is_held;
     let mut words = Vec::new();
     if is_silent && is_stopped(elsewhere) {
         words.push((own.id, Some("Started")));
-    } else if is_stopped(own.role()) {
+    } else if is_held {
         // No word is as good, and does not count more than that of a group.
         words.push((own.id, None));
     }
     let inside = parts.iter().filter(|part| part.wholes.contains(&own.id));
+    // `crm resource demote` sets the role on a clone or on what it contains, whichever of the two is named.
+    let clone = parts
+        .iter()
+        .filter(|part| own.wholes == [part.id] && !is_stopped(own.role()));
+    for part in inside
+        .clone()
+        .chain(clone)
+        .filter(|part| is_demoted(part.role()))
+    {
+        words.push((part.id, Some("Started")));
+    }
     let stopped = inside
         .filter(|part| is_stopped(part.role().or_else(|| part.role_of_template(configuration))));
     let notes = stopped.map(|part| {
@@ -393,6 +413,19 @@ clone w web
         let both = off(&stopped, "db").text.unwrap();
         let started = on(&both, "all");
         assert!(started.notes[0].contains("quorate start db"), "{started:?}");
+    }
+
+    #[test]
+    fn a_start_ends_a_demotion_of_the_clone_or_of_its_primitive() {
+        for statement in ["clone w web", "primitive web apache"] {
+            for (role, resource) in [("Unpromoted", "w"), ("Slave", "web")] {
+                let text = TEXT.replace(statement, &format!("{statement} meta target-role={role}"));
+                assert_eq!(on(&text, "db").text, None);
+                let started = on(&text, resource).text.unwrap();
+                assert!(!started.contains(role), "{started}");
+                assert_eq!(on(&started, resource).text, None);
+            }
+        }
     }
 
     #[test]

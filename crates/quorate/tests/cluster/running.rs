@@ -173,3 +173,42 @@ fn a_change_that_cannot_be_told_is_no_failure() {
     );
     node.until("n1 in standby", |s| s["nodes"][0]["state"] == "standby");
 }
+
+#[test]
+fn start_promotes_a_demoted_clone_and_online_names_the_failure_that_holds_a_node() {
+    let root = tempfile::tempdir().unwrap();
+    let Some(file) = one_resource(root.path()) else {
+        return;
+    };
+    let role = root.path().join("store.state");
+    let text = fs::read_to_string(&file)
+        .unwrap()
+        .replace("interval=5s", "interval=1s on-fail=standby")
+        + &format!(
+            "primitive store ocf:heartbeat:Stateful params state={} op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted\n\
+             clone stores store meta promotable=true\n",
+            role.display()
+        );
+    fs::write(&file, text).unwrap();
+    let node = single(root.path());
+    node.good(&["apply", file.to_str().unwrap(), "--yes", "--wait"]);
+    let becomes = |role: &str| {
+        node.until(role, |status| {
+            let mut resources = status["resources"].as_array().into_iter().flatten();
+            resources.any(|it| it["id"] == "store" && it["active"][0]["role"] == role)
+        })
+    };
+    becomes("Promoted");
+    for (verb, role) in [("demote", "Unpromoted"), ("start", "Promoted")] {
+        node.good(&["tool", "crm", "resource", verb, "stores"]);
+        becomes(role);
+    }
+
+    fs::remove_file(root.path().join("d1.state")).unwrap();
+    node.until("standby", |it| it["nodes"][0]["is_standby_on_fail"] == true);
+    let answer = node.good(&["online"]);
+    assert!(answer.contains("on-fail=standby"), "{answer}");
+    node.good(&["cleanup", "d1"]);
+    node.until("d1 started", |it| where_is(it, "d1").is_some());
+    assert!(node.good(&["online"]).contains("nothing changed"));
+}

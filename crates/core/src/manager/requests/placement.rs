@@ -124,7 +124,7 @@ pub(super) fn is_left_without_node(
     leaves.iter().all(|it| places(&plan, it).next().is_none())
 }
 
-fn options(world: &World<'_>) -> Options {
+pub(super) fn options(world: &World<'_>) -> Options {
     Options {
         now: world.now.wall_ms / 1_000,
         ..Options::default()

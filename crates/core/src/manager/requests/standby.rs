@@ -1,14 +1,14 @@
 //! Standby of a node.
 
 use super::effects::listed;
-use super::{attributes, member};
+use super::{attributes, member, placement};
 use crate::api::admin::{Lifetime, Response, Switch};
 use crate::api::reason::ChangeEvent;
 use crate::base::ids::{NodeName, base};
 use crate::manager::world::World;
 use crate::state::ClusterState;
 use crate::state::entry::Entry;
-use crate::state::facts::{self, Rules};
+use crate::state::facts::{self, Quorum, Rules};
 use crate::state::{devices, document};
 
 pub(super) fn standby(
@@ -21,7 +21,7 @@ pub(super) fn standby(
     let node = member(world, node)?;
     let (word, told) = match switch {
         Switch::On => ("on", entered(world.state, &node)),
-        Switch::Off => ("off", left(world.state, &node)),
+        Switch::Off => ("off", left(world, &node)),
     };
     let what = match switch {
         Switch::On => ChangeEvent::StandbyOn { node: node.clone() },
@@ -69,7 +69,20 @@ fn entered(state: &ClusterState, node: &NodeName) -> String {
     format!("{node} {is} in standby{effect} (to undo: quorate online {node})")
 }
 
-fn left(state: &ClusterState, node: &NodeName) -> String {
+fn left(world: &World<'_>, node: &NodeName) -> String {
+    let state = world.state;
+    let cib = facts::cib(state, Quorum::Has, world.now.wall_ms);
+    let standing = quorate_scheduler::standing::of(&cib, &placement::options(world));
+    if standing
+        .nodes
+        .get(&node.0)
+        .is_some_and(|it| it.is_standby_on_fail)
+    {
+        return format!(
+            "{node} stays in standby, because an operation with on-fail=standby failed there (`quorate status` names the resource; to end \
+             it: quorate cleanup RESOURCE)"
+        );
+    }
     let obstacle = if !state.is_online(node) {
         Some("it is offline")
     } else if !facts::takes_part(state, node) {
