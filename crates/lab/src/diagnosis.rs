@@ -10,7 +10,7 @@ use crate::{Host, Lab};
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 const POWER_EVENTS_MAX: usize = 6;
 
-/// Each host's latest power events, `status`, `history` and warnings. All hosts are asked, because their views may differ.
+/// Each host's latest power events, `status`, `history` and logs. All hosts are asked, because their views may differ.
 #[must_use]
 pub fn of(lab: &Lab) -> String {
     let mut text = String::new();
@@ -20,6 +20,10 @@ pub fn of(lab: &Lab) -> String {
             ("quorate status", ask(host, "quorate status")),
             ("quorate history", ask(host, "quorate history -n 40")),
             ("journal", ask(host, "journalctl -q -p warning -n 40")),
+            (
+                "database log",
+                ask(host, "tail -n 60 /var/log/mysql/error.log"),
+            ),
         ];
         for (title, content) in sections {
             let _ = write!(text, "\n    --- {}: {title}", host.name());
