@@ -26,12 +26,12 @@ async fn starts_is_watched_dies_and_is_found_dead() {
     }
     let bench = Bench::real("mysql");
     let path = |name: &str| bench.path(name).to_string_lossy().into_owned();
+    let data = path("data");
     std::fs::write(
         bench.path("my.cnf"),
-        "[mariadbd]\nskip-networking\ninnodb_buffer_pool_size=16M\n",
+        format!("[mariadbd]\nskip-networking\ninnodb_buffer_pool_size=16M\ntmpdir={data}\n"),
     )
     .expect("cnf");
-    let data = path("data");
     let prepared = Command::new("mariadb-install-db")
         .args([
             "--no-defaults",
@@ -40,6 +40,7 @@ async fn starts_is_watched_dies_and_is_found_dead() {
             "--skip-test-db",
         ])
         .arg(format!("--datadir={data}"))
+        .arg(format!("--tmpdir={data}"))
         .output()
         .expect("mariadb-install-db");
     assert!(prepared.status.success(), "{prepared:?}");

@@ -55,6 +55,8 @@ async fn start(scratch: &Scratch, extra: &[&str]) -> Child {
             "--innodb-use-native-aio=0",
         ])
         .args(["--user=root", &scratch.argument("datadir", "data")])
+        // A starting server deletes the temporary tables that it finds, also those of another server.
+        .arg(scratch.argument("tmpdir", ""))
         .output()
         .expect("mariadb-install-db runs");
     assert!(
@@ -74,6 +76,7 @@ async fn start(scratch: &Scratch, extra: &[&str]) -> Child {
         .args([
             scratch.argument("datadir", "data"),
             scratch.argument("socket", "socket"),
+            scratch.argument("tmpdir", ""),
         ])
         .args([scratch.argument("pid-file", "pid")])
         .args(extra)
