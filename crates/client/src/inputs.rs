@@ -17,7 +17,12 @@ pub fn live(context: &Context) -> Result<Inputs> {
 
 /// A CIB with its status, or a configuration alone.
 pub fn file(path: &Path) -> Result<Inputs> {
-    let source = Source::read(path)?.configuration()?;
+    of_source(Source::read(path)?)
+}
+
+/// The same, once it has been read.
+pub fn of_source(source: Source) -> Result<Inputs> {
+    let source = source.configuration()?;
     source.refuse_damage()?;
     Inputs::of_text(source.name, source.text, clock::now())
         .map_err(|e| Error::new(ErrorCode::InvalidFile, e.reason, e.help).exit(Exit::Configuration))

@@ -42,7 +42,12 @@ pub fn of(sources: &Sources) -> Readings {
     };
     Readings {
         back_ends: sources.haproxy.as_ref().map(back_ends),
-        alarms: sources.has_broker.then(|| site::alarms(&alarms()?)),
+        alarms: sources.has_broker.then(|| {
+            sources
+                .alarms
+                .clone()
+                .map_or_else(|| site::alarms(&alarms()?), Ok)
+        }),
     }
 }
 

@@ -10,4 +10,5 @@ pub mod plan;
 pub mod promise;
 pub mod reason;
 pub mod report;
+pub mod service;
 pub mod start;

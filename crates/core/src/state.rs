@@ -20,6 +20,7 @@ pub mod power;
 pub mod probes;
 pub(crate) mod promises;
 pub mod running;
+pub mod services;
 pub mod view;
 pub mod weight;
 
@@ -142,6 +143,9 @@ pub struct ClusterState {
     /// No history has a step of a live migration with a later time than this, Unix milliseconds.
     #[n(25)]
     pub migrated_wall_ms: Option<i64>,
+    /// Outages and closed incidents. Since protocol version 3.
+    #[n(26)]
+    pub services: Option<Box<services::ServiceHistory>>,
     /// What could not be decoded or applied: the state is not to be acted upon any more.
     #[n(16)]
     pub broken: Option<String>,
@@ -370,6 +374,9 @@ pub struct NodeStatus {
     /// What its present boot has promised to do when it is cut off. Since protocol version 2.
     #[n(33)]
     pub promised: Option<Box<Promised>>,
+    /// Its latest report on the services. It is kept when the node is lost, to show what is unknown. Since protocol version 3.
+    #[n(34)]
+    pub received: Option<Box<services::Received>>,
 }
 
 impl NodeStatus {
@@ -644,11 +651,22 @@ impl From<SnapshotError> for Halt {
 }
 
 impl ClusterState {
-    /// Encodes it for a snapshot or a client.
+    /// Encodes it for a snapshot.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = vec![u8::try_from(self.level.0).unwrap_or(u8::MAX)];
         minicbor::encode(self, &mut bytes).expect("encoding into memory cannot fail");
+        bytes
+    }
+
+    /// Encodes it for a reader that stores nothing. Version 3 only appends fields, which a reader of version 2 skips. Such readers
+    /// outlive an upgrade: a Galera supervisor keeps its program until its server restarts.
+    #[must_use]
+    pub fn encode_for_clients(&self) -> Vec<u8> {
+        let mut bytes = self.encode();
+        if self.level == Level::THIRD {
+            bytes[0] -= 1;
+        }
         bytes
     }
 

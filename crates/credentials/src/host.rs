@@ -16,7 +16,7 @@ use crate::{DAY_S, Result};
 
 /// A certificate with less time left should have been replaced.
 const OVERDUE_WITHIN_S: i64 = 20 * DAY_S;
-/// The timer has had several chances by then.
+/// The renewal has had several chances by then.
 const KEYS_OVERDUE_AFTER_S: i64 = 3600;
 const RELOAD_LIMIT_S: &str = "180";
 
@@ -128,7 +128,12 @@ pub fn renew(config: &Config, options: Options, now_s: i64) -> Outcome {
         }
         if let Some(file) = &tls.public {
             renewal.attempt("public-api", |_| {
-                certificate::with_key(&read(file)?).map(expiry)
+                match certificate::with_key(&read(file)?)? {
+                    facts if facts.begins_s > now_s => {
+                        Err(format!("{} is not valid yet", file.display()))
+                    }
+                    facts => Ok(expiry(facts)),
+                }
             });
         }
     }

@@ -27,3 +27,6 @@ pub mod xml;
 
 mod native_agents;
 pub use native_agents::NATIVE_AGENTS;
+
+/// The node attribute that `quorate watch` sets while another host could serve the virtual address better.
+pub const UNFIT_ATTRIBUTE: &str = "address-unfit";

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use quorate_client::connection::{Client, unexpected};
 use quorate_client::context::Context;
 use quorate_core::api::admin::{Access, Lifetime, LocalView, Request, Response};
+use quorate_core::api::service::Record;
 use quorate_core::base::ids::LogIndex;
 use quorate_core::state::ClusterState;
 
@@ -63,6 +64,15 @@ pub fn change(node: &str, name: &str, access: Access, lifetime: Lifetime) -> Out
         Response::Done { index, .. } => Ok(index),
         other => Err(unexpected(&other).into()),
     }
+}
+
+/// Adds an event to the history. The cluster must use protocol version 3.
+pub fn announce(node: &str, code: &str, text: String) -> Outcome {
+    let record = Record::Event {
+        code: code.to_owned(),
+        text,
+    };
+    ask(&Request::record(node.into(), record)).map(drop)
 }
 
 /// A state that includes everything that the cluster had committed before this call.

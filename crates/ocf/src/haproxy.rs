@@ -1,16 +1,12 @@
 //! HAProxy's runtime API.
 
-use std::io::{self, Read, Write};
-use std::os::unix::net::UnixStream;
+use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-const LIMIT: Duration = Duration::from_secs(3);
+use quorate_model::services::statistics;
 
-/// Columns of `show stat`.
-const SESSIONS: usize = 4;
-const STATUS: usize = 17;
-const CHECK_STATUS: usize = 36;
+const LIMIT: Duration = Duration::from_secs(3);
 
 /// One `listen` section of a running HAProxy.
 pub struct Section {
@@ -34,12 +30,7 @@ pub struct Server {
 impl Section {
     /// Sends a command and returns the answer.
     pub fn ask(&self, command: &str) -> io::Result<String> {
-        let mut stream = UnixStream::connect(&self.socket)?;
-        stream.set_read_timeout(Some(LIMIT))?;
-        stream.write_all(format!("{command}\n").as_bytes())?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer)?;
-        Ok(answer)
+        quorate_probe::haproxy::ask(&self.socket, command, LIMIT)
     }
 
     /// Sends a command that answers only if it fails.
@@ -51,24 +42,16 @@ impl Section {
     }
 
     pub fn servers(&self) -> io::Result<Vec<Server>> {
-        let server = |line: &str| {
-            let columns: Vec<&str> = line.split(',').collect();
-            let status = columns.get(STATUS)?;
-            (columns[0] == self.name && !["FRONTEND", "BACKEND"].contains(&columns[1])).then(|| {
-                Server {
-                    name: columns[1].to_owned(),
-                    sessions: columns[SESSIONS].parse().unwrap_or(0),
-                    is_closed: status.starts_with("MAINT"),
-                    is_draining: status.starts_with("DRAIN"),
-                    // A check that is under way is marked with `* `.
-                    down: status.starts_with("DOWN").then(|| {
-                        let check = columns.get(CHECK_STATUS).unwrap_or(status);
-                        check.trim_start_matches("* ").to_owned()
-                    }),
-                }
-            })
+        let mut rows = statistics::rows(&self.ask("show stat")?).unwrap_or_default();
+        rows.retain(|it| it.section == self.name && it.is_server());
+        let server = |row: statistics::Row| Server {
+            name: row.name,
+            sessions: row.sessions,
+            is_closed: row.state == "MAINT",
+            is_draining: row.state == "DRAIN",
+            down: (row.state == "DOWN").then_some(row.check_code),
         };
-        Ok(self.ask("show stat")?.lines().filter_map(server).collect())
+        Ok(rows.into_iter().map(server).collect())
     }
 
     pub fn drain(&self, server: &str) -> io::Result<()> {

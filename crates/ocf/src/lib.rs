@@ -25,6 +25,8 @@ mod writer;
 
 use std::process::ExitCode;
 
+pub use sql::{Database, SqlError};
+
 use call::{Agent, Call, Code, Failure};
 
 const AGENTS: [&Agent; 5] = [

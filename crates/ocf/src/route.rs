@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use quorate_core::api::admin::{Access, Lifetime};
 use quorate_status::galera::roster::{is_managed_on, standing};
+use quorate_status::services::Reports;
 
 use super::call::{Agent, Call, Failure, Outcome, Parameter, remove_file, run_file, write_file};
 use super::daemon;
@@ -86,8 +87,18 @@ fn save_state(call: &Call, section: &Section) -> Outcome {
     }
 }
 
-fn servers(call: &Call) -> Outcome<Vec<Server>> {
-    section(call).servers().map_err(failure(call))
+/// `None` if HAProxy hangs, and this host's probes report that. It is then HAProxy's failure, and a later monitor sets the route.
+fn servers(call: &Call) -> Outcome<Option<Vec<Server>>> {
+    let is_watched =
+        |(state, local): daemon::Snapshot| Reports::of(&state, &local).from(&local.name).is_some();
+    match section(call).servers() {
+        Err(error)
+            if error.kind() == io::ErrorKind::TimedOut && daemon::state().is_ok_and(is_watched) =>
+        {
+            Ok(None)
+        }
+        servers => servers.map(Some).map_err(failure(call)),
+    }
 }
 
 /// Changes whatever differs from the route to `writer`, if `may_change` permits it.
@@ -124,7 +135,7 @@ fn start(call: &Call) -> Outcome {
     };
     let writer = roster.writer(&state).ok_or_else(none)?;
     write_file(&run_file(&call.resource, "target"), &writer)?;
-    apply(call, &writer, &servers(call)?, || true)
+    servers(call)?.map_or(Ok(()), |servers| apply(call, &writer, &servers, || true))
 }
 
 /// Sessions can end by themselves only while their server works.
@@ -192,7 +203,9 @@ fn monitor(call: &Call) -> Outcome {
         Ok((state, local)) => is_managed_on(&standing(&state, &local), &call.resource, &local.name),
         Err(_) => true,
     };
-    let servers = servers(call)?;
+    let Some(servers) = servers(call)? else {
+        return Ok(());
+    };
     apply(call, &writer, &servers, is_managed)?;
     let target = servers.iter().find(|it| it.name == writer);
     let _ = report(call, target.and_then(|it| it.down.as_deref()));

@@ -16,6 +16,7 @@ pub enum SqlError {
     /// The server works, and has refused the login or the statement.
     #[error("the database server refused a request: {0}")]
     Refused(String),
+    /// The connection has failed, or the time is over.
     #[error("the database server does not answer: {0}")]
     NoAnswer(String),
     /// Its socket is missing, or has no listener.
@@ -56,6 +57,7 @@ pub struct Database {
 }
 
 impl Database {
+    /// Does not connect yet.
     pub fn new(socket: &str, user: &str, password: Option<String>) -> Outcome<Self> {
         Ok(Self {
             options: OptsBuilder::default()

@@ -13,6 +13,7 @@ use quorate_model::crm;
 use quorate_model::diag::{Code, Diagnostic, Severity, Source, Span, render, without_repeats};
 use quorate_model::lint::{self, AgentFact, Facts, WatchdogUse};
 use quorate_site::render::parts;
+use quorate_status::inputs::Inputs;
 
 use crate::site_files::SiteFiles;
 
@@ -67,7 +68,11 @@ pub fn check(files: &SiteFiles, uses_agents: bool, context: &Context) -> Result<
         finding.severity = Severity::Warning;
     }
     found.retain(|it| {
-        it.severity == Severity::Error || it.severity == Severity::Warning && whole.is_own(it)
+        // `up` installs the agents of the generated statements, and the site's hosts stand in for `node` statements.
+        let is_generated = !whole.is_own(it) && of_text.contains(it) && it.code != Code::Fragment;
+        is_generated
+            || it.severity == Severity::Error
+            || it.severity == Severity::Warning && whole.is_own(it)
     });
     whole
         .report(&found, context)
@@ -95,6 +100,30 @@ pub fn before_up(files: &SiteFiles, adopts: bool, context: &Context) -> Result<(
     };
     found.retain(|it| it.severity == Severity::Error && (adopts || !may_be_excused(it)));
     whole.report(&found, context)
+}
+
+/// The site as it runs without a fault, for `check --faults`.
+pub fn inputs(files: &SiteFiles) -> Inputs {
+    let text = Whole::of(files).text;
+    let mut inputs = Inputs::of_site(text, &files.site.members(), quorate_client::clock::now());
+    for (name, host) in &files.site.hosts {
+        let links = if host.heartbeat.is_empty() {
+            files.site.heartbeat_networks.len()
+        } else {
+            host.heartbeat.len()
+        };
+        inputs
+            .surroundings
+            .links_of
+            .insert(name.clone(), links.max(1));
+        let watch = quorate_site::watch_settings(&files.site, name);
+        let probed = watch
+            .services
+            .iter()
+            .filter_map(|it| Some((it.resource.clone(), watch.restart_after_ms(it)?)));
+        inputs.surroundings.restarted_after_ms.extend(probed);
+    }
+    inputs
 }
 
 /// All statements of a site. Its own come first, so that their places are those in its file.

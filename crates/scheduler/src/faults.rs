@@ -38,6 +38,17 @@ pub enum Fault {
         /// Number of the link, from 1.
         link: usize,
     },
+    /// A node loses the link to its clients, and keeps its heartbeat links.
+    ServiceLink(String),
+    /// A probed resource stops answering on a node, while its monitor succeeds.
+    Hang {
+        /// The primitive.
+        resource: String,
+        /// Where it runs.
+        node: String,
+        /// After this time it is restarted.
+        restarted_after_ms: u64,
+    },
 }
 
 impl std::fmt::Display for Fault {
@@ -47,6 +58,8 @@ impl std::fmt::Display for Fault {
             Fault::Witness(node) => write!(f, "witness {node} lost"),
             Fault::Resource { resource, node } => write!(f, "{resource} fails on {node}"),
             Fault::Link { node, link } => write!(f, "link {link} of {node} lost"),
+            Fault::ServiceLink(node) => write!(f, "service link of {node} lost"),
+            Fault::Hang { resource, node, .. } => write!(f, "{resource} hangs on {node}"),
         }
     }
 }
@@ -62,6 +75,19 @@ pub struct Surroundings {
     pub links: usize,
     /// Nodes for which no fence device works, where fencing is wanted: once lost they stay unclean.
     pub unfenced: BTreeSet<String>,
+    /// Present if the nodes are known to have a link for clients.
+    pub service_link: Option<ServiceLink>,
+    /// The primitives that are restarted if they hang, and after how long.
+    pub restarted_after_ms: BTreeMap<String, u64>,
+    /// The primitives without whose answers a node gives up the virtual address.
+    pub proxies: BTreeSet<String>,
+}
+
+/// What a node does when it loses the link to its clients.
+#[derive(Debug, Clone)]
+pub struct ServiceLink {
+    /// The attributes that it sets, with their values.
+    pub attributes: Vec<(String, String)>,
 }
 
 impl Surroundings {

@@ -22,6 +22,7 @@ pub mod up;
 
 pub use services::security::RENEWAL_FILE;
 pub use services::security::firewall::{self, Port};
+pub use services::watch::settings as watch_settings;
 
 /// Why something could not be done.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -84,7 +84,7 @@ impl Credentials {
                 });
             };
             let retry = format!(
-                "run `quorate renew` on {node}, and check `systemctl status quorate-renew.timer` there"
+                "run `quorate renew` on {node}, and check `systemctl status quorate-watch` there"
             );
             if !report.errors.is_empty() {
                 let why = format!("the renewal failed: {}", report.errors.join("; "));

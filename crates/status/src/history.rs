@@ -94,9 +94,10 @@ pub(crate) fn change(record: &ChangeRecord) -> Option<Happening> {
         return None;
     }
     let event = ChangeEvent::read(&record.what);
-    let (code, text) = match Notice::read(&record.what, &record.who) {
-        Some(it) => (it.notice.code(), it.notice.text(it.node, it.reason?)),
-        None => (event.code(), format!("{event} ({})", record.who)),
+    let (code, text) = match (&record.code, Notice::read(&record.what, &record.who)) {
+        (Some(code), _) => (crate::events::known_code(code), record.what.clone()),
+        (None, Some(it)) => (it.notice.code(), it.notice.text(it.node, it.reason?)),
+        (None, None) => (event.code(), format!("{event} ({})", record.who)),
     };
     Some(Happening {
         at_ms: record.wall_ms,

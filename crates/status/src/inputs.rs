@@ -3,15 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_core::api::admin::LocalView;
-use quorate_core::base::ids::NodeName;
+use quorate_core::base::ids::{NodeName, RaftId};
 use quorate_core::state::facts::{self, Quorum};
-use quorate_core::state::{ClusterState, MemberRole};
+use quorate_core::state::{ClusterState, Member, MemberRole, NodeStatus, Presence};
 use quorate_core::state::{devices, document};
 use quorate_model::cib::{Cib, Primitive};
-use quorate_model::{crm, xml};
+use quorate_model::{UNFIT_ATTRIBUTE, crm, lint, xml};
 use quorate_scheduler::converge;
-use quorate_scheduler::faults::Surroundings;
+use quorate_scheduler::faults::{ServiceLink, Surroundings};
 use quorate_scheduler::pacemaker::decision_time;
+
+use crate::galera::roster::Roster;
 
 /// Links that a node is supposed to have where nothing says otherwise.
 const LINKS: usize = 2;
@@ -62,6 +64,11 @@ impl Inputs {
         }
         let cib = facts::cib(&state, quorum, local.wall_ms);
         let unfenced = unfenced(&state, &cib);
+        let probed = state
+            .nodes
+            .values()
+            .filter_map(|it| it.last_report())
+            .flat_map(|it| &it.report.services);
         Self {
             cib,
             options: options(local.wall_ms / 1000),
@@ -73,9 +80,62 @@ impl Inputs {
                 links_of,
                 links: LINKS,
                 unfenced,
+                service_link: service_link(&state),
+                proxies: state
+                    .configuration
+                    .primitives()
+                    .filter(|it| it.agent.as_deref() == Some("haproxy"))
+                    .map(|it| it.id.clone())
+                    .collect(),
+                restarted_after_ms: probed
+                    .filter_map(|it| Some((it.resource.clone(), it.restart_after_ms?)))
+                    .collect(),
             },
             live: Some((state, local)),
             notes: Vec::new(),
+        }
+    }
+
+    /// A site's whole configuration, with all hosts online and all Galera servers synced.
+    pub fn of_site(text: String, members: &[lint::Member], clock: i64) -> Self {
+        let mut state = ClusterState {
+            configuration: document::derive(&text),
+            ..ClusterState::default()
+        };
+        state.document.text = text;
+        let rosters = Roster::all(&state);
+        for (number, lint::Member { name, is_witness }) in (1..).zip(members) {
+            let member = Member {
+                raft_id: RaftId(number),
+                role: MemberRole::Voter,
+                is_witness: *is_witness,
+                ..Member::default()
+            };
+            state.members.insert(name.as_str().into(), member);
+            let synced = rosters
+                .iter()
+                .filter(|it| it.servers.contains(name))
+                .map(|it| (it.synced_attribute(), "1".to_owned()));
+            let node = NodeStatus {
+                presence: Presence::Online,
+                has_history: true,
+                transient: synced.collect(),
+                ..NodeStatus::default()
+            };
+            state.nodes.insert(name.as_str().into(), node);
+        }
+        let mut inputs = Self::of_state(
+            state,
+            LocalView {
+                has_quorum: true,
+                wall_ms: clock * 1000,
+                ..LocalView::default()
+            },
+        );
+        crate::promotion_scores::assume(&mut inputs.cib, &inputs.options);
+        Self {
+            live: None,
+            ..inputs
         }
     }
 
@@ -133,6 +193,20 @@ impl Inputs {
             notes,
         })
     }
+}
+
+/// What a site's hosts do without their service link. Of other clusters it is not known which link that is.
+fn service_link(state: &ClusterState) -> Option<ServiceLink> {
+    let is_site = state.option("service-addresses").is_some()
+        || state.document.text.contains(UNFIT_ATTRIBUTE);
+    let unsynced = Roster::all(state)
+        .into_iter()
+        .map(|it| (it.synced_attribute(), "0".to_owned()));
+    is_site.then(|| ServiceLink {
+        attributes: unsynced
+            .chain([(UNFIT_ATTRIBUTE.to_owned(), "1".to_owned())])
+            .collect(),
+    })
 }
 
 /// The nodes that no working device can fence. Where none is configured at all the policy knows that by itself, and what has a watchdog

@@ -12,6 +12,7 @@ pub mod backup;
 mod cause;
 pub mod credentials;
 pub mod duration;
+pub mod events;
 pub mod explanation;
 pub mod failed;
 pub mod galera;
@@ -30,6 +31,7 @@ pub mod picture;
 mod promotion_scores;
 pub mod report;
 pub mod resources;
+pub mod services;
 pub mod site;
 #[cfg(test)]
 mod tests;

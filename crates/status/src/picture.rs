@@ -17,6 +17,7 @@ use super::credentials::Credentials;
 use super::failed::{CallStatus, ExitCode};
 use super::galera::Galera;
 use super::resources::{self, Kind};
+use super::services::{self, Reports, ServiceLine};
 use super::treatment::{self, Controls, Management, Modes, Restrictions};
 
 /// A fencing that took so long is worth a word, though it may still succeed.
@@ -44,6 +45,12 @@ pub struct Picture {
     pub last_entry: LastEntry,
     /// What cannot go on by itself, with the way out. First of all.
     pub blocked: Vec<Blocked>,
+    /// The services that users know, if hosts probe them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub services: Vec<ServiceLine>,
+    /// Those of `blocked` that come from the hosts' reports.
+    #[serde(skip)]
+    pub reported: Vec<Blocked>,
     /// The nodes.
     pub nodes: Vec<NodeLine>,
     /// The resources, in the order of the configuration.
@@ -283,7 +290,9 @@ impl Picture {
         blocked.extend(backups.iter().flat_map(|it| it.blocked.clone()));
         let credentials = Credentials::of(state, &nodes, local.wall_ms);
         blocked.extend(credentials.iter().flat_map(|it| it.blocked.clone()));
-        Self {
+        let mut picture = Self {
+            services: Vec::new(),
+            reported: Vec::new(),
             cluster: state.cluster.clone(),
             at_ms: local.wall_ms,
             seen_from: local.name.clone(),
@@ -313,13 +322,21 @@ impl Picture {
             orphans,
             controls: Controls::of(state, &standing),
             standing,
-        }
+        };
+        let reports = Reports::of(state, local);
+        picture.services = services::lines(state, &reports, &picture);
+        picture.reported = services::problems(state, &reports, &picture);
+        picture.blocked.extend(picture.reported.clone());
+        picture
     }
 
-    /// A service cannot work. Less redundancy does not count: it can be what the operator has asked for.
+    /// A service cannot work. Less redundancy does not count: it can be what the operator has asked for. Nor do the probes,
+    /// which lag behind the command that asks this.
     pub fn has_outage(&self) -> bool {
         let problems = self.galera.iter().flat_map(|it| &it.problems);
-        let harmless = self.upkeep().count() + problems.filter(|it| !it.stops_writes).count();
+        let harmless = self.upkeep().count()
+            + self.reported.len()
+            + problems.filter(|it| !it.stops_writes).count();
         self.blocked.len() > harmless
     }
 

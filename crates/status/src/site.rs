@@ -2,9 +2,11 @@
 //!
 //! These figures are not in the replicated state. This module says where to read them and parses the answers; the client does the I/O.
 
+use quorate_core::api::service::ConditionKind;
 use quorate_core::base::ids::NodeName;
-use quorate_core::state::ClusterState;
+use quorate_core::state::{ClusterState, services};
 use quorate_model::cib::Primitive;
+use quorate_model::services::statistics;
 
 use crate::galera::roster::{parameter, primitives};
 use crate::resources::is_instance;
@@ -22,6 +24,8 @@ pub struct Sources {
     pub haproxy: Option<String>,
     /// It runs a broker.
     pub has_broker: bool,
+    /// The brokers' alarms, if `quorate watch` reports them. The broker is then not asked.
+    pub alarms: Option<Vec<Alarm>>,
 }
 
 /// The answers. `None` where the service does not run on this host; an error says why it could not be read.
@@ -112,37 +116,45 @@ impl Sources {
             haproxy: (has_haproxy || route.is_some())
                 .then(|| socket.unwrap_or(HAPROXY_SOCKET).to_owned()),
             has_broker: brokers(state).any(runs),
+            alarms: reported_alarms(state, &node),
         }
     }
 }
 
 /// Parses HAProxy's answer to `show stat`.
 pub fn back_ends(answer: &str) -> Result<Vec<BackEnd>, String> {
-    let mut lines = answer.lines();
-    let header = lines.next().and_then(|it| it.strip_prefix("# "));
-    let header = Vec::from_iter(header.ok_or_else(|| unexpected(answer))?.split(','));
-    let back_end = |line: &str| {
-        let value = |name| {
-            line.split(',')
-                .nth(header.iter().position(|it| *it == name)?)
-        };
-        let server = value("svname").filter(|it| !["FRONTEND", "BACKEND"].contains(it))?;
-        let is_service = |name: &&str| !RELAYS.iter().any(|end| name.ends_with(end));
-        Some(BackEnd {
-            service: value("pxname").filter(is_service)?.to_owned(),
-            server: server.to_owned(),
-            // A state can go on, as in `UP 1/2` and `MAINT (resolution)`.
-            state: match value("status")?.split([' ', '(']).next()? {
-                "DOWN" => BackEndState::Down,
-                "DRAIN" | "NOLB" => BackEndState::Draining,
-                "MAINT" => BackEndState::Disabled,
-                _ => BackEndState::Up,
-            },
-            sessions: value("scur")?.parse().ok()?,
-            check: value("check_desc").unwrap_or_default().to_owned(),
-        })
+    let mut rows = statistics::rows(answer).ok_or_else(|| unexpected(answer))?;
+    rows.retain(|it| it.is_server() && !RELAYS.iter().any(|end| it.section.ends_with(end)));
+    let back_end = |row: statistics::Row| BackEnd {
+        service: row.section,
+        server: row.name,
+        state: match row.state.as_str() {
+            "DOWN" => BackEndState::Down,
+            "DRAIN" | "NOLB" => BackEndState::Draining,
+            "MAINT" => BackEndState::Disabled,
+            _ => BackEndState::Up,
+        },
+        sessions: row.sessions,
+        check: row.check,
     };
-    Ok(lines.filter_map(back_end).collect())
+    Ok(rows.into_iter().map(back_end).collect())
+}
+
+/// The alarms in the hosts' reports. `None` if this node sends no reports.
+fn reported_alarms(state: &ClusterState, node: &NodeName) -> Option<Vec<Alarm>> {
+    let reports = services::current(state, state.node(node)?.last_report()?.wall_ms);
+    let alarms = reports.flat_map(|(node, it)| {
+        let alarms = it
+            .report
+            .conditions
+            .iter()
+            .filter(|it| it.kind == ConditionKind::BrokerAlarm);
+        alarms.map(|it| Alarm {
+            node: node.0.clone(),
+            kind: it.subject.clone(),
+        })
+    });
+    Some(alarms.collect())
 }
 
 /// Parses the Erlang term that `rabbit_alarm:get_alarms()` returns: `[{{resource_limit, disk, rabbit@c1}, []}]`.

@@ -330,6 +330,7 @@ fn history_tells_reasons() {
 fn history_leaves_out_looks_hosts_notes_and_what_was_not_asked_for() {
     let (mut state, _) = bad_day();
     state.changes.push_back(ChangeRecord {
+        code: None,
         who: "quorate@n1".into(),
         what: "#host-facts={} on n1".into(),
         wall_ms: NOW,

@@ -13,6 +13,9 @@ use crate::when;
 /// Draws it.
 pub fn status(picture: &Picture, zone: &TimeZone) -> String {
     let mut out = String::new();
+    if !picture.services.is_empty() {
+        out += &crate::services::summary(&picture.services);
+    }
     blocked(&mut out, picture);
     head(&mut out, picture, zone);
     nodes(&mut out, picture);

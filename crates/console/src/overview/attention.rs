@@ -75,7 +75,17 @@ pub fn all(
             ..warning("operation-failed", resource, &why, &fix)
         });
     }
-    all.extend(of_site(picture, local, readings));
+    // Where hosts report, alarms and back ends are among the blocked items.
+    let unread = Readings::default();
+    all.extend(of_site(
+        picture,
+        local,
+        if picture.services.is_empty() {
+            readings
+        } else {
+            &unread
+        },
+    ));
     all.extend(of_cluster(picture));
     let mut all = merged(all);
     let mut offered = Vec::new();

@@ -2,6 +2,7 @@
 
 mod attention;
 mod grid;
+mod services;
 #[cfg(test)]
 mod tests;
 
@@ -78,6 +79,7 @@ pub struct Overview {
     pub is_maintenance: bool,
     /// The configuration's revision.
     pub revision: u64,
+    pub services: Vec<services::Service>,
     pub attention: Vec<Attention>,
     pub transition: Option<Transition>,
     pub nodes: Vec<Node>,
@@ -120,6 +122,7 @@ impl Overview {
             .has_quorum
             .then(|| offers::maintenance(None, picture.is_maintenance));
         Self {
+            services: picture.services.iter().map(services::Service::of).collect(),
             attention: attention::all(&picture, &nodes, local, readings),
             transition: transition.map(|it| Transition {
                 done: it.done,

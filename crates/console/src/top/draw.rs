@@ -87,13 +87,20 @@ pub fn screen(frame: &mut Frame<'_>, screen: &mut Screen, has_colour: bool) {
     let node_rows = overview.nodes.len().min(room) + 1;
     let heights = [
         height(1),
+        height(overview.services.len().min(room + 1)),
         height(notices.len()),
         height(node_rows),
         Constraint::Fill(1),
         height(1),
     ];
-    let [top, notice_area, node_area, resource_area, bottom] =
-        Layout::vertical(heights).areas(area);
+    let [
+        top,
+        service_area,
+        notice_area,
+        node_area,
+        resource_area,
+        bottom,
+    ] = Layout::vertical(heights).areas(area);
     let alarm = Look {
         is_stale: false,
         ..look
@@ -107,6 +114,7 @@ pub fn screen(frame: &mut Frame<'_>, screen: &mut Screen, has_colour: bool) {
         Paragraph::new(headline(overview, screen.lost.as_deref())).style(alarm.reversed()),
         top,
     );
+    frame.render_widget(services(overview, look, area.width), service_area);
     frame.render_widget(Paragraph::new(notices), notice_area);
 
     let nodes = nodes(overview, look, area.width);
@@ -128,7 +136,7 @@ pub fn screen(frame: &mut Frame<'_>, screen: &mut Screen, has_colour: bool) {
         bottom,
     );
     if let Some(open) = &mut screen.dialog {
-        dialog(frame, notice_area.union(resource_area), open);
+        dialog(frame, service_area.union(resource_area), open);
     }
 }
 
@@ -181,6 +189,43 @@ fn fitting<'a>(texts: impl Iterator<Item = &'a String>, width: u16) -> Constrain
 
 fn titled(title: &str) -> Block<'static> {
     Block::new().borders(Borders::TOP).title(plain(title))
+}
+
+/// Each row ends with the service's last day, one character for each hour.
+fn services(overview: &Overview, look: Look, width: u16) -> Table<'static> {
+    let hour = |health: &Health| {
+        let mark = match health {
+            Health::Good => "=",
+            Health::Idle => ".",
+            Health::Warning | Health::Bad => "X",
+        };
+        Span::styled(mark, look.style(*health))
+    };
+    let services = || overview.services.iter();
+    let rows = services().map(|it| {
+        let words = format!("{}  {}", it.remark, it.places);
+        Row::new([
+            look.mark(it.health).into(),
+            plain(&it.name).into(),
+            look.cell(it.health, &it.state),
+            plain(words.trim()).into(),
+            Line::from_iter(it.hours.iter().map(hour)).into(),
+        ])
+    });
+    let (names, states) = (
+        services().map(|it| &it.name),
+        services().map(|it| &it.state),
+    );
+    Table::new(
+        rows,
+        [
+            Constraint::Length(1),
+            fitting(names, width),
+            fitting(states, width),
+            Constraint::Fill(1),
+            Constraint::Length(24),
+        ],
+    )
 }
 
 fn nodes(overview: &Overview, look: Look, width: u16) -> Table<'static> {

@@ -4,6 +4,7 @@
 //! derives status, explanations, plans and history with the same pure code that the daemon runs.
 //! Writing is a proposal that becomes a log entry; a node that does not lead passes it on to the leader.
 
+use crate::api::service::Record;
 use crate::api::start::{Founder, Identity};
 use crate::base::cbor;
 use crate::base::ids::{Boot, Incarnation, LogIndex, NodeName, RaftId, Term};
@@ -312,6 +313,16 @@ pub enum Request {
         #[n(2)]
         who: Who,
     },
+    /// Store a report, an event or a closed incident. Since protocol version 3.
+    #[n(25)]
+    Record {
+        /// From which host.
+        #[n(0)]
+        node: NodeName,
+        /// The record.
+        #[n(1)]
+        record: Box<Record>,
+    },
 }
 
 /// A switch.
@@ -580,6 +591,15 @@ impl Request {
             node,
             who,
             boot: None,
+        }
+    }
+
+    /// Stores a record of a host.
+    #[must_use]
+    pub fn record(node: NodeName, record: Record) -> Self {
+        Self::Record {
+            node,
+            record: Box::new(record),
         }
     }
 

@@ -23,8 +23,10 @@ impl Level {
     pub const FIRST: Self = Self(1);
     /// Everything that was added to stored or replicated data after the first release.
     pub const SECOND: Self = Self(2);
+    /// The hosts' reports on services, measured outages, events and closed incidents.
+    pub const THIRD: Self = Self(3);
     /// What the shipped version speaks.
-    const SHIPPED: Self = Self::SECOND;
+    const SHIPPED: Self = Self::THIRD;
     /// The next version, as tests of upgrades have it: every entry, every message between managers and every record on the disk
     /// has another form, the engine's frames and the links' greeting have more in them, links have another framing, and the state
     /// counts entries of that level. No shipped program speaks it.

@@ -28,7 +28,9 @@ use crate::api::members::MemberChange;
 use crate::api::reason::{ChangeEvent, Refusal};
 use crate::base::bounds::TEXT_BYTES_MAX;
 use crate::base::bounds::push_bounded;
+use crate::base::cbor;
 use crate::base::ids::{ClientId, LogIndex, Millis, NodeName, Session};
+use crate::base::level::Level;
 use crate::manager::outbox::{Outbox, Purpose};
 use crate::manager::world::World;
 use crate::state::apply::add_score;
@@ -36,6 +38,7 @@ use crate::state::dampening;
 use crate::state::entry::{AttributeChange, Entry};
 use crate::state::facts;
 use crate::state::running::known;
+use crate::state::services::RECORD_BYTES_MAX;
 use histories::{cleanup, reprobe};
 use maintenance::maintenance;
 use moves::{MoveKind, clear, moves};
@@ -229,6 +232,16 @@ impl Requests {
         {
             self.leaves.insert(id);
         }
+        // Before it is passed on: an older leader could not decode it.
+        if matches!(request, Request::Record { .. }) && world.state.level < Level::THIRD {
+            out.answer(
+                id,
+                Refusal::VersionUnsupported {
+                    wanted: Level::THIRD,
+                },
+            );
+            return Wanted::Nothing;
+        }
         let is_for_leader = matches!(
             request,
             Request::Admit { .. }
@@ -236,6 +249,7 @@ impl Requests {
                 | Request::Transfer { .. }
                 | Request::Fence { .. }
                 | Request::Level { .. }
+                | Request::Record { .. }
         );
         // Only the leader hears whether a remote member answers. Of who was removed this node knows by itself.
         let is_of_member = matches!(&request, Request::ConfirmFenced { node, .. }
@@ -419,6 +433,26 @@ impl Requests {
                 switch,
                 who,
             } => rights(world, operator, switch, who)?,
+            Request::Record { node, record } => {
+                let (bytes, most) = (cbor::encode(&record).len(), RECORD_BYTES_MAX);
+                if bytes > most {
+                    return Err(Refusal::TooLarge {
+                        what: "record",
+                        bytes,
+                        most,
+                    }
+                    .into());
+                }
+                let node = member(world, &node)?;
+                (
+                    "recorded".to_owned(),
+                    Entry::Record {
+                        node,
+                        record,
+                        wall_ms,
+                    },
+                )
+            }
             Request::Admit { node, token_hash } => joins::admit(world, node, token_hash)?,
             Request::Remove {
                 node,

@@ -78,7 +78,7 @@ impl Node {
 
     fn shown_state(&self) -> Response {
         Response::State {
-            state: self.state.encode(),
+            state: self.state.encode_for_clients(),
             local: self.local_view(),
         }
     }

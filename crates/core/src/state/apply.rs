@@ -32,7 +32,7 @@ use crate::state::{
     CHANGES_MAX, ChangeRecord, ClusterState, Holder, INCIDENTS_MAX, Incident, LEDGER_MAX, Member,
     MemberRole, MoveRecord, NodeStatus, Presence, TOKENS_MAX, TransitionRecord,
 };
-use crate::state::{devices, promises};
+use crate::state::{devices, promises, services};
 use losses::{Loss, node_lost, timeouts_end};
 use members::{admit, keep, retire};
 use nodes::{Joined, device_is_back, devices_changed, fencing, node_expired, node_left, node_up};
@@ -266,6 +266,14 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             promises::accept(state, &node, offer);
             vec![Change::Record]
         }
+        Entry::Record {
+            node,
+            record,
+            wall_ms,
+        } => {
+            services::apply(state, &node, *record, wall_ms);
+            vec![Change::Record]
+        }
         Entry::Transition(record) => transition(state, record),
         Entry::Incident(incident) => note_incident(state, incident),
         Entry::Restart { what, who, wall_ms } => {
@@ -337,6 +345,7 @@ pub fn genesis(cluster: &str, lineage: Lineage, genesis: &Genesis) -> ClusterSta
 fn note(state: &mut ClusterState, who: String, what: String, wall_ms: i64) {
     if !what.is_empty() {
         let record = ChangeRecord {
+            code: None,
             who,
             what,
             wall_ms,

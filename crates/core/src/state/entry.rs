@@ -7,6 +7,7 @@ use minicbor::{Decode, Encode};
 
 use crate::api::promise::Promised;
 use crate::api::report::Report;
+use crate::api::service::Record;
 use crate::api::start::Founder;
 use crate::base::cbor;
 use crate::base::ids::{Boot, Incarnation, LogIndex, NodeName, Term};
@@ -279,6 +280,19 @@ pub enum Entry {
         /// The new promise, with the index of the one that it replaces.
         #[n(1)]
         offer: Promised,
+    },
+    /// A report, an event or a closed incident. Since protocol version 3.
+    #[n(24)]
+    Record {
+        /// From which host.
+        #[n(0)]
+        node: NodeName,
+        /// The record.
+        #[n(1)]
+        record: Box<Record>,
+        /// When the leader received it.
+        #[n(2)]
+        wall_ms: i64,
     },
 }
 

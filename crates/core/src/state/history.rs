@@ -145,4 +145,7 @@ pub struct ChangeRecord {
     /// Where in the log.
     #[n(3)]
     pub index: LogIndex,
+    /// The code of a host's event. Since protocol version 3.
+    #[n(4)]
+    pub code: Option<String>,
 }

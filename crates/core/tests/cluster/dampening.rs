@@ -87,9 +87,11 @@ fn pending_values_take_effect_on_the_way_back_to_the_first_protocol_version() {
     let mut cluster = connected();
     set(&mut cluster, "n1", "pingd", "0");
     cluster.run(500);
-    let (hold, who) = (Some(Level::FIRST), String::new());
-    cluster.ask("n1", Request::Level { hold, who });
-    cluster.run(1_000);
+    for level in [Level::SECOND, Level::FIRST] {
+        let (hold, who) = (Some(level), String::new());
+        cluster.ask("n1", Request::Level { hold, who });
+        cluster.run(500);
+    }
     let status = &cluster.state("n1").nodes["n1"];
     assert_eq!(status.transient["pingd"], "0");
     assert_eq!(status.private, BTreeMap::new());

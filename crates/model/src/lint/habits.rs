@@ -41,6 +41,15 @@ const ONLY_PROMOTABLE: &[&str] = &[
     "SAPHana",
 ];
 
+/// Whether a constraint reads what `quorate watch` has found.
+fn follows_probes(constraint: &crate::cib::Constraint) -> bool {
+    let crate::cib::Constraint::Location(location) = constraint else {
+        return false;
+    };
+    let mut parts = location.rules.iter().flat_map(|rule| &rule.parts);
+    parts.any(|it| matches!(it, crate::cib::RulePart::Expression { attribute, .. } if attribute == crate::UNFIT_ATTRIBUTE))
+}
+
 impl Linter<'_> {
     pub(super) fn habits(&mut self) {
         self.fragment();
@@ -382,7 +391,8 @@ impl Linter<'_> {
         let watches_links = self
             .views
             .iter()
-            .any(|view| matches!(view.agent_type(), "ethmonitor" | "ping" | "pingd"));
+            .any(|view| matches!(view.agent_type(), "ethmonitor" | "ping" | "pingd"))
+            || self.configuration.constraints.iter().any(follows_probes);
         let mut found = Vec::new();
         for view in self
             .views

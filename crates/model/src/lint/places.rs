@@ -17,6 +17,16 @@ impl Linter<'_> {
             let resource = location.resource.as_deref();
             location.role.is_none() && resource.is_some_and(|name| names.contains(&name))
         };
+        // A witness runs what a constraint ties to it.
+        for witness in self.facts.members.iter().filter(|it| it.is_witness) {
+            let is_tied = locations
+                .clone()
+                .filter(concerns)
+                .any(|it| it.node.as_ref() == Some(&witness.name));
+            if is_tied && !places.contains(&witness.name.as_str()) {
+                places.push(&witness.name);
+            }
+        }
         for location in locations.filter(concerns) {
             places.retain(|node| !is_forbidden(location, node));
         }

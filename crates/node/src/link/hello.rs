@@ -41,7 +41,11 @@ pub enum Hello {
 
 /// The oldest framing that a node of this level speaks: members are upgraded one after the other.
 fn oldest_of(speaks: Level) -> u32 {
-    speaks.0.saturating_sub(1).max(Level::FIRST.0)
+    match speaks <= Level::THIRD {
+        // All released versions have the same framing.
+        true => Level::FIRST.0,
+        false => speaks.0 - 1,
+    }
 }
 
 /// What a node that speaks this level says of itself.
@@ -132,7 +136,8 @@ mod tests {
         assert_eq!(met(next, next), Ok(next));
         assert_eq!(met(next, Level::FIRST), Ok(Level::FIRST));
         assert_eq!(met(Level::FIRST, next), Ok(Level::FIRST));
-        for (one, other) in [(Level::FIRST, next.next()), (next.next(), Level::FIRST)] {
+        assert_eq!(met(Level::FIRST, Level::THIRD), Ok(Level::FIRST));
+        for (one, other) in [(next, Level::REHEARSED), (Level::REHEARSED, next)] {
             assert!(matches!(met(one, other), Err(Problem::Version { .. })));
         }
     }

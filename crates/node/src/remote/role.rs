@@ -83,6 +83,7 @@ impl Role {
             | Request::Shutdown
             | Request::Level { .. }
             | Request::Rights { .. }
+            | Request::Record { .. }
             | Request::Recover { .. } => Self::Configure,
         }
     }
@@ -146,6 +147,7 @@ impl Operator {
             | Request::Admit { .. }
             | Request::Transfer { .. }
             | Request::Shutdown
+            | Request::Record { .. }
             | Request::FenceCheck { .. } => {}
         }
         request
@@ -197,7 +199,7 @@ impl Operator {
                         holder.brought = None;
                     }
                     Response::State {
-                        state: decoded.encode(),
+                        state: decoded.encode_for_clients(),
                         local,
                     }
                 }

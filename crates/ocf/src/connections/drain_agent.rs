@@ -100,10 +100,19 @@ fn drain(call: &Call) -> Outcome {
     Ok(())
 }
 
+/// The address leaves because this host cannot serve it, so its connections would not finish.
+fn is_unfit() -> bool {
+    crate::daemon::state().is_ok_and(|(state, local)| {
+        let node = state.node(&local.name.as_str().into());
+        node.is_some_and(|it| it.transient.contains_key(quorate_model::UNFIT_ATTRIBUTE))
+    })
+}
+
 /// A drain that fails is no reason to fence.
 fn stop(call: &Call) -> Outcome {
     let started = run_file(&call.resource, "started");
     if started.exists()
+        && !is_unfit()
         && let Err(failure) = drain(call)
     {
         eprintln!("Cannot drain the address: {}", failure.reason);

@@ -1,6 +1,7 @@
 //! What the agents add to the [`Roster`]: finding it for a call, and writing to the replicated log.
 
 use quorate_core::api::admin::{Access, Lifetime};
+use quorate_core::base::level::Level;
 use quorate_core::state::ClusterState;
 use quorate_status::galera::notice::Notice;
 use quorate_status::galera::roster::{Roster, WriterMark};
@@ -29,6 +30,9 @@ pub fn set_writer_mark(roster: &Roster, node: &str, mark: &WriterMark) -> Outcom
 }
 
 pub fn announce(notice: Notice, resource: &str, node: &str, reason: &str) -> Outcome {
+    if daemon::state()?.0.level >= Level::THIRD {
+        return daemon::announce(node, notice.code(), notice.text(node, reason));
+    }
     let name = notice.attribute(resource);
     daemon::set(node, &name, reason, Lifetime::Forever)?;
     daemon::change(node, &name, Access::Delete, Lifetime::Forever).map(drop)

@@ -25,7 +25,7 @@ const GROUPS: [(&str, &str); 8] = [
         "Manage members and credentials",
         "init token join leave remove recover client certificate",
     ),
-    ("Run by systemd", "run renew clustercheck connections"),
+    ("Run by systemd", "run watch renew clustercheck connections"),
 ];
 
 /// The same command, with the groups in place of its list of subcommands.

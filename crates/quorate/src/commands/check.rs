@@ -220,7 +220,14 @@ fn faults(args: &Args, context: &Context) -> Result {
     let mut inputs = if path.as_os_str() == "live" {
         inputs::live(context)?
     } else {
-        inputs::file(path)?
+        match reader::Source::read(path)? {
+            source if Site::is_one(&source.text) => {
+                let files = SiteFiles::read(path, NewSecrets::Discard)?;
+                crate::site_check::before_up(&files, false, context)?;
+                crate::site_check::inputs(&files)
+            }
+            source => inputs::of_source(source)?,
+        }
     };
     let surroundings = &mut inputs.surroundings;
     surroundings

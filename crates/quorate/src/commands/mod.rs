@@ -64,6 +64,7 @@ pub mod tool;
 pub mod top;
 pub mod up;
 pub mod version;
+pub mod watch;
 pub mod web;
 
 use quorate_client::context::Context;
@@ -184,8 +185,10 @@ verbs! {
     Client => client;
     /// Show this node's certificate, or rotate the certificate authority (CA).
     Certificate => certificate;
-    /// Renew the certificates and token keys of this host's services; a site's timer runs this.
+    /// Renew the certificates and token keys of this host's services now.
     Renew => renew;
+    /// Probe a site's services as a new client would, and report to the cluster.
+    Watch => watch;
     /// Inject a fault and check that the failover finishes within its budget.
     Drill => drill;
     /// Run a test cluster of simulated hosts on this machine.

@@ -12,6 +12,7 @@ use quorate_core::state::ClusterState;
 use quorate_galera::Phase;
 use quorate_model::cib::SetKind;
 use quorate_status::picture::Picture;
+use quorate_status::services::Reports;
 
 use super::drill::{Step, Via};
 use super::ready::{self, Obstacle, Verdict};
@@ -119,6 +120,24 @@ fn refuse_if_needed(current: &Current, node: &NodeName) -> Result<()> {
 
 fn is_whole(current: &Current, picture: &Picture) -> Verdict {
     ready::is_well(&current.state, &current.local, picture)?;
+    let reports = Reports::of(&current.state, &current.local);
+    for (host, received) in &reports.all {
+        let is_started = |id: &str| {
+            current
+                .state
+                .holders_of(id)
+                .any(|(node, _)| node.0 == *host)
+        };
+        let mut started = received
+            .report
+            .services
+            .iter()
+            .filter(|it| it.is_hosted && is_started(&it.resource));
+        if let Some(service) = started.find(|it| !reports.answering(&it.name).contains(host)) {
+            let why = format!("{} does not answer on {host} yet", service.resource);
+            return Err(Obstacle::new(&why, "wait for it: quorate status --watch"));
+        }
+    }
     let mut members = picture.galera.iter().flat_map(|galera| &galera.members);
     match members.find(|it| {
         !matches!(

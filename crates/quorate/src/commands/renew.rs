@@ -1,22 +1,17 @@
 //! `quorate renew`: renews this host's service certificates and token keys, and reports them to the cluster.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
-use quorate_client::connection::{self, Client};
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
-use quorate_client::reader::Source;
-use quorate_core::api::admin::{Access, Lifetime, Request};
-use quorate_core::base::ids::NodeName;
-use quorate_credentials::host::{Config, Options, Outcome, renew};
-use quorate_status::credentials::{ATTRIBUTE, Expiry, Report};
+use quorate_credentials::host::{Options, renew};
+use quorate_watch::renewal;
 use serde_json::json;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Replace the certificates although they are not due.
+    /// Replace the certificates although they are not due, or the other hosts' clocks differ.
     #[arg(long, conflicts_with = "accept")]
     force: bool,
     /// Change nothing, and exit with 6 if something is due.
@@ -33,23 +28,19 @@ pub struct Args {
 
 /// Renews what is due.
 pub fn run(args: Args, context: &Context) -> Result {
-    let invalid = |reason: String| {
-        let help =
-            "run this as root, on a host of a site with [security]; `quorate up` writes the file";
-        Error::new(ErrorCode::InvalidFile, reason, help).exit(Exit::Configuration)
-    };
-    let source = Source::read(&args.config).map_err(|error| invalid(error.reason))?;
-    // The parser's message could quote the seed of the token keys.
-    let config: Config = toml::from_str(source.exact_text()?)
-        .map_err(|_| invalid(format!("{} is damaged", source.name)))?;
+    let config = renewal::settings(&args.config)?;
+    let now_ms = quorate_node::clock::wall_ms();
+    if !args.force && !args.check {
+        renewal::check_clock(context, now_ms)?;
+    }
     let options = Options {
         is_check: args.check,
         is_forced: args.force,
         only_accepts: args.accept,
     };
-    let outcome = renew(&config, options, quorate_node::clock::wall_s());
-    // At boot the daemon does not run yet. The timer's next run reports then.
-    if !args.check && !args.accept && publish(&outcome, context).is_err() {
+    let outcome = renew(&config, options, now_ms / 1000);
+    // At boot the daemon does not run yet. `quorate watch` reports then.
+    if !args.check && !args.accept && renewal::publish(&outcome, context).is_err() {
         context.note("The cluster is not reachable, so `quorate status` does not show this run.");
     }
     if !outcome.errors.is_empty() {
@@ -74,35 +65,4 @@ pub fn run(args: Args, context: &Context) -> Result {
         true => Exit::Attention,
         false => Exit::Done,
     })
-}
-
-/// Writes to the cluster's log only if the report has changed.
-fn publish(outcome: &Outcome, context: &Context) -> Result<()> {
-    let expiries = outcome.expiries.iter().map(|(name, it)| {
-        let (overdue_s, ends_s) = (it.overdue_s, it.ends_s);
-        (name.clone(), Expiry { overdue_s, ends_s })
-    });
-    let report = json!(Report {
-        expiries: expiries.collect(),
-        errors: outcome.errors.clone(),
-    });
-    let (state, local) = connection::fetch(context)?;
-    let node = NodeName(local.name);
-    let known = state
-        .nodes
-        .get(&node)
-        .and_then(|it| it.permanent.get(ATTRIBUTE));
-    if known == Some(&report.to_string()) {
-        return Ok(());
-    }
-    let mut client = Client::connect(context)?;
-    client.timeout(Some(Duration::from_secs(10)));
-    let request = Request::Attribute {
-        who: format!("agent@{node}"),
-        node,
-        name: ATTRIBUTE.to_owned(),
-        access: Access::Set(report.to_string()),
-        lifetime: Lifetime::Forever,
-    };
-    client.ask(&request).map(drop)
 }

@@ -72,6 +72,7 @@ fn serve(args: Args) -> Result {
         options.paths.node_config(),
         used_devices,
     );
+    crate::host::incidents::keep_closing(options.paths.socket());
     let begun = Instant::now();
     let ended = daemon::run(&options);
     let is_clean = ended.as_ref().is_ok_and(|ending| ending.is_clean);

@@ -10,8 +10,7 @@ use quorate_core::state::{ClusterState, Member};
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Hold the cluster at this protocol version. Before a downgrade, use it to lower the version
-    /// (by at most one).
+    /// Hold the cluster at this protocol version. Before a downgrade, use it to lower the version.
     #[arg(long, value_name = "LEVEL", conflicts_with = "release")]
     hold: Option<u32>,
     /// Release the hold, so that the protocol version rises once every member supports the next
@@ -56,8 +55,14 @@ pub fn run(args: Args, context: &Context) -> Result {
 
 /// Holds the level, or lets it go; gives the state that has it.
 fn hold(context: &Context, hold: Option<Level>) -> Result<(ClusterState, LocalView)> {
-    let answer = Client::connect(context)?.ask(&Request::Level { hold, who: who() })?;
-    match answer {
+    let ask = |hold| Client::connect(context)?.ask(&Request::Level { hold, who: who() });
+    // The cluster goes down one version at a time.
+    if let Some(wanted) = hold.filter(|it| *it >= Level::FIRST) {
+        for level in (wanted.next().0..connection::fetch(context)?.0.level.0).rev() {
+            ask(Some(Level(level)))?;
+        }
+    }
+    match ask(hold)? {
         Response::Done { index, .. } => connection::fetch_applied(context, index),
         other => Err(unexpected(&other)),
     }

@@ -2,5 +2,6 @@
 
 pub mod fence_reports;
 pub mod host_facts;
+pub mod incidents;
 pub mod option_files;
 mod sbd;

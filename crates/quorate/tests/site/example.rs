@@ -13,6 +13,7 @@ const PLACEHOLDERS: &str = r#"
 "mariadb.app" = "DatabasePassword"
 "rabbitmq.cookie" = "ErlangCookie"
 "rabbitmq.password" = "BrokerPassword"
+"watch.password" = "ProbePassword"
 "#;
 
 /// The text of each file below `root`, by its relative path.

@@ -139,3 +139,42 @@ fn each_kind_of_fencing_is_refused_with_placeholders_and_fits_its_agent_without_
         }
     }
 }
+
+#[test]
+fn check_shows_the_generated_lints_and_simulates_a_sites_faults() {
+    let directory = blueprint();
+    let here = directory.path();
+    let remarks = String::from_utf8(quorate(here, "check --no-host site.toml").stderr).unwrap();
+    let findings = remarks
+        .lines()
+        .filter_map(|it| Some(it.split_once("]: ")?.0));
+    // A site file cannot name a second fence device.
+    assert_eq!(Vec::from_iter(findings), ["note[single-fence-path"]);
+
+    let outcomes = |fault: &str| {
+        let matrix: Value =
+            serde_json::from_slice(&quorate(here, "--json check --faults site.toml").stdout)
+                .unwrap();
+        let cases = matrix["single"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|it| it["faults"][0].as_str().unwrap().starts_with(fault));
+        let address = cases
+            .flat_map(|it| it["services"].as_array().unwrap())
+            .filter(|it| it["service"] == "address");
+        let mut all = Vec::from_iter(address.map(|it| it["outcome"].as_str().unwrap().to_owned()));
+        all.sort();
+        all
+    };
+    assert_eq!(outcomes("service link of c"), ["away", "untouched"]);
+    assert_eq!(outcomes("haproxy hangs"), ["away", "untouched"]);
+    fs::write(here.join("own.crm"), "location pinned address inf: c1\n").unwrap();
+    let site = fs::read_to_string(here.join("site.toml")).unwrap();
+    fs::write(
+        here.join("site.toml"),
+        format!("configuration = \"own.crm\"\n{site}"),
+    )
+    .unwrap();
+    assert_eq!(outcomes("service link of c"), ["lost", "untouched"]);
+}

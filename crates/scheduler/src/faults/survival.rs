@@ -21,6 +21,16 @@ pub(super) struct Footprint {
 }
 
 impl Footprint {
+    /// What stays on a node without its service link serves no client.
+    pub fn leave_out_unlinked(&mut self, situation: &Situation<'_>, faults: &[Fault]) {
+        let is_unlinked = |id: NodeId| {
+            faults.iter().any(|it| matches!(it, Fault::ServiceLink(node) if situation.catalog.node(id).name.as_str() == node))
+        };
+        for roles in self.primitives.values_mut() {
+            roles.retain(|id, _| !is_unlinked(*id));
+        }
+    }
+
     pub fn of(situation: &Situation<'_>, service: &str) -> Self {
         let (catalog, observed) = (&situation.catalog, &situation.observed);
         let mut footprint = Footprint::default();
@@ -74,8 +84,8 @@ impl<'a> Recovery<'a> {
     ) -> Self {
         let (mut down, mut interrupted) = (BTreeSet::new(), BTreeSet::new());
         match faults.last() {
-            Some(Fault::Node(node)) => down.extend([node.as_str()]),
-            Some(Fault::Resource { resource, node }) => {
+            Some(Fault::Node(node) | Fault::ServiceLink(node)) => down.extend([node.as_str()]),
+            Some(Fault::Resource { resource, node } | Fault::Hang { resource, node, .. }) => {
                 interrupted.extend([(resource.as_str(), node.as_str())]);
             }
             _ => {}
@@ -150,6 +160,9 @@ impl<'a> Recovery<'a> {
                 Some(Fault::Resource { resource, .. }) => {
                     timed(resource, Timed::ProcessDied { watched: false }).detection_ms
                 }
+                Some(Fault::Hang {
+                    restarted_after_ms, ..
+                }) => *restarted_after_ms,
                 _ => lost.detection_ms,
             };
             (detection_ms, lost.fencing_ms)

@@ -85,7 +85,22 @@ impl<'a> Trial<'a> {
                 node: name(it.0),
             }));
         }
+        let hang = |fault: &Fault| match fault.clone() {
+            Fault::Resource { resource, node } => Some(Fault::Hang {
+                restarted_after_ms: *self.surroundings.restarted_after_ms.get(&resource)?,
+                resource,
+                node,
+            }),
+            _ => None,
+        };
+        faults.extend(Vec::from_iter(faults.iter().filter_map(hang)));
         for node in members.map(name) {
+            faults.extend(
+                self.surroundings
+                    .service_link
+                    .as_ref()
+                    .map(|_| Fault::ServiceLink(node.clone())),
+            );
             faults.extend(
                 (1..=self.surroundings.links(&node)).map(|link| Fault::Link {
                     node: node.clone(),
@@ -148,7 +163,8 @@ impl<'a> Trial<'a> {
             .iter()
             .zip(&self.before)
             .map(|(service, before)| {
-                let after = Footprint::of(&end, service);
+                let mut after = Footprint::of(&end, service);
+                after.leave_out_unlinked(&end, faults);
                 ServiceOutcome {
                     service: service.clone(),
                     survival: recovery.survival(before, &after),
@@ -193,8 +209,36 @@ impl<'a> Trial<'a> {
             let is_its = |it: &&Fault| matches!(it, Fault::Link { node, .. } if node == name);
             faults.iter().filter(is_its).count()
         };
+        if let Some(Fault::Hang { resource, node, .. }) = faults.last()
+            && surroundings.proxies.contains(resource)
+        {
+            let unfit = Event::Attribute {
+                node: node.clone(),
+                name: quorate_model::UNFIT_ATTRIBUTE.to_owned(),
+                value: "1".to_owned(),
+            };
+            let _ = apply(cib, &unfit, now);
+        }
         let lost = match faults.last() {
-            Some(Fault::Resource { resource, node }) => {
+            Some(Fault::ServiceLink(node)) => {
+                for (name, value) in surroundings
+                    .service_link
+                    .iter()
+                    .flat_map(|it| it.attributes.clone())
+                {
+                    let _ = apply(
+                        cib,
+                        &Event::Attribute {
+                            node: node.clone(),
+                            name,
+                            value,
+                        },
+                        now,
+                    );
+                }
+                return;
+            }
+            Some(Fault::Resource { resource, node } | Fault::Hang { resource, node, .. }) => {
                 let _ = fail(before, cib, resource, "monitor", Some(node));
                 return;
             }

@@ -13,7 +13,7 @@ use serde::Deserialize;
 
 use crate::distribution::{self, Distribution};
 use crate::services::shared_disk::Storage;
-use crate::services::{address, backup, fencing, galera, openstack, rabbitmq, security};
+use crate::services::{address, backup, fencing, galera, openstack, rabbitmq, security, watch};
 pub use network::Network;
 pub(crate) use network::in_url;
 pub(crate) use source::Source;
@@ -62,6 +62,8 @@ pub struct Site {
     pub(crate) mariadb: BTreeMap<String, toml::Value>,
     #[serde(default)]
     pub(crate) galera: galera::Settings,
+    #[serde(default)]
+    pub(crate) watch: watch::Settings,
     #[serde(default)]
     pub(crate) rabbitmq: rabbitmq::Settings,
     #[serde(default)]

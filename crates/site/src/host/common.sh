@@ -107,3 +107,14 @@ set_aside() {
         find "$1" -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$aside" {} +
     fi
 }
+
+# is_unit_current UNIT MARK
+is_unit_current() {
+    ! is_marked "$2" && is_enabled_and_active "$1"
+}
+
+start_own_unit() {
+    systemctl -q enable "$1"
+    systemctl restart "$1"
+    unmark "$2"
+}

@@ -19,6 +19,7 @@ pub mod security;
 pub mod shared_disk;
 #[cfg(test)]
 pub mod tests;
+pub mod watch;
 mod watchdog;
 
 pub use endpoint::{Audience, Balancing, Endpoint, Reach};
@@ -64,9 +65,6 @@ pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
         Kind::Galera => {
             services.push(Box::new(galera::Galera));
             services.push(Box::new(memcached::Memcached));
-            if site.security.is_some() && site.runs(keystone::NAME) {
-                services.push(Box::new(keystone::Revocation));
-            }
             services.push(Box::new(haproxy::Haproxy));
             services.push(Box::new(connections::Connections));
             services.push(Box::new(rabbitmq::Rabbitmq));
@@ -77,6 +75,9 @@ pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
     }
     if let Some(settings) = &site.backup {
         services.push(Box::new(backup::Backup(settings)));
+    }
+    if site.kind().has_services() {
+        services.push(Box::new(watch::Watch));
     }
     services
 }
@@ -142,6 +143,9 @@ pub trait Service: Sync {
     }
 
     fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File>;
+
+    /// Adds its probes and tasks to the settings of `quorate watch`. This is called for every host: all probe the virtual address.
+    fn watch(&self, site: &Site, host: &str, all: &mut quorate_probe::settings::Settings) {}
 
     /// Its statements in the cluster configuration.
     fn resources(&self, site: &Site, secrets: &Secrets) -> String;

@@ -56,6 +56,28 @@ impl Unit {
             .hint("correct the setting in the site file")
     }
 
+    /// Has systemd run it on a host, with its current files.
+    pub fn keep_enabled(&self, run: &Run<'_>, host: &str) -> Result<()> {
+        let step = Step::new(host, &self.name).journal(&[&self.name]);
+        let is_current = cmd!["is_unit_current", self.name, self.mark()];
+        run.ensure_that(
+            &step,
+            &is_current,
+            "start it",
+            &cmd!["start_own_unit", self.name, self.mark()],
+        )
+    }
+
+    /// Stops it on a host, if systemd has been running it there.
+    pub fn keep_disabled(&self, run: &Run<'_>, host: &str) -> Result<()> {
+        if !run.holds(host, &cmd!["systemctl", "-q", "is-enabled", self.name])? {
+            return Ok(());
+        }
+        let step = Step::new(host, &self.name).journal(&[&self.name]);
+        let stop = cmd!["systemctl", "-q", "disable", "--now", self.name];
+        run.ensure_that(&step, &cmd!["is_unit_off", self.name], "stop it", &stop)
+    }
+
     /// Has the cluster restart it on one host, if it runs there.
     pub fn restart_on(&self, run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
         if !run.holds(host, &self.is_running)? {

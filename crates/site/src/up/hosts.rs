@@ -54,13 +54,8 @@ pub fn is_new_enough(site: &Site, host: &str) -> Script {
         Some(name) => format!("{AGENT_DIRECTORY}/{name}"),
         None => PROGRAM.to_owned(),
     };
-    let backups = site.backup.as_ref().map(|_| "database");
-    let renewal = site
-        .security
-        .as_ref()
-        .filter(|_| !is_witness)
-        .map(|_| "renew");
-    sh!(has_quorate_with, PROGRAM, file, backups, renewal)
+    let newest_verb = site.kind().has_services().then_some("watch");
+    sh!(has_quorate_with, PROGRAM, file, newest_verb)
 }
 
 pub fn daemon() -> Unit {

@@ -1,7 +1,7 @@
 //! What a member has done that `quorate history` must show.
 //!
-//! The history records each change of a permanent node attribute. A member sets the attribute `ID-SUFFIX` to the reason, and deletes
-//! it again. That needs no new kind of log entry, so nodes of every version can apply it.
+//! It is an event in the log. Below protocol version 3 there are no events: a member sets the permanent attribute `ID-SUFFIX` to the
+//! reason and deletes it again, and the history records both changes.
 
 /// What a member has done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub(crate) struct Announced<'a> {
 }
 
 impl Notice {
-    const ALL: [Self; 5] = [
+    pub(crate) const ALL: [Self; 5] = [
         Self::DataReplaced,
         Self::WriterMoved,
         Self::SessionsClosed,
@@ -37,7 +37,7 @@ impl Notice {
     ];
 
     /// The stable code. Without `galera` it is the suffix of the attribute.
-    pub(crate) fn code(self) -> &'static str {
+    pub fn code(self) -> &'static str {
         match self {
             Self::DataReplaced => "galera-data-replaced",
             Self::WriterMoved => "galera-writer-given-up",

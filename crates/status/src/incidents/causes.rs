@@ -6,11 +6,13 @@ use quorate_core::api::evidence::{Evidence, FenceOutcome};
 use quorate_core::api::reason::{
     ChangeEvent, FenceCause, IncidentEvent, NodeEvent, TransitionEnd, Trigger,
 };
+use quorate_core::api::service::ClosedIncident;
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::{ChangeRecord, ClusterState, FenceRecord, Incident, TransitionRecord};
 use quorate_model::crm::mask_inline;
 
 use crate::duration;
+use crate::events::Event;
 use crate::galera::notice::Notice;
 use crate::history::{self, Milestone};
 use crate::operation::{Operation, in_words};
@@ -55,6 +57,17 @@ impl Cause {
             text,
             ..Self::default()
         }
+    }
+
+    /// Its incident, if that is closed. Nothing later belongs to it.
+    pub fn closed<'s>(&self, state: &'s ClusterState) -> Option<&'s ClosedIncident> {
+        super::closed::stored(state)
+            .find(|it| it.began_wall_ms == self.at_ms && it.code == self.code)
+    }
+
+    fn is_open_at(&self, state: &ClusterState, wall_ms: i64) -> bool {
+        self.closed(state)
+            .is_none_or(|it| wall_ms <= it.closed_wall_ms)
     }
 
     /// Failed attempts share a line, which has the last error.
@@ -141,9 +154,9 @@ pub(super) fn find(state: &ClusterState) -> (Vec<Cause>, Vec<usize>) {
     let mut sweep = Sweep::default();
     for (at_ms, record) in records {
         match record {
-            Record::Change(change) => sweep.change(change),
+            Record::Change(change) => sweep.change(state, change),
             Record::Failure(failure) => sweep.failure(failure, at_ms),
-            Record::Fencing(fencing) => sweep.fencing(fencing),
+            Record::Fencing(fencing) => sweep.fencing(state, fencing),
             Record::Transition(index) => sweep.transition(state, index),
         }
     }
@@ -169,7 +182,7 @@ impl<'s> Sweep<'s> {
         self.causes.len() - 1
     }
 
-    fn change(&mut self, record: &'s ChangeRecord) {
+    fn change(&mut self, state: &ClusterState, record: &'s ChangeRecord) {
         let Some(shown) = history::change(record) else {
             return;
         };
@@ -177,19 +190,25 @@ impl<'s> Sweep<'s> {
             && let ChangeEvent::MoveCleared { resource, node } = ChangeEvent::read(&record.what)
             && ChangeEvent::read(&before.what) == (ChangeEvent::Moved { resource, node })
             && before.who == record.who
+            && self.causes[index].is_open_at(state, record.wall_ms)
             && record.wall_ms - before.wall_ms <= COMPLETES_WITHIN_MS
         {
             self.causes[index].add("the move was cleared afterwards".to_owned());
             return self.fresh.push((index, record.wall_ms));
         }
-        let cause = Cause::new(record.wall_ms, shown.code, shown.text);
+        let cause = Cause {
+            is_failure: shown.code == Event::AddressGivenUp.code(),
+            ..Cause::new(record.wall_ms, shown.code, shown.text)
+        };
         // These report what a member does by itself. No plan follows from them.
         let reports = [
             Notice::DataReplaced,
             Notice::SessionsClosed,
             Notice::MadeReadOnly,
         ];
-        if reports.iter().any(|it| it.code() == cause.code) {
+        if reports.iter().any(|it| it.code() == cause.code)
+            || cause.code == Event::FirewallRestored.code()
+        {
             return self.causes.push(cause);
         }
         self.last_change = Some((record, self.begin(cause, record.wall_ms)));
@@ -227,7 +246,7 @@ impl<'s> Sweep<'s> {
         self.losses.insert(record.node.clone(), index);
     }
 
-    fn fencing(&mut self, record: &FenceRecord) {
+    fn fencing(&mut self, state: &ClusterState, record: &FenceRecord) {
         let began_ms = record.began_wall_ms();
         let is_its_cause = |index: &usize| {
             let cause = &self.causes[*index];
@@ -246,7 +265,10 @@ impl<'s> Sweep<'s> {
             .copied()
             .filter(is_its_cause);
         let planned = self.owners.last().copied().filter(|_| !record.is_ordered);
-        let index = loss.or(planned).unwrap_or_else(|| {
+        let open = loss
+            .or(planned)
+            .filter(|it| self.causes[*it].is_open_at(state, record.wall_ms));
+        let index = open.unwrap_or_else(|| {
             let reason = FenceCause::read(&record.reason);
             let what = if record.is_on() {
                 "power-on"
@@ -276,10 +298,18 @@ impl<'s> Sweep<'s> {
         let plan = &state.ledger[place];
         let before = place.checked_sub(1).map(|it| &state.ledger[it]);
         let trigger = Trigger::read(&plan.trigger);
-        let index = self.owner(plan, before, &trigger).unwrap_or_else(|| {
-            self.causes.push(of_trigger(plan, &trigger));
-            self.causes.len() - 1
-        });
+        let may_own = |index: &usize| {
+            self.causes[*index]
+                .closed(state)
+                .is_none_or(|it| it.transitions.contains(&plan.number))
+        };
+        let index = self
+            .owner(plan, before, &trigger)
+            .filter(may_own)
+            .unwrap_or_else(|| {
+                self.causes.push(of_trigger(plan, &trigger));
+                self.causes.len() - 1
+            });
         self.fresh.clear();
         self.owners.push(index);
         if let Trigger::Node {

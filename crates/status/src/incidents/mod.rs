@@ -1,15 +1,18 @@
 //! The history as incidents: one entry for each cause, with what the cluster did, how long each service was down, and how it ended.
 //!
-//! The log has no such record. `causes` assigns its changes, losses, fencings and transitions to causes, `steps` works out which
+//! An open incident is derived. `causes` assigns the log's changes, losses, fencings and transitions to causes, `steps` works out which
 //! planned actions were carried out, and `services` follows each service through them.
 
 mod causes;
+mod closed;
+mod outages;
 mod services;
 mod steps;
 #[cfg(test)]
 mod tests;
 
 use jiff::tz::TimeZone;
+use quorate_core::api::service::Outage;
 use quorate_core::state::{ClusterState, Presence};
 use serde::Serialize;
 
@@ -44,7 +47,7 @@ pub struct Incident {
     /// When it began, Unix milliseconds.
     pub at_ms: i64,
     /// The stable code of the cause.
-    pub code: &'static str,
+    pub code: String,
     /// What happened, or who asked for what.
     pub text: String,
     /// It began with a failure, not with a request.
@@ -61,6 +64,14 @@ pub struct Incident {
     pub ending: String,
     /// Milliseconds until the last action ended.
     pub took_ms: u64,
+    /// What the probes measured.
+    #[serde(serialize_with = "outages::as_json")]
+    pub outages: Vec<Outage>,
+    /// It is stored, and will not change.
+    pub is_closed: bool,
+    /// The numbers of its transitions.
+    #[serde(skip)]
+    transitions: Vec<u64>,
 }
 
 /// All incidents that the replicated state remembers, newest last.
@@ -78,6 +89,13 @@ pub fn all(state: &ClusterState) -> Vec<Incident> {
         let incident = Incident::new(state, cause, &steps, services);
         (!is_incidental || incident.outcome != Outcome::NoAction).then_some(incident)
     }));
+    all.retain(|it| !closed::covers(state, it));
+    outages::add(state, &mut all);
+    all.retain(|it| !closed::is_forgotten(state, it));
+    all.splice(
+        ..0,
+        closed::stored(state).cloned().map(Incident::from_stored),
+    );
     all.sort_by_key(|incident| incident.at_ms);
     all
 }
@@ -105,7 +123,14 @@ impl Incident {
         }
         Self {
             at_ms: cause.at_ms,
-            code: cause.code,
+            code: cause.code.to_owned(),
+            outages: Vec::new(),
+            is_closed: false,
+            transitions: cause
+                .transitions
+                .iter()
+                .map(|it| state.ledger[*it].number)
+                .collect(),
             text: cause.text,
             is_failure: cause.is_failure,
             details,
@@ -115,6 +140,10 @@ impl Incident {
             ending,
             took_ms,
         }
+    }
+
+    fn end_ms(&self) -> i64 {
+        self.at_ms.saturating_add_unsigned(self.took_ms)
     }
 
     /// What follows the first line. Services that fared alike share a line.

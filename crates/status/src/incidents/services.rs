@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_core::api::service::IncidentEffect;
 use quorate_core::base::ids::base;
 use quorate_core::state::ClusterState;
 use serde::Serialize;
@@ -41,6 +42,31 @@ struct Moves {
 }
 
 impl Service {
+    pub(super) fn into_stored(self) -> IncidentEffect {
+        IncidentEffect {
+            resource: self.resource,
+            what: self.what,
+            down_ms: self.down_ms,
+            is_upper_limit: self.is_upper_limit,
+            is_left_down: self.is_left_down,
+            is_cloned: self.moves.is_cloned,
+        }
+    }
+
+    pub(super) fn from_stored(stored: IncidentEffect) -> Self {
+        Self {
+            resource: stored.resource,
+            what: stored.what,
+            down_ms: stored.down_ms,
+            is_upper_limit: stored.is_upper_limit,
+            is_left_down: stored.is_left_down,
+            moves: Moves {
+                is_cloned: stored.is_cloned,
+                ..Moves::default()
+            },
+        }
+    }
+
     /// What follows its name in a sentence.
     pub fn words(&self) -> String {
         let Some(down) = self.down_ms.map(duration::brief) else {
@@ -138,6 +164,16 @@ pub(super) fn follow(
             follower.lose(index, loss);
         }
         follower.take(step, &causes[step.cause]);
+        // The stored incident knows better than what is left of its records.
+        let mut effects = causes[step.cause]
+            .closed(state)
+            .into_iter()
+            .flat_map(|it| &it.effects);
+        if effects
+            .any(|it| it.resource == step.resource && it.down_ms.is_some() && !it.is_left_down)
+        {
+            follower.outages.remove(step.resource);
+        }
     }
     losses.for_each(|(index, loss)| follower.lose(index, loss));
     for services in &mut follower.services {

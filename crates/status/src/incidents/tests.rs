@@ -26,6 +26,7 @@ impl Log {
 
     fn change(&mut self, at_ms: i64, what: &str) -> &mut Self {
         self.0.changes.push_back(ChangeRecord {
+            code: None,
             who: "ann".into(),
             what: what.into(),
             wall_ms: NOW + at_ms,
@@ -319,4 +320,69 @@ fn the_recovery_from_a_lost_leader_does_not_belong_to_its_unfinished_plan() {
         .fencing(9700, "it was lost", false);
     let told = log.told();
     assert!(told[1].contains("db moved from n1 to n2"), "{told:#?}");
+}
+
+fn close_all(state: &mut ClusterState, now_ms: i64) {
+    for closed in all(state)
+        .into_iter()
+        .filter_map(|it| it.close(NOW + now_ms))
+    {
+        let record = quorate_core::api::service::Record::Incident(closed);
+        quorate_core::state::services::apply(state, &"n1".into(), record, NOW + now_ms);
+    }
+}
+
+#[test]
+fn a_closed_incident_stays_when_its_records_are_gone() {
+    let mut log = Log::new();
+    log.change(0, "n1 standby on")
+        .plan((10, 900), STATUS, "db stop n1, db start n2", "complete");
+    let shown = |log: &Log| text(&all(&log.0), &TimeZone::UTC);
+    let before = shown(&log);
+    close_all(&mut log.0, 5_000);
+    assert!(!all(&log.0).pop().unwrap().is_closed);
+    close_all(&mut log.0, 30_000);
+    assert_eq!(shown(&log), before);
+    log.0.changes.clear();
+    assert_eq!(shown(&log), before);
+    log.0.ledger.clear();
+    assert_eq!(shown(&log), before);
+}
+
+#[test]
+fn a_failure_has_not_recovered_until_clients_are_served() {
+    let with_end = |end_ms: Option<i64>| {
+        let mut log = Log::new();
+        log.change(0, "moving the address").plan(
+            (10, 900),
+            STATUS,
+            "ip stop n1, ip start n2",
+            "complete",
+        );
+        log.0.changes.back_mut().unwrap().code = Some("address-given-up".into());
+        let outage = Outage {
+            service: "database".into(),
+            began_wall_ms: NOW + 100,
+            ended_wall_ms: end_ms.map(|it| NOW + it),
+            error: String::new(),
+        };
+        let history = log.0.services.get_or_insert_default();
+        history
+            .availability
+            .entry("database".into())
+            .or_default()
+            .outages
+            .push_back(outage);
+        close_all(&mut log.0, 100_000);
+        let last = all(&log.0).pop().unwrap();
+        (last.ending, last.is_closed)
+    };
+    assert_eq!(
+        with_end(None),
+        ("Not recovered yet: database is not served.".into(), false)
+    );
+    assert_eq!(
+        with_end(Some(12_300)),
+        ("Recovered after 12.3 s.".into(), true)
+    );
 }

@@ -4,6 +4,7 @@ mod backup;
 mod credentials;
 mod own;
 mod pacemaker;
+mod services;
 mod site;
 
 use std::fmt::{Display, Write as _};
@@ -12,6 +13,7 @@ use quorate_core::api::admin::LocalView;
 use quorate_core::state::ClusterState;
 
 use crate::report::{Report, Section, Selection};
+use crate::services::Reports;
 use crate::site::Readings;
 
 /// All metrics. Without an answer from the daemon there is only `quorate_up`.
@@ -31,6 +33,14 @@ pub fn text(current: Option<(&ClusterState, &LocalView)>, readings: &Readings) -
         }
         if let Some(credentials) = &report.picture.credentials {
             credentials::write(&mut page, credentials);
+        }
+        if !report.picture.services.is_empty() {
+            services::write(
+                &mut page,
+                state,
+                &Reports::of(state, local),
+                &report.picture.services,
+            );
         }
         site::write(&mut page, &report.picture.galera, readings);
         pacemaker::write(&mut page, &report);

@@ -1,4 +1,4 @@
-// The first screen: what needs attention, the running transition, and the grid of resources by node.
+// The first screen: the services, what needs attention, the running transition, and the grid of resources by node.
 
 import { actions } from "./actions.js";
 import { $, button, h, keyed, link, notice, showList } from "./base.js";
@@ -116,10 +116,19 @@ function attentionCard({ health, what, why, fix, offers }) {
   return card;
 }
 
+/** @param {Served} service */
+function serviceRow({ name, health, state, places, remark, hours, day }) {
+  const words = { good: "served", warning: "an outage", bad: "an outage", idle: "not measured throughout" };
+  const marks = hours.map((it, index) => Object.assign(h(`i.${it}`), { title: `The hour that began ${hours.length - index} h ago: ${words[it]}` }));
+  return h("tr", [h("b", name), h(`span.state.${health}`, state), places, remark, h("div.hours", marks), h("span.quiet", day)].map((it) => h("td", it)));
+}
+
 /** @param {Overview} overview */
 export function showOverview(overview) {
   latest = overview;
   const { attention, nodes, transition } = overview;
+  $("#services").hidden = !overview.services.length;
+  showList($("#service-rows"), overview.services, serviceRow);
   const online = `${nodes.filter((node) => node.is_online).length} of ${nodes.length} nodes are online`;
   if (overview.has_quorum && !attention.length) showList($("#attention"), [online], (text) => notice("good.calm", "Nothing needs attention", text));
   else showList($("#attention"), attention, attentionCard);

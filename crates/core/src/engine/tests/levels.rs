@@ -165,8 +165,10 @@ fn there_is_nothing_below_the_first_level() {
     let mut cluster = at_current_level(23);
     // Until the leader has heard from everyone.
     cluster.run(2_000);
-    assert_eq!(hold(&mut cluster, Some(Level::FIRST)), Answer::Committed);
-    cluster.run(2_000);
+    for level in [Level::SECOND, Level::FIRST] {
+        assert_eq!(hold(&mut cluster, Some(level)), Answer::Committed);
+        cluster.run(2_000);
+    }
     let below = Level(Level::FIRST.0 - 1);
     let answer = hold(&mut cluster, Some(below));
     assert_eq!(answer, Answer::Dropped { maybe: false });

@@ -114,6 +114,9 @@ pub fn apply_members(
     if std::mem::replace(&mut state.level, level) < Level::SECOND {
         crate::state::promises::loosen(state, |_| true);
     }
+    if level < Level::THIRD {
+        crate::state::services::end(state);
+    }
     if level < Level::REHEARSED {
         // What the lower level cannot say is dropped, on every node at the same entry.
         state.rehearsed = 0;

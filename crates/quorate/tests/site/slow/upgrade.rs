@@ -30,7 +30,8 @@ fn a_site_of_the_second_release_keeps_its_data_and_its_site_file() {
     up(&after, &["--yes"]);
 
     assert_eq!(after.read("site.toml").unwrap(), site_file);
-    assert_eq!(query("SELECT id FROM user ORDER BY id"), users);
+    let without_probe = "SELECT id FROM user WHERE id != (SELECT user_id FROM local_user WHERE name = 'quorate_probe') ORDER BY id";
+    assert_eq!(query(without_probe), users);
     assert_eq!(
         query("INSERT INTO test VALUES (8); SELECT sum(n) FROM test"),
         "15"

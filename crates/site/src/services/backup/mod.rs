@@ -6,6 +6,8 @@ mod steps;
 
 use serde_json::json;
 
+use quorate_probe::settings as probes;
+
 pub use settings::Settings;
 
 use super::mariadb::{self, ERROR_LOG};
@@ -39,8 +41,7 @@ const RCLONE_FILE: &str = "/etc/quorate/backup/rclone.conf";
 /// The cluster runs these two, each on one server.
 const ARCHIVE: &str = "quorate-backup-archive";
 const JOBS: &str = "quorate-backup-jobs";
-/// systemd runs these two, because they must work without quorum.
-const GUARD: &str = "quorate-backup-guard";
+/// systemd runs this one, because it must work without quorum.
 const STORE: &str = "quorate-backup-store";
 
 const STORE_PORT: Endpoint = Endpoint::new(
@@ -186,7 +187,7 @@ impl Service for Backup<'_> {
             files.push(File::new(CONFIG_FILE, &self.config(site)));
             files.push(File::secret(KEY_FILE, &keys));
             files.extend(self.rclone_file(secrets));
-            units.extend([(ARCHIVE, "archive"), (JOBS, "jobs"), (GUARD, "guard")]);
+            units.extend([(ARCHIVE, "archive"), (JOBS, "jobs")]);
         }
         if store_host == Some(host) {
             let text = template!(Toml, "store.toml", {
@@ -220,6 +221,14 @@ impl Service for Backup<'_> {
             files.push(File::new("/etc/logrotate.d/quorate-arbitrator", &text));
         }
         files
+    }
+
+    fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
+        all.log_guard = database_hosts(site)
+            .contains(&host)
+            .then(|| CONFIG_FILE.into());
+        all.disks
+            .extend((self.0.host(site) == Some(host)).then(|| self.0.destination.clone().into()));
     }
 
     fn resources(&self, site: &Site, _: &Secrets) -> String {

@@ -1,16 +1,5 @@
 # shellcheck shell=dash
 
-# is_backup_unit_current UNIT MARK
-is_backup_unit_current() {
-    ! is_marked "$2" && is_enabled_and_active "$1"
-}
-
-start_backup_unit() {
-    systemctl -q enable "$1"
-    systemctl restart "$1"
-    unmark "$2"
-}
-
 # explain_backup_error COMMAND...: after a failure, lists the backups again for a message in plain text.
 explain_backup_error() {
     local output

@@ -1,8 +1,8 @@
 //! The steps of backups: the hosts' own services, rebuilding a lost site, and the first backup.
 
 use super::{
-    ARCHIVE, BROKER_EXPORT, CLUSTER_EXPORT, GUARD, JOBS, KEY_FILE, KEY_SECRET, KEYSTONE_KEYS,
-    STORE, Settings, database_hosts,
+    ARCHIVE, BROKER_EXPORT, CLUSTER_EXPORT, JOBS, KEY_FILE, KEY_SECRET, KEYSTONE_KEYS, STORE,
+    Settings, database_hosts,
 };
 use crate::file::Kind;
 use crate::host::{cmd, sh};
@@ -68,26 +68,10 @@ pub fn host_services(run: &Run<'_>, settings: Option<&Settings>) -> Result<()> {
                 &create,
             )?;
         }
-        let has_guard = settings.is_some() && database_hosts(site).contains(&host);
-        for (name, is_wanted) in [(STORE, store.is_some()), (GUARD, has_guard)] {
-            let (step, outdated) = (
-                Step::new(host, name).journal(&[name]),
-                Unit::systemd(name).mark(),
-            );
-            if is_wanted {
-                let is_current = sh!(is_backup_unit_current, name, outdated);
-                run.ensure_that(
-                    &step,
-                    &is_current,
-                    "start it",
-                    &sh!(start_backup_unit, name, outdated),
-                )?;
-            } else if run.holds(host, &cmd!["systemctl", "-q", "is-enabled", name])? {
-                let stop = cmd!["systemctl", "-q", "disable", "--now", name];
-                run.ensure_that(&step, &cmd!["is_unit_off", name], "stop it", &stop)?;
-            }
+        match store {
+            Some(_) => Unit::systemd(STORE).keep_enabled(run, host),
+            None => Unit::systemd(STORE).keep_disabled(run, host),
         }
-        Ok(())
     };
     run.each(&site.all_hosts(), on_host).map(drop)
 }

@@ -8,12 +8,15 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::json;
 
+use quorate_probe::settings as probes;
+
 pub use provider::OPTION as PROVIDER_OPTIONS;
 pub use steps::{BOOTSTRAPPING, PREPARED};
 
 use super::mariadb::accounts::{self, Passwords};
 use super::mariadb::{self, CHECK_USER, ERROR_LOG};
 use super::security::Certificate;
+use super::watch;
 use super::{Balancing, Endpoint, Reach, Service, unit_clone};
 use crate::Result;
 use crate::distribution::Family;
@@ -199,6 +202,24 @@ impl Service for Galera {
                 &template!(Systemd, "check.service", {"user": CHECK_USER, "address": check_address}),
             ),
         ]
+    }
+
+    fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
+        let own = (site.hosts[host].role == Role::Controller).then(|| site.address_of(host));
+        all.services.push(mariadb::probed(site, RESOURCE, own));
+        if let Some(own) = own {
+            // Its status is about the database, which has a probe of its own.
+            let request = probes::Request::Http {
+                path: "/".to_owned(),
+                any_status: true,
+            };
+            all.services.push(watch::unit_service(
+                "clustercheck",
+                CHECK_UNIT,
+                Some(watch::plain(own, CHECK.port, request)),
+            ));
+            all.disks.push(DATA_DIRECTORY.into());
+        }
     }
 
     fn resources(&self, site: &Site, _: &Secrets) -> String {

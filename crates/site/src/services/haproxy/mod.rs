@@ -2,11 +2,14 @@
 
 mod runtime;
 
+use quorate_probe::settings as probes;
+
 pub use runtime::is_served;
 
 use serde_json::json;
 
 use super::security::{self, Certificate, PUBLIC_FILE, PUBLIC_SECRET};
+use super::watch;
 use super::{Reach, Service, galera, unit_clone};
 use crate::Result;
 use crate::distribution::Family;
@@ -74,6 +77,7 @@ impl Service for Haproxy {
         };
         let settings = template!(Haproxy, "haproxy.cfg", {
             "socket": ADMIN_SOCKET,
+            "agent": {"address": watch::AGENT.ip(), "port": watch::AGENT.port()},
             "hold_file": HOLD_FILE,
             "state_file": STATE_FILE,
             "address": site.virtual_address(),
@@ -98,8 +102,30 @@ impl Service for Haproxy {
         Vec::from_iter(
             files
                 .into_iter()
-                .map(|it| it.restarting(Unit::systemd(UNIT))),
+                .map(|it| it.restarting(Unit::systemd(UNIT)))
+                .chain([File::drop_in(
+                    Unit::systemd(UNIT),
+                    &template!(Systemd, "stop.service", {}),
+                )]),
         )
+    }
+
+    fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
+        let is_candidate = self.is_on(site.hosts[host].role);
+        all.address = Some(probes::Address {
+            ip: site.virtual_address(),
+            resource: "address".to_owned(),
+            is_candidate,
+        });
+        if is_candidate {
+            all.proxy = Some(probes::Proxy {
+                socket: ADMIN_SOCKET.into(),
+                writer_section: galera::RESOURCE.to_owned(),
+                agent: watch::AGENT,
+            });
+            all.services
+                .push(watch::unit_service(probes::PROXY, UNIT, None));
+        }
     }
 
     fn resources(&self, site: &Site, _: &Secrets) -> String {
@@ -110,6 +136,7 @@ impl Service for Haproxy {
                 "socket": ADMIN_SOCKET,
                 "state_file": STATE_FILE,
                 "copies": site.controllers().len(),
+                "unfit": quorate_model::UNFIT_ATTRIBUTE,
                 "address": super::address::primitive(site, "address", [20, 5]),
             })
     }

@@ -1,11 +1,12 @@
 //! Keystone's users and catalog.
 
+use quorate_probe::ACCOUNT;
 use serde_json::{Value, json};
 
 use super::{ADMIN, NAME, REGION, SCRIPTS, SERVICE_PROJECT, api, secret_of};
 use crate::host::{Script, cmd, sh};
 use crate::services::openstack::Api;
-use crate::services::{memcached, security};
+use crate::services::{memcached, security, watch};
 use crate::steps::{Change, Run, Step, items, require};
 use crate::template::template;
 use crate::{Problem, Result};
@@ -67,10 +68,17 @@ fn project_of(user: &str) -> &'static str {
 }
 
 fn log_in(run: &Run<'_>, lead: &str, user: &str) -> Result<Answer> {
-    let (domain, password) = (json!({"id": "default"}), run.secrets.get(&secret_of(user)));
+    let is_probe = user == ACCOUNT;
+    let secret = if is_probe {
+        watch::PASSWORD_SECRET.to_owned()
+    } else {
+        secret_of(user)
+    };
+    let (domain, password) = (json!({"id": "default"}), run.secrets.get(&secret));
+    let project = json!({"project": {"name": project_of(user), "domain": domain}});
     let body = json!({"auth": {
         "identity": {"methods": ["password"], "password": {"user": {"name": user, "domain": domain, "password": password}}},
-        "scope": {"project": {"name": project_of(user), "domain": domain}},
+        "scope": if is_probe { json!("unscoped") } else { project },
     }});
     request(run, lead, ("POST", "auth/tokens"), "", Some(body))
 }
@@ -144,6 +152,22 @@ pub fn administrator(run: &Run<'_>, lead: &str) -> Result<()> {
     let password = run.secrets.get(&secret_of(ADMIN));
     let script = sh!(bootstrap_keystone, ADMIN, REGION, password);
     ensure_login(run, lead, ADMIN, || run.execute(lead, &script))
+}
+
+/// The probes' user has no role. Rules for people's passwords must not lock it out.
+pub fn probe_user(run: &Run<'_>, lead: &str) -> Result<()> {
+    ensure_login(run, lead, ACCOUNT, || {
+        let session = Session::open(run, lead)?;
+        let options = json!({"ignore_password_expiry": true, "ignore_change_password_upon_first_use": true, "ignore_lockout_failure_attempts": true});
+        let user = json!({"name": ACCOUNT, "domain_id": "default", "options": options});
+        let id =
+            session.find_or_create("user", &format!("domain_id=default&name={ACCOUNT}"), &user)?;
+        let update =
+            json!({"user": {"enabled": true, "password": run.secrets.get(watch::PASSWORD_SECRET)}});
+        session
+            .send("PATCH", &format!("users/{id}"), Some(update))
+            .map(drop)
+    })
 }
 
 /// Placement and Neutron require the first of a service's user. The second marks its tokens as those of a service.

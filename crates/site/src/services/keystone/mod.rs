@@ -2,11 +2,9 @@
 
 mod identity;
 mod keys;
-mod revocation;
 
 pub use identity::move_endpoints;
 pub use keys::{KEY_DIRECTORIES, KEYS, TOKEN_KEYS, key_retention_s};
-pub use revocation::Revocation;
 
 use super::openstack::{Api, Component};
 use super::security;
@@ -72,6 +70,7 @@ impl Component for Keystone {
 /// Creates the administrator and Keystone's own endpoints, once it runs.
 pub fn register_itself(run: &Run<'_>, lead: &str) -> Result<()> {
     identity::administrator(run, lead)?;
+    identity::probe_user(run, lead)?;
     identity::catalog(run, lead, NAME)
 }
 

@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_probe::ACCOUNT;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, digest};
 
 use super::{CHECK_USER, ROOT_SECRET, log, secret_of, sql};
 use crate::Result;
 use crate::file::{Kind, Site};
+use crate::services::watch;
 use crate::steps::{Change, Run, Step};
 
 /// What to do with the services' earlier passwords.
@@ -32,7 +34,9 @@ pub fn create_check_account() -> String {
 
 const INVENTORY: &str = "SELECT 'database', schema_name, '' FROM information_schema.schemata;
 SELECT 'account', CONCAT(QUOTE(User), '@', QUOTE(Host)), Priv FROM mysql.global_priv;
-SELECT 'grant', CONCAT(User, '@', Host), Db FROM mysql.db WHERE Select_priv = 'Y' AND Alter_priv = 'Y';";
+SELECT 'grant', CONCAT(User, '@', Host), Db FROM mysql.db WHERE Select_priv = 'Y' AND Alter_priv = 'Y';
+SELECT 'table', table_schema, table_name FROM information_schema.tables WHERE table_schema = 'quorate_probe';
+SELECT 'probe', CONCAT(QUOTE(User), '@', QUOTE(Host)), Db FROM mysql.tables_priv WHERE Table_name = 'probe';";
 
 pub fn ensure(run: &Run<'_>, lead: &str, passwords: Passwords) -> Result<()> {
     let missing = || Ok(statements(run, &sql(run, lead, INVENTORY)?, passwords));
@@ -155,6 +159,24 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
             }
         }
     }
+    let mut for_probes = Vec::from_iter((!has(["table", ACCOUNT, "probe"])).then(|| {
+        format!("CREATE DATABASE IF NOT EXISTS {ACCOUNT}; CREATE TABLE {ACCOUNT}.probe (id BIGINT UNSIGNED PRIMARY KEY) ENGINE = InnoDB")
+    }));
+    let password = hash(run.secrets.get(watch::PASSWORD_SECRET));
+    for account in sources.iter().map(|it| format!("'{ACCOUNT}'@'{it}'")) {
+        if !hashes(&account).contains(&password)
+            || is_locked(&account)
+            || !has(["probe", &account, ACCOUNT])
+        {
+            let method = native(&password);
+            for_probes.push(format!("CREATE OR REPLACE USER {account} IDENTIFIED VIA {method} WITH MAX_USER_CONNECTIONS 20; GRANT SELECT, INSERT ON {ACCOUNT}.probe TO {account}"));
+        }
+    }
+    missing.extend(
+        for_probes
+            .into_iter()
+            .map(|sql| (format!("add {ACCOUNT}"), sql)),
+    );
     // They are not dropped, because triggers and views run as the account that has created them.
     let limits = run.site.security.is_some() && passwords != Passwords::AlsoOld;
     for service in services.filter(|_| limits) {

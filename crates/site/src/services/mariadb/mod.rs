@@ -4,7 +4,10 @@ pub mod accounts;
 
 use std::collections::BTreeMap;
 
+use quorate_probe::{ACCOUNT, settings as probes};
+
 use super::security::{self, Certificate};
+use super::watch;
 use crate::Result;
 use crate::distribution::Family;
 use crate::file::{Site, Source, setting_text};
@@ -132,6 +135,22 @@ pub fn certificate(site: &Site) -> Certificate {
     }
 }
 
+/// The probes of the database. `own` is where this host's server listens, if it has one.
+pub fn probed(site: &Site, resource: &str, own: Option<std::net::IpAddr>) -> probes::Service {
+    probes::Service {
+        name: probes::DATABASE.to_owned(),
+        resource: resource.to_owned(),
+        instance: own.map(|it| watch::secured(site, it, PORT, probes::Request::SqlRead)),
+        at_address: Some(watch::secured(
+            site,
+            site.virtual_address(),
+            PORT,
+            probes::Request::SqlWrite,
+        )),
+        ..probes::Service::default()
+    }
+}
+
 /// The name of the secret with a service's password.
 pub fn secret_of(service: &str) -> String {
     format!("mariadb.{service}")
@@ -156,12 +175,18 @@ pub fn validate(site: &Site, source: &Source<'_>) -> Result<()> {
             "remove the line",
         )?;
     }
-    let mut taken = vec!["mysql", "sys", "information_schema", "performance_schema"];
+    let mut taken = vec![
+        "mysql",
+        "sys",
+        "information_schema",
+        "performance_schema",
+        ACCOUNT,
+    ];
     for name in site.services.keys() {
         let at = |key| ["services", name.as_str(), key];
         source.check_name(&at(""), name, "_")?;
         source.require(
-            !["root", "mysql", CHECK_USER].contains(&name.as_str()),
+            !["root", "mysql", CHECK_USER, ACCOUNT].contains(&name.as_str()),
             &at(""),
             &format!("`{name}` is the name of an internal database account"),
             "choose another name for the service",

@@ -1,6 +1,9 @@
 //! Memcached. Each controller's services use only its own.
 
-use super::{Endpoint, Reach, Service, unit_clone};
+use quorate_probe::settings as probes;
+
+use super::watch;
+use super::{Endpoint, Reach, Service, keystone, mariadb, unit_clone};
 use crate::Result;
 use crate::distribution::Family;
 use crate::file::{Role, Site};
@@ -11,7 +14,7 @@ use crate::steps::files::File;
 use crate::steps::restart::Unit;
 use crate::template::template;
 
-const UNIT: &str = "memcached";
+pub const UNIT: &str = "memcached";
 pub const CACHE: Endpoint = Endpoint::new(11211, "Memcached", Reach::Local);
 
 pub struct Memcached;
@@ -46,6 +49,24 @@ impl Service for Memcached {
             ),
         };
         vec![file.restarting(Unit::systemd(UNIT))]
+    }
+
+    fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
+        if !self.is_on(site.hosts[host].role) {
+            return;
+        }
+        let target = watch::plain(
+            std::net::Ipv4Addr::LOCALHOST.into(),
+            CACHE.port,
+            probes::Request::Cache,
+        );
+        all.revocation =
+            (site.security.is_some() && site.runs(keystone::NAME)).then(|| probes::Revocation {
+                socket: mariadb::installation(site).socket.to_owned(),
+                cache: target.address,
+            });
+        all.services
+            .push(watch::unit_service(UNIT, UNIT, Some(target)));
     }
 
     fn resources(&self, site: &Site, _: &Secrets) -> String {

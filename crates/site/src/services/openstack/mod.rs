@@ -4,8 +4,11 @@ pub mod files;
 mod settings;
 mod steps;
 
+use quorate_probe::settings as probes;
+
 pub use settings::{Api, Settings, complete};
 
+use super::watch;
 use super::{Balancing, COMPONENTS, Endpoint, Reach, Service, keystone, unit_resource};
 use crate::Result;
 use crate::file::{Role, Site, Source};
@@ -155,6 +158,61 @@ impl Service for OpenStack<'_> {
             all.push(units.map(Unit::systemd).fold(file, File::restarting));
         }
         all
+    }
+
+    fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
+        for (index, api) in self
+            .settings
+            .apis
+            .iter()
+            .enumerate()
+            .filter(|_| self.settings.run)
+        {
+            let request = match (self.name, index) {
+                (keystone::NAME, 0) => probes::Request::Token,
+                _ => probes::Request::Http {
+                    path: api.health.clone(),
+                    any_status: false,
+                },
+            };
+            let own = self
+                .is_on(site.hosts[host].role)
+                .then(|| watch::plain(site.address_of(host), api.own_port(), request.clone()));
+            let needs = [probes::DATABASE]
+                .into_iter()
+                .chain(self.settings.openstack.then_some(super::memcached::UNIT));
+            // A unit may have the name of one of the site's own services.
+            let is_taken = [
+                probes::DATABASE,
+                probes::PROXY,
+                "clustercheck",
+                "messages",
+                "backups",
+            ]
+            .contains(&api.unit.as_str());
+            let name = if is_taken {
+                format!("{} (API)", api.unit)
+            } else {
+                api.unit.clone()
+            };
+            all.services.push(probes::Service {
+                redundancy: if self.settings.is_single(&api.unit) {
+                    probes::Redundancy::Failover
+                } else {
+                    probes::Redundancy::Copies
+                },
+                is_restartable: !self.settings.is_single(&api.unit),
+                needs: needs.map(str::to_owned).collect(),
+                sections: vec![api.unit.clone()],
+                at_address: Some(watch::secured(
+                    site,
+                    site.virtual_address(),
+                    api.port.get(),
+                    request,
+                )),
+                ..watch::unit_service(&name, &api.unit, own)
+            });
+        }
     }
 
     fn resources(&self, site: &Site, _: &Secrets) -> String {

@@ -7,8 +7,11 @@ use std::net::IpAddr;
 
 use serde::Deserialize;
 
+use quorate_probe::settings as probes;
+
 use super::connections::drain_before_stop;
 use super::security::{self, Certificate};
+use super::watch;
 use super::{Balancing, Endpoint, Reach, Service};
 use crate::file::{Role, Site, Source, in_url};
 use crate::host::{cmd, sh};
@@ -25,6 +28,8 @@ const SCRIPTS: &str = include_str!("scripts.sh");
 
 /// The name of the resource and of the unit.
 const UNIT: &str = "rabbitmq-server";
+/// Its name in `status`.
+const SERVICE: &str = "messages";
 const HOME: &str = "/var/lib/rabbitmq";
 const DATA_DIRECTORY: &str = "/var/lib/rabbitmq/mnesia";
 const COOKIE_FILE: &str = "/var/lib/rabbitmq/.erlang.cookie";
@@ -86,6 +91,12 @@ impl Settings {
 
     /// The command that prints the definitions, without the script files.
     pub fn export_command(&self) -> Vec<String> {
+        let export = ["rabbitmqctl", "-q", "export_definitions", "-"];
+        [self.tool_prefix(), export.map(str::to_owned).into()].concat()
+    }
+
+    /// The words before each of RabbitMQ's tools.
+    fn tool_prefix(&self) -> Vec<String> {
         let own = self.installed_in.iter().flat_map(|prefix| {
             let user = "setpriv --reuid rabbitmq --regid rabbitmq --init-groups env";
             (user.split(' ').map(str::to_owned)).chain([
@@ -94,8 +105,7 @@ impl Settings {
                 "RABBITMQ_CONF_ENV_FILE=/etc/rabbitmq/rabbitmq-env.conf".to_owned(),
             ])
         });
-        let export = ["rabbitmqctl", "-q", "export_definitions", "-"];
-        Vec::from_iter(own.chain(export.map(str::to_owned)))
+        own.collect()
     }
 }
 
@@ -282,6 +292,41 @@ impl Service for Rabbitmq {
             files.push(File::unit(unit(), &text));
         }
         files
+    }
+
+    fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
+        if !self.is_on(site.hosts[host].role) {
+            return;
+        }
+        let is_quorum = !site.rabbitmq.is_mirrored();
+        let target = |address, place: &str| {
+            let queue = probes::Queue {
+                vhost: site.rabbitmq.vhost.clone(),
+                queue: format!("{}.{}.{place}", quorate_probe::ACCOUNT, short_name(host)),
+                is_quorum,
+            };
+            Some(watch::secured(
+                site,
+                address,
+                port(site),
+                probes::Request::Message(queue),
+            ))
+        };
+        all.services.push(probes::Service {
+            redundancy: probes::Redundancy::Majority,
+            // The agent for mirrored queues restarts its brokers itself.
+            is_restartable: is_quorum,
+            sections: Vec::from_iter(listeners(site).iter().map(|it| it.1.to_owned())),
+            at_address: target(site.virtual_address(), "address"),
+            ..watch::unit_service(SERVICE, UNIT, target(site.address_of(host), "own"))
+        });
+        all.broker = Some(probes::Broker {
+            service: SERVICE.to_owned(),
+            node: format!("rabbit@{}", short_name(host)),
+            tool_prefix: site.rabbitmq.tool_prefix(),
+            clone: is_quorum.then(|| format!("cl-{UNIT}")),
+        });
+        all.disks.push(HOME.into());
     }
 
     fn resources(&self, site: &Site, secrets: &Secrets) -> String {

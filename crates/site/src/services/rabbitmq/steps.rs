@@ -1,6 +1,7 @@
 //! RabbitMQ: data directories, membership, and its vhost, user and permissions.
 
 use data_encoding::BASE64;
+use quorate_probe::ACCOUNT;
 use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 
@@ -11,7 +12,7 @@ use super::{
 use crate::file::in_url;
 use crate::host::{Script, cmd, sh};
 use crate::secrets::random;
-use crate::services::{Endpoint, haproxy};
+use crate::services::{Endpoint, haproxy, watch};
 use crate::steps::{Change, Run, Step, insist, items, mark, require};
 use crate::{Result, quote};
 
@@ -211,22 +212,22 @@ fn hash(salt: &[u8], password: &str) -> String {
 /// The definitions that `present` lacks, as a description and a document to import.
 fn missing_definitions(run: &Run<'_>, present: &Value) -> (Vec<&'static str>, Value) {
     let settings = &run.site.rabbitmq;
-    let (vhost, user, password) = (
-        &settings.vhost,
-        &settings.user,
-        run.secrets.get(PASSWORD_SECRET),
-    );
-    let stored = items(&present["users"])
-        .iter()
-        .find(|entry| entry["name"] == **user);
-    let stored = stored.and_then(|entry| {
-        BASE64
-            .decode(entry["password_hash"].as_str()?.as_bytes())
-            .ok()
-    });
-    let salt = stored
-        .and_then(|bytes| bytes.first_chunk().copied())
-        .unwrap_or_else(random::<4>);
+    let (vhost, user) = (&settings.vhost, &settings.user);
+    let account = |name: &str, secret| {
+        let stored = items(&present["users"])
+            .iter()
+            .find(|entry| entry["name"] == name);
+        let stored = stored.and_then(|entry| {
+            BASE64
+                .decode(entry["password_hash"].as_str()?.as_bytes())
+                .ok()
+        });
+        let salt = stored
+            .and_then(|bytes| bytes.first_chunk().copied())
+            .unwrap_or_else(random::<4>);
+        json!({"name": name, "password_hash": hash(&salt, run.secrets.get(secret)), "hashing_algorithm": "rabbit_password_hashing_sha256"})
+    };
+    let permissions = |name: &str, pattern: &str| json!({"user": name, "vhost": vhost, "configure": pattern, "write": pattern, "read": pattern});
     let name = settings
         .cluster_name
         .clone()
@@ -238,15 +239,17 @@ fn missing_definitions(run: &Run<'_>, present: &Value) -> (Vec<&'static str>, Va
             json!({"name": "cluster_name", "value": name}),
         ),
         ("vhost", "vhosts", json!({"name": vhost})),
+        ("user", "users", account(user, PASSWORD_SECRET)),
+        ("permissions", "permissions", permissions(user, ".*")),
         (
-            "user",
+            "the probes' user",
             "users",
-            json!({"name": user, "password_hash": hash(&salt, password), "hashing_algorithm": "rabbit_password_hashing_sha256"}),
+            account(ACCOUNT, watch::PASSWORD_SECRET),
         ),
         (
+            "its permissions",
             "permissions",
-            "permissions",
-            json!({"user": user, "vhost": vhost, "configure": ".*", "write": ".*", "read": ".*"}),
+            permissions(ACCOUNT, &format!("^{ACCOUNT}")),
         ),
     ];
     if settings.is_mirrored() {
@@ -270,10 +273,14 @@ fn missing_definitions(run: &Run<'_>, present: &Value) -> (Vec<&'static str>, Va
         };
         if !items(&present[list]).iter().any(matches) {
             if list == "users" {
-                entry["tags"] = json!("management");
+                entry["tags"] = json!(if entry["name"] == ACCOUNT {
+                    ""
+                } else {
+                    "management"
+                });
             }
             names.push(name);
-            document[list] = json!([entry]);
+            document[list] = [items(&document[list]), &[entry]].concat().into();
         }
     }
     (names, document)

@@ -12,6 +12,8 @@ use std::num::NonZeroU32;
 use quorate_credentials::host::{self, Config, TokenKeys};
 use quorate_credentials::token_keys::Schedule;
 
+use quorate_probe::settings as probes;
+
 pub use settings::{Settings, Tls};
 pub use steps::{first_round, inspect_removal, renew};
 pub use warnings::warnings;
@@ -102,14 +104,13 @@ impl Service for Security<'_> {
     }
 
     fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
-        let unit = |kind: &str, text: &str| {
-            File::new(format!("/etc/systemd/system/{RENEWAL_UNIT}.{kind}"), text)
-        };
         let mut files = vec![
             trusted_file(&authorities::trusted(secrets)),
             File::secret(RENEWAL_FILE, &self.renewal(site, secrets, host)),
-            unit("service", &template!(Systemd, "renew.service", {})),
-            unit("timer", &template!(Systemd, "renew.timer", {})),
+            File::new(
+                format!("/etc/systemd/system/{RENEWAL_UNIT}.service"),
+                &template!(Systemd, "renew.service", {}),
+            ),
         ];
         if self.0.tls.is_offered() {
             files.push(issuer_file(secrets));
@@ -119,6 +120,12 @@ impl Service for Security<'_> {
             ));
         }
         files
+    }
+
+    fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
+        all.renewal = self
+            .is_on(site.hosts[host].role)
+            .then(|| RENEWAL_FILE.into());
     }
 
     fn resources(&self, _: &Site, _: &Secrets) -> String {
@@ -220,6 +227,13 @@ impl Service for Firewall<'_> {
             File::new(RULES_FILE, &firewall::rules(site)).restarting(unit()),
             File::unit(unit(), &text),
         ]
+    }
+
+    fn watch(&self, _: &Site, _: &str, all: &mut probes::Settings) {
+        all.firewall = self.0.firewall.then(|| probes::Firewall {
+            table: "quorate_site".to_owned(),
+            unit: FIREWALL_UNIT.to_owned(),
+        });
     }
 
     fn resources(&self, _: &Site, _: &Secrets) -> String {

@@ -16,13 +16,3 @@ load_firewall() {
     systemctl reload-or-restart "$1"
     unmark "$2"
 }
-
-# is_renewal_scheduled UNIT
-is_renewal_scheduled() {
-    systemctl -q is-enabled "$1.service" && is_enabled_and_active "$1.timer"
-}
-
-schedule_renewal() {
-    systemctl -q enable "$1.service" "$1.timer"
-    systemctl start "$1.timer"
-}

@@ -188,10 +188,10 @@ pub fn renew(run: &Run<'_>) -> Result<()> {
 pub fn schedule(run: &Run<'_>) -> Result<()> {
     let schedule = |host: &str| {
         run.ensure_that(
-            &Step::new(host, "renewal timer"),
-            &sh!(is_renewal_scheduled, RENEWAL_UNIT),
-            "start it",
-            &sh!(schedule_renewal, RENEWAL_UNIT),
+            &Step::new(host, "renewal at boot"),
+            &cmd!["systemctl", "-q", "is-enabled", RENEWAL_UNIT],
+            "enable it",
+            &cmd!["systemctl", "-q", "enable", RENEWAL_UNIT],
         )
     };
     run.each(&hosts(run.site), schedule).map(drop)

@@ -6,6 +6,8 @@ mod settings;
 mod steps;
 mod volume;
 
+use quorate_probe::settings as probes;
+
 pub use settings::Storage;
 
 use super::mariadb::{self, ERROR_LOG};
@@ -113,6 +115,21 @@ impl Service for SharedDisk<'_> {
         files
     }
 
+    fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
+        let (ip, is_candidate) = (site.virtual_address(), self.is_on(site.hosts[host].role));
+        all.address = Some(probes::Address {
+            ip,
+            resource: "db-address".to_owned(),
+            is_candidate,
+        });
+        all.services.push(probes::Service {
+            redundancy: probes::Redundancy::Failover,
+            ..mariadb::probed(site, DATABASE, Some(ip))
+        });
+        all.disks
+            .extend(is_candidate.then(|| self.0.data_directory().into()));
+    }
+
     fn resources(&self, site: &Site, _: &Secrets) -> String {
         let (storage, paths) = (self.0, mariadb::installation(site));
         fence_devices(site, storage)
@@ -122,6 +139,7 @@ impl Service for SharedDisk<'_> {
                 "group": storage.volume_group,
                 "volume": storage.volume_device(),
                 "directory": storage.directory,
+                "unfit": quorate_model::UNFIT_ATTRIBUTE,
                 "address": super::address::primitive(site, "db-address", [60, 10]),
                 "config": paths.option_file,
                 "data": storage.data_directory(),

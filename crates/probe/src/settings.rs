@@ -1,0 +1,217 @@
+//! What `quorate watch` does on one host. `quorate up` writes it: add fields only with a default, and rename nothing.
+
+use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+/// Where the settings are.
+pub const FILE: &str = "/etc/quorate/watch.toml";
+/// The name of the database's service.
+pub const DATABASE: &str = "database";
+/// The name of HAProxy's service.
+pub const PROXY: &str = "proxy";
+
+/// One host's probes and periodic tasks.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Settings {
+    /// The password of [`crate::ACCOUNT`].
+    pub password: String,
+    /// The cluster's detection time.
+    pub detection_ms: u64,
+    /// After how long an instance that does not answer is restarted; 0 for never.
+    pub restart_after_s: u32,
+    /// Directories whose file systems must not fill up.
+    pub disks: Vec<PathBuf>,
+    /// The settings of `quorate renew`.
+    pub renewal: Option<PathBuf>,
+    /// The settings of the backups, on a host with binary logs.
+    pub log_guard: Option<PathBuf>,
+    /// Absent on a witness.
+    pub address: Option<Address>,
+    /// This host's HAProxy.
+    pub proxy: Option<Proxy>,
+    /// This host's broker.
+    pub broker: Option<Broker>,
+    /// This host's firewall.
+    pub firewall: Option<Firewall>,
+    /// The cache that must follow Keystone's tables.
+    pub revocation: Option<Revocation>,
+    /// Each after those that it needs.
+    pub services: Vec<Service>,
+}
+
+/// The virtual address.
+#[derive(Serialize, Deserialize)]
+pub struct Address {
+    /// The address.
+    pub ip: IpAddr,
+    /// Its primitive.
+    pub resource: String,
+    /// This host can take it.
+    pub is_candidate: bool,
+}
+
+/// An HAProxy.
+#[derive(Serialize, Deserialize)]
+pub struct Proxy {
+    /// Its runtime socket.
+    pub socket: PathBuf,
+    /// The section that leads to the database's writer.
+    pub writer_section: String,
+    /// Where its agent checks ask.
+    pub agent: SocketAddr,
+}
+
+/// A RabbitMQ broker.
+#[derive(Serialize, Deserialize)]
+pub struct Broker {
+    /// The name of its service.
+    pub service: String,
+    /// Its Erlang node.
+    pub node: String,
+    /// The words before each of RabbitMQ's tools.
+    pub tool_prefix: Vec<String>,
+    /// The clone that is banned from this host during an alarm, if that is allowed.
+    pub clone: Option<String>,
+}
+
+/// A table of nftables.
+#[derive(Serialize, Deserialize)]
+pub struct Firewall {
+    /// Its name in the family `inet`.
+    pub table: String,
+    /// The unit that loads it.
+    pub unit: String,
+}
+
+/// Where Keystone's tables and its cache are.
+#[derive(Serialize, Deserialize)]
+pub struct Revocation {
+    /// The database's socket.
+    pub socket: String,
+    /// Memcached.
+    pub cache: SocketAddr,
+}
+
+/// A service.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Service {
+    /// Its name in `status`.
+    pub name: String,
+    /// Its primitive.
+    pub resource: String,
+    /// How it survives the loss of a host.
+    pub redundancy: Redundancy,
+    /// The services without which it cannot answer.
+    pub needs: Vec<String>,
+    /// Its primitive is a systemd unit of the same name, which may be restarted.
+    pub is_restartable: bool,
+    /// The sections of HAProxy that spread its clients over the instances.
+    pub sections: Vec<String>,
+    /// The probe of this host's instance.
+    pub instance: Option<Target>,
+    /// The probe through the virtual address.
+    pub at_address: Option<Target>,
+}
+
+/// How many instances a service needs.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Redundancy {
+    /// Any one of several.
+    #[default]
+    Copies,
+    /// More than half.
+    Majority,
+    /// It has only one, which moves.
+    Failover,
+}
+
+/// A request, and where it goes.
+#[derive(Serialize, Deserialize)]
+pub struct Target {
+    /// The server.
+    pub address: SocketAddr,
+    /// The CAs, if it uses TLS.
+    pub trusted: Option<PathBuf>,
+    /// The request.
+    #[serde(flatten)]
+    pub request: Request,
+}
+
+/// What a probe asks.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(tag = "request", rename_all = "kebab-case")]
+pub enum Request {
+    /// Logs in, and reads a table.
+    SqlRead,
+    /// Logs in, waits for the replication, and writes a row in a transaction that it rolls back.
+    SqlWrite,
+    /// Logs in, has a message confirmed, and consumes it.
+    Message(Queue),
+    /// Stores a value, and reads it.
+    Cache,
+    /// Gets a token from Keystone, and has it validated.
+    Token,
+    /// Gets a path.
+    Http {
+        /// The path.
+        path: String,
+        /// An error status is an answer too.
+        any_status: bool,
+    },
+}
+
+/// A probe's own queue.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Queue {
+    /// The clients' virtual host.
+    pub vhost: String,
+    /// Its name.
+    pub queue: String,
+    /// It is a quorum queue.
+    pub is_quorum: bool,
+}
+
+impl Settings {
+    /// After how long an instance of the service that does not answer is restarted, if at all.
+    #[must_use]
+    pub fn restart_after_ms(&self, service: &Service) -> Option<u64> {
+        (service.is_restartable && self.restart_after_s > 0)
+            .then(|| 1000 * u64::from(self.restart_after_s))
+    }
+}
+
+impl Request {
+    /// The pause between two requests that succeed.
+    #[must_use]
+    pub fn period(&self) -> Duration {
+        Duration::from_secs(match self {
+            Self::SqlWrite => 1,
+            Self::Cache => 2,
+            _ => 5,
+        })
+    }
+
+    /// After this time the request has failed.
+    #[must_use]
+    pub fn deadline(&self) -> Duration {
+        Duration::from_secs(match self {
+            Self::Token | Self::Http { .. } => 10,
+            _ => 5,
+        })
+    }
+
+    /// A longer wait counts as time without service, although the request succeeds: HAProxy holds connections while the writer moves.
+    #[must_use]
+    pub fn wait_max(&self) -> Duration {
+        match self {
+            Self::SqlWrite => Duration::from_secs(1),
+            _ => self.deadline(),
+        }
+    }
+}

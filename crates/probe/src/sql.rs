@@ -1,0 +1,64 @@
+//! MariaDB. Nothing is committed, because every commit would enter the binary log and the backups.
+
+use mysql_async::prelude::Queryable;
+use mysql_async::{Conn, DriverError, Error, OptsBuilder, SslOpts};
+
+use crate::settings::{Request, Target};
+use crate::{ACCOUNT, Failure, Result, stream};
+
+/// The errors for a missing or locked account, grant, database or table.
+const OF_THE_ACCOUNT: [u16; 7] = [1044, 1045, 1049, 1130, 1142, 1146, 4151];
+/// The server gives up before the probe does, so that no sessions pile up behind a lock.
+const LIMITS: &str = "SET lock_wait_timeout = 3, innodb_lock_wait_timeout = 3, max_statement_time = 4, wait_timeout = 10";
+
+pub async fn request(target: &Target, password: &str) -> Result {
+    let tls = |pem: Vec<u8>| {
+        SslOpts::default()
+            .with_disable_built_in_roots(true)
+            .with_root_certs(vec![pem.into()])
+    };
+    let options = OptsBuilder::default()
+        .ip_or_hostname(target.address.ip().to_string())
+        .tcp_port(target.address.port())
+        .ssl_opts(stream::trusted(target)?.map(tls))
+        .user(Some(ACCOUNT))
+        .pass(Some(password))
+        .db_name(Some(ACCOUNT))
+        .prefer_socket(false)
+        // With these two, the library asks the server nothing.
+        .max_allowed_packet(Some(1 << 20))
+        .wait_timeout(Some(10));
+    let work: &[&str] = match target.request {
+        Request::SqlWrite => &[
+            "SET wsrep_sync_wait = 1",
+            "BEGIN",
+            "INSERT INTO probe VALUES (CONNECTION_ID())",
+            "ROLLBACK",
+        ],
+        _ => &["SET wsrep_sync_wait = 0", "SELECT 1 FROM probe LIMIT 1"],
+    };
+    let mut connection = Conn::new(options).await.map_err(classify)?;
+    let mut answer = Ok(());
+    for statement in [LIMITS].iter().chain(work) {
+        answer = connection.query_drop(*statement).await;
+        if answer.is_err() {
+            break;
+        }
+    }
+    // Otherwise the server logs an aborted connection.
+    let _ = connection.disconnect().await;
+    answer.map_err(classify)
+}
+
+fn classify(error: Error) -> Failure {
+    match error {
+        Error::Server(error) if OF_THE_ACCOUNT.contains(&error.code) => {
+            Failure::Rejected(error.message)
+        }
+        Error::Server(error) => Failure::Fails(error.message),
+        Error::Driver(DriverError::NoClientSslFlagFromServer) => {
+            Failure::Rejected("the server does not offer TLS".to_owned())
+        }
+        other => other.into(),
+    }
+}

@@ -1,0 +1,30 @@
+//! What `quorate watch` does by itself, as the history shows it.
+
+/// An action of `quorate watch`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Event {
+    /// The host asks the cluster to move the virtual address away.
+    AddressGivenUp,
+    /// The firewall's rules were loaded again.
+    FirewallRestored,
+}
+
+impl Event {
+    /// The stable code.
+    pub fn code(self) -> &'static str {
+        match self {
+            Self::AddressGivenUp => "address-given-up",
+            Self::FirewallRestored => "firewall-restored",
+        }
+    }
+}
+
+/// The code of a stored event. A later release may have written one that this release does not know.
+pub(crate) fn known_code(code: &str) -> &'static str {
+    let own = [Event::AddressGivenUp, Event::FirewallRestored].map(Event::code);
+    let of_galera = crate::galera::notice::Notice::ALL.map(crate::galera::notice::Notice::code);
+    own.into_iter()
+        .chain(of_galera)
+        .find(|it| *it == code)
+        .unwrap_or("other")
+}

@@ -1,0 +1,190 @@
+//! The problems in the hosts' reports. A failure is charged to the service that fails, not to those that need it.
+
+use quorate_core::api::service::{
+    Condition, ConditionKind, Finding, Fitness, ServiceReport, Verdict,
+};
+use quorate_core::state::ClusterState;
+
+use super::{Reports, Serving};
+use crate::duration;
+use crate::picture::{Blocked, Picture};
+
+/// A failure that ends sooner needs no operator: a switchover causes one.
+const LASTS_MS: u64 = 5_000;
+/// A report's way to the leader can take seconds, so a smaller offset cannot be told from a delay.
+const OFFSET_MS_MAX: u64 = 10_000;
+
+fn problem(code: &'static str, what: &str, why: String, way_out: String) -> Blocked {
+    Blocked {
+        what: what.to_owned(),
+        code,
+        why,
+        way_out,
+    }
+}
+
+/// By how much each host's clock is ahead of the median.
+pub(crate) fn clock_offsets<'s>(reports: &Reports<'s>) -> Vec<(&'s str, i64)> {
+    let mut all = Vec::from_iter(reports.all.iter().map(|(host, it)| (*host, it.offset_ms())));
+    all.sort_by_key(|it| it.1);
+    let median = all.get(all.len() / 2).map_or(0, |it| it.1);
+    all.into_iter()
+        .map(|(host, ms)| (host, ms.saturating_sub(median)))
+        .collect()
+}
+
+/// Causes come before their effects. The picture already has its services.
+pub(crate) fn problems(
+    state: &ClusterState,
+    reports: &Reports<'_>,
+    picture: &Picture,
+) -> Vec<Blocked> {
+    let mut all = Vec::new();
+    for name in picture
+        .nodes
+        .iter()
+        .filter(|it| it.is_online && picture.has_quorum)
+        .map(|it| it.name.as_str())
+    {
+        let what = format!("node {name}");
+        if let Some(report) = reports.from(name) {
+            all.extend(report.conditions.iter().map(|it| of_condition(name, it)));
+            if report.fitness == Fitness::Unreachable {
+                let why = "the other hosts got no answer at the virtual address while it was here, although this host did".to_owned();
+                all.push(problem(
+                    "address-unreachable",
+                    &what,
+                    why,
+                    format!("check the firewall and the switch port of {name}"),
+                ));
+            }
+        } else if state
+            .nodes
+            .get(name)
+            .is_some_and(|it| it.received.is_some())
+        {
+            let why =
+                "its probes do not report, so the state of its services is unknown".to_owned();
+            all.push(problem(
+                "report-missing",
+                &what,
+                why,
+                format!("run `systemctl status quorate-watch` on {name}"),
+            ));
+        }
+    }
+    for (host, ms) in clock_offsets(reports)
+        .into_iter()
+        .filter(|it| it.1.unsigned_abs() > OFFSET_MS_MAX)
+    {
+        let way = if ms > 0 { "ahead of" } else { "behind" };
+        let why = format!(
+            "its clock is {} {way} the other hosts",
+            duration::brief(ms.unsigned_abs())
+        );
+        all.push(problem(
+            "clock-offset",
+            &format!("node {host}"),
+            why,
+            "check `timedatectl` on each host".to_owned(),
+        ));
+    }
+    for service in super::known(state, picture) {
+        all.extend(of_service(reports, picture, service));
+    }
+    all
+}
+
+fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport) -> Vec<Blocked> {
+    let ServiceReport { name, resource, .. } = service;
+    let state_of = |name: &String| {
+        picture
+            .services
+            .iter()
+            .find(|it| it.name == *name)
+            .map(|it| it.state)
+    };
+    if state_of(name) == Some(Serving::Stopped) {
+        return Vec::new();
+    }
+    let (mut all, mut unserved, mut rejection) = (Vec::new(), Vec::new(), None);
+    for (host, received, own) in reports.about(name) {
+        let lasts = |it: &&Finding| reports.age_ms(received, it) >= LASTS_MS;
+        let [instance, at_address] =
+            [&own.instance, &own.at_address].map(|it| it.as_ref().filter(lasts));
+        rejection = rejection.or([instance, at_address]
+            .into_iter()
+            .flatten()
+            .find(|it| it.verdict == Verdict::Rejected));
+        unserved.extend(at_address.filter(|it| it.is_failure()).map(|it| (host, it)));
+        if let Some(finding) =
+            instance.filter(|it| it.verdict == Verdict::Fails && !received.report.excuses(own))
+        {
+            let age = duration::brief(reports.age_ms(received, finding));
+            let why = format!(
+                "{resource} is started on {host}, but has not answered for {age}: {}",
+                finding.error
+            );
+            let way_out = format!(
+                "see its log on {host}; to restart it now: quorate restart {resource} --node {host}"
+            );
+            all.push(problem("instance-not-answering", name, why, way_out));
+        }
+    }
+    if let Some(finding) = rejection {
+        let why = format!(
+            "the probe is rejected, so clients may be too: {}",
+            finding.error
+        );
+        all.push(problem(
+            "probe-rejected",
+            name,
+            why,
+            "run `quorate up`, which restores the accounts".to_owned(),
+        ));
+    }
+    let is_effect = service
+        .needs
+        .iter()
+        .any(|it| state_of(it) == Some(Serving::NotServed));
+    if let Some((_, first)) = unserved.first().filter(|_| !is_effect) {
+        let hosts = Vec::from_iter(unserved.iter().map(|it| it.0)).join(", ");
+        let (code, why) = match state_of(name) {
+            Some(Serving::NotServed) => ("service-not-served", "clients are not served".to_owned()),
+            _ => (
+                "service-partly-served",
+                format!("requests from {hosts} fail"),
+            ),
+        };
+        let way_out = format!(
+            "correct the other problems first; `quorate explain {resource}` and `quorate watch --once` show more"
+        );
+        all.push(problem(
+            code,
+            name,
+            format!("{why}: {}", first.error),
+            way_out,
+        ));
+    }
+    all
+}
+
+fn of_condition(
+    host: &str,
+    Condition {
+        kind,
+        subject,
+        detail,
+    }: &Condition,
+) -> Blocked {
+    let (code, why, way_out) = match kind {
+        ConditionKind::LinkDown => ("service-link-down", format!("its service link {subject} is down"), "check its cable and switch port".to_owned()),
+        ConditionKind::BrokerAlarm => ("rabbitmq-alarm", format!("its RabbitMQ broker has a {subject} alarm, so all brokers block their publishers"), format!("free {} on {host}", if subject == "disk" { "disk space" } else { subject })),
+        ConditionKind::BrokerTakenOut => ("broker-taken-out", "its broker is stopped after an alarm, so that the others accept messages; it will be tried again".to_owned(), format!("free memory or disk space on {host}; to try it now: quorate clear {subject}")),
+        ConditionKind::BackEndDown => ("backend-down", format!("its HAProxy sends no clients to {subject}, which answers on its own host: {detail}"), "check the network and the certificates between the two hosts".to_owned()),
+        ConditionKind::FirewallOpen => ("firewall-open", format!("the site's firewall is not in effect: {detail}"), "run `quorate up`".to_owned()),
+        ConditionKind::DiskFull => ("disk-nearly-full", format!("the file system of {subject} has {detail}"), format!("free space on {host}")),
+        ConditionKind::TaskFailed => ("watch-task-failed", format!("the task `{subject}` fails: {detail}"), format!("see `journalctl -u quorate-watch` on {host}")),
+    };
+    problem(code, &format!("node {host}"), why, way_out)
+}

@@ -1,0 +1,145 @@
+//! One broker's alarm blocks the publishers of all. So that broker is kept stopped for a while, if the others can do without it.
+
+use quorate_core::api::admin::Request;
+use quorate_core::api::service::{Condition, ConditionKind, Fitness, Redundancy, Verdict};
+use quorate_node::clock;
+use quorate_probe::settings::Broker;
+use quorate_status::galera::roster::{is_managed_on, standing};
+use quorate_status::services::hosts_of;
+use serde_json::Value;
+
+use crate::board::{Board, Found, Place, condition};
+use crate::cluster::{self, View};
+use crate::decide::Lasting;
+use crate::decide::restart::{Backoff, is_spare};
+use crate::host;
+
+/// RabbitMQ's tools take a second of processor time, so they run only while publishers are blocked, and not more often than this.
+const ASK_EVERY_MS: u64 = 5_000;
+/// The other hosts have reported their own alarms by then.
+const ALONE_MS: u64 = 10_000;
+const FIRST_BAN_MS: u64 = 60_000;
+const WHO: &str = "quorate watch, for an alarm";
+
+#[derive(Default)]
+pub struct Alarms {
+    /// This broker's alarms, and when they were read.
+    read: Option<(Vec<Condition>, u64)>,
+    is_alone: Lasting,
+    backoff: Backoff,
+}
+
+fn tool(broker: &Broker, words: &[&str]) -> Result<String, String> {
+    host::output(
+        broker
+            .tool_prefix
+            .iter()
+            .map(String::as_str)
+            .chain(words.iter().copied()),
+    )
+}
+
+fn own_alarms(broker: &Broker) -> Found {
+    let status = tool(
+        broker,
+        &["rabbitmqctl", "-q", "--formatter", "json", "status"],
+    )?;
+    let status: Value = serde_json::from_str(&status)
+        .map_err(|error| format!("cannot read the broker's status: {error}"))?;
+    let own = status["alarms"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|it| it["node"] == broker.node);
+    Ok(own
+        .filter_map(|it| {
+            Some(condition(
+                ConditionKind::BrokerAlarm,
+                it["resource"].as_str()?,
+                "",
+            ))
+        })
+        .collect())
+}
+
+/// No other broker has an alarm, and those that work are a majority.
+fn is_only_obstacle(view: &View, service: &str) -> bool {
+    let reports = view.reports();
+    let others = || reports.about(service).filter(|it| it.0 != view.local.name);
+    let linked = others().filter(|it| it.1.report.fitness != Fitness::NoLink);
+    let working = linked
+        .filter_map(|it| it.2.instance.as_ref())
+        .filter(|it| matches!(it.verdict, Verdict::Answers | Verdict::Blocked));
+    others()
+        .flat_map(|it| &it.1.report.conditions)
+        .all(|it| it.kind != ConditionKind::BrokerAlarm)
+        && is_spare(
+            Redundancy::Majority,
+            working.count(),
+            hosts_of(&view.state, service).len(),
+        )
+        && others().next().is_some_and(|it| {
+            is_managed_on(
+                &standing(&view.state, &view.local),
+                &it.2.resource,
+                &view.local.name,
+            )
+        })
+}
+
+impl Alarms {
+    pub fn check(&mut self, board: &Board, broker: &'static Broker) -> Found {
+        let (Some(view), now_ms) = (board.view(), clock::mono().0) else {
+            return Ok(Vec::new());
+        };
+        let mut bans = view
+            .state
+            .moves
+            .values()
+            .filter(|it| it.who == WHO && it.node == view.name());
+        if let Some(ban) = bans.find(|it| it.expires_wall_ms > Some(clock::wall_ms())) {
+            return Ok(vec![condition(
+                ConditionKind::BrokerTakenOut,
+                &ban.resource,
+                "",
+            )]);
+        }
+        let verdict = board
+            .notes()
+            .findings
+            .get(&(&broker.service, Place::Instance))
+            .map(|it| it.verdict);
+        self.read = match self.read.take().filter(|it| now_ms - it.1 < ASK_EVERY_MS) {
+            _ if verdict != Some(Verdict::Blocked) => None,
+            None => Some((own_alarms(broker)?, clock::mono().0)),
+            recent => recent,
+        };
+        let alarms = self.read.clone().unwrap_or_default().0;
+        let is_alone = !alarms.is_empty() && is_only_obstacle(&view, &broker.service);
+        if self.is_alone.reaches(is_alone, now_ms, ALONE_MS)
+            && let Some(clone) = &broker.clone
+        {
+            self.is_alone = Lasting::default();
+            // A queue may lack a replica on another broker.
+            if tool(
+                broker,
+                &["rabbitmq-queues", "-q", "check_if_node_is_quorum_critical"],
+            )
+            .is_ok()
+            {
+                let expires_ms = Some(self.backoff.scale(FIRST_BAN_MS, now_ms));
+                cluster::ask(
+                    board,
+                    &Request::Ban {
+                        resource: clone.clone(),
+                        node: Some(view.name()),
+                        expires_ms,
+                        who: WHO.to_owned(),
+                    },
+                )?;
+                self.backoff.note(now_ms);
+            }
+        }
+        Ok(alarms)
+    }
+}

@@ -1,0 +1,107 @@
+//! The local daemon: its latest state, and requests with a time limit.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_client::connection::{self, Client};
+use quorate_client::error::Result;
+use quorate_core::api::admin::{LocalView, Request};
+use quorate_core::api::service::Record;
+use quorate_core::base::ids::NodeName;
+use quorate_core::state::{ClusterState, NodeStatus};
+use quorate_node::clock;
+use quorate_status::activity::{self, Role};
+use quorate_status::events::Event;
+use quorate_status::services::Reports;
+
+use crate::board::Board;
+
+const LIMIT: Duration = Duration::from_secs(2);
+
+#[derive(Clone)]
+pub struct View {
+    pub state: ClusterState,
+    pub local: LocalView,
+}
+
+impl View {
+    pub fn name(&self) -> NodeName {
+        self.local.name.as_str().into()
+    }
+
+    pub fn own(&self) -> Option<&NodeStatus> {
+        self.state.nodes.get(self.local.name.as_str())
+    }
+
+    /// The reports that count now. The view itself may be old.
+    pub fn reports(&self) -> Reports<'_> {
+        Reports::at(&self.state, &self.local, clock::wall_ms())
+    }
+
+    pub fn is_configured(&self, resource: &str) -> bool {
+        self.state
+            .configuration
+            .primitives()
+            .any(|it| it.id == resource)
+    }
+
+    /// When a resource was started on this host. `None` while it starts or stops, or does not run.
+    pub fn started_wall_ms(&self, resource: &str) -> Option<i64> {
+        let record = self.own()?.resources.get(resource)?;
+        let activity = activity::of(record, false);
+        let stop = format!("{resource}_stop_0 on {}", self.local.name);
+        let is_stopping = self
+            .local
+            .transition
+            .iter()
+            .any(|it| it.running.contains(&stop));
+        let single = record
+            .operations
+            .values()
+            .filter(|it| it.interval_ms == 0 && it.operation != "notify");
+        let at_ms = single.map(|it| it.changed_wall_ms).max();
+        at_ms.filter(|_| {
+            activity.role != Role::Stopped && activity.pending.is_none() && !is_stopping
+        })
+    }
+}
+
+/// Keeps the board's view current. While the daemon is away, the last view stays, without quorum.
+pub fn follow(board: &Board) {
+    let receive = || -> Result<()> {
+        let mut client = Client::connect(&board.context)?;
+        client.send(&Request::Watch)?;
+        loop {
+            let (state, local) = connection::decode(client.receive()?)?;
+            board.notes().view = Some(Arc::new(View { state, local }));
+        }
+    };
+    while receive().is_err() {
+        if let Some(view) = &mut board.notes().view {
+            Arc::make_mut(view).local.has_quorum = false;
+        }
+        std::thread::sleep(Duration::from_millis(500));
+    }
+}
+
+pub fn ask(board: &Board, request: &Request) -> std::result::Result<(), String> {
+    let ask = || {
+        let mut client = Client::connect(&board.context)?;
+        client.timeout(Some(LIMIT));
+        client.send(request)?;
+        client.receive()
+    };
+    ask().map(drop).map_err(|error| error.reason)
+}
+
+/// Writes to the log, and to the history if the cluster can be reached.
+pub fn announce(board: &Board, event: Event, text: impl Fn(&str) -> String) {
+    eprintln!("{}: {}", event.code(), text("this host"));
+    if let Some(view) = board.view() {
+        let record = Record::Event {
+            code: event.code().to_owned(),
+            text: text(&view.local.name),
+        };
+        let _ = ask(board, &Request::record(view.name(), record));
+    }
+}

@@ -1,0 +1,71 @@
+//! `quorate watch`: the process on each host of a site that probes the services, reports to the cluster, and runs the periodic tasks.
+//!
+//! Each probe and task has a thread, so one that hangs delays no other. They write to the `board`. The main loop in `reporter` turns
+//! the board into a report, and acts on what `decide` says, which has no I/O.
+#![forbid(unsafe_code)]
+
+// Its `eprint!` and `eprintln!` replace the standard ones.
+#[cfg(not(test))]
+#[macro_use]
+extern crate quorate_client;
+
+mod board;
+mod broker;
+mod cluster;
+mod decide;
+mod host;
+mod probes;
+mod proxy;
+pub mod renewal;
+mod reporter;
+mod revocation;
+
+use std::time::Duration;
+
+use quorate_client::context::Context;
+use quorate_probe::settings::Settings;
+
+use board::Board;
+pub use probes::{Attempt, once};
+
+/// Runs until the program is replaced or a thread fails, and returns the reason. systemd then starts it again.
+pub fn run(settings: Settings, context: &Context) -> String {
+    let board: &'static Board = Box::leak(Box::new(Board::new(settings, context.clone())));
+    let (settings, seconds) = (&board.settings, Duration::from_secs);
+    board.spawn("cluster", move || cluster::follow(board));
+    probes::start(board);
+    board.task("disks", seconds(30), move || Ok(host::disks(board)));
+    if let Some(address) = &settings.address {
+        let mut link = host::Link::new(address.ip);
+        board.task("link", reporter::TICK, move || link.check());
+    }
+    if let Some(own) = &settings.proxy {
+        board.spawn("proxy", move || proxy::probe(board, own));
+        board.service("agent checks", move || {
+            proxy::answer_agent_checks(board, own)
+        });
+    }
+    if let Some(own) = &settings.broker {
+        let mut alarms = broker::Alarms::default();
+        board.task("broker", seconds(1), move || alarms.check(board, own));
+    }
+    if let Some(own) = &settings.firewall {
+        let mut loaded = None;
+        board.task("firewall", seconds(10), move || {
+            Ok(host::firewall(board, own, &mut loaded))
+        });
+    }
+    if let Some(own) = &settings.revocation {
+        board.service("revocation", move || revocation::run(own));
+    }
+    if let Some(path) = &settings.renewal {
+        board.task("renewal", seconds(60), move || {
+            renewal::periodically(path, &board.context)
+        });
+    }
+    if let Some(path) = &settings.log_guard {
+        let guard = || quorate_backup::guard::run(&quorate_backup::config::read(path)?);
+        board.service("log guard", move || guard().map_err(|error| error.message));
+    }
+    reporter::run(board)
+}

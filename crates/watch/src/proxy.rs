@@ -1,0 +1,109 @@
+//! This host's HAProxy: whether it answers, what it reaches, and which instances it should spare.
+
+use std::collections::BTreeMap;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::time::Duration;
+
+use quorate_core::api::service::{Condition, ConditionKind, Verdict};
+use quorate_model::services::statistics::{self, Row};
+use quorate_node::clock;
+use quorate_probe::settings::{PROXY, Proxy, Service};
+use quorate_probe::{Failure, haproxy};
+
+use crate::board::{Board, Place, condition};
+use crate::decide::Lasting;
+use crate::probes::Series;
+
+const EVERY: Duration = Duration::from_millis(500);
+/// HAProxy's check and a host's probe may disagree for this long.
+const DISAGREEMENT_MS: u64 = 20_000;
+
+fn service_of<'b>(board: &'b Board, section: &str) -> Option<&'b Service> {
+    board
+        .settings
+        .services
+        .iter()
+        .find(|it| it.sections.iter().any(|it| it == section))
+}
+
+pub fn probe(board: &'static Board, proxy: &Proxy) {
+    let Some(service) = board.settings.services.iter().find(|it| it.name == PROXY) else {
+        return;
+    };
+    let limit = Duration::from_millis(board.settings.detection_ms + 1000);
+    let (mut series, mut down) = (
+        Series::new(board, service, Place::Instance),
+        BTreeMap::new(),
+    );
+    loop {
+        let mut rows = Vec::new();
+        series.attempt(limit, || {
+            // Only the servers.
+            let answer = haproxy::ask(&proxy.socket, "show stat -1 4 -1", limit)?;
+            rows = statistics::rows(&answer)
+                .ok_or_else(|| Failure::Fails(format!("unexpected answer {answer:?}")))?;
+            Ok(())
+        });
+        let conditions = held_down(board, &rows, &mut down);
+        let mut notes = board.notes();
+        notes.reaches_writer = rows
+            .iter()
+            .any(|it| it.section == proxy.writer_section && it.state == "UP");
+        notes.conditions.insert(PROXY, conditions);
+        drop(notes);
+        std::thread::sleep(EVERY);
+    }
+}
+
+/// The servers that fail HAProxy's check, although they answer on their own hosts.
+fn held_down(board: &Board, rows: &[Row], down: &mut BTreeMap<String, Lasting>) -> Vec<Condition> {
+    let view = board.view().filter(|_| board.notes().has_link());
+    let reports = view.as_ref().map(|it| it.reports()).unwrap_or_default();
+    let answers = |row: &Row| {
+        service_of(board, &row.section)
+            .is_some_and(|it| reports.answering(&it.name).contains(&row.name.as_str()))
+    };
+    let (mut before, mut conditions) = (std::mem::take(down), Vec::new());
+    for row in rows.iter().filter(|it| it.state == "DOWN" && answers(it)) {
+        let subject = format!("{} on {}", row.section, row.name);
+        let mut lasting = before.remove(&subject).unwrap_or_default();
+        if lasting.reaches(true, clock::mono().0, DISAGREEMENT_MS) {
+            conditions.push(condition(ConditionKind::BackEndDown, &subject, &row.check));
+        }
+        down.insert(subject, lasting);
+    }
+    conditions
+}
+
+/// HAProxy sends `SECTION HOST`, and gets a weight. A weight of 0 ends no session, and leaves an operator's own settings alone.
+pub fn answer_agent_checks(board: &Board, proxy: &Proxy) -> Result<(), String> {
+    let failed = |error| format!("cannot listen at {}: {error}", proxy.agent);
+    for stream in TcpListener::bind(proxy.agent).map_err(failed)?.incoming() {
+        let _ = answer(board, &stream.map_err(failed)?);
+    }
+    Ok(())
+}
+
+fn answer(board: &Board, mut stream: &TcpStream) -> io::Result<()> {
+    stream.set_read_timeout(Some(EVERY))?;
+    let mut line = String::new();
+    BufReader::new(stream.take(512)).read_line(&mut line)?;
+    let is_spared = || {
+        let (section, host) = line.trim().split_once(' ')?;
+        let (view, name) = (board.view()?, &service_of(board, section)?.name);
+        let reports = view.reports();
+        let verdict = reports
+            .from(host)?
+            .service(name)?
+            .instance
+            .as_ref()?
+            .verdict;
+        Some(verdict == Verdict::Fails && !reports.answering(name).is_empty())
+    };
+    stream.write_all(if is_spared() == Some(true) {
+        b"0%\n"
+    } else {
+        b"100%\n"
+    })
+}

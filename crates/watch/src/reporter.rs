@@ -1,0 +1,259 @@
+//! The main loop: reports what is on the board, and acts on it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use quorate_core::api::admin::{Access, Lifetime, Request};
+use quorate_core::api::service::{Finding, Fitness, HostReport, Record, Redundancy, ServiceReport};
+use quorate_core::base::level::Level;
+use quorate_model::UNFIT_ATTRIBUTE;
+use quorate_node::clock;
+use quorate_probe::settings::{self, PROXY, Service};
+use quorate_status::events::Event;
+use quorate_status::services::{Reports, hosts_of};
+
+use crate::board::{Board, Place};
+use crate::cluster::{self, View};
+use crate::decide::address::Candidacy;
+use crate::decide::restart::{self, Activity, Patience};
+use crate::host;
+
+const TICK_MS: u64 = 250;
+pub const TICK: Duration = Duration::from_millis(TICK_MS);
+/// An unchanged report is repeated after this time, and counts for three times as long.
+const REPEAT_MS: u32 = 10_000;
+
+struct Reporter {
+    board: &'static Board,
+    candidacy: Candidacy,
+    patience: BTreeMap<String, Patience>,
+    /// The essence of the last report that the cluster has accepted, and when.
+    sent: (HostReport, u64),
+    /// The history has been told that this host gives up the address.
+    has_announced: bool,
+}
+
+pub fn run(board: &'static Board) -> String {
+    let mut reporter = Reporter {
+        board,
+        candidacy: Candidacy::default(),
+        patience: BTreeMap::new(),
+        sent: Default::default(),
+        has_announced: false,
+    };
+    loop {
+        let _ = sd_notify::notify(&[sd_notify::NotifyState::Watchdog]);
+        if let Some((name, _)) = board.notes().threads.iter().find(|it| it.1.is_finished()) {
+            return format!("the thread `{name}` has ended");
+        }
+        if host::is_program_replaced() {
+            return "the program has been replaced".to_owned();
+        }
+        // Each notification wakes systemd. Even if every request times out, these take less than the unit's `WatchdogSec`.
+        for _ in 0..4 {
+            std::thread::sleep(TICK);
+            if let Some(view) = board.view().filter(|it| it.local.has_quorum) {
+                reporter.step(&view, clock::mono().0);
+            }
+        }
+    }
+}
+
+/// What must be reported at once. Figures and the texts of errors can change all the time.
+fn essence(report: &HostReport) -> HostReport {
+    let mut essence = HostReport {
+        sent_wall_ms: 0,
+        figures: Vec::new(),
+        ..report.clone()
+    };
+    let findings = essence
+        .services
+        .iter_mut()
+        .flat_map(|it| it.instance.iter_mut().chain(&mut it.at_address));
+    findings.for_each(|it| it.error.clear());
+    essence
+        .conditions
+        .iter_mut()
+        .for_each(|it| it.detail.clear());
+    essence
+}
+
+fn report(board: &Board, view: &View) -> HostReport {
+    let (settings, notes) = (&board.settings, board.notes());
+    let service = |it: &Service| {
+        let finding = |place| notes.findings.get(&(it.name.as_str(), place)).cloned();
+        ServiceReport {
+            name: it.name.clone(),
+            resource: it.resource.clone(),
+            redundancy: match it.redundancy {
+                settings::Redundancy::Copies => Redundancy::Copies,
+                settings::Redundancy::Majority => Redundancy::Majority,
+                settings::Redundancy::Failover => Redundancy::Failover,
+            },
+            needs: it.needs.clone(),
+            is_public: it.at_address.is_some(),
+            is_hosted: it.instance.is_some() || it.name == PROXY,
+            restart_after_ms: settings.restart_after_ms(it),
+            // A probe learns of these changes only when it runs again.
+            instance: finding(Place::Instance)
+                .filter(|_| view.started_wall_ms(&it.resource).is_some()),
+            at_address: finding(Place::Address).filter(|_| notes.has_link()),
+        }
+    };
+    let address = settings.address.as_ref().filter(|it| it.is_candidate);
+    HostReport {
+        sent_wall_ms: clock::wall_ms(),
+        valid_ms: 3 * REPEAT_MS,
+        holds_address: address.is_some_and(|it| view.started_wall_ms(&it.resource).is_some()),
+        fitness: match (address, &settings.proxy) {
+            _ if !notes.has_link() => Fitness::NoLink,
+            (None, _) => Fitness::NoProxy,
+            (_, Some(_))
+                if !notes
+                    .findings
+                    .get(&(PROXY, Place::Instance))
+                    .is_some_and(Finding::answers) =>
+            {
+                Fitness::NoProxy
+            }
+            (_, Some(_)) if !notes.reaches_writer => Fitness::NoWriter,
+            _ => Fitness::Fit,
+        },
+        services: settings.services.iter().map(service).collect(),
+        conditions: notes.conditions.values().flatten().cloned().collect(),
+        figures: notes.figures.values().cloned().collect(),
+    }
+}
+
+impl Reporter {
+    /// A request that fails is made again by a later step.
+    fn step(&mut self, view: &View, now_ms: u64) {
+        let (mut own, mut reports) = (report(self.board, view), view.reports());
+        let is_known = reports.from(&view.local.name).is_some();
+        reports.all.retain(|it| it.0 != view.local.name);
+        let others = Vec::from_iter(reports.all.iter().map(|it| &it.1.report));
+        if self
+            .board
+            .settings
+            .address
+            .as_ref()
+            .is_some_and(|it| it.is_candidate)
+        {
+            own.fitness = self.candidacy.fitness(&own, &others, now_ms);
+            self.mark_fitness(view, &own, &others, now_ms);
+        }
+        self.restart_instances(view, &own, &reports, now_ms);
+        let (essence, repeat_ms) = (
+            essence(&own),
+            if is_known { REPEAT_MS.into() } else { 1000 },
+        );
+        if view.state.level >= Level::THIRD
+            && (essence != self.sent.0 || now_ms - self.sent.1 >= repeat_ms)
+        {
+            own.sent_wall_ms = clock::wall_ms();
+            if cluster::ask(
+                self.board,
+                &Request::record(view.name(), Record::Report(own)),
+            )
+            .is_ok()
+            {
+                self.sent = (essence, now_ms);
+            }
+        }
+    }
+
+    /// A location rule of the address reads the attribute.
+    fn mark_fitness(&mut self, view: &View, own: &HostReport, others: &[&HostReport], now_ms: u64) {
+        // Right after a start of this process, its probe has no result yet. A proxy that is stopped moves the address by itself.
+        let is_unprobed = own.fitness == Fitness::NoProxy
+            && own.service(PROXY).is_some_and(|it| it.instance.is_none());
+        let others = if is_unprobed { &[] } else { others };
+        let is_unfit = self.candidacy.is_unfit(
+            own.fitness,
+            others,
+            now_ms,
+            self.board.settings.detection_ms,
+        );
+        if is_unfit
+            == view
+                .own()
+                .is_some_and(|it| it.transient.contains_key(UNFIT_ATTRIBUTE))
+        {
+            self.has_announced = is_unfit;
+            return;
+        }
+        if is_unfit && own.holds_address && !std::mem::replace(&mut self.has_announced, true) {
+            let reason = match own.fitness {
+                Fitness::NoLink => "its service link is down",
+                Fitness::NoProxy => "its HAProxy does not answer",
+                Fitness::Unreachable => "the other hosts get no answer from it",
+                Fitness::NoWriter | Fitness::Fit => {
+                    "its HAProxy does not reach the database's writer"
+                }
+            };
+            cluster::announce(self.board, Event::AddressGivenUp, |host| {
+                format!("{host} gives up the virtual address: {reason}")
+            });
+        }
+        let request = Request::Attribute {
+            node: view.name(),
+            name: UNFIT_ATTRIBUTE.to_owned(),
+            access: if is_unfit {
+                Access::Set("1".to_owned())
+            } else {
+                Access::Delete
+            },
+            lifetime: Lifetime::Reboot,
+            who: format!("agent@{}", view.local.name),
+        };
+        let _ = cluster::ask(self.board, &request);
+    }
+
+    fn restart_instances(
+        &mut self,
+        view: &View,
+        own: &HostReport,
+        others: &Reports<'_>,
+        now_ms: u64,
+    ) {
+        for (service, limit_ms) in own
+            .services
+            .iter()
+            .filter_map(|it| Some((it, it.restart_after_ms?)))
+        {
+            let ServiceReport { name, resource, .. } = service;
+            let is_spare = || {
+                restart::is_spare(
+                    service.redundancy,
+                    others.answering(name).len(),
+                    hosts_of(&view.state, name).len(),
+                )
+            };
+            let activity = match restart::is_at_fault(own, service) && is_spare() {
+                false => Activity::Exempt,
+                true if host::is_busy(resource) => Activity::Busy,
+                true => Activity::Silent,
+            };
+            // Steps are counted, not the clock: a host that delays this process delays the instance too.
+            if self
+                .patience
+                .entry(name.clone())
+                .or_default()
+                .is_over(activity, TICK_MS, limit_ms, now_ms)
+            {
+                let who = "quorate watch, because it does not answer".to_owned();
+                match cluster::ask(
+                    self.board,
+                    &Request::Restart {
+                        resource: resource.clone(),
+                        node: Some(view.name()),
+                        who,
+                    },
+                ) {
+                    Ok(()) => eprintln!("Restarting {resource}, which does not answer."),
+                    Err(reason) => eprintln!("Cannot restart {resource}: {reason}."),
+                }
+            }
+        }
+    }
+}
