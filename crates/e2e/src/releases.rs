@@ -24,6 +24,11 @@ impl Release {
         commit: "36486bcd",
         level: 2,
     };
+    /// Version 1.0.0.
+    pub const THIRD: Self = Self {
+        commit: "aeb8d0ee",
+        level: 2,
+    };
 
     /// Builds its program once, below `directory`. `None` if this checkout lacks the commit.
     #[must_use]

@@ -11,11 +11,12 @@ use serde_json::Value;
 use crate::wait::{failure, until};
 
 /// What decides the contents of a built site's disks, apart from the program.
-const SOURCES: [&str; 7] = [
+const SOURCES: [&str; 8] = [
     "crates/e2e/src/galera/site.rs",
     "crates/e2e/src/scenario/openstack/site.rs",
     "crates/e2e/src/workstation.rs",
     "crates/lab/src/disk.rs",
+    "crates/probe/src/settings.rs",
     "crates/site/src",
     "packaging/ocf",
     "packaging/systemd",
@@ -111,6 +112,11 @@ pub fn wait_healthy(lab: &Lab) -> Result<(), LabError> {
                     .as_array()?
                     .iter()
                     .all(|it| it["is_online"] == true)
+                && status["services"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .all(|it| it["state"] == "served" && it["spare_hosts"] != 0)
                 && !status["backups"]["last_test"].is_null()
                 && crate::cluster::unfinished(&status).is_none(),
         )

@@ -226,6 +226,7 @@ impl Soak {
             .extend(next.map(|next| (NEXT_VERSION.into(), next)));
         let lab = Lab::up(&options).map_err(describe)?;
         let context = Context {
+            is_judged: false,
             lab: &lab,
             program: &program,
             is_peer: false,

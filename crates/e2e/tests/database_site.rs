@@ -1,5 +1,6 @@
 //! An operator's work on a site without brokers: a new account, a reboot, an update, and the rebuild of the lost site.
 
+use quorate_e2e::Judge;
 use quorate_e2e::galera::{Services, Site};
 use quorate_e2e::saved::wait_healthy;
 use quorate_lab::Lab;
@@ -35,6 +36,7 @@ fn a_database_site_is_changed_rebooted_updated_and_rebuilt_from_its_backups() {
     };
     let site = Site::open(&lab, &program).unwrap();
     let workstation = &site.workstation;
+    let judge = Judge::start(&lab, &program).unwrap();
     let shop = "[services.shop]\ndatabases = [\"shop\", \"shop_reports\"]\n[mariadb]";
     workstation.edit("site.toml", "[mariadb]", shop).unwrap();
     workstation.build().unwrap();
@@ -58,6 +60,8 @@ fn a_database_site_is_changed_rebooted_updated_and_rebuilt_from_its_backups() {
     wait_healthy(&lab).unwrap();
     assert_ne!(second.process("mariadbd"), server);
 
+    judge.approve("a new account, a reboot and an update");
+    drop(judge);
     first.run(["quorate", "database", "backup"]).unwrap();
     [first, second]
         .iter()

@@ -4,6 +4,7 @@ use crate::common;
 
 use std::time::{Duration, Instant};
 
+use quorate_e2e::Judge;
 use quorate_e2e::galera::{CONTROLLERS, Services, Site};
 use quorate_e2e::saved::wait_healthy;
 use quorate_lab::run::run;
@@ -63,9 +64,13 @@ fn up_builds_a_database_site_that_survives_a_host_and_a_dropped_table() {
     assert_eq!(processes()[0][0], before[0][0]);
     assert_eq!(site.sql("SELECT n FROM rows_written").unwrap(), "7\n");
 
+    let judge = Judge::start(&lab, &program).unwrap();
     survives_the_writers_host(&lab, &site);
     lab.fast_boots();
     wait_healthy(&lab).unwrap();
+    judge.approve("the writer's host loses power");
+    // A restore discards rows on purpose.
+    drop(judge);
     restores_a_dropped_table(&lab, &site);
 }
 

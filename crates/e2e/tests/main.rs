@@ -14,4 +14,5 @@ mod promotable;
 mod rabbitmq;
 mod readme;
 mod saved_sites;
+mod served;
 mod watchdog;

@@ -19,6 +19,7 @@ pub fn of(lab: &Lab) -> String {
             ("power", power_events(host)),
             ("quorate status", ask(host, "quorate status")),
             ("quorate history", ask(host, "quorate history -n 40")),
+            ("probes", ask(host, "journalctl -q -u quorate-watch -n 40")),
             ("journal", ask(host, "journalctl -q -p warning -n 40")),
             (
                 "database log",

@@ -284,6 +284,7 @@ impl Failover {
 /// For a set-up that prints nothing.
 fn context<'a>(lab: &'a Lab, program: &'a Path, who: Who, detection_ms: u64) -> Context<'a> {
     Context {
+        is_judged: false,
         lab,
         program,
         is_peer: who == Who::Peer,

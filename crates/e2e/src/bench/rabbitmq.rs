@@ -148,6 +148,7 @@ impl Rabbitmq {
         let plan = self.plan();
         let lab = Lab::up(&plan.lab(&self.name, program)).map_err(describe)?;
         let context = Context {
+            is_judged: false,
             say: &|text| eprintln!("  {text}"),
             ..context(&lab, program, who, self.detection_ms)
         };

@@ -240,6 +240,7 @@ impl Demo {
             self.say(&format!("watch the cluster at {}", web.url));
         }
         let context = Context {
+            is_judged: self.saved,
             lab: &lab,
             program: &program,
             is_peer: self.peer,

@@ -9,8 +9,8 @@ use serde_json::{Map, Value};
 use super::{FaultResult, Scenario, Step, run};
 use crate::cluster::{Cluster, Peer, Quorate};
 use crate::fault::{self, Fault};
-use crate::packages;
 use crate::program::Profile;
+use crate::{Judge, packages};
 
 /// A scenario before its hosts exist.
 pub(crate) trait Plan {
@@ -111,6 +111,8 @@ pub(crate) struct Context<'a> {
     pub program: &'a Path,
     /// Pacemaker manages the cluster.
     pub is_peer: bool,
+    /// The outside judge watches, beside the scenario's own clients.
+    pub is_judged: bool,
     /// Milliseconds without an answer after which a node counts as lost.
     pub detection_ms: u64,
     /// Prints a line about the set-up.
@@ -164,11 +166,22 @@ pub(crate) fn play(
 ) -> Result<Played, LabError> {
     let mut played = Played::default();
     plan.set_up(context, &mut |scenario| {
+        let judge = match context
+            .is_judged
+            .then(|| Judge::start(context.lab, context.program))
+            .transpose()
+        {
+            Ok(judge) => judge,
+            Err(error) => return played.stuck = Some(error),
+        };
         for step in &mut steps {
             let number = played.results.len() + 1;
             tell(Event::Begins(number, step));
             match run(scenario, step, &mut |text| tell(Event::Progress(text))) {
-                Ok(result) => {
+                Ok(mut result) => {
+                    result
+                        .problems
+                        .extend(judge.iter().flat_map(Judge::breaches));
                     tell(Event::Ended(number, &result));
                     played.results.push(result);
                 }
@@ -179,6 +192,7 @@ pub(crate) fn play(
                 }
             }
         }
+        drop(judge);
         played.acknowledged = scenario.acknowledged();
         played.figures = scenario.figures();
         if played.stuck.is_none() {

@@ -144,6 +144,11 @@ fn a_running_cluster_of_the_second_release_is_upgraded_and_taken_back_without_a_
     upgrade_and_take_back(Release::SECOND);
 }
 
+#[test]
+fn a_running_cluster_of_version_1_0_is_upgraded_and_taken_back_without_a_restart() {
+    upgrade_and_take_back(Release::THIRD);
+}
+
 fn upgrade_and_take_back(release: Release) {
     let root = tempfile::tempdir().unwrap();
     let root = root.path();
@@ -165,7 +170,7 @@ fn upgrade_and_take_back(release: Release) {
 
     current.clone_into(&mut nodes[4].program);
     nodes[4].start();
-    wait_for_level(&nodes[0], 2);
+    wait_for_level(&nodes[0], 3);
     nodes[0].until("its resource on n5", |s| {
         state_of(s, "n5") == "online" && where_is(s, "stranded").as_deref() == Some("n5")
     });

@@ -1,0 +1,118 @@
+//! Faults that leave every process running, under the outside judge.
+
+mod address;
+mod hangs;
+mod services;
+mod upgrade;
+
+use std::time::{Duration, Instant};
+
+use quorate_e2e::Judge;
+use quorate_e2e::galera::{Services, Site};
+use quorate_e2e::saved::wait_healthy;
+use quorate_lab::{Host, Lab, VIRTUAL_ADDRESS};
+use serde_json::Value;
+
+use crate::common;
+
+const PATIENCE: Duration = Duration::from_secs(120);
+
+/// A running site with its judge.
+struct Scene<'l> {
+    lab: &'l Lab,
+    judge: Judge<'l>,
+}
+
+/// Restores a saved site for `test`.
+fn on_site(services: Services, test: impl FnOnce(&Scene<'_>)) {
+    let program = common::program().expect("`cargo xtask e2e` builds it");
+    let detection_ms = if services == Services::Database {
+        1000
+    } else {
+        3000
+    };
+    if let Some(lab) = common::or_skip(Site::restore(
+        &Site::hosts("test-served"),
+        &program,
+        services,
+        detection_ms,
+    )) {
+        test(&Scene {
+            lab: &lab,
+            judge: Judge::start(&lab, &program).unwrap(),
+        });
+    }
+}
+
+/// Waits, and prints how long that took.
+fn until(what: &str, is_so: impl Fn() -> bool) {
+    let began = Instant::now();
+    while !is_so() {
+        assert!(began.elapsed() < PATIENCE, "timed out waiting until {what}");
+        std::thread::sleep(Duration::from_millis(200));
+    }
+    eprintln!("after {:.1?}: {what}", began.elapsed());
+}
+
+fn signal(host: &Host, unit: &str, name: &str) {
+    host.run(["systemctl", "kill", "--signal", name, unit])
+        .unwrap();
+}
+
+/// It changes when the unit starts again.
+fn invocation(host: &Host, unit: &str) -> String {
+    host.run(["systemctl", "show", "--value", "-p", "InvocationID", unit])
+        .unwrap()
+}
+
+impl Scene<'_> {
+    /// The holder of the address, and the other server.
+    fn servers(&self) -> [&Host; 2] {
+        let mut both = [&self.lab.hosts()[0], &self.lab.hosts()[1]];
+        both.sort_by_key(|it| !it.has_address(VIRTUAL_ADDRESS));
+        both
+    }
+
+    fn tiebreaker(&self) -> &Host {
+        &self.lab.hosts()[2]
+    }
+
+    /// What a command prints, whatever its exit code.
+    fn quorate(&self, line: &str) -> String {
+        self.tiebreaker()
+            .shell(&format!("quorate {line}; true"))
+            .unwrap()
+    }
+
+    /// One list of a command's JSON.
+    fn list(&self, line: &str, key: &str) -> Vec<Value> {
+        let all: Value = serde_json::from_str(&self.quorate(&format!("--json {line}"))).unwrap();
+        all[key].as_array().cloned().unwrap_or_default()
+    }
+
+    fn wait_for_problem(&self, code: &str, what: &str) {
+        let is_it = |it: &Value| it["code"] == code && it["what"].as_str().unwrap().ends_with(what);
+        until(&format!("status has {code} for {what}"), || {
+            self.list("status", "blocked").iter().any(is_it)
+        });
+        eprintln!("{}", self.quorate("status | sed '/^Cluster/,$d'"));
+    }
+
+    fn count_in_history(&self, code: &str) -> usize {
+        self.list("history -n 500", "incidents")
+            .iter()
+            .filter(|it| it["code"] == code)
+            .count()
+    }
+
+    /// Runs a case that repairs what it breaks, and needs no fencing.
+    fn case(&self, name: &str, case: impl FnOnce(&Self)) {
+        eprintln!("== {name}");
+        let boots = || Vec::from_iter(self.lab.hosts().iter().map(Host::init));
+        let before = boots();
+        case(self);
+        self.judge.approve(name);
+        wait_healthy(self.lab).unwrap();
+        assert_eq!(boots(), before, "{name}: a host was fenced");
+    }
+}
