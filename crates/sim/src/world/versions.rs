@@ -42,7 +42,14 @@ impl World<'_> {
 
     /// What is seen of the cluster's level: the state says it first of all.
     pub(crate) fn level_shown(&mut self, state: &[u8]) {
-        let level = state.first().map(|level| Level(u32::from(*level)));
+        /// The first byte only says which clients can read the state.
+        #[derive(minicbor::Decode)]
+        struct OnlyLevel(#[n(18)] Level);
+
+        let level = state
+            .get(1..)
+            .and_then(|it| minicbor::decode(it).ok())
+            .map(|OnlyLevel(level)| level);
         if level == Some(Level::CURRENT) && self.scenario.shape.level == Level::CURRENT {
             self.situation(crate::situations::SHIPPED_LEVEL);
         }
