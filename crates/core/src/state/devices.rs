@@ -414,9 +414,15 @@ pub fn switches(state: &ClusterState, target: &NodeName) -> Vec<Vec<Device>> {
 /// Those of these devices that a reboot switches on again: what keeps a node from its storage is none of them, nor what the
 /// operator wants to stay off. A stopped device is among them, because it finishes what it has begun.
 #[must_use]
-pub fn rebooting(state: &ClusterState, ids: &[String]) -> Vec<Device> {
+pub fn rebooting(state: &ClusterState, target: &NodeName, ids: &[String]) -> Vec<Device> {
     let mut devices = of(state);
     devices.retain(|device| ids.contains(&device.id) && device.is_switched_back());
+    // Some agents are heuristics only by their place in a level.
+    let placed = levels(state, target).concat();
+    devices.retain(|device| {
+        let mut uses = placed.iter().filter(|it| it.id == device.id).peekable();
+        uses.peek().is_none() || uses.any(|it| !it.is_precondition())
+    });
     devices
 }
 
@@ -586,6 +592,29 @@ mod tests {
             let found = ["n1", "n2"].map(|node| device.can_fence(&node.into()));
             assert_eq!(found, can_fence, "{parameters}");
         }
+    }
+
+    #[test]
+    fn a_heuristic_by_its_place_is_not_switched_on_after_a_reboot() {
+        let text = "primitive ping stonith:fence_probe\nprimitive pdu stonith:fence_pdu\nfencing_topology n1: ping,pdu n2: ping pdu\n";
+        let mut state = ClusterState {
+            configuration: document::derive(text),
+            ..ClusterState::default()
+        };
+        let status = state.nodes.entry("n3".into()).or_default();
+        status.transient.insert(
+            reported::traits_attribute("fence_probe"),
+            "power may-be-heuristic".into(),
+        );
+        let switched = |node: &str| {
+            Vec::from_iter(
+                rebooting(&state, &node.into(), &["ping".into(), "pdu".into()])
+                    .into_iter()
+                    .map(|it| it.id),
+            )
+        };
+        assert_eq!(switched("n1"), ["pdu"]);
+        assert_eq!(switched("n2").len(), 2);
     }
 
     #[test]

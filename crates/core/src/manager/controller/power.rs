@@ -122,7 +122,7 @@ fn rebooted(world: &World<'_>, record: &FenceRecord) -> Option<Doubt> {
         && !stays_off(state, target, record.boot, record.began_wall_ms())
         // A late record does not apply to a later boot, which an operator may have ended to work on the machine.
         && (is_back || state.boot(target) == record.boot);
-    let mut devices = is_to_be_on.then(|| devices::rebooting(state, &record.devices))?;
+    let mut devices = is_to_be_on.then(|| devices::rebooting(state, target, &record.devices))?;
     devices.retain(|device| !device.is_stopped);
     let is_in_doubt = match state.node(target)?.presence {
         // A lone voter is about to fence this node again (R6).

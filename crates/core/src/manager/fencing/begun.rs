@@ -357,7 +357,7 @@ impl FencingCoordinator {
                     (left.is_overtaken, left.next) = (true, now.mono.plus(LISTEN_MS));
                     self.notes.left.push(left);
                 } else if left.is_overtaken {
-                    let devices = devices::rebooting(state, &begun.devices);
+                    let devices = devices::rebooting(state, target, &begun.devices);
                     self.doubt_power(target, &devices, 0, now.mono);
                 }
                 continue;
@@ -367,7 +367,7 @@ impl FencingCoordinator {
                 continue;
             }
             left.next = now.mono.plus(AGAIN_MS);
-            let mut devices = devices::rebooting(state, &begun.devices);
+            let mut devices = devices::rebooting(state, target, &begun.devices);
             let is_there = context.is_there(target);
             // Without that machine, there may be no quorum with which to start a stopped device again.
             devices.retain(|device| !(is_there && device.is_stopped));
