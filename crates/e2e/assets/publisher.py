@@ -20,6 +20,7 @@ PERIOD = 0.02
 CONNECT_MAX = 1.5
 CONFIRM_MAX = 2.0
 EMPTY_AFTER = 3.0
+DRAIN_ROUNDS_MAX = 200
 
 
 class Late(Exception):
@@ -85,7 +86,7 @@ def publish(queue, hosts):
 
 
 def drain(queue, last, hosts):
-    for host in itertools.cycle(hosts):
+    for host in hosts * DRAIN_ROUNDS_MAX:
         try:
             _connection, channel = open_queue(host, queue)
             tag = None
@@ -106,6 +107,7 @@ def drain(queue, last, hosts):
             within(0)
             say("error %s: %s %s" % (host, type(error).__name__, str(error)[:160]))
             time.sleep(0.2)
+    sys.exit("no broker delivers the messages")
 
 
 def end_with_input():
