@@ -2,9 +2,9 @@
 # `quorate renew` runs one of these functions when a certificate has changed. Each succeeds if its service does not run with TLS.
 set -eu
 
-# reload_database SOCKET: this covers Galera's replication too.
+# reload_database SOCKET: this covers Galera's replication too. With TLS, the client would refuse a certificate that is not valid.
 reload_database() {
-    if pidof mariadbd mysqld >/dev/null; then mariadb --no-defaults --socket="$1" --user=root -e 'FLUSH LOCAL SSL'; fi
+    if pidof mariadbd mysqld >/dev/null; then mariadb --no-defaults --socket="$1" --user=root --skip-ssl -e 'FLUSH LOCAL SSL'; fi
 }
 
 # reload_arbitrator RESOURCE HOST SERVERS: garbd must restart, and its vote is spare only while all servers are synced.
