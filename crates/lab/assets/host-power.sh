@@ -263,6 +263,11 @@ change() {
 	stuck) return 0 ;;
 	broken) return 1 ;;
 	slow) sleep 3 ;;
+	sluggish)
+		if [ "$1-$2" = power-0 ]; then
+			{ sleep 10; QUORATE_LAB_SWITCH=late "$self" "$host" set power 0; } 9>&- >/dev/null 2>&1 &
+			return 0
+		fi ;;
 	late)
 		# By itself, like the lab's own hand: whoever asked has heard "no" by then.
 		{ sleep 2; QUORATE_LAB_SWITCH=late "$self" "$host" set "$1" "$2"; } 9>&- >/dev/null 2>&1 &

@@ -25,6 +25,8 @@ pub enum BmcMode {
     Slow,
     /// Answers power commands with an error, and does what they say 2 s later.
     Late,
+    /// Accepts a power-off at once, and takes 10 s to carry it out.
+    Sluggish,
     /// Does not answer at all.
     Unreachable,
     /// Has another password than the configuration.
@@ -33,13 +35,14 @@ pub enum BmcMode {
 
 impl BmcMode {
     /// All of them.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Honest,
         Self::Liar,
         Self::Stuck,
         Self::Broken,
         Self::Slow,
         Self::Late,
+        Self::Sluggish,
         Self::Unreachable,
         Self::WrongPassword,
     ];
@@ -54,6 +57,7 @@ impl BmcMode {
             Self::Broken => "broken",
             Self::Slow => "slow",
             Self::Late => "late",
+            Self::Sluggish => "sluggish",
             Self::Unreachable => "unreachable",
             Self::WrongPassword => "wrong-password",
         }

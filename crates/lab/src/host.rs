@@ -135,6 +135,18 @@ impl Host {
         self.power(&["power", "0"])
     }
 
+    /// Pulls its power cord, so that its BMC stops answering too.
+    pub fn pull_cord(&self) -> Result<(), LabError> {
+        self.set_bmc_mode(BmcMode::Unreachable)?;
+        self.power_off()
+    }
+
+    /// Gives power back to its BMC, and boots it.
+    pub fn plug_cord(&self) -> Result<(), LabError> {
+        self.set_bmc_mode(BmcMode::Honest)?;
+        self.power_on()
+    }
+
     /// Cuts its power and boots it again.
     pub fn power_reset(&self) -> Result<(), LabError> {
         self.power(&["reset", "1"])

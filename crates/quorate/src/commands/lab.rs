@@ -74,7 +74,7 @@ enum Verb {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true, required = true)]
         arguments: Vec<String>,
     },
-    /// Switch a host's power: `off` is a power cut, not a shutdown.
+    /// Switch a host's power: `off` is a crash, not a shutdown; `unplug` is a power loss, which takes the BMC too.
     Power {
         /// The power action.
         switch: Switch,
@@ -111,6 +111,8 @@ enum Switch {
     On,
     Off,
     Reset,
+    Unplug,
+    Plug,
 }
 
 /// Runs the verb.
@@ -232,6 +234,8 @@ fn on_lab(lab: &Lab, verb: Verb, context: &Context) -> Result {
             let (switched, done) = match switch {
                 Switch::On => (host.power_on(), "is on"),
                 Switch::Off => (host.power_off(), "is off"),
+                Switch::Unplug => (host.pull_cord(), "and its BMC have no power"),
+                Switch::Plug => (host.plug_cord(), "and its BMC are on"),
                 Switch::Reset => (host.power_reset(), "was reset"),
             };
             switched.map(|()| format!("{name} {done}"))
