@@ -6,14 +6,14 @@ use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
 use quorate_core::api::reason::ExitReason;
 use quorate_core::base::ids::RunId;
 use quorate_model::crm::mask_said;
-use quorate_model::fence_agents::names;
+use quorate_model::fence_agents::{SBD_AGENT, names};
 
 use crate::execute::{Ended, Finished};
 use crate::fence_device::Device;
 use crate::journal::RunDirectory;
-use crate::outcome;
 use crate::runner::{Runner, ended};
 use crate::stonith::{FencePlan, Reading, Step};
+use crate::{outcome, sbd};
 
 /// Pause before a failed step is tried again.
 const PAUSE_BEFORE_RETRY: Duration = Duration::from_millis(500);
@@ -59,8 +59,36 @@ fn left_ms(deadline: Instant) -> u64 {
 }
 
 impl Runner {
-    /// Carries out the plan.
+    /// Carries out the plan. A message of SBD counts only from when it is seen on the disks.
     pub(crate) async fn fence(
+        &self,
+        run: RunId,
+        directory: &RunDirectory,
+        call: &AgentCall,
+        plan: &FencePlan,
+    ) -> AgentResult {
+        if call.agent != SBD_AGENT || plan.steps.is_empty() {
+            return self.run_plan(run, directory, call, plan).await;
+        }
+        let disks = match sbd::Disks::open(call).await {
+            Ok(disks) => disks,
+            Err(why) => return outcome::exited(1, why, 0),
+        };
+        let plan = disks.restrict(plan);
+        let mut agent = std::pin::pin!(self.run_plan(run, directory, call, &plan));
+        let Some(slot) = sbd::slot(&plan) else {
+            return agent.await;
+        };
+        tokio::select! {
+            stopped_at = disks.await_message(slot) => tokio::join!(agent, tokio::time::sleep_until(stopped_at.into())).0,
+            result = &mut agent => match result.outcome {
+                Outcome::Exited(0) => outcome::exited(1, format!("{SBD_AGENT} reported success, but the message to {slot} did not reach the disks"), result.took_ms),
+                _ => result,
+            },
+        }
+    }
+
+    async fn run_plan(
         &self,
         run: RunId,
         directory: &RunDirectory,

@@ -19,6 +19,7 @@ pub mod outcome;
 mod prepare;
 pub mod processes;
 mod runner;
+mod sbd;
 mod secrets;
 pub mod stonith;
 mod supervise;

@@ -6,6 +6,7 @@ mod common;
 mod mysql;
 mod platforms;
 mod real_agents;
+mod sbd;
 mod secrets;
 mod systemd;
 mod watch;

@@ -115,6 +115,7 @@ fn cannot_fence(configuration: &Configuration) -> bool {
     option(configuration, "stonith-enabled").is_none_or(is_true)
         && !option(configuration, "have-watchdog").is_some_and(is_true)
         && !configuration.resources.iter().any(is_device)
+        && quorate_model::lease::covered(configuration).is_empty()
 }
 
 /// The name and text of the CIB to check.

@@ -4,6 +4,7 @@ pub mod admin;
 pub mod batch;
 pub mod event;
 pub mod evidence;
+pub mod guard;
 pub mod members;
 pub mod message;
 pub mod plan;

@@ -9,6 +9,7 @@ mod fences;
 mod former_members;
 mod inflow;
 mod invariants;
+mod leases;
 mod local;
 mod pair_order;
 mod progress;
@@ -104,6 +105,7 @@ pub struct Node {
     progress: Option<progress::Progress>,
     dampening: dampening::Dampening,
     promise: promise::OwnPromise,
+    leases: leases::Leases,
     frozen: Option<unheard::Frozen>,
     former_members: former_members::FormerMembers,
     checks_done: invariants::Checks,
@@ -209,6 +211,7 @@ impl Node {
             show_at: None,
             checks: BTreeMap::new(),
             promise: promise::OwnPromise::remembered(&start.inventory.remembered, now.mono),
+            leases: leases::Leases::remembered(&start.inventory.remembered),
             frozen: unheard::Frozen::remembered(&start.inventory.remembered),
             former_members: former_members::FormerMembers::remembered(&start.inventory.remembered),
             checks_done: invariants::Checks::default(),
@@ -301,6 +304,8 @@ impl Node {
             }
             Event::Listens(addresses) => self.engine_step(EngineInput::Listens(addresses)),
             Event::Load(percent) => self.executor.set_load(percent),
+            Event::Guarded { terms, error } => self.leases.guarded(now.mono, terms, error),
+            Event::Restarting => self.engine_step(EngineInput::Restarting),
             Event::Shutdown => self.begin_drain(None, &mut out),
         }
         if !is_inventory {
@@ -336,7 +341,8 @@ impl Node {
         };
         let is_traffic = self.is_calm
             && self.inbox.iter().all(is_own)
-            && self.now.mono < self.manager_deadline();
+            && self.now.mono < self.manager_deadline()
+            && self.changed_guard().is_none();
         is_traffic.then(|| {
             let effect = |output| match output {
                 EngineOutput::Effect(effect) => Some(effect),
@@ -371,6 +377,7 @@ impl Node {
             .min(self.fencing.deadline())
             .min(self.local.deadline())
             .min(self.promise.deadline())
+            .min(self.leases.deadline())
             .min(self.dampening.deadline())
             .min(self.requests.deadline())
             .min(self.check_deadline());
@@ -692,6 +699,7 @@ impl Node {
             }
             Message::Answer { id, response } => out.answers.push((id, response)),
             Message::Promise(offer) => self.promise_offered(from, offer, out),
+            Message::GrantsEnded { node, lost_at } => self.grants_ended(from, node, lost_at, out),
             Message::Progress { term, transition } => self.note_progress(term, transition),
         }
     }
@@ -709,6 +717,7 @@ impl Node {
 
     fn advance(&mut self, out: &mut Outbox) {
         out.answers.extend(self.requests.overdue(self.now.mono));
+        self.tend_leases(out);
         self.drain_on(out);
         self.check_former_members(out);
         self.with_controller(|controller, world| controller.advance(world, out));

@@ -14,6 +14,7 @@ pub mod failures;
 mod history;
 pub mod instances;
 mod invariants;
+pub mod leases;
 pub mod limits;
 pub mod marks;
 pub mod power;
@@ -377,6 +378,9 @@ pub struct NodeStatus {
     /// Its latest report on the services. It is kept when the node is lost, to show what is unknown. Since protocol version 3.
     #[n(34)]
     pub received: Option<Box<services::Received>>,
+    /// The service lease of its present boot. Since protocol version 3.
+    #[n(35)]
+    pub lease: Option<Box<leases::ServiceLease>>,
 }
 
 impl NodeStatus {

@@ -12,7 +12,7 @@ pub enum Host {
     Offline,
     /// It was fenced, but not by switching off its power. Its server may still run.
     Isolated,
-    /// It was fenced, and its processes are gone.
+    /// It was fenced, and its processes are gone. Or its lease has ended: it then has no clients, and its server is stopped before it rejoins.
     Fenced,
 }
 

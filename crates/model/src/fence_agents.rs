@@ -93,6 +93,31 @@ pub fn unfit<'p>(agent: &str, value: impl Fn(&str) -> Option<&'p str>) -> Option
     })
 }
 
+/// The start of the names of agents that control the one machine at their address. Others, such as those for hypervisors and
+/// power distribution units, select the machine by the node's name.
+const BMC_AGENTS: [&str; 11] = [
+    "fence_alom",
+    "fence_amt",
+    "fence_drac",
+    "fence_idrac",
+    "fence_ilo",
+    "fence_imm",
+    "fence_ipmi",
+    "fence_irmc",
+    "fence_redfish",
+    "fence_rsa",
+    "fence_rsb",
+];
+
+/// Agents for blade enclosures whose names start like those.
+const ENCLOSURE_AGENTS: [&str; 2] = ["fence_drac5", "fence_ilo_moonshot"];
+
+/// Whether the agent talks to a server's own management controller, which loses power together with the server.
+#[must_use]
+pub fn is_for_bmcs(agent: &str) -> bool {
+    BMC_AGENTS.iter().any(|start| agent.starts_with(start)) && !ENCLOSURE_AGENTS.contains(&agent)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

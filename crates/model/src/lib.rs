@@ -10,6 +10,7 @@ pub mod diag;
 pub mod drbd;
 pub mod fence_agents;
 pub mod input;
+pub mod lease;
 pub mod lint;
 pub mod metadata;
 pub mod options;

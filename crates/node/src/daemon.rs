@@ -21,6 +21,7 @@ use crate::boot::{self, Memory};
 use crate::config::{ConfigError, NodeConfig};
 use crate::driver::{self, Ending};
 use crate::files::{self, FileError, Paths};
+use crate::guard::Enforcer;
 use crate::join::{Entrance, JoinDesk};
 use crate::link::tls::{TlsConfigs, TlsError, TlsHolder};
 use crate::link::{Hub, HubOptions, LinkEvents};
@@ -223,6 +224,7 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
         alerts: Alerts::new(config.alert.clone()),
         notice,
         watchdog,
+        guard: Enforcer::start(events.clone()).map_err(DaemonError::system("a thread"))?,
     };
     let ending = run_core(start, found, inbox, waiting, &config, &mut shell)?;
     if ending.is_clean {
@@ -459,6 +461,7 @@ fn spawn_signals(
                 continue;
             }
             tracing::info!("Restarting the daemon. Resources are not affected.");
+            let _ = events.send(Event::Restarting);
             // The service manager notes first that its `kill` succeeded, or it calls the reload failed.
             tokio::time::sleep(RELOAD_GRACE).await;
             // What is durable is whole at any moment; the next start finds the rest in tmpfs.

@@ -36,7 +36,7 @@ pub(crate) fn hang_up(node: String, links: Vec<String>) {
             match tokio::time::timeout(LIMIT, crate::program::status(command, ())).await {
                 Ok(Ok(status)) if status.success() => {
                     tracing::info!(
-                        "Closed the connections to {address}: {node} is confirmed down."
+                        "Closed the connections to {address}: {node} is fenced, or its lease has ended."
                     );
                 }
                 Ok(Ok(status)) => {

@@ -12,6 +12,7 @@ pub mod daemon;
 mod dead_peer;
 pub mod driver;
 pub mod files;
+pub mod guard;
 mod identity;
 pub mod join;
 pub mod link;

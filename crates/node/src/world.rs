@@ -69,6 +69,7 @@ pub(crate) struct Shell {
     pub(crate) alerts: Alerts,
     pub(crate) notice: CertificateNotice,
     pub(crate) watchdog: Watchdog,
+    pub(crate) guard: crate::guard::Enforcer,
 }
 
 impl Shell {
@@ -162,6 +163,7 @@ impl World for Shell {
                 let _inside = self.work.enter();
                 self.alerts.raise(&variables);
             }
+            Effect::Guard(guard) => self.guard.set(guard),
             Effect::WatchdogUntil(until) => self.watchdog.allow_until(until),
             Effect::Halt { reason, clean } => {
                 return Some(Ending {

@@ -1,6 +1,7 @@
 //! The crate's integration tests, in one executable.
 
 mod common;
+mod guard;
 mod join;
 mod links;
 mod remote;

@@ -68,8 +68,8 @@ pub fn check(files: &SiteFiles, uses_agents: bool, context: &Context) -> Result<
         finding.severity = Severity::Warning;
     }
     found.retain(|it| {
-        // `up` installs the agents of the generated statements, and the site's hosts stand in for `node` statements.
-        let is_generated = !whole.is_own(it) && of_text.contains(it) && it.code != Code::Fragment;
+        // `up` installs the agents of the generated statements.
+        let is_generated = !whole.is_own(it) && of_text.contains(it);
         is_generated
             || it.severity == Severity::Error
             || it.severity == Severity::Warning && whole.is_own(it)
@@ -98,7 +98,10 @@ pub fn before_up(files: &SiteFiles, adopts: bool, context: &Context) -> Result<(
     let may_be_excused = |it: &Diagnostic| {
         matches!(it.code, Code::UndefinedReference | Code::DuplicateId) || may_be_inherited(it)
     };
-    found.retain(|it| it.severity == Severity::Error && (adopts || !may_be_excused(it)));
+    found.retain(|it| {
+        it.code == Code::SingleFencePath
+            || it.severity == Severity::Error && (adopts || !may_be_excused(it))
+    });
     whole.report(&found, context)
 }
 

@@ -31,8 +31,9 @@ impl Decision<'_> {
             action
         });
         let batch_limit = catalog.cluster.get("batch-limit").map_or(0, score::parse);
-        Plan {
+        let mut plan = Plan {
             actions: actions.collect(),
+            background: Vec::new(),
             blocked: reasons.blocked(),
             warnings: self.warnings(),
             recheck_at: (catalog.recheck_at.into_iter().chain(observed.recheck_at)).min(),
@@ -41,7 +42,9 @@ impl Decision<'_> {
                 .unit_ids()
                 .map(|it| self.placement(it).into())
                 .collect(),
-        }
+        };
+        crate::background::separate(&mut plan, catalog, observed);
+        plan
     }
 
     fn node_name(&self, node: NodeId) -> String {

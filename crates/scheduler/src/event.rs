@@ -245,6 +245,14 @@ fn change_node(cib: &mut Cib, node: &str, change: NodeChange) -> Result<(), Even
             state.crmd = Some("offline".to_owned());
             state.join = Some("down".to_owned());
             state.expected = Some("member".to_owned());
+            let leased = state
+                .extra
+                .iter()
+                .filter(|it| it.0 == quorate_model::lease::NODE_ATTRIBUTE);
+            let leased = Vec::from_iter(leased.flat_map(|it| it.1.split_whitespace()));
+            state
+                .resources
+                .retain(|it| !leased.contains(&it.id.split(':').next().unwrap_or_default()));
         }
         NodeChange::Up => {
             let state = state_of(cib, &id, &name);

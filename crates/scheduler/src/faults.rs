@@ -22,6 +22,8 @@ pub const RUNS_MAX: usize = 20_000;
 pub enum Fault {
     /// A node is lost without a word.
     Node(String),
+    /// A node loses power together with the BMC that would fence it.
+    Power(String),
     /// A voter that runs nothing is lost.
     Witness(String),
     /// A resource's monitor fails on a node.
@@ -55,6 +57,7 @@ impl std::fmt::Display for Fault {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Fault::Node(node) => write!(f, "node {node} lost"),
+            Fault::Power(node) => write!(f, "node {node} loses power with its BMC"),
             Fault::Witness(node) => write!(f, "witness {node} lost"),
             Fault::Resource { resource, node } => write!(f, "{resource} fails on {node}"),
             Fault::Link { node, link } => write!(f, "link {link} of {node} lost"),
@@ -75,6 +78,8 @@ pub struct Surroundings {
     pub links: usize,
     /// Nodes for which no fence device works, where fencing is wanted: once lost they stay unclean.
     pub unfenced: BTreeSet<String>,
+    /// Nodes that nothing can fence once their BMC has lost power.
+    pub dependent_on_bmc: BTreeSet<String>,
     /// Present if the nodes are known to have a link for clients.
     pub service_link: Option<ServiceLink>,
     /// The primitives that are restarted if they hang, and after how long.

@@ -6,6 +6,7 @@
 //! Architecture invariant: no clock, no randomness, no I/O and no global state. Equal input gives an equal plan.
 #![forbid(unsafe_code)]
 
+mod background;
 pub mod budget;
 mod call;
 pub mod configured;

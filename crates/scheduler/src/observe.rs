@@ -71,9 +71,9 @@ pub fn observe<'c>(
     }
     totals::allow_fencing(&catalog, &mut observed);
     totals::block_unstoppable(&catalog, &mut observed);
-    if catalog.cluster.lacks_fence_device() {
-        // Nothing could be recovered safely, so nothing is started or stopped.
-        observed.units.iter_mut().for_each(|it| it.managed = false);
+    // What could not be recovered safely is neither started nor stopped.
+    for (unit, state) in catalog.units.iter().zip(&mut observed.units) {
+        state.managed &= !catalog.cluster.cannot_recover(&unit.spec);
     }
     if options.manages_all {
         for unit in &mut observed.units {

@@ -16,6 +16,8 @@ pub struct ActionId(pub u32);
 pub struct Plan {
     /// All actions to be executed; `ActionId(n)` is `actions[n]`. Acyclic.
     pub actions: Vec<Action>,
+    /// Fencing that goes on beside the transition, because no action waits for it.
+    pub background: Vec<Action>,
     /// What cannot be done although it should be: blocked resources, each with the way out.
     pub blocked: Vec<Blocked>,
     /// Warnings about the configuration or the status that the decision stumbled upon.

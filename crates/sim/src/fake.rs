@@ -188,6 +188,7 @@ mod tests {
             steps: Vec::new(),
             network: NetworkRates::default(),
             shape: crate::scenario::Shape {
+                leased: false,
                 workers: 0,
                 promotable: false,
                 ..Scenario::draw(1, Shapes::Machines(3)).shape

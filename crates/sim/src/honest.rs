@@ -393,6 +393,7 @@ mod tests {
                 },
             }],
             shape: Shape {
+                leased: false,
                 promotable: true,
                 devices: Fencing::default(),
                 ..drawn.shape.clone()

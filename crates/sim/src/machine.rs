@@ -40,6 +40,8 @@ pub struct Run {
 
 /// The running daemon.
 pub struct Daemon {
+    /// The terms of the last guard that it has asked for.
+    pub guarded: Option<quorate_core::base::ids::LogIndex>,
     /// What decides.
     pub brain: Box<dyn Brain>,
     /// Batches that wait for the one that is being written.

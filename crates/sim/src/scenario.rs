@@ -7,6 +7,7 @@ mod devices;
 mod draw;
 mod fault;
 mod hands;
+mod leases;
 mod moment;
 mod operation;
 mod rates;
@@ -27,7 +28,9 @@ use crate::disk::DiskRates;
 use crate::network::NetworkRates;
 use crate::rng::Rate;
 use crate::time::{MS, SECOND, Time};
-use crate::truth::{Constraint, Host, Kind, MONITOR_EVERY, PROMOTED_MONITOR_EVERY, Part, Resource};
+use crate::truth::{
+    Constraint, Host, Kind, LEASED, MONITOR_EVERY, PROMOTED_MONITOR_EVERY, Part, Resource,
+};
 
 /// The cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -77,6 +80,8 @@ pub struct Shape {
     pub scored_by_agents: bool,
     /// The first worker runs only while the cluster has a ticket.
     pub ticket: bool,
+    /// One more address, which fails over on a lease.
+    pub leased: bool,
     /// The first worker is moved while it runs.
     pub migrates: bool,
     /// After so many entries a snapshot takes the place of the log, and who lags behind gets that; 0: as in production, which no
@@ -210,6 +215,11 @@ impl Shape {
                 worker = format!("{} \\\n\tmeta{meta}\n", worker.trim_end());
             }
             text += &worker;
+        }
+        if self.leased {
+            text += self.primitive(LEASED, "Process", revision).trim_end();
+            text += " \\\n\tmeta requires=lease lease-address=192.0.2.1\n";
+            text += &format!("location {LEASED}-first {LEASED} 10: {}\n", Host(0));
         }
         if self.ticket {
             text += "rsc_ticket worker-ticket site: worker1 loss-policy=stop\n";

@@ -3,7 +3,7 @@
 use crate::scenario::Moment;
 
 /// What the world counts beside the faults that followed a moment.
-const SEEN: [&str; 56] = [
+const SEEN: [&str; 57] = [
     "a BMC lied fully",
     "a BMC said no and powered off later",
     "a BMC said yes and did nothing",
@@ -14,6 +14,7 @@ const SEEN: [&str; 56] = [
     "a daemon too old for its cluster refused to go on",
     "a device that lied fully was found out",
     "a fenced machine was left to the next leader",
+    "a leased address moved without fencing",
     "a lost bit hit nothing",
     "a machine came back with an old disk",
     "a machine came back with another's disk",

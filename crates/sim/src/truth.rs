@@ -18,6 +18,9 @@ pub const MONITOR_EVERY: Time = 3 * SECOND;
 /// Between two looks at what is promoted.
 pub const PROMOTED_MONITOR_EVERY: Time = 4 * SECOND;
 
+/// The address under a lease. It may be configured on several machines, so it has a checker of its own.
+pub const LEASED: &str = "floating";
+
 /// A machine, by number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Host(pub usize);
@@ -203,6 +206,8 @@ pub struct Machine {
     pub promoted: BTreeSet<String>,
     /// The revision of the parameters that each resource was started with, or has taken since.
     pub revisions: BTreeMap<String, String>,
+    /// When its kernel stops answering for [`LEASED`], if it guards that.
+    pub guarded_from: Option<Time>,
     /// Whether it may use the shared disk.
     pub gate: Gate,
     /// Where its database writes the next row, as it has known since its start.
@@ -247,6 +252,8 @@ pub struct Truth {
     pub quiet: bool,
     /// Nodes have fence devices: then they may wait for a second election before they stop what they run.
     pub has_devices: bool,
+    /// [`LEASED`] is configured.
+    pub has_lease: bool,
     /// The operator has switched fencing off.
     pub is_unfenced: bool,
     /// The shared disk has a gate: who has booted must be let in before it is used.
@@ -316,6 +323,18 @@ impl Truth {
         self.hosts()
             .filter(|host| self.stage(*host, resource) != Stage::Stopped)
             .collect()
+    }
+
+    /// The machines that answer for [`LEASED`].
+    #[must_use]
+    pub fn answering(&self) -> Vec<Host> {
+        let mut hosts = self.active(LEASED);
+        hosts.retain(|host| {
+            self.machines[host.0]
+                .guarded_from
+                .is_none_or(|from| self.now < from)
+        });
+        hosts
     }
 
     /// Where it works.
@@ -394,6 +413,8 @@ pub enum Fact {
         /// Why.
         cause: PowerCause,
     },
+    /// A machine's kernel has a new guard.
+    Guarded,
     /// A machine has booted.
     Booted {
         /// Which.

@@ -99,6 +99,7 @@ fn violated(lack: Lack, faults: &[(u64, u64, Fault)]) -> Option<String> {
     });
     let scenario = Scenario {
         shape: Shape {
+            leased: false,
             servers: 2,
             witness: true,
             fencing: true,

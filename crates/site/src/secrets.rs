@@ -140,7 +140,16 @@ impl Secrets {
                 format!("add the line \"{FENCING}\" = 'PASSWORD'"),
             ));
         }
-        Ok(())
+        match services::fencing::levels::all(site)
+            .filter_map(services::fencing::levels::Level::secret)
+            .find(|it| self.get(it).is_empty())
+        {
+            Some(name) => Err(Problem::input(
+                format!("{file} does not contain the password of a fencing level"),
+                format!("add the line \"{name}\" = 'PASSWORD'"),
+            )),
+            None => Ok(()),
+        }
     }
 
     pub(crate) fn get(&self, name: &str) -> &str {

@@ -56,6 +56,13 @@ pub enum Cause<'a> {
         attempts: Attempts<'a>,
         held: Vec<&'a str>,
     },
+    /// A lost node's lease has ended, and it holds nothing else.
+    Released {
+        node: &'a str,
+        attempts: Attempts<'a>,
+    },
+    /// A node's kernel cannot enforce its lease.
+    LeaseUnguarded { error: &'a str },
     /// An online node could not be unfenced.
     UnfencingFailed { attempts: Attempts<'a> },
 }
@@ -113,6 +120,9 @@ impl Cause<'_> {
             Self::FencingSlow { .. } => "fencing-slow",
             Self::WatchdogAwaited { .. } => super::watchdog::CODE,
             Self::FencingFailed { .. } => "fencing-failed",
+            Self::Released { attempts, .. } if attempts.count > 0 => "fencing-failed",
+            Self::Released { .. } => "lease-ended",
+            Self::LeaseUnguarded { .. } => "lease-unguarded",
             Self::UnfencingFailed { .. } => "unfencing-failed",
         }
     }
@@ -173,6 +183,18 @@ impl Cause<'_> {
             Self::FencingFailed { attempts, held, .. } => {
                 format!("lost, and fencing failed {attempts}{}", still_held(held))
             }
+            Self::Released { attempts, .. } => {
+                let fencing = match attempts.count {
+                    0 => "not fenced".to_owned(),
+                    _ => format!("fencing failed {attempts}"),
+                };
+                format!(
+                    "lost, and {fencing}; its lease has ended, so leased resources run without it"
+                )
+            }
+            Self::LeaseUnguarded { error } => {
+                format!("it cannot enforce its lease ({error}), so its loss would wait for fencing")
+            }
             Self::UnfencingFailed { attempts } => format!(
                 "unfencing failed {attempts}; resources that require unfencing cannot start on this node"
             ),
@@ -213,6 +235,10 @@ impl Cause<'_> {
                 "fix the fence device and run `quorate fence {node}`; or power the node off manually, verify that it \
                  is off, and run `quorate fence confirm {node}`"
             ),
+            Self::Released { node, .. } => format!(
+                "restore its power or network, and it rejoins by itself; if it stays off, run `quorate fence confirm {node}`"
+            ),
+            Self::LeaseUnguarded { .. } => "install nftables on that node".to_owned(),
             Self::UnfencingFailed { .. } => {
                 "fix the fence device, then run `quorate cleanup`".to_owned()
             }

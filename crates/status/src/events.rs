@@ -25,6 +25,7 @@ pub(crate) fn known_code(code: &str) -> &'static str {
     let of_galera = crate::galera::notice::Notice::ALL.map(crate::galera::notice::Notice::code);
     own.into_iter()
         .chain(of_galera)
+        .chain([quorate_core::state::leases::ENDED])
         .find(|it| *it == code)
         .unwrap_or("other")
 }

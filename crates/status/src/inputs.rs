@@ -8,7 +8,7 @@ use quorate_core::state::facts::{self, Quorum};
 use quorate_core::state::{ClusterState, Member, MemberRole, NodeStatus, Presence};
 use quorate_core::state::{devices, document};
 use quorate_model::cib::{Cib, Primitive};
-use quorate_model::{UNFIT_ATTRIBUTE, crm, lint, xml};
+use quorate_model::{UNFIT_ATTRIBUTE, crm, lease, lint, xml};
 use quorate_scheduler::converge;
 use quorate_scheduler::faults::{ServiceLink, Surroundings};
 use quorate_scheduler::pacemaker::decision_time;
@@ -56,9 +56,10 @@ impl Inputs {
         let mut links_of = BTreeMap::new();
         let mut witnesses = Vec::new();
         for (name, member) in &state.members {
-            if member.is_witness && member.role == MemberRole::Voter {
+            let only_votes = !facts::takes_part(&state, name);
+            if only_votes && member.role == MemberRole::Voter {
                 witnesses.push(name.0.clone());
-            } else if !member.is_witness {
+            } else if !only_votes {
                 links_of.insert(name.0.clone(), member.addresses.len().max(1));
             }
         }
@@ -80,6 +81,7 @@ impl Inputs {
                 links_of,
                 links: LINKS,
                 unfenced,
+                dependent_on_bmc: dependent_on_bmc(&state),
                 service_link: service_link(&state),
                 proxies: state
                     .configuration
@@ -100,10 +102,18 @@ impl Inputs {
     pub fn of_site(text: String, members: &[lint::Member], clock: i64) -> Self {
         let mut state = ClusterState {
             configuration: document::derive(&text),
+            level: quorate_core::base::level::Level::CURRENT,
             ..ClusterState::default()
         };
         state.document.text = text;
         let rosters = Roster::all(&state);
+        let sbd = devices::all(&state.configuration)
+            .into_iter()
+            .filter(|it| it.agent == quorate_model::fence_agents::SBD_AGENT);
+        let sbd_disks = sbd
+            .flat_map(|it| it.parameters)
+            .find(|it| it.0 == "devices");
+        let sbd_disks = sbd_disks.map(|it| (devices::reported::SBD_DISKS.to_owned(), it.1));
         for (number, lint::Member { name, is_witness }) in (1..).zip(members) {
             let member = Member {
                 raft_id: RaftId(number),
@@ -119,11 +129,13 @@ impl Inputs {
             let node = NodeStatus {
                 presence: Presence::Online,
                 has_history: true,
-                transient: synced.collect(),
+                transient: synced.chain(sbd_disks.clone()).collect(),
+                watchdog_ms: state.option("watchdog-fallback").map(|_| 0),
                 ..NodeStatus::default()
             };
             state.nodes.insert(name.as_str().into(), node);
         }
+        quorate_core::state::leases::assume_accepted(&mut state);
         let mut inputs = Self::of_state(
             state,
             LocalView {
@@ -163,6 +175,13 @@ impl Inputs {
                 });
             }
             cib = converge::all_up(cib);
+            let leased = Vec::from_iter(lease::covered(&cib.configuration).into_keys()).join(" ");
+            if !leased.is_empty() && cib.status.nodes.len() >= lease::VOTERS_MIN {
+                for node in &mut cib.status.nodes {
+                    node.extra
+                        .push((lease::NODE_ATTRIBUTE.to_owned(), leased.clone()));
+                }
+            }
             let clones = crate::promotion_scores::assume(&mut cib, &options(now));
             cib = converge::settle(&cib, &options(now)).cib;
             notes.push(format!("{name} has no status section. Assuming that all nodes are online and the cluster has settled."));
@@ -195,14 +214,36 @@ impl Inputs {
     }
 }
 
+fn is_site(state: &ClusterState) -> bool {
+    state.option("service-addresses").is_some() || state.document.text.contains(UNFIT_ATTRIBUTE)
+}
+
+/// The hosts of a site whose every fencing level needs their BMC. The BMCs of other clusters may have power of their own.
+fn dependent_on_bmc(state: &ClusterState) -> BTreeSet<String> {
+    let depends = |(name, status): &(&NodeName, &NodeStatus)| {
+        let levels = devices::levels(state, name);
+        let needs_bmc = |level: &Vec<devices::Device>| {
+            level
+                .iter()
+                .any(|it| quorate_model::fence_agents::is_for_bmcs(&it.agent))
+        };
+        let has_fallback = facts::has_watchdog_fallback(state) && status.watchdog_ms.is_some();
+        is_site(state) && !levels.is_empty() && levels.iter().all(needs_bmc) && !has_fallback
+    };
+    state
+        .nodes
+        .iter()
+        .filter(depends)
+        .map(|(name, _)| name.0.clone())
+        .collect()
+}
+
 /// What a site's hosts do without their service link. Of other clusters it is not known which link that is.
 fn service_link(state: &ClusterState) -> Option<ServiceLink> {
-    let is_site = state.option("service-addresses").is_some()
-        || state.document.text.contains(UNFIT_ATTRIBUTE);
     let unsynced = Roster::all(state)
         .into_iter()
         .map(|it| (it.synced_attribute(), "0".to_owned()));
-    is_site.then(|| ServiceLink {
+    is_site(state).then(|| ServiceLink {
         attributes: unsynced
             .chain([(UNFIT_ATTRIBUTE.to_owned(), "1".to_owned())])
             .collect(),

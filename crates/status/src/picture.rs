@@ -138,6 +138,9 @@ pub struct NodeLine {
     pub is_online: bool,
     /// It may still run what it held.
     pub is_unclean: bool,
+    /// It is unclean, but its lease has ended and it holds nothing else.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_released: bool,
     /// Votes only.
     pub is_witness: bool,
     /// It runs resources and never votes.
@@ -336,6 +339,7 @@ impl Picture {
         let problems = self.galera.iter().flat_map(|it| &it.problems);
         let harmless = self.upkeep().count()
             + self.reported.len()
+            + self.nodes.iter().filter(|it| it.is_released).count()
             + problems.filter(|it| !it.stops_writes).count();
         self.blocked.len() > harmless
     }
@@ -410,6 +414,7 @@ fn node_line(state: &ClusterState, local: &LocalView, name: &NodeName, modes: Mo
         state: node_state,
         is_online: !matches!(node_state, NodeState::Offline | NodeState::Unclean),
         is_unclean: node_state == NodeState::Unclean,
+        is_released: holds_up_nothing(state, name),
         is_witness: member.is_some_and(|m| m.is_witness),
         is_remote: member.is_some_and(|m| m.is_remote),
         is_learner: member.is_some_and(|m| m.role != MemberRole::Voter && !m.is_remote),
@@ -571,6 +576,9 @@ fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
         if node.presence == Presence::Online && node.unfence_failures > 0 {
             all.push(not_let_in(state, name, node.unfence_failures));
         }
+        if let Some(error) = node.lease.as_ref().and_then(|it| it.error.as_ref()) {
+            all.push(Cause::LeaseUnguarded { error }.blocks(format!("node {name}")));
+        }
         if node.presence != Presence::Lost {
             continue;
         }
@@ -587,6 +595,15 @@ fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
                 local
                     .has_quorum
                     .then(|| cause.blocks(format!("node {name}"))),
+            );
+        } else if holds_up_nothing(state, name) {
+            let attempts = attempts(state, name, node.fence_failures);
+            all.push(
+                Cause::Released {
+                    node: &name.0,
+                    attempts,
+                }
+                .blocks(format!("node {name}")),
             );
         } else if node.fence_failures > 0 {
             all.push(unfenced(state, name, node.fence_failures));
@@ -626,6 +643,11 @@ fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
         );
     }
     all
+}
+
+/// Whether a lost node's lease has ended, and it holds nothing that needs fencing.
+pub(crate) fn holds_up_nothing(state: &ClusterState, name: &NodeName) -> bool {
+    state.node(name).is_some_and(NodeStatus::is_released) && state.held_by(name).next().is_none()
 }
 
 /// So many voters are silent that nothing can be decided.

@@ -151,6 +151,10 @@ fn plugins_are_used_as_their_metadata_says() {
             parameters += " port=161";
         }
         let device = device(agent, &parameters);
+        if agent == quorate_model::fence_agents::SBD_PLUGIN {
+            assert!(!device.can_fence(&n1), "this plugin must never be used");
+            continue;
+        }
         assert!(device.can_fence(&n1) && !device.unfences, "{agent}");
         assert_eq!(device.can_fence(&n2), naming.is_none(), "{agent}");
         let [list, off] = commands(&device.call(&n1, "off", 1_000))

@@ -5,9 +5,10 @@
 
 use crate::api::admin::{Request, Response};
 use crate::api::batch::Batch;
+use crate::api::guard::Guard;
 use crate::api::plan::{PlanId, PlanRequest};
 use crate::api::reason::Halt;
-use crate::base::ids::{BatchId, ClientId, Millis, NodeName, RunId};
+use crate::base::ids::{BatchId, ClientId, LogIndex, Millis, NodeName, RunId};
 use quorate_scheduler::plan::Plan;
 
 /// What an agent says of a resource that is stopped (OCF resource agent API, `OCF_NOT_RUNNING`).
@@ -83,6 +84,15 @@ pub enum Event {
     Listens(Vec<String>),
     /// The host's load average, in percent of its cores.
     Load(u32),
+    /// The kernel enforces a guard for these terms, or cannot. Reported when either changes.
+    Guarded {
+        /// [`Guard::terms`].
+        terms: LogIndex,
+        /// Why it cannot.
+        error: Option<String>,
+    },
+    /// The daemon is about to be restarted, and needs a service lease that lasts until then.
+    Restarting,
     /// The host or the service manager wants the daemon to stop: drain first.
     Shutdown,
 }
@@ -146,6 +156,8 @@ pub enum Effect {
     },
     /// Run the alert programs with these variables (`CRM_alert_*` as Pacemaker's).
     Alert(Vec<(String, String)>),
+    /// Have the kernel enforce this, and report `Event::Guarded`.
+    Guard(Guard),
     /// Pet the watchdog not beyond this time (armed watchdogs only).
     WatchdogUntil(Millis),
     /// Stop the daemon now. Resources go on; `clean` after a drain.

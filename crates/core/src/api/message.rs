@@ -9,7 +9,7 @@ use crate::api::event::{AgentCall, AgentResult};
 use crate::api::promise::Promised;
 use crate::api::report::{FailureWeight, Report};
 use crate::base::cbor;
-use crate::base::ids::{Boot, Incarnation, Term};
+use crate::base::ids::{Boot, Incarnation, LogIndex, NodeName, Term};
 
 /// A message.
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
@@ -115,6 +115,16 @@ pub enum Message {
     /// A node to the leader: the promise that is to replace its current one. Since protocol version 2.
     #[n(9)]
     Promise(#[n(0)] Promised),
+    /// A voter to the leader: every service lease that it granted to a lost node has ended. Since protocol version 3.
+    #[n(10)]
+    GrantsEnded {
+        /// The lost node.
+        #[n(0)]
+        node: NodeName,
+        /// The entry that records the loss.
+        #[n(1)]
+        lost_at: LogIndex,
+    },
 }
 
 /// What an executor tells a new leader.

@@ -128,6 +128,8 @@ bugs! {
     FormerMemberTrusted = "former-member-trusted",
     /// A node that is cut off leaves running what its latest settings allow, although it has promised to stop that.
     PromiseBroken = "promise-broken",
+    /// A voter grants a service lease to a node that is lost, or that has not applied the end of its last one.
+    LostNodeGranted = "lost-node-granted",
     /// A departure stays in the history of a node on which a look has found nothing since (too rare in the simulator: a test has it).
     DepartureKept,
     /// An answer counts from its arrival, however old it is (the engine's tests have it: in the simulator another rule covers it).

@@ -170,6 +170,10 @@ pub enum EngineInput {
     /// Others will count on this node's going by that entry, which it has just applied, also when its daemon starts anew and reaches nobody.
     /// They hear that it is applied only when that is sure.
     KeepApplied(LogIndex),
+    /// The rules for service leases changed.
+    Leases(super::grants::Policy),
+    /// The daemon is about to restart: request a longer service lease now.
+    Restarting,
     /// Timers or weights changed.
     Settings(Settings),
     /// Where this node listens, `host:port` for each link: its settings may have changed since the log was told.

@@ -105,6 +105,7 @@ impl Engine {
             alone: Alone::default(),
             writing: super::hung::Writing::default(),
             departing_since: None,
+            grants: super::grants::Grants::new(now),
             ended: BTreeMap::new(),
             forwarded: VecDeque::new(),
             membership_due: None,

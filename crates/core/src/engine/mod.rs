@@ -21,6 +21,7 @@ mod backlog;
 mod begin;
 pub mod consensus;
 pub mod contact;
+pub mod grants;
 mod hung;
 mod lead;
 mod moved;
@@ -114,6 +115,7 @@ pub struct Engine {
     /// When the last long stall of this process ended: what it had asked before gives no lease.
     woke: Millis,
     succession: Succession,
+    grants: grants::Grants,
     pair: Pair,
     transfers: Transfers,
 
@@ -278,6 +280,15 @@ impl Engine {
                     self.contacts.probe_at(self.now);
                 }
             }
+            EngineInput::Leases(policy) => {
+                if self.grants.follow(policy) {
+                    self.contacts.probe_at(self.now);
+                }
+            }
+            EngineInput::Restarting => {
+                self.grants.prepare_restart();
+                self.contacts.probe_at(self.now);
+            }
             EngineInput::Listens(addresses) => self.listens = addresses,
             EngineInput::TransferLeadership { to } => {
                 if let Some((id, _)) = self.roster.by_name(&to) {
@@ -330,6 +341,12 @@ impl Engine {
     #[must_use]
     pub fn lease_until(&self) -> Option<Millis> {
         self.leased_until
+    }
+
+    /// The service leases that this node has given and received.
+    #[must_use]
+    pub fn grants(&self) -> &grants::Grants {
+        &self.grants
     }
 
     fn compute_lease(&self) -> Option<Millis> {
@@ -627,6 +644,7 @@ impl Engine {
             let body = Body::Probe(crate::engine::wire::Probe {
                 nonce: due.nonce,
                 is_new: self.roster.members.is_empty(),
+                lease: self.grants.request(),
             });
             self.send(&due.peer, Some(due.link), body);
         }

@@ -246,6 +246,9 @@ impl Engine {
             applied,
             writing_ms: self.writing_ms(),
             applied_term: self.consensus.log().term_at(applied),
+            granted_ms: probe
+                .lease
+                .and_then(|it| self.grants.grant(self.now, from, it)),
         };
         self.send(from, Some(link), Body::Answer(answer));
     }
@@ -301,6 +304,9 @@ impl Engine {
         );
 
         let Some(sent) = sent else { return };
+        if let Some(duration_ms) = answer.granted_ms {
+            self.grants.receive(from, sent, duration_ms);
+        }
         if was_lost && self.voters.contains(&id) {
             self.consensus.voter_returned();
         }

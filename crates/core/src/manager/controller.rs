@@ -111,6 +111,8 @@ pub struct Controller {
     anonymous: BTreeSet<String>,
     /// Targets whose fencing was begun ahead of a transition.
     fencing: BTreeSet<NodeName>,
+    /// The last plan's fencings that go on beside its transition.
+    background: Vec<quorate_scheduler::plan::Action>,
     /// The next attempt to fence a node, after one that failed.
     fence_after: BTreeMap<NodeName, Millis>,
     /// The next attempt to let a node in again.
@@ -325,7 +327,7 @@ impl Controller {
             self.disturb(&Trigger::Recheck);
         }
         if self.dirty.is_none() {
-            return;
+            return self.fence_in_background(world, out);
         }
         let is_paused = self.not_before > world.now.mono;
         if self.runner.is_some() || !self.may_dispatch || is_paused {
@@ -417,6 +419,7 @@ impl Controller {
         };
         self.end_transition(world, out);
         let trigger = self.dirty.take().unwrap_or_default();
+        self.background = std::mem::take(&mut plan.background);
         if !unheard.is_empty() {
             out.propose(Purpose::Own, Entry::Notified(unheard));
         }
@@ -517,6 +520,16 @@ impl Controller {
             Runner::with_components(number, self.term, plan, trigger, &related.components());
         self.limit(&mut runner, world);
         runner.is_partial = is_partial;
+        // A node that still answers would be given new work while it is being powered off.
+        let mut fences = runner
+            .plan
+            .actions
+            .iter()
+            .filter(|it| it.kind == ActionKind::Fence);
+        let target = |action| world.state.node(orders::node_of(world.state, action)?);
+        runner.yields_during_fencing = fences.all(|it| {
+            target(it).is_some_and(|it| it.presence == Presence::Lost && it.lease.is_some())
+        });
         takeover::hand_over(taken, &mut runner);
         for id in runner.ids() {
             let action = runner.action(id);

@@ -75,6 +75,8 @@ pub struct Runner {
     pub has_acted: bool,
     /// Some of the plan was left to the next one.
     pub is_partial: bool,
+    /// A new plan need not wait for its fencings, because leased resources do not.
+    pub yields_during_fencing: bool,
     /// Limits the actions that each node gets at once.
     pub window: Option<Window>,
 }
@@ -403,7 +405,11 @@ impl Runner {
     pub fn awaited(&self) -> impl Iterator<Item = ActionId> + '_ {
         self.running().filter(|id| {
             let action = self.action(*id);
-            action.kind != ActionKind::Monitor || is_promotable(action)
+            match action.kind {
+                ActionKind::Monitor => is_promotable(action),
+                ActionKind::Fence => !self.yields_during_fencing,
+                _ => true,
+            }
         })
     }
 

@@ -302,6 +302,9 @@ impl Node {
                 self.executor
                     .recorded(incarnation.session, *upto, next, out);
             }
+            if let Change::Node(node) = change {
+                self.react_to_lease_end(node, out);
+            }
             if let Change::Fencing(node) = change {
                 if let Some(record) = self.state.fencing.back() {
                     self.former_members.fenced(record);
@@ -367,11 +370,21 @@ impl Node {
             record.target == *node
                 && record.action != "on"
                 && record.outcome.is_confirmed()
-                && record.wall_ms >= self.began_wall_ms
-                && self.now.wall_ms.abs_diff(record.wall_ms) < FRESH_FENCING_MS
+                && self.is_fresh(record.wall_ms)
         });
         let is_gone = self.state.presence(node) == Some(Presence::Fenced);
-        if is_fresh && is_gone && *node != self.name {
+        if is_fresh && is_gone {
+            self.end_connections(node, out);
+        }
+    }
+
+    /// Whether something has just happened, and is not replayed from the log.
+    pub(super) fn is_fresh(&self, wall_ms: i64) -> bool {
+        wall_ms >= self.began_wall_ms && self.now.wall_ms.abs_diff(wall_ms) < FRESH_FENCING_MS
+    }
+
+    pub(super) fn end_connections(&self, node: &NodeName, out: &mut Outbox) {
+        if *node != self.name {
             let member = self.state.members.get(node);
             out.effect(Effect::NodeDead {
                 node: node.clone(),

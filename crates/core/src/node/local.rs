@@ -217,6 +217,11 @@ impl Node {
             .map(|(resource, _)| resource.clone())
             .collect();
         held.extend(self.executor.monitored_resources());
+        held.extend(
+            self.service_lease()
+                .into_iter()
+                .flat_map(|it| it.revoked.keys().cloned()),
+        );
         for report in self.executor.unrecorded() {
             let (rc, status) = rc_and_status(report.result.outcome);
             let is_probe = report.operation == "monitor" && report.interval_ms == 0;
@@ -272,7 +277,9 @@ impl Node {
     fn patience_ms(&self) -> u64 {
         let can_be_fenced = facts::is_fencing_enabled(&self.state)
             && !crate::state::devices::levels(&self.state, &self.name).is_empty();
-        let patience = if can_be_fenced {
+        // The others then count on the end of its lease, and not on its stops.
+        let is_leased = self.service_lease().is_some() && !self.promise.obeyed().is_binding();
+        let patience = if can_be_fenced || is_leased {
             crate::base::lease::PATIENCE
         } else {
             1

@@ -127,7 +127,9 @@ impl Node {
 
     /// Whether no device would fence it, so that the others count on what it does by itself.
     pub(super) fn is_counted_on(&self, state: &ClusterState) -> bool {
-        !facts::is_fencing_enabled(state) || devices::levels(state, &self.name).is_empty()
+        !facts::is_fencing_enabled(state)
+            || devices::levels(state, &self.name).is_empty()
+            || facts::has_watchdog_fallback(state)
     }
 
     /// What it may be running and has promised to end.

@@ -32,7 +32,7 @@ use crate::state::{
     CHANGES_MAX, ChangeRecord, ClusterState, Holder, INCIDENTS_MAX, Incident, LEDGER_MAX, Member,
     MemberRole, MoveRecord, NodeStatus, Presence, TOKENS_MAX, TransitionRecord,
 };
-use crate::state::{devices, promises, services};
+use crate::state::{devices, leases, promises, services};
 use losses::{Loss, node_lost, timeouts_end};
 use members::{admit, keep, retire};
 use nodes::{Joined, device_is_back, devices_changed, fencing, node_expired, node_left, node_up};
@@ -74,7 +74,16 @@ pub fn apply(state: &mut ClusterState, index: LogIndex, term: Term, bytes: &[u8]
         state.rehearsed += 1;
     }
     match Entry::decode(plain) {
-        Ok(entry) => apply_entry(state, index, term, entry),
+        Ok(entry) => {
+            let changes = apply_entry(state, index, term, entry);
+            if changes
+                .iter()
+                .any(|it| matches!(it, Change::Configuration | Change::Node(_)))
+            {
+                leases::set_terms(state);
+            }
+            changes
+        }
         Err(error) => {
             state.broken = Some(format!("log entry {index} cannot be decoded: {error}"));
             vec![Change::Record]
@@ -139,7 +148,27 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             node,
             incarnation,
             reports,
-        } => results(state, node, incarnation, reports),
+        } => {
+            if state.node(&node).is_some_and(NodeStatus::is_released) {
+                leases::restore(state, &node);
+            }
+            let changes = results(state, node.clone(), incarnation, reports);
+            leases::update_revoked(state, &node);
+            changes
+        }
+        Entry::Guarded { node, terms, error } => {
+            leases::guarded(state, &node, terms, error);
+            vec![Change::Record]
+        }
+        Entry::LeaseEnded {
+            node,
+            lost_at,
+            voters,
+            wall_ms,
+        } => match leases::end(state, &node, lost_at, &voters, wall_ms) {
+            true => vec![Change::Node(node)],
+            false => void(Refusal::Stale),
+        },
         Entry::Attributes {
             changes,
             who,
@@ -171,6 +200,7 @@ fn apply_entry(state: &mut ClusterState, index: LogIndex, term: Term, entry: Ent
             if let Some(to_hands) = to_hands {
                 to_hands.look_at_what_is_back(state);
                 promises::loosen(state, |node| resting.contains(node));
+                leases::set_terms(state);
             }
             unheard::note_undeviced(state, index, &guarded.unwrap_or_default());
             note(state, who, what, wall_ms);

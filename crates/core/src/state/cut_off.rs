@@ -12,12 +12,13 @@ use crate::base::lease::{PATIENCE, on_any_clock};
 use crate::base::seeded::{self, Bug};
 use crate::state::facts::{self, Quorum};
 use crate::state::{ClusterState, Presence, ResourceRecord};
-use crate::state::{devices, instances, probes};
+use crate::state::{devices, instances, leases, probes};
 
 /// The state as that node must act on it: the others are gone, and it runs what the log says that it may hold.
 #[must_use]
 pub fn state_of(state: &ClusterState, own: &NodeName) -> ClusterState {
     let mut alone = state.clone();
+    leases::restore(&mut alone, own);
     // What they held is no reason to leave it alone here: a resource may just have come from there.
     for nodes in alone.holders.values_mut() {
         nodes.retain(|name, _| name == own);
@@ -96,7 +97,7 @@ pub fn reset_after_ms(state: &ClusterState, node: &NodeName, detection_ms: u64) 
         && facts::is_fencing_enabled(state)
         // The node may not know that the device is gone: then it feeds its watchdog for ever.
         && !status.had_device
-        && devices::levels(state, node).is_empty();
+        && (devices::levels(state, node).is_empty() || status.fence_failures > 0 && facts::has_watchdog_fallback(state));
     // Its lease may have been extended up to the moment of the loss.
     is_awaited.then(|| on_any_clock(2 * detection_ms.max(status.detection_ms) + watchdog_ms))
 }

@@ -7,6 +7,8 @@ mod topology;
 pub use coverage::{Gap, can_prove, gap, gaps};
 pub use topology::attribute_of;
 
+use std::collections::BTreeMap;
+
 use quorate_model::cib::{AttributeSet, Configuration, Constraint, Primitive, Resource, SetKind};
 use quorate_model::fence_agents::{
     KDUMP_AGENT, Role, SBD_AGENT, SBD_PLUGIN, TARGETS, TRUST, Targets, Traits, is_off_action,
@@ -51,6 +53,10 @@ pub struct Device {
     pub targets: Targets,
     /// An operator has taken it out of service (`target-role=Stopped`): it is not asked.
     pub is_stopped: bool,
+    /// For SBD: the slot that each node reports that it watches. It overrides the configuration.
+    slots: BTreeMap<String, String>,
+    /// An action gets at least this long, whatever is configured.
+    timeout_ms_min: u64,
 }
 
 impl Device {
@@ -133,6 +139,10 @@ impl Device {
         {
             parameters.push((argument.to_owned(), port));
         }
+        if let Some(slot) = self.slots.get(&target.0) {
+            parameters.retain(|(name, _)| name != "plug" && name != "port");
+            parameters.push(("plug".to_owned(), slot.clone()));
+        }
         // The node that runs the agent needs these to name the target, and to check a plugin's own list.
         let naming = ["pcmk_host_argument", "pcmk_host_list", "pcmk_host_map"];
         let own = self.own.iter();
@@ -150,7 +160,8 @@ impl Device {
         let timeout_ms = self
             .of_action(action, "timeout")
             .and_then(document::milliseconds)
-            .unwrap_or(default_ms);
+            .unwrap_or(default_ms)
+            .max(self.timeout_ms_min);
         AgentCall {
             resource: self.id.clone(),
             instance: self.id.clone(),
@@ -328,6 +339,8 @@ fn device(
         own,
         unfences: declares_unfencing || traits.role == Role::Fabric,
         declares_unfencing,
+        slots: BTreeMap::new(),
+        timeout_ms_min: 0,
         traits,
         targets,
         is_stopped: is_stopped(sets.find_map(role_in)),
@@ -342,6 +355,8 @@ fn device(
             .flat_map(|reports| reports.watching(disks));
         let nodes = watching.filter(|node| device.targets.include(node));
         device.targets = Targets::Listed(nodes.map(str::to_owned).collect());
+        let (slots, msgwait_ms) = reports.map(Reports::slots).unwrap_or_default();
+        (device.slots, device.timeout_ms_min) = (slots, 2 * msgwait_ms);
     }
     Some(device)
 }

@@ -3,6 +3,8 @@
 //! The encoding is numbered: new variants and new optional fields may be added, numbers are never used
 //! again. An entry that a node cannot decode makes its state `broken`: it stops deciding.
 
+use std::collections::BTreeSet;
+
 use minicbor::{Decode, Encode};
 
 use crate::api::promise::Promised;
@@ -292,6 +294,35 @@ pub enum Entry {
         record: Box<Record>,
         /// When the leader received it.
         #[n(2)]
+        wall_ms: i64,
+    },
+    /// A node's kernel enforces the terms of its service lease, or cannot. Since protocol version 3.
+    #[n(25)]
+    Guarded {
+        /// Which node.
+        #[n(0)]
+        node: NodeName,
+        /// The entry that set the terms. Void if they have changed since.
+        #[n(1)]
+        terms: LogIndex,
+        /// Why it cannot.
+        #[n(2)]
+        error: Option<String>,
+    },
+    /// A lost node's service lease has ended. Since protocol version 3.
+    #[n(26)]
+    LeaseEnded {
+        /// Which node.
+        #[n(0)]
+        node: NodeName,
+        /// The entry that records the loss. Void if the node has returned since.
+        #[n(1)]
+        lost_at: LogIndex,
+        /// The voters whose grants have ended.
+        #[n(2)]
+        voters: BTreeSet<NodeName>,
+        /// When.
+        #[n(3)]
         wall_ms: i64,
     },
 }

@@ -2,6 +2,7 @@
 
 mod alone;
 mod retry;
+mod revoked;
 mod unfencing;
 mod unknown;
 mod witness;
@@ -20,6 +21,7 @@ use quorate_model::status::{
 use quorate_model::text::{Interner, Text};
 
 use crate::base::ids::{NodeName, base};
+use crate::base::level::Level;
 use crate::base::seeded::{self, Bug};
 use crate::base::shared::Shared;
 use crate::state::{ClusterState, NodeStatus, OpRecord, Presence, ResourceRecord};
@@ -153,6 +155,7 @@ fn cib_with(state: &ClusterState, quorum: Quorum, wall_ms: i64, histories: &mut 
     configuration.constraints.extend(witness::bans(state));
     alone::leave(&mut configuration, state);
     retry::add(&mut configuration, state);
+    revoked::ban(&mut configuration, state);
     if has_watchdogs(state) {
         set_option(&mut configuration, "have-watchdog", "true");
     }
@@ -480,7 +483,7 @@ fn node_state(
         crmd: Some(crmd.to_owned()),
         join: Some(join.to_owned()),
         expected: Some(expected.to_owned()),
-        extra: Extra::new(),
+        extra: revoked::coverage(node),
         transient,
         resources: histories.of(name, node),
         has_history: node.has_history,
@@ -582,6 +585,16 @@ pub fn is_fencing_enabled(state: &ClusterState) -> bool {
     state
         .option("stonith-enabled")
         .is_none_or(document::is_true)
+}
+
+/// Whether a watchdog counts after a node's fence devices have failed. A node of a pair has no lease while it fences its peer.
+#[must_use]
+pub fn has_watchdog_fallback(state: &ClusterState) -> bool {
+    state.level >= Level::THIRD
+        && state
+            .option("watchdog-fallback")
+            .is_some_and(document::is_true)
+        && state.voters().count() > 2
 }
 
 #[cfg(test)]

@@ -56,7 +56,8 @@ impl<'a> Settings<'a> {
         let configured_ms = configured.and_then(document::milliseconds);
         let promise = Promise {
             stops: !facts::is_fencing_enabled(state) && !is_of_pair,
-            resets: status.watchdog_ms.is_some() && !has_device(),
+            resets: status.watchdog_ms.is_some()
+                && (!has_device() || facts::has_watchdog_fallback(state)),
             detection_ms: detection_ms(configured_ms.unwrap_or(status.own_detection_ms)),
             keeps_all: facts::is_resting(state, name),
             keeps: self.unmanaged.iter().map(|id| (*id).to_owned()).collect(),

@@ -4,6 +4,7 @@ mod cases;
 mod dampening;
 mod disks;
 mod layers;
+mod leases;
 mod limits;
 mod notifications;
 mod options;
@@ -15,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use quorate_core::api::admin::{Request, Response};
 use quorate_core::api::batch::Saved;
 use quorate_core::api::event::{AgentCall, AgentResult, Effect, Event, Link, Outcome};
+use quorate_core::api::guard::Guard;
 use quorate_core::api::reason::LogLine;
 use quorate_core::api::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
 use quorate_core::base::ids::{
@@ -28,6 +30,7 @@ use quorate_core::state::ClusterState;
 enum Arrival {
     Frame(String, Link, Vec<u8>),
     Durable(BatchId),
+    Guard(Guard),
     AgentDone(RunId, Box<AgentCall>),
 }
 
@@ -41,12 +44,14 @@ struct Host {
     tmpfs: BTreeMap<String, Vec<u8>>,
     active: BTreeSet<String>,
     promoted: BTreeSet<String>,
+    guard: Guard,
 }
 
 /// Hosts, their network, their agents and power switches.
 struct Cluster {
     hosts: BTreeMap<String, Host>,
     genesis: Genesis,
+    timing: Timing,
     /// By time and order: to whom (and in which life), what.
     queue: BTreeMap<(u64, u64), (String, u64, Arrival)>,
     order: u64,
@@ -74,6 +79,10 @@ const STEPS_MAX: u64 = 200_000;
 
 impl Cluster {
     fn new(names: &[&str], configuration: &str) -> Self {
+        Self::with_timing(names, configuration, Timing::default())
+    }
+
+    fn with_timing(names: &[&str], configuration: &str, timing: Timing) -> Self {
         let founders: Vec<Founder> = names
             .iter()
             .zip(1..)
@@ -93,6 +102,7 @@ impl Cluster {
         let mut cluster = Self {
             hosts: BTreeMap::new(),
             genesis,
+            timing,
             queue: BTreeMap::new(),
             order: 0,
             now: 1_000_000,
@@ -119,6 +129,7 @@ impl Cluster {
                 tmpfs: BTreeMap::new(),
                 active: BTreeSet::new(),
                 promoted: BTreeSet::new(),
+                guard: Guard::default(),
             };
             cluster.hosts.insert((*name).to_owned(), host);
             cluster.power_on(name);
@@ -176,7 +187,7 @@ impl Cluster {
                 remembered: host.tmpfs.clone(),
                 running: Vec::new(),
             },
-            timing: Timing::default(),
+            timing: self.timing,
             speaks: Level::CURRENT,
         };
         let (node, effects) = Node::start_with(start, now, quorate_scheduler::Memory::schedule);
@@ -275,6 +286,7 @@ impl Cluster {
                         None => host.tmpfs.remove(&key),
                     };
                 }
+                Effect::Guard(guard) => self.post(1, name, Arrival::Guard(guard)),
                 Effect::Reply { response, .. } => self.replies.push_back(response),
                 Effect::Halt { reason, clean } => {
                     self.say(&format!("{name} halts ({clean}): {reason}"));
@@ -330,6 +342,11 @@ impl Cluster {
             Arrival::Frame(from, link, bytes) => {
                 let from = NodeName(from);
                 self.step(name, Event::Frame { from, link, bytes });
+            }
+            Arrival::Guard(guard) => {
+                let terms = guard.terms;
+                self.hosts.get_mut(name).expect("known host").guard = guard;
+                self.step(name, Event::Guarded { terms, error: None });
             }
             Arrival::Durable(batch) => self.step(name, Event::Durable(batch)),
             Arrival::AgentDone(run, call) => {

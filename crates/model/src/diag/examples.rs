@@ -152,6 +152,12 @@ impl Code {
             Code::IpmiInClear => {
                 Statements("primitive f stonith:external/ipmi params hostname=n1 ipaddr=10.0.0.1\n")
             }
+            Code::LeaseOnly => Statements(
+                "node a\nnode b\nnode c\nprimitive web ocf:heartbeat:Dummy meta requires=lease\n",
+            ),
+            Code::LeaseUnused => Statements(
+                "primitive vm ocf:heartbeat:Dummy meta requires=lease allow-migrate=true\n",
+            ),
             Code::SingleFencePath => Statements(two!(
                 "primitive f stonith:fence_ipmilan params ip=10.0.0.1 pcmk_host_list=\"n1 n2\"\n"
             )),

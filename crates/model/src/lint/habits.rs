@@ -65,7 +65,8 @@ impl Linter<'_> {
     /// Without a node nothing is said about fencing and quorum: say that.
     fn fragment(&mut self) {
         let runs_something = self.views.iter().any(|view| !view.is_template);
-        if !self.configuration.nodes.is_empty() || !runs_something {
+        if !self.configuration.nodes.is_empty() || !self.facts.members.is_empty() || !runs_something
+        {
             return;
         }
         self.push(

@@ -14,6 +14,7 @@ mod forecast;
 mod galera;
 mod habits;
 mod host;
+mod leases;
 mod migration;
 mod misplaced;
 mod nodes;

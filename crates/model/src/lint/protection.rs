@@ -11,6 +11,7 @@ use crate::truth::parse_bool;
 /// Both names of the option that switches fencing.
 impl Linter<'_> {
     pub(super) fn protection(&mut self) {
+        self.unused_leases();
         let members = self.servers().len();
         let fencing = self.cluster_option("stonith-enabled");
         let runs_something = self
@@ -45,7 +46,9 @@ impl Linter<'_> {
         let is_off = fencing
             .as_ref()
             .is_some_and(|(value, _)| parse_bool(value) == Some(false));
-        if !has_device && !is_off {
+        if !has_device && !is_off && self.unleased().is_empty() {
+            self.lease_only();
+        } else if !has_device && !is_off {
             let diagnostic = match stopped.first() {
                 Some(first) => Diagnostic::new(Code::NoFenceDevice, format!("all fence devices are stopped: {}", stopped.join(", ")))
                     .at(self.spans.get(first, ""), "stopped devices are not used for fencing")
@@ -190,7 +193,13 @@ impl Linter<'_> {
                 self.device_at_home(device.id, node);
             }
         }
-        if !single.is_empty() {
+        let fallback = self
+            .cluster_option("watchdog-fallback")
+            .and_then(|it| parse_bool(&it.0));
+        if !single.is_empty()
+            && !self.unleased().is_empty()
+            && (fallback != Some(true) || self.lacks_voters())
+        {
             let diagnostic = Diagnostic::new(Code::SingleFencePath, format!("only one fence device for {}", single.join(", ")))
                 .because("if a BMC loses power together with its server, fencing cannot be confirmed and recovery waits for an operator")
                 .help("add a second level with fencing_topology, for example a switched PDU");

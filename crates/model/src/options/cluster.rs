@@ -47,6 +47,7 @@ pub const CLUSTER: &[KnownOption] = &[
     applied("fence-delay", Time, "1s", "in a two-node cluster, how long the node with the lower priority waits before it fences"),
     applied("priority-fencing-delay", Time, "0", "head start of the node with the more important resources"),
     applied("startup-fencing", Boolean, "true", "fence nodes that have never been seen"),
+    applied("watchdog-fallback", Boolean, "false", "with three or more voters, rely on a node's watchdog once its fence devices have failed"),
     applied("have-watchdog", Boolean, "false", "start resources without a fence device; Quorate sets it when every server has a watchdog"),
     ignored("concurrent-fencing", Boolean, "true", super::STAGGER),
     ignored("stonith-watchdog-timeout", TimeOrMinusOne, "0", WATCHDOG),

@@ -67,6 +67,10 @@ impl Reporter {
             .collect();
         if let Some(disks) = self.sbd_disks(state) {
             changes.insert(reported::SBD_DISKS.to_owned(), Some(disks));
+            changes.insert(
+                reported::SBD_SLOT.to_owned(),
+                Some(super::sbd::slot(Path::new("/"))),
+            );
         }
         let reports = Reports::of(state);
         let mut lists = BTreeMap::new();

@@ -39,6 +39,20 @@ pub fn watched(root: &Path, counts: Option<bool>) -> Result<String, &'static str
     Ok(devices.trim().to_owned())
 }
 
+/// The slot that the daemon watches, and the longest `msgwait` of its disks. The unit of an earlier release watches the host name's slot.
+pub fn slot(root: &Path) -> String {
+    let read = |path| {
+        fs::read_to_string(root.join(path))
+            .unwrap_or_default()
+            .trim()
+            .to_owned()
+    };
+    match read(format!("{DIRECTORY}/slot")).as_str() {
+        "" => read("proc/sys/kernel/hostname".to_owned()),
+        slot => format!("{slot} {}", read(format!("{DIRECTORY}/msgwait"))),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -55,6 +69,11 @@ mod tests {
         write("run/quorate-sbd/devices", "/dev/a;/dev/b\n");
         write("run/quorate-sbd/pid", "       42\n");
         write("proc/42/fd/0", "");
+        write("proc/sys/kernel/hostname", "db1.example.org\n");
+        assert_eq!(slot(root), "db1.example.org");
+        write("run/quorate-sbd/slot", "db1\n");
+        write("run/quorate-sbd/msgwait", "120\n");
+        assert_eq!(slot(root), "db1 120");
         assert!(watched(root, Some(true)).is_err());
         std::os::unix::fs::symlink("/dev/watchdog", root.join("proc/42/fd/5")).unwrap();
         write("sys/class/watchdog/watchdog0/identity", "iTCO_wdt\n");

@@ -153,9 +153,16 @@ pub(super) fn restrict(inputs: Inputs<'_>, nodes: &[NodeCourse], courses: &mut [
     let is_unresolved = |node: &NodeId| {
         observed.node(*node).unclean.is_some() && nodes[node.index()].fence.is_none()
     };
-    let mut members = catalog.node_ids();
-    let unresolved = members.find(|it| is_unresolved(it) && !catalog.node(*it).kind.is_remote());
-    let unresolved = unresolved.filter(|_| catalog.cluster.fencing);
+    let members = catalog
+        .node_ids()
+        .filter(|it| !catalog.node(*it).kind.is_remote());
+    let unresolved =
+        Vec::from_iter(members.filter(|it| catalog.cluster.fencing && is_unresolved(it)));
+    let fenced = Vec::from_iter(
+        catalog
+            .node_ids()
+            .filter(|it| nodes[it.index()].fence.is_some()),
+    );
     for node in nodes {
         if let Some((Fencing::Container(container), cause)) = node.fence {
             courses[container.index()].migration = None;
@@ -179,9 +186,21 @@ pub(super) fn restrict(inputs: Inputs<'_>, nodes: &[NodeCourse], courses: &mut [
                 course.block(Phase::Stop, Cause::Unreachable(node));
             }
         }
-        if let Some(node) = unresolved
-            && catalog.unit(unit).spec.requires >= Requires::Fencing
+        let spec = &catalog.unit(unit).spec;
+        if spec.requires == Requires::Lease {
+            course.uncovered_on.extend(
+                fenced
+                    .iter()
+                    .filter(|it| observed.node(**it).holds_back(spec)),
+            );
+        }
+        if let Some(&node) = unresolved
+            .iter()
+            .find(|it| observed.node(**it).holds_back(spec))
         {
+            if spec.requires == Requires::Lease && course.is_handed_over() {
+                course.block(Phase::Stop, Cause::Unclean(node));
+            }
             course.block(Phase::Start, Cause::Unclean(node));
             course.block(Phase::Promote, Cause::Unclean(node));
         }

@@ -82,7 +82,7 @@ pub(super) fn needed(
                     });
                 }
                 Access::Silent => silent = Some(node),
-                Access::Fenced if catalog.unit(unit).spec.requires >= Requires::Fencing => {}
+                Access::Fenced if catalog.unit(unit).spec.requires >= Requires::Lease => {}
                 Access::Fenced | Access::Enclosed => {
                     (peers.iter()).for_each(|it| courses[it.index()].unknown_on.push(node));
                 }

@@ -76,9 +76,17 @@ pub struct Course {
     pub start_pending: bool,
     /// The nodes on which it cannot be probed, because they are about to be fenced or are guests that are not running.
     pub unknown_on: Vec<NodeId>,
+    /// For a leased unit: the nodes being fenced whose lease does not cover it.
+    pub uncovered_on: Vec<NodeId>,
 }
 
 impl Course {
+    /// Whether it works, and is to run again after any stop.
+    #[must_use]
+    pub fn is_handed_over(&self) -> bool {
+        !self.failed && self.from.len() == 1 && self.to.is_some()
+    }
+
     /// Whether a phase can be part of the path at all.
     #[must_use]
     pub fn has(&self, phase: Phase) -> bool {

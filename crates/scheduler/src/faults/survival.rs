@@ -84,7 +84,9 @@ impl<'a> Recovery<'a> {
     ) -> Self {
         let (mut down, mut interrupted) = (BTreeSet::new(), BTreeSet::new());
         match faults.last() {
-            Some(Fault::Node(node) | Fault::ServiceLink(node)) => down.extend([node.as_str()]),
+            Some(Fault::Node(node) | Fault::Power(node) | Fault::ServiceLink(node)) => {
+                down.extend([node.as_str()]);
+            }
             Some(Fault::Resource { resource, node } | Fault::Hang { resource, node, .. }) => {
                 interrupted.extend([(resource.as_str(), node.as_str())]);
             }

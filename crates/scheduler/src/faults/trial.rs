@@ -68,6 +68,13 @@ impl<'a> Trial<'a> {
         });
         let mut faults: Vec<Fault> = members.clone().map(name).map(Fault::Node).collect();
         faults.extend(
+            members
+                .clone()
+                .map(name)
+                .filter(|it| self.surroundings.dependent_on_bmc.contains(it))
+                .map(Fault::Power),
+        );
+        faults.extend(
             self.surroundings
                 .witnesses
                 .iter()
@@ -149,7 +156,7 @@ impl<'a> Trial<'a> {
         struck.attributes.clone_from(&before.cib.attributes);
         struck.status.clone_from(&before.cib.status);
         self.strike(before, &mut struck, faults);
-        let unfenced = &self.surroundings.unfenced;
+        let unfenced = &self.unfenced(faults);
         let settled = settle_with(
             (self.catalog, self.rest.as_ref()),
             struck,
@@ -171,7 +178,11 @@ impl<'a> Trial<'a> {
                     nodes: after.nodes(&end.catalog),
                 }
             });
-        let actions = settled.steps.iter().flat_map(|plan| &plan.actions);
+        let actions = settled
+            .steps
+            .iter()
+            .flat_map(|plan| &plan.actions)
+            .chain(&settled.last.background);
         let fences = actions.filter(|action| action.kind == ActionKind::Fence);
         let fenced: BTreeSet<String> = fences.filter_map(|it| it.node.clone()).collect();
         let blocked = settled.last.blocked.iter();
@@ -243,7 +254,7 @@ impl<'a> Trial<'a> {
                 return;
             }
             Some(Fault::Link { node, .. }) if links_lost(node) < surroundings.links(node) => return,
-            Some(Fault::Node(node) | Fault::Link { node, .. }) => Some(node),
+            Some(Fault::Node(node) | Fault::Power(node) | Fault::Link { node, .. }) => Some(node),
             Some(Fault::Witness(_)) | None => None,
         };
         if let Some(node) = lost {
@@ -256,7 +267,7 @@ impl<'a> Trial<'a> {
             .count();
         let can_fence = self.catalog.cluster.fencing
             && self.catalog.cluster.has_fence_device
-            && !lost.is_some_and(|node| surroundings.unfenced.contains(node));
+            && !lost.is_some_and(|node| self.unfenced(faults).contains(node));
         count_votes(
             self.catalog,
             cib,
@@ -266,7 +277,27 @@ impl<'a> Trial<'a> {
         );
     }
 
+    fn unfenced(&self, faults: &[Fault]) -> BTreeSet<String> {
+        let unpowered = faults.iter().filter_map(|fault| match fault {
+            Fault::Power(node) => Some(node),
+            _ => None,
+        });
+        unpowered
+            .chain(&self.surroundings.unfenced)
+            .cloned()
+            .collect()
+    }
+
     fn why_unfenced(&self, fault: &Fault) -> Option<(String, String)> {
+        if let Fault::Power(node) = fault {
+            let why = format!(
+                "only its BMC can fence {node}, so recovery waits for `quorate fence confirm {node}`"
+            );
+            return Some((
+                why,
+                "add a second fencing level, such as a PDU or SBD".to_owned(),
+            ));
+        }
         let (Fault::Node(node) | Fault::Link { node, .. }) = fault else {
             return None;
         };

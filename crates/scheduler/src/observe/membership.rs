@@ -1,8 +1,8 @@
 //! The state of a node, as far as its `node_state` element and its attributes tell it.
 
 use quorate_model::cib::{Configuration, SetKind};
-use quorate_model::status;
 use quorate_model::text::Text;
+use quorate_model::{lease, status};
 
 use super::presence::{self, is_set};
 use super::{NodeState, Presence, Unclean};
@@ -35,6 +35,11 @@ pub(super) fn read(
     let shutdown = get("shutdown").filter(|it| *it != "0");
     let mut state = NodeState {
         is_listed: entry.is_some(),
+        leased: extra(lease::NODE_ATTRIBUTE)
+            .into_iter()
+            .flat_map(str::split_whitespace)
+            .map(str::to_owned)
+            .collect(),
         standby: is_true(get("standby")),
         maintenance: is_true(get("maintenance")),
         shutdown: shutdown.map(|it| it.parse().unwrap_or(context.now)),

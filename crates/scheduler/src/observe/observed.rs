@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use quorate_model::status::OperationHistory;
 use quorate_model::text::Text;
 
-use crate::resolve::{Agent, Attributes, NodeId, Role, UnitId};
+use crate::resolve::{Agent, Attributes, NodeId, Requires, Role, Spec, UnitId};
 use crate::score::Score;
 
 /// What the status section means at one time.
@@ -126,6 +126,8 @@ pub struct NodeState {
     pub unclean: Option<Unclean>,
     /// It is unclean, and the cluster can fence it now. If it cannot, whatever is active there is blocked.
     pub is_fenced: bool,
+    /// The primitives that its lease covers. Its history shows where they are active, even if it is unclean.
+    pub leased: Vec<String>,
     /// It is in standby, by attribute or because of `on-fail=standby`.
     pub standby: bool,
     /// The unit whose failure put it in standby.
@@ -152,6 +154,15 @@ pub struct NodeState {
 }
 
 impl NodeState {
+    /// Whether a resource must wait for this node's fencing before it starts anywhere, if the node is unclean.
+    #[must_use]
+    pub fn holds_back(&self, spec: &Spec) -> bool {
+        match spec.requires {
+            Requires::Lease => !self.leased.iter().any(|id| id == spec.id.as_str()),
+            other => other >= Requires::Fencing,
+        }
+    }
+
     /// Whether operations can be executed on it now.
     #[must_use]
     pub fn is_reachable(&self) -> bool {

@@ -6,7 +6,7 @@ use super::verdict::Response::{
     self, Block, Demote, Fence, Ignore, Reconnect, Restart, RestartContainer, Standby, Stop,
 };
 use super::verdict::{Call, status};
-use crate::resolve::{Catalog, NodeKind, OnFail, Role, UnitId};
+use crate::resolve::{Catalog, NodeKind, OnFail, Requires, Role, UnitId};
 
 /// The columns of both tables: the operation that failed.
 #[derive(Clone, Copy)]
@@ -107,7 +107,9 @@ pub(super) fn is_manual(catalog: &Catalog, unit: UnitId, result: &OperationHisto
 
 /// What a failure of an operation calls for.
 pub(super) fn response(catalog: &Catalog, unit: UnitId, result: &OperationHistory) -> Response {
-    let fencing = catalog.cluster.fencing;
+    let is_unfenced =
+        catalog.cluster.lacks_fence_device() && catalog.unit(unit).spec.requires == Requires::Lease;
+    let fencing = catalog.cluster.fencing && !is_unfenced;
     let (column, on_fail) = setting(catalog, unit, result);
     // A missing agent is not ignored: the resource cannot be managed on that node any more.
     let on_fail =

@@ -143,7 +143,7 @@ fn sight<'c>(
                 definition::compare(catalog, unit, &state.attributes, &exact) != Drift::Same
             })
     };
-    let is_managed = spec.managed && !state.maintenance && !catalog.cluster.lacks_fence_device();
+    let is_managed = spec.managed && !state.maintenance && !catalog.cluster.cannot_recover(spec);
     // The address of a bundle's connection follows its container, so it changes without any correction.
     let is_connection = catalog.unit(unit).part == Some(Part::Connection);
     if is_managed && !is_connection && results().any(is_outdated) {

@@ -69,7 +69,7 @@ pub(super) fn find_multiple(catalog: &Catalog, observed: &mut Observed) {
     for id in catalog.unit_ids() {
         let (unit, state) = (catalog.unit(id), observed.unit(id));
         let counts = |node: NodeId| {
-            unit.spec.requires >= Requires::Fencing || observed.node(node).unclean.is_none()
+            unit.spec.requires >= Requires::Lease || observed.node(node).unclean.is_none()
         };
         let mut nodes = state.active.iter().map(|it| it.0).filter(|it| counts(*it));
         let Some(node) = nodes.nth(1 + usize::from(state.migration.is_some())) else {

@@ -1,6 +1,7 @@
 //! What waits for an operator.
 
 use super::{Advice, Code, Reasons, because, plain};
+use crate::observe::Presence;
 use crate::plan::Blocked;
 use crate::resolve::{NoQuorum, NodeId};
 use crate::sequence::{Cause, Change, Phase, Verb};
@@ -37,7 +38,14 @@ impl Reasons<'_> {
 
     fn unfenceable(&self, node: NodeId) -> Option<Blocked> {
         let (state, name) = (self.observed.node(node), self.node(node));
-        if state.unclean.is_none() || state.is_fenced {
+        let is_released = state.presence == Presence::Offline
+            && !state.leased.is_empty()
+            && !self
+                .catalog
+                .units
+                .iter()
+                .any(|it| state.holds_back(&it.spec));
+        if state.unclean.is_none() || state.is_fenced || is_released {
             return None;
         }
         let cluster = &self.catalog.cluster;
@@ -98,7 +106,10 @@ impl Reasons<'_> {
         if !self.observed.has_quorum && cluster.no_quorum != NoQuorum::Ignore {
             all.push(self.no_quorum().with_fix(REGAIN_QUORUM));
         }
-        if cluster.fencing && !cluster.has_fence_device {
+        let units = &self.catalog.units;
+        if cluster.lacks_fence_device()
+            && (units.is_empty() || units.iter().any(|it| cluster.cannot_recover(&it.spec)))
+        {
             all.push(self.no_fence_device());
         }
         let options = [

@@ -127,6 +127,12 @@ impl Cluster {
         self.fencing && !self.has_fence_device
     }
 
+    /// Whether the resource needs a fence device that the cluster lacks.
+    #[must_use]
+    pub fn cannot_recover(&self, spec: &super::Spec) -> bool {
+        self.lacks_fence_device() && spec.requires != super::Requires::Lease
+    }
+
     /// An option under any of its names.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&str> {

@@ -443,6 +443,15 @@ pub(super) fn orphan(catalog: &mut Catalog, name: &str, agent: Agent) -> UnitId 
     let meta = catalog.defaults.complete(Attributes::new(), Some(&agent));
     let mut spec = Spec::new(name, agent, meta, &catalog.cluster);
     spec.managed &= catalog.cluster.stop_orphans;
+    // A cluster that runs on leases alone must still stop what is deleted.
+    if catalog.cluster.lacks_fence_device()
+        && catalog
+            .units
+            .iter()
+            .any(|it| it.spec.requires == super::Requires::Lease)
+    {
+        spec.requires = super::Requires::Lease;
+    }
     let unit = add_unit(catalog, Arc::new(spec), name.into(), None);
     catalog.units[unit.index()].is_orphan = true;
     unit

@@ -146,6 +146,8 @@ pub enum Requires {
     Nothing,
     /// The partition has quorum.
     Quorum,
+    /// Each lost node has been fenced, or its lease on the resource has ended.
+    Lease,
     /// Lost nodes have been fenced.
     Fencing,
     /// The node has been unfenced.
@@ -388,6 +390,7 @@ fn requirement(written: Option<&str>, agent: &Agent, cluster: &Cluster) -> Requi
         Some("quorum") => Requires::Quorum,
         Some("fencing") => Requires::Fencing,
         _ if agent.is_fence_device() => Requires::Quorum,
+        Some("lease") if cluster.fencing => Requires::Lease,
         Some("unfencing") if cluster.fencing => Requires::Unfencing,
         Some("unfencing") => Requires::Quorum,
         _ if !cluster.fencing => Requires::Quorum,

@@ -151,6 +151,7 @@ pub(super) fn order(layout: &mut Layout<'_>, fences: &Fences) {
         ) {
             after_all_fencing(layout, fences, vertex, unit);
         }
+        after_leases(layout, fences, vertex, (unit, &task));
     }
     for (node, vertex, firmness) in arrivals {
         if let Some(all) =
@@ -176,7 +177,7 @@ fn after_fencing(
     let Some(fence) = fences.fence[node.index()] else {
         return;
     };
-    let waits = catalog.node(node).container.is_some() || entry.spec.requires >= Requires::Fencing;
+    let waits = catalog.node(node).container.is_some() || entry.spec.requires >= Requires::Lease;
     if waits {
         layout.graph.edge(fence, vertex, Relation::Fencing);
     }
@@ -230,6 +231,30 @@ fn after_all_fencing(layout: &mut Layout<'_>, fences: &Fences, vertex: Vertex, u
         .filter_map(|it| fences.fence[it.index()])
     {
         (layout.graph).edge_as(Firmness::Advisory, fence, vertex, Relation::Fencing);
+    }
+}
+
+/// A leased unit waits only for the nodes whose lease does not cover it. One that works is not stopped before it can start again.
+fn after_leases(
+    layout: &mut Layout<'_>,
+    fences: &Fences,
+    vertex: Vertex,
+    (unit, task): (UnitId, &Task),
+) {
+    let course = layout.inputs.steps.course(unit);
+    let waits = match task {
+        Task::Change(Phase::Stop) => course.is_handed_over(),
+        Task::Change(phase) => phase.rises(),
+        Task::MigrateTo(_) | Task::MigrateFrom(_) => true,
+        _ => false,
+    };
+    for fence in course
+        .uncovered_on
+        .iter()
+        .filter(|_| waits)
+        .filter_map(|it| fences.of(*it))
+    {
+        layout.graph.edge(fence, vertex, Relation::Fencing);
     }
 }
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::Checker;
-use crate::truth::{Fact, Holdings, Host, Part, Stage, Truth};
+use crate::truth::{Fact, Holdings, Host, LEASED, Part, Stage, Truth};
 
 /// Compares what nodes show of the log's holders with what machines run.
 #[derive(Debug, Default)]
@@ -70,7 +70,9 @@ impl Accounted {
             if machine.belied || machine.is_of_former_lineage {
                 *since = u64::MAX;
             }
-            if *since <= index && !holdings.contains(held) {
+            let is_muted = part.resource == LEASED
+                && (!truth.answering().contains(host) || truth.now < truth.astray_until);
+            if *since <= index && !holdings.contains(held) && !is_muted {
                 return Err(format!(
                     "{host} has {part}, and after entry {index} the log says that it cannot have that"
                 ));

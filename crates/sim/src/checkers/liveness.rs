@@ -2,7 +2,7 @@
 
 use super::Checker;
 use super::lag::Lag;
-use crate::truth::{Constraint, Fact, Host, Stage, Truth};
+use crate::truth::{Constraint, Fact, Host, LEASED, Stage, Truth};
 
 /// Looks at the end of the quiet phase.
 #[derive(Debug, Default)]
@@ -36,8 +36,21 @@ pub fn missing(truth: &Truth) -> Vec<String> {
         })
         .collect();
     missing.extend(truth.constraints.iter().filter_map(|one| apart(truth, one)));
+    let counts = [
+        truth.active(LEASED).len(),
+        truth.running(LEASED).len(),
+        truth.answering().len(),
+    ];
+    if truth.has_lease && counts != [1; 3] {
+        missing.push(format!(
+            "{LEASED} is active, running and answered for on {counts:?} machines"
+        ));
+    }
     for host in truth.hosts() {
-        let active = truth.machines[host.0].stages.keys();
+        let active = truth.machines[host.0]
+            .stages
+            .keys()
+            .filter(|name| *name != LEASED);
         let deleted = active.filter(|name| {
             !truth.resources.contains_key(*name) && truth.stage(host, name) != Stage::Stopped
         });

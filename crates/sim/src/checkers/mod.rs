@@ -2,6 +2,7 @@
 //! judges the world's truth; none reads a node's memory.
 
 mod accounted;
+mod address;
 mod exclusive;
 mod fencing;
 mod gate;
@@ -77,6 +78,7 @@ pub trait Checker {
 pub fn all() -> Vec<Box<dyn Checker>> {
     vec![
         Box::<exclusive::Exclusive>::default(),
+        Box::<address::OneAddress>::default(),
         Box::<promoted::Promoted>::default(),
         Box::<promotion::Undecided>::default(),
         Box::<promotion::Notified>::default(),

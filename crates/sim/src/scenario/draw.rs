@@ -224,6 +224,7 @@ impl Scenario {
         if scenario.suits_sbd() && origin.fork("sbd").chance(SBD) {
             scenario.shape.devices.devices = Devices::Sbd;
         }
+        super::leases::draw(origin.fork("leases"), &mut scenario);
         scenario
     }
 
@@ -292,6 +293,7 @@ fn draw_shape(rng: &mut Rng, shapes: Shapes) -> Shape {
         reloads: false,
         migrates: false,
         ticket: false,
+        leased: false,
         scored_by_agents: false,
         unfenced: false,
         copies: 0,

@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use quorate_core::api::batch::{Saved, StoreOp};
 use quorate_core::api::event::{Effect, Event, LogLevel};
+use quorate_core::api::guard::Guard;
 use quorate_core::api::reason::LogLine;
 use quorate_core::api::reason::{Halt, HaltCode};
 use quorate_core::api::start::{Founder, Genesis, Identity, Inventory, Start, Timing};
@@ -24,7 +25,7 @@ use crate::network::{LINKS, Lane, Sent, Wire};
 use crate::rng::{Rate, mix};
 use crate::scenario::Moment;
 use crate::time::{MS, SECOND};
-use crate::truth::{Fact, Host};
+use crate::truth::{Fact, Host, LEASED};
 
 /// Others dial a daemon that is gone so often, and every so often: half a detection time.
 const LOOKS: u32 = 6;
@@ -211,6 +212,7 @@ impl World<'_> {
             waiting: VecDeque::new(),
             writing: Rc::default(),
             planned: u64::MAX,
+            guarded: None,
             peers: BTreeSet::new(),
         });
         self.truth.machines[host.0].daemon = true;
@@ -366,6 +368,7 @@ impl World<'_> {
                     }
                 }
                 Effect::NodeDead { .. } => {}
+                Effect::Guard(guard) => self.guards(host, life, &guard),
                 Effect::Alert(variables) => self.alerts(host, &variables),
                 Effect::RunAgent { run, call } => self.run_agent(host, run, call),
                 Effect::Plan(request) => {
@@ -408,6 +411,29 @@ impl World<'_> {
                 }
                 Effect::Halt { reason, clean } => self.halted(host, &reason, clean),
             }
+        }
+    }
+
+    /// The kernel takes a guard, and the daemon hears of that a moment later.
+    fn guards(&mut self, host: Host, life: u64, guard: &Guard) {
+        let from = if guard.held.is_empty() {
+            0
+        } else {
+            self.racks[host.0].clock.when(guard.until)
+        };
+        self.truth.machines[host.0].guarded_from = (!guard.addresses.is_empty()).then_some(from);
+        if self.truth.active(LEASED).len() > 1 {
+            self.situation("a leased address moved without fencing");
+        }
+        self.fact(&Fact::Guarded);
+        let terms = guard.terms;
+        if let Some(daemon) = &mut self.racks[host.0].daemon
+            && daemon.guarded.replace(terms) != Some(terms)
+        {
+            self.queue.push(
+                self.truth.now + 20 * MS,
+                Happening::Guarded { host, life, terms },
+            );
         }
     }
 

@@ -85,6 +85,12 @@ pub(crate) enum Happening {
     Dialled { host: Host, powers: u64, left: u32 },
     /// The power comes back by itself.
     PowerBack { host: Host },
+    /// A kernel has taken a guard.
+    Guarded {
+        host: Host,
+        life: u64,
+        terms: quorate_core::base::ids::LogIndex,
+    },
     /// A daemon publishes its SBD disk.
     ReportsSbd { host: Host, life: u64 },
     /// A machine under load has no time for its daemon.
@@ -217,6 +223,7 @@ impl<'m> World<'m> {
         let shape = &scenario.shape;
         let mut truth = Truth {
             all_vote_since: (shape.late == 0).then_some(0),
+            has_lease: scenario.shape.leased,
             is_unfenced: shape.unfenced,
             has_devices: shape.all_have_devices(),
             constraints: scenario.demands(),
@@ -335,6 +342,9 @@ impl<'m> World<'m> {
             Happening::Crashes { host, step } => self.crashes(host, step),
             Happening::Reboots { host, powers } => self.reboots(host, powers),
             Happening::PowerBack { host } => self.power_on(host),
+            Happening::Guarded { host, life, terms } => {
+                self.deliver(host, life, Event::Guarded { terms, error: None });
+            }
             Happening::ReportsSbd { host, life } => self.reports_sbd(host, life),
             Happening::Stalls { host } => self.stalls(host),
             Happening::RunsAgain { host } => self.runs_again(host),

@@ -81,6 +81,7 @@ impl World<'_> {
             machine.ended = self.truth.now;
         }
         machine.stages.clear();
+        machine.guarded_from = None;
         machine.promoted.clear();
         machine.revisions.clear();
         machine.belied = false;

@@ -38,6 +38,8 @@ pub struct Site {
     /// Milliseconds of silence after which a host is lost.
     #[serde(default = "default_detection_ms")]
     pub detection_ms: u64,
+    /// After a power cut, a host that has not answered yet is fenced only after this time.
+    pub(crate) boot_timeout_s: Option<u32>,
     /// The secrets file, relative to the site file.
     pub secrets: Option<String>,
     /// A file with more cluster configuration, relative to the site file.
@@ -185,6 +187,11 @@ impl Site {
     pub fn admits_no_clients(&self) -> bool {
         let networks = self.security.iter().flat_map(|it| &it.client_networks);
         networks.into_iter().any(Vec::is_empty)
+    }
+
+    /// Its `configuration` file can define some too.
+    pub(crate) fn may_have_fence_devices(&self) -> bool {
+        self.fencing.is_some() || self.configuration.is_some()
     }
 
     pub(crate) fn tls(&self) -> security::Tls {

@@ -42,6 +42,7 @@ impl Site {
             service.validate(&site, &source)?;
         }
         services::validate_together(&site, &source)?;
+        services::fencing::require_for_unleased(&site, &source)?;
         Ok(site)
     }
 
@@ -139,6 +140,12 @@ impl Site {
             "set it in /etc/quorate/node.toml on each host",
         )?;
         source.require(
+            self.boot_timeout_s.is_none_or(|it| (1..=3600).contains(&it) && kind.has_services()),
+            &["boot_timeout_s"],
+            "`boot_timeout_s` must be between 1 and 3600, and is for a site with a database",
+            "give the seconds by which the slowest host boots later than the others; other sites set the property `dc-deadtime`",
+        )?;
+        source.require(
             !self.sbd || matches!(kind, Kind::Cluster),
             &["sbd"],
             "`sbd = true` is for an imported site",
@@ -216,12 +223,7 @@ impl Site {
                 "make it a controller; or set kind = \"mariadb\" for a site that is only a database",
             )?;
         }
-        source.require(
-            self.fencing.is_some() || self.configuration.is_some(),
-            &["fencing"],
-            "the site has no fencing",
-            "add a [fencing] table, or define fence devices in a `configuration` file",
-        )
+        Ok(())
     }
 }
 
@@ -284,7 +286,8 @@ mod tests {
 
     #[test]
     fn each_mistake_in_a_site_with_shared_disks_is_reported_at_its_line() {
-        let good = crate::blueprint::tests::shared_disk_example();
+        let good = crate::blueprint::tests::shared_disk_example()
+            .replace("\nwatchdog =", "\n# watchdog =");
         for (right, wrong) in [
             ("[\"3600a\"]", "[\"/dev/sdb\"]"),
             ("[\"3600a\"]", "[\"3600a\", \"3600a\"]"),

@@ -93,6 +93,14 @@ pub fn carry_over(configuration: &mut Configuration, settings: &str, voters: usi
             "SBD_PACEMAKER",
             "quorate-sbd.service takes over from sbd.service; a server that loses the SBD disks resets, even with quorum",
         );
+        for name in ["SBD_OPTS", "SBD_DELAY_START"] {
+            if variable(settings, name).is_some_and(|it| it != "no") {
+                note(
+                    name,
+                    "quorate-sbd.service ignores it: it starts at once, and watches the slot with the node's name",
+                );
+            }
+        }
     } else if is_diskless {
         note(
             "SBD without a disk",

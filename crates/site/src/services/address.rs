@@ -83,3 +83,13 @@ pub fn primitive(site: &Site, id: &str, local_s: [u32; 2]) -> String {
         "interval_s": interval_s,
     })
 }
+
+/// The meta attributes that put the address of a replicated site under the lease. What another agent does on a lost host is not
+/// known, so it waits for fencing if the site has any.
+pub fn lease(site: &Site) -> String {
+    match site.address_resource.is_default() {
+        true => " requires=lease".to_owned(),
+        false if site.may_have_fence_devices() => String::new(),
+        false => format!(" requires=lease lease-address={}", site.virtual_address()),
+    }
+}

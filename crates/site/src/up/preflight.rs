@@ -16,7 +16,7 @@ use crate::steps::configuration::{Part, recorded, show};
 use crate::steps::{Run, Step, items};
 use crate::{Problem, Result};
 
-/// Where a host without Quorate has this executable during the check. /tmp and /run may forbid execution.
+/// Where a host without a current Quorate has this executable during the check. /tmp and /run may forbid execution.
 const BORROWED: &str = "/var/lib/quorate-check";
 
 /// Findings about what is installed on a host. `up` itself provides that for the resources that it generates.
@@ -105,10 +105,11 @@ fn texts(run: &Run<'_>, lead: &str, is_formed: bool, parts: &[Part]) -> Result<(
 
 fn lend_program(run: &Run<'_>, host: &str, subject: &Subject<'_>) -> Result<()> {
     let link = sh!(link_program, PROGRAM, BORROWED);
-    if !run.sh(host, &link)?.is_empty() {
+    if !run.sh(host, &link)?.is_empty() && run.holds(host, &hosts::is_new_enough(run.site, host))? {
         return Ok(());
     }
     let path = format!("{BORROWED}/quorate");
+    run.execute(host, &cmd!["rm", "-f", path])?;
     hosts::upload_program(run, host, subject.program, &path)?;
     run.execute(host, &cmd!["chmod", "700", path])
 }

@@ -192,7 +192,10 @@ impl Roster {
 
     /// The node on which the writer has started.
     pub fn writer(&self, state: &ClusterState) -> Option<String> {
-        let mut holders = state.holders_of(self.writer_resource(state)?);
+        let id = self.writer_resource(state)?;
+        let mut holders = state
+            .holders_of(id)
+            .filter(|(name, _)| !state.node(name).is_some_and(|it| it.has_revoked(id)));
         let (node, holder) = holders.next()?;
         (!holder.is_open && holders.next().is_none()).then(|| node.0.clone())
     }
@@ -285,11 +288,13 @@ impl Roster {
             name: name.to_owned(),
             record: permanent(node, &self.record_attribute()).unwrap_or_default(),
             host: match node.map(|node| node.presence) {
+                _ if node.is_some_and(|it| it.has_revoked(&self.id)) => Host::Fenced,
                 Some(Presence::Online) => Host::Online,
                 Some(Presence::Fenced) if evidence.is_some_and(|it| it != Evidence::Device) => {
                     Host::Fenced
                 }
                 Some(Presence::Fenced) => Host::Isolated,
+                _ if node.is_some_and(|it| it.is_released_from(&self.id)) => Host::Fenced,
                 _ => Host::Offline,
             },
             boot: state.boot(&name.into()).0,

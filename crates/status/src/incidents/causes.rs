@@ -186,6 +186,14 @@ impl<'s> Sweep<'s> {
         let Some(shown) = history::change(record) else {
             return;
         };
+        if record.code.as_deref() == Some(quorate_core::state::leases::ENDED)
+            && let Some(&index) = record
+                .who
+                .split_once('@')
+                .and_then(|(_, node)| self.losses.get(node))
+        {
+            return self.causes[index].add(shown.text);
+        }
         if let Some((before, index)) = self.last_change.take()
             && let ChangeEvent::MoveCleared { resource, node } = ChangeEvent::read(&record.what)
             && ChangeEvent::read(&before.what) == (ChangeEvent::Moved { resource, node })

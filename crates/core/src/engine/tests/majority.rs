@@ -444,6 +444,7 @@ fn a_wiped_node_is_refused_and_comes_back_under_a_new_number() {
         body: Body::Probe(Probe {
             nonce: 1,
             is_new: false,
+            lease: None,
         }),
     };
     let late = Engine::frame(wiped, Link(0), probe.encode());

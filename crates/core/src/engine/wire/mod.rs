@@ -18,7 +18,7 @@ pub(crate) mod rehearsed;
 mod tests;
 
 use crate::api::start::Founder;
-use crate::base::ids::{Incarnation, Lineage, Tag};
+use crate::base::ids::{Incarnation, Lineage, LogIndex, Tag};
 use crate::base::level::Level;
 use crate::engine::{FRAME_BYTES_MAX, MESSAGE_BYTES_MAX, PAYLOAD_BYTES_MAX};
 use raft_message::RaftMessage;
@@ -119,6 +119,21 @@ pub struct Probe {
     #[n(1)]
     #[cbor(default)]
     pub is_new: bool,
+    /// The sender's request for a service lease.
+    #[n(2)]
+    pub lease: Option<GrantRequest>,
+}
+
+/// A request for a service lease.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+#[cbor(map)]
+pub struct GrantRequest {
+    /// The last end of its lease that the sender has applied.
+    #[n(0)]
+    pub epoch: LogIndex,
+    /// For how long, from the sending of the probe.
+    #[n(1)]
+    pub duration_ms: u64,
 }
 
 /// The answer to a probe.
@@ -155,6 +170,9 @@ pub struct Answer {
     /// The term of the entry at `applied`.
     #[n(8)]
     pub applied_term: Option<u64>,
+    /// For how long the requested service lease is granted.
+    #[n(9)]
+    pub granted_ms: Option<u64>,
 }
 
 /// A part of a snapshot.

@@ -147,6 +147,7 @@ fn frames_and_messages_come_back_the_same() {
         Body::Probe(Probe {
             nonce: 1,
             is_new: true,
+            lease: None,
         }),
         Body::Answer(Answer {
             nonce: 1,
@@ -158,6 +159,7 @@ fn frames_and_messages_come_back_the_same() {
             applied: 4,
             writing_ms: 5,
             applied_term: Some(6),
+            granted_ms: None,
         }),
         Body::Raft(append()),
         Body::Manager(vec![1; 100]),

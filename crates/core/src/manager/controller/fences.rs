@@ -16,11 +16,11 @@ use crate::state::entry::Entry;
 use crate::state::facts::{self, Quorum};
 use crate::state::power::{was_ordered_off, was_to_stay_off};
 use crate::state::{FenceRecord, Presence};
-use crate::state::{cut_off, devices};
+use crate::state::{cut_off, devices, leases};
 use quorate_scheduler::plan::Action;
 
 use super::Controller;
-use super::nodes::is_rival;
+use super::nodes::{is_rival, startup_ms};
 
 impl Controller {
     /// A fencing ended: the record goes into the log, and what waited goes on.
@@ -141,6 +141,45 @@ impl Controller {
         !is_rival(world, node)
             && has_listened
             && self.fence_after.get(node).is_none_or(|at| *at <= now)
+            && self.may_boot_until(node, world).is_none_or(|at| at <= now)
+    }
+
+    /// With leases, a node that has never answered is declared lost before `dc-deadtime` has passed. It is not fenced until then.
+    fn may_boot_until(&self, node: &NodeName, world: &World<'_>) -> Option<Millis> {
+        let may_boot = !self.was_met(node, world) && !leases::resources(world.state).is_empty();
+        may_boot.then(|| self.began.plus(startup_ms(world.state)))
+    }
+
+    /// Begins or repeats the fencings that no transition waits for.
+    pub(super) fn fence_in_background(&mut self, world: &World<'_>, out: &mut Outbox) {
+        if !world.is_outstanding {
+            self.fence_due(&self.background.clone(), world, out);
+        }
+    }
+
+    /// Who answers this leader was lost to an earlier one: it is taken back in, not fenced along with another one.
+    fn is_due(&self, name: &NodeName, world: &World<'_>) -> bool {
+        world.state.node(name).is_some_and(|node| {
+            node.presence == Presence::Lost
+                && (world.answers(name).is_none()
+                    || !node.distrusted.is_empty()
+                    || seeded::has(Bug::AnsweringFenced))
+        }) && !self.fencing.contains(name)
+            && self.may_fence(name, world)
+            && cut_off::reset_after_ms(world.state, name, world.detection_ms).is_none()
+    }
+
+    fn fence_due(&mut self, actions: &[Action], world: &World<'_>, out: &mut Outbox) {
+        for action in actions.iter().filter(|it| it.kind == ActionKind::Fence) {
+            if let Some(target) =
+                orders::node_of(world.state, action).filter(|it| self.is_due(it, world))
+            {
+                self.fencing.insert(target.clone());
+                let waiter = Waiter::Action(String::new());
+                out.fences
+                    .push(fence_request(action, target, waiter, world));
+            }
+        }
     }
 
     /// Until when a planned fencing is held back: after a failure, or while the node's watchdog is awaited. No device can fence such a
@@ -148,7 +187,9 @@ impl Controller {
     pub(super) fn fence_hold(&self, node: &NodeName, world: &World<'_>) -> Option<Millis> {
         let wait_ms = cut_off::reset_after_ms(world.state, node, world.detection_ms);
         let reset = wait_ms.map(|wait_ms| world.now.mono.plus(wait_ms.saturating_mul(2)));
-        reset.max(self.fence_after.get(node).copied())
+        reset
+            .max(self.fence_after.get(node).copied())
+            .max(self.may_boot_until(node, world))
     }
 
     /// Powers off the machines that `quorate recover` gave up, with the same retries as for members.
@@ -170,21 +211,9 @@ impl Controller {
 
     /// Fencing does not wait for a transition to end, nor for older leases.
     pub(super) fn fence_ahead(&mut self, world: &World<'_>, out: &mut Outbox) {
-        // Who answers this leader was lost to an earlier one: it is taken back in, not fenced along with another one.
-        let is_due = |controller: &Self, name: &NodeName| {
-            let node = world.state.node(name);
-            node.is_some_and(|node| {
-                node.presence == Presence::Lost
-                    && (world.answers(name).is_none()
-                        || !node.distrusted.is_empty()
-                        || seeded::has(Bug::AnsweringFenced))
-            }) && !controller.fencing.contains(name)
-                && controller.may_fence(name, world)
-                && cut_off::reset_after_ms(world.state, name, world.detection_ms).is_none()
-        };
         let mut nodes = world.state.nodes.iter();
         let is_fencing_due =
-            nodes.any(|(name, node)| node.presence == Presence::Lost && is_due(self, name));
+            nodes.any(|(name, node)| node.presence == Presence::Lost && self.is_due(name, world));
         if !is_fencing_due || world.is_outstanding || !facts::is_fencing_enabled(world.state) {
             return;
         }
@@ -193,16 +222,8 @@ impl Controller {
         let Some(plan) = self.fence_plans.recent(&cib, &options, is_aside, out) else {
             return;
         };
-        for action in plan.actions.iter().filter(|a| a.kind == ActionKind::Fence) {
-            let Some(target) = orders::node_of(world.state, action) else {
-                continue;
-            };
-            if is_due(self, target) && self.fencing.insert(target.clone()) {
-                let waiter = Waiter::Action(String::new());
-                out.fences
-                    .push(fence_request(action, target, waiter, world));
-            }
-        }
+        self.fence_due(&plan.actions, world, out);
+        self.fence_due(&plan.background, world, out);
     }
 }
 

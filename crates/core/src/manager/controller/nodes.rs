@@ -12,7 +12,7 @@ use crate::manager::world::World;
 use crate::state::entry::Entry;
 use crate::state::facts;
 use crate::state::{ClusterState, Incident, Presence};
-use crate::state::{cut_off, document};
+use crate::state::{cut_off, document, leases};
 
 use super::{Controller, Loss, OpenIncident, RETRY_MS, STARTUP_MS};
 
@@ -185,11 +185,10 @@ impl Controller {
             Presence::Online
                 if contact.is_some_and(|contact| contact.may_return(now, world.detection_ms)) => {}
             Presence::Online | Presence::Unseen => {
-                let grace = world
-                    .state
-                    .option("dc-deadtime")
-                    .and_then(document::milliseconds)
-                    .unwrap_or(STARTUP_MS);
+                let grace = match leases::resources(world.state).is_empty() {
+                    true => startup_ms(world.state),
+                    false => startup_ms(world.state).min(STARTUP_MS),
+                };
                 let is_late = now.since(self.began) >= grace;
 
                 if (was_met || is_late)
@@ -348,6 +347,14 @@ impl Controller {
         let node = self.foreign.keys().next()?;
         Some(Wait::FormerActions { node: node.clone() })
     }
+}
+
+/// How long a node that has never answered may take to boot (`dc-deadtime`).
+pub(super) fn startup_ms(state: &ClusterState) -> u64 {
+    state
+        .option("dc-deadtime")
+        .and_then(document::milliseconds)
+        .unwrap_or(STARTUP_MS)
 }
 
 /// How long after its loss a node runs nothing any more, though no device says so; `None`: that cannot be known.

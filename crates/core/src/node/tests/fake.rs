@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use crate::base::ids::{Lineage, LogIndex, Millis, NodeName, Term};
+use crate::engine::grants::Grants;
 use crate::engine::store::StoreError;
 use crate::engine::{EngineInput, EngineOutput, EngineStart};
 
@@ -88,6 +89,11 @@ impl Engine {
 
     pub fn last_entry(&self) -> (Term, LogIndex) {
         (Term(0), LogIndex(0))
+    }
+
+    pub fn grants(&self) -> &Grants {
+        static NONE: std::sync::LazyLock<Grants> = std::sync::LazyLock::new(Grants::default);
+        &NONE
     }
 
     pub fn heard(&self) -> Millis {

@@ -96,6 +96,9 @@ pub(super) fn node_lost(
         .collect();
     let status = state.nodes.entry(node.clone()).or_default();
     status.presence = Presence::Lost;
+    if let Some(lease) = &mut status.lease {
+        lease.lost_at = Some(state.applied);
+    }
     status.since_wall_ms = loss.wall_ms;
     status.reason = loss.reason;
     status.fence_failures = 0;

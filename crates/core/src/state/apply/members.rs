@@ -9,7 +9,7 @@ use crate::api::reason::{NodeEvent, Refusal};
 use crate::api::start::Founder;
 use crate::base::ids::{LogIndex, NodeName, RaftId};
 use crate::base::level::Level;
-use crate::state::{ClusterState, Member, NodeStatus, Presence};
+use crate::state::{ClusterState, Member, NodeStatus, Presence, facts, leases};
 
 /// Admitted a moment ago, but the consensus had no quorum for it: asked for again, with the same certificate, it needs no
 /// second token.
@@ -107,6 +107,7 @@ pub fn apply_members(
     level: Level,
 ) -> Vec<Change> {
     state.applied = state.applied.max(index);
+    let had_fallback = facts::has_watchdog_fallback(state);
     if level < Level::SECOND && state.level >= Level::SECOND {
         crate::state::dampening::end(state);
         super::unheard::begin(state);
@@ -140,6 +141,10 @@ pub fn apply_members(
         member.addresses.clone_from(&theirs.addresses);
         member.role = theirs.role;
         state.nodes.entry(theirs.name.clone()).or_default();
+    }
+    leases::set_terms(state);
+    if had_fallback && !facts::has_watchdog_fallback(state) {
+        crate::state::promises::loosen(state, |_| true);
     }
     vec![Change::Members]
 }

@@ -13,7 +13,7 @@ use crate::state::{
     Certificate, ClusterState, FENCING_HISTORY_MAX, FenceRecord, NodeStatus, Presence,
     ResourceRecord,
 };
-use crate::state::{facts, promises};
+use crate::state::{facts, leases, promises};
 
 /// What a node's life leaves behind goes with it: history, transient attributes, holders.
 fn forget_life(state: &mut ClusterState, node: &NodeName) {
@@ -107,6 +107,11 @@ pub(super) fn node_up(state: &mut ClusterState, node: NodeName, joined: &Joined)
     status.left_alone.clear();
     let ran_on = std::mem::take(&mut status.runs_on);
     status.awaits_fencing = false;
+    status.lease.take_if(|_| !is_same_boot);
+    if let Some(lease) = &mut status.lease {
+        lease.lost_at = None;
+    }
+    leases::restore(state, &node);
     if !is_same_boot && !seeded::has(Bug::RebootKeepsHistory) {
         forget_life(state, &node);
         state.nodes.entry(node.clone()).or_default().resources = waiting;

@@ -6,7 +6,7 @@ use super::{Device, of, topology};
 use crate::api::reason::Wait;
 use crate::base::ids::NodeName;
 use crate::state::ClusterState;
-use crate::state::facts;
+use crate::state::{facts, leases};
 
 /// Why a server is not protected, and the fix.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,7 +54,12 @@ fn gap_among(devices: &[Device], state: &ClusterState, server: &NodeName) -> Opt
     }
 
     let lasting = state.members.values().filter(|member| !member.is_remote);
-    let is_of_pair = lasting.count() == 2 && state.is_voter(server);
+    let lasting_count = lasting.count();
+    let is_all_leased = || {
+        leases::resources(state).len() == state.configuration.primitives().count()
+            && !state.is_remote(server)
+    };
+    let is_of_pair = lasting_count == 2 && state.is_voter(server);
     let status = state.node(server);
     let has_watchdog = status.is_some_and(|status| status.watchdog_ms.is_some());
     let acts = |level: &Vec<Device>| level.iter().all(|device| device.agent != KDUMP_AGENT);
@@ -67,6 +72,7 @@ fn gap_among(devices: &[Device], state: &ClusterState, server: &NodeName) -> Opt
             .into(),
         ),
         Err(_) if has_watchdog && !is_of_pair => None,
+        Err(_) if lasting_count > 2 && is_all_leased() => None,
         Err(why) => Some(
             Wait::NotFenceable {
                 node: server.clone(),

@@ -17,6 +17,9 @@ const PREFIX: &str = "#fence-";
 /// The attribute that holds the disks that the node's `sbd` daemon watches.
 pub const SBD_DISKS: &str = "#fence-sbd";
 
+/// The attribute that holds the name of the slot that it watches, and the disks' `msgwait` in seconds.
+pub const SBD_SLOT: &str = "#fence-sbd-slot";
+
 /// Whether a node attribute is such a report.
 #[must_use]
 pub fn is_report(attribute: &str) -> bool {
@@ -88,12 +91,18 @@ impl<'s> Reports<'s> {
             .iter()
             .find(|it| it.node == voter.0)
             .map(|it| it.value);
+        let mut slots = Vec::new();
         for (name, node) in &state.nodes {
             if node.ended_at > node.booted_at && node.presence != Presence::Online {
                 let node = &name.0;
                 reports.extend(disks.map(|value| Report { node, value }));
+                slots.push(Report { node, value: node });
             }
         }
+        // After a boot, the unit watches the slot with the node's name. That of an earlier release reports no slot.
+        self.0
+            .entry(SBD_SLOT)
+            .and_modify(|known| known.append(&mut slots));
         self
     }
 
@@ -114,6 +123,17 @@ impl<'s> Reports<'s> {
         let reports = self.0.get(SBD_DISKS).into_iter().flatten();
         let is_same = move |it: &&Report<'s>| BTreeSet::from_iter(names(it.value)) == disks;
         reports.filter(is_same).map(|it| it.node)
+    }
+
+    /// The slot that each node watches, and the longest `msgwait` in milliseconds.
+    pub(super) fn slots(&self) -> (BTreeMap<String, String>, u64) {
+        let (mut slots, mut msgwait_s) = (BTreeMap::new(), 0);
+        for report in self.0.get(SBD_SLOT).into_iter().flatten() {
+            let (slot, seconds) = report.value.split_once(' ').unwrap_or((report.value, ""));
+            slots.insert(report.node.to_owned(), slot.to_owned());
+            msgwait_s = msgwait_s.max(seconds.parse::<u32>().unwrap_or(0));
+        }
+        (slots, u64::from(msgwait_s) * 1000)
     }
 
     /// The nodes that a plugin lists on any node. It is asked again before each action.

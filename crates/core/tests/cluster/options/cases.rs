@@ -32,8 +32,16 @@ fn case(setting: &'static str, scenario: Scenario, text: &str) -> Case {
 
 /// The runner of fence agents applies these, and the tests of `quorate-agents` verify them.
 /// `quorate reboot` applies `health-url`, and `e2e/tests/clients.rs` verifies it. `quorate/tests/site/slow/todays_systems.rs` verifies `service-addresses`.
+/// `cluster/leases.rs` verifies `lease-address` and `watchdog-fallback`.
 pub fn is_verified_elsewhere(name: &str) -> bool {
-    name.starts_with("pcmk_monitor_") || ["health-url", "service-addresses"].contains(&name)
+    name.starts_with("pcmk_monitor_")
+        || [
+            "health-url",
+            "service-addresses",
+            "lease-address",
+            "watchdog-fallback",
+        ]
+        .contains(&name)
 }
 
 /// Time for a cluster to form and start its resources.

@@ -1,5 +1,6 @@
 //! `quorate fence check [NODE] [--reset]`: what the devices say of a node, and whether they do what they say.
 
+use std::net::ToSocketAddrs;
 use std::time::{Duration, Instant};
 
 use quorate_client::configure::confirm_effect;
@@ -12,7 +13,7 @@ use quorate_core::api::admin::{FenceAction, Request};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::facts::member_named;
 use quorate_core::state::{ClusterState, devices};
-use quorate_model::fence_agents::SBD_AGENT;
+use quorate_model::fence_agents::{KDUMP_AGENT, SBD_AGENT};
 use quorate_status::picture::Picture;
 
 use crate::commands::drill::wait_whole;
@@ -249,6 +250,10 @@ pub(super) fn run(
                         SBD_AGENT => {
                             format!("{node} watches the SBD disks; only --reset tests that")
                         }
+                        KDUMP_AGENT => {
+                            let member = state.members.get(target);
+                            kdump_sender(&node, member.map_or(&[], |it| &it.addresses))
+                        }
                         _ => "it cannot read the power state, so it was not tested".to_owned(),
                     },
                 );
@@ -280,6 +285,25 @@ pub(super) fn run(
         }
     }
     Ok(if is_good { Exit::Done } else { Exit::Attention })
+}
+
+/// Says from which address `fence_kdump` accepts a node's message: the first one of its name.
+fn kdump_sender(node: &str, heartbeats: &[String]) -> String {
+    let first = (node, 0).to_socket_addrs().into_iter().flatten().next();
+    let Some(sender) = first.map(|it| it.ip()) else {
+        return format!(
+            "the name {node} does not resolve here, so no crash kernel's message would count; add it to /etc/hosts"
+        );
+    };
+    let mut heartbeats = heartbeats
+        .iter()
+        .flat_map(ToSocketAddrs::to_socket_addrs)
+        .flatten();
+    let warning = match heartbeats.any(|it| it.ip() == sender) {
+        true => "",
+        false => ", which is not a heartbeat address; check its route and the firewall",
+    };
+    format!("it was not tested; the crash kernel of {node} must send from {sender}{warning}")
 }
 
 fn is_there(context: &Context, node: &str) -> Result<bool> {
@@ -422,6 +446,13 @@ mod tests {
         PROBLEM: other cannot read the power state of n1: no node that may run it is there
           -> check where the device may run: quorate explain other
         ");
+    }
+
+    #[test]
+    fn a_crash_kernel_outside_the_heartbeat_networks_is_pointed_out() {
+        let heartbeats = ["192.0.2.1:5410".to_owned()];
+        assert!(kdump_sender("192.0.2.1", &heartbeats).ends_with("must send from 192.0.2.1"));
+        assert!(kdump_sender("192.0.2.2", &heartbeats).contains("not a heartbeat address"));
     }
 
     #[test]

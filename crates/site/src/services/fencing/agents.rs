@@ -4,7 +4,9 @@ use crate::distribution::{Family, FenceAgents};
 use crate::file::Site;
 
 /// The agent, its package where each has its own, and what it needs on Debian where they share one.
-const PACKAGES: [(&str, &str, &[&str]); 16] = [
+const PACKAGES: [(&str, &str, &[&str]); 18] = [
+    ("fence_apc", "fence-agents-apc", &[]),
+    ("fence_apc_snmp", "fence-agents-apc-snmp", &["snmp"]),
     ("fence_aws", "fence-agents-aws", &["python3-boto3"]),
     (
         "fence_azure_arm",
@@ -87,7 +89,7 @@ const CLOUD: Preset = Preset {
 };
 
 /// All choices; the first is the default. A value in angle brackets is refused until the operator replaces it.
-pub static PRESETS: [Preset; 9] = [
+pub static PRESETS: [Preset; 10] = [
     BMC,
     Preset {
         name: "redfish",
@@ -106,7 +108,7 @@ pub static PRESETS: [Preset; 9] = [
     Preset {
         name: "proxmox",
         agent: "fence_pve",
-        comment: "`plug` is a host's VM ID. The user's password is in the secrets file. Use an address that outlives one Proxmox node.",
+        comment: "`plug` is a host's VM ID. The user's password is in the secrets file. Use an address that outlives one Proxmox node. If the hosts do not trust its certificate, add ssl_insecure = true.",
         password: Some("the password of the Proxmox user"),
         user: "root@pam",
         parameters: "ip = \"<proxmox-address>\", vmtype = \"qemu\", pve_node_auto = true",
@@ -115,7 +117,7 @@ pub static PRESETS: [Preset; 9] = [
     Preset {
         name: "vmware",
         agent: "fence_vmware_rest",
-        comment: "`plug` is the name of a host's virtual machine. The user's password is in the secrets file.",
+        comment: "`plug` is the name of a host's virtual machine. The user's password is in the secrets file. If the hosts do not trust vCenter's certificate, add ssl_insecure = true.",
         password: Some("the password of the vCenter user"),
         user: "administrator@vsphere.local",
         parameters: "ip = \"<vcenter>\", ssl = true",
@@ -149,6 +151,13 @@ pub static PRESETS: [Preset; 9] = [
         agent: "fence_sbd",
         comment: "Set up SBD on every host first, as the guide to fencing through shared disks describes.",
         parameters: "devices = \"<sbd-device>\", pcmk_reboot_timeout = \"120s\"",
+        ..CLOUD
+    },
+    Preset {
+        name: "none",
+        agent: "",
+        comment: "There are no fence devices. The services fail over on a lease, and nothing resets a hung host.",
+        parameters: "",
         ..CLOUD
     },
 ];

@@ -7,33 +7,12 @@ use super::Settings;
 use crate::Result;
 use crate::file::{Site, Source};
 
-/// The start of the names of agents that control the one machine at their address. Others, such as those for hypervisors and
-/// power distribution units, select the machine by the node's name.
-const BMC_AGENTS: [&str; 11] = [
-    "fence_alom",
-    "fence_amt",
-    "fence_drac",
-    "fence_idrac",
-    "fence_ilo",
-    "fence_imm",
-    "fence_ipmi",
-    "fence_irmc",
-    "fence_redfish",
-    "fence_rsa",
-    "fence_rsb",
-];
-
-/// Agents for blade enclosures whose names start like those.
-const ENCLOSURE_AGENTS: [&str; 2] = ["fence_drac5", "fence_ilo_moonshot"];
-
 /// The parameters that select one of several machines behind an address.
 const SELECTORS: [&str; 3] = ["plug", "port", "systems_uri"];
 
 impl Settings {
     fn is_for_bmcs(&self) -> bool {
-        let agent = self.agent.as_str();
-        BMC_AGENTS.iter().any(|start| agent.starts_with(start))
-            && !ENCLOSURE_AGENTS.contains(&agent)
+        quorate_model::fence_agents::is_for_bmcs(&self.agent)
     }
 
     /// Whether two devices with one address would power off the same machine.

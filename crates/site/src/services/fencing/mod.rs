@@ -2,6 +2,7 @@
 
 mod agents;
 mod bmc;
+pub mod levels;
 
 pub use agents::{PRESETS, Preset, packages};
 
@@ -24,6 +25,9 @@ use crate::{Problem, Result};
 /// Where a host has the BMCs' passwords, one file for each host.
 const PASSWORDS: &str = "/etc/quorate/bmc";
 
+/// How long a host may take to boot, where leases let the others serve meanwhile.
+const BOOT_S: u32 = 600;
+
 /// The `[fencing]` table.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -36,6 +40,8 @@ pub struct Settings {
     packages: Option<Vec<String>>,
     #[serde(default)]
     pub parameters: BTreeMap<String, toml::Value>,
+    #[serde(default)]
+    levels: Vec<levels::Level>,
 }
 
 /// The secret of most agents. They can read it through `password_script`.
@@ -64,6 +70,45 @@ pub fn device_of(site: &Site, name: &str) -> Option<String> {
     let host = &site.hosts[name];
     let is_described = host.role != Role::Witness || host.bmc.is_some() || !host.fence.is_empty();
     (site.fencing.is_some() && is_described).then(|| format!("fence-{name}"))
+}
+
+/// A host's levels of power devices, as `fencing_topology` writes them.
+pub fn levels_of(site: &Site, host: &str) -> Vec<String> {
+    let further = levels::all(site).filter_map(|it| it.of(host));
+    device_of(site, host).into_iter().chain(further).collect()
+}
+
+/// Whether the servers' watchdogs count when their devices have failed. Disks that can fence are used instead.
+fn has_watchdog_fallback(site: &Site) -> bool {
+    matches!(site.kind(), Kind::SharedDisk(storage) if !storage.can_fence())
+        && site.watchdog.is_some()
+        && site.hosts.len() > 2
+}
+
+/// Without a fence device, the cluster would never start a resource that no lease covers.
+pub fn require_for_unleased(site: &Site, source: &Source<'_>) -> Result<()> {
+    if site.may_have_fence_devices() || !matches!(site.kind(), Kind::Galera) {
+        return Ok(());
+    }
+    let text = String::from_iter(
+        super::of(site)
+            .iter()
+            .map(|it| it.resources(site, &Secrets::default())),
+    );
+    let configuration = quorate_model::crm::parse(&text).0.into_configuration();
+    let leased = quorate_model::lease::covered(&configuration);
+    let others = Vec::from_iter(
+        configuration
+            .primitives()
+            .map(|it| it.id.as_str())
+            .filter(|id| !leased.contains_key(id)),
+    );
+    source.require(
+        others.is_empty(),
+        &["fencing"],
+        &format!("the site has no fencing, and {} cannot fail over without it", others.join(", ")),
+        "add a [fencing] table, or define fence devices in a `configuration` file; `single_units` and mirrored queues need them",
+    )
 }
 
 /// The hosts whose devices need a secret from the operator.
@@ -100,6 +145,7 @@ impl Service for Fencing {
             source.check_name(&at("packages"), package, "-_.+")?;
         }
         source.check_settings(&at("parameters"), &settings.parameters)?;
+        levels::validate(site, source)?;
         bmc::validate(site, settings, source)
     }
 
@@ -112,6 +158,7 @@ impl Service for Fencing {
             None => {
                 let has_bmcs = site.hosts.values().any(|it| it.bmc.is_some());
                 let mut all = packages(site, &settings.agent);
+                all.extend(levels::all(site).flat_map(|it| packages(site, &it.agent)));
                 all.extend(has_bmcs.then_some("ipmitool"));
                 all
             }
@@ -129,7 +176,14 @@ impl Service for Fencing {
             };
             Some(File::secret(path, secrets.fencing(host)))
         };
-        Vec::from_iter(fenced_hosts(site).into_iter().filter_map(file))
+        let further = levels::all(site)
+            .filter_map(|it| Some(File::secret(it.password_file(), secrets.get(&it.secret()?))));
+        Vec::from_iter(
+            fenced_hosts(site)
+                .into_iter()
+                .filter_map(file)
+                .chain(further),
+        )
     }
 
     fn resources(&self, site: &Site, _: &Secrets) -> String {
@@ -138,7 +192,12 @@ impl Service for Fencing {
             true => {
                 let hosts = site.galera_hosts().into_iter();
                 let addresses = hosts.map(|it| format!("{it}={}", site.address_of(it)));
-                template!(Crm, "options.crm", {"detection_ms": site.detection_ms, "addresses": Vec::from_iter(addresses)})
+                template!(Crm, "options.crm", {
+                    "detection_ms": site.detection_ms,
+                    "boot_s": site.boot_timeout_s.or(matches!(site.kind(), Kind::Galera).then_some(BOOT_S)),
+                    "has_fallback": has_watchdog_fallback(site),
+                    "addresses": Vec::from_iter(addresses),
+                })
             }
             false => String::new(),
         };
@@ -173,7 +232,10 @@ impl Service for Fencing {
 fn devices(site: &Site, settings: &Settings) -> String {
     let mut parameters = BTreeMap::new();
     // By default a dead BMC is tried for two minutes before the next level.
-    if matches!(site.kind(), Kind::SharedDisk(storage) if storage.can_fence()) {
+    if matches!(site.kind(), Kind::SharedDisk(storage) if storage.can_fence())
+        || has_watchdog_fallback(site)
+        || !settings.levels.is_empty()
+    {
         parameters.extend([
             ("pcmk_off_retries", "1".to_owned()),
             ("pcmk_off_timeout", "20s".to_owned()),
@@ -192,10 +254,21 @@ fn devices(site: &Site, settings: &Settings) -> String {
         let mut all = Vec::from_iter([address, user, secret].into_iter().flatten());
         all.retain(|(key, _)| !parameters.contains_key(key));
         all.extend(parameters);
-        json!({"name": name, "device": device_of(site, name), "parameters": all})
+        json!({"name": name, "device": device_of(site, name), "agent": settings.agent, "parameters": all})
     };
-    let hosts = Vec::from_iter(fenced_hosts(site).into_iter().map(device));
-    template!(Crm, "devices.crm", {"hosts": hosts, "agent": settings.agent})
+    let hosts = Vec::from_iter(
+        fenced_hosts(site)
+            .into_iter()
+            .map(device)
+            .chain(levels::all(site).flat_map(levels::Level::devices)),
+    );
+    // Shared disks add their own levels, and write the topology.
+    let levels = site
+        .all_hosts()
+        .into_iter()
+        .map(|it| (it, levels_of(site, it)));
+    let levels = levels.filter(|it| it.1.len() > 1 && site.storage.is_none());
+    template!(Crm, "devices.crm", {"hosts": hosts, "levels": Vec::from_iter(levels)})
 }
 
 #[cfg(test)]

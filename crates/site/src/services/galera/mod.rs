@@ -121,7 +121,7 @@ impl Service for Galera {
         let base = site.distribution().base_packages;
         match role {
             Role::Controller => [base, server.packages, own.packages].concat(),
-            _ => [base, &[own.arbitrator_package]].concat(),
+            _ => [base, &[own.arbitrator_package, "nftables"]].concat(),
         }
     }
 

@@ -136,6 +136,7 @@ impl Service for Haproxy {
                 "socket": ADMIN_SOCKET,
                 "state_file": STATE_FILE,
                 "copies": site.controllers().len(),
+                "lease": super::address::lease(site),
                 "unfit": quorate_model::UNFIT_ATTRIBUTE,
                 "address": super::address::primitive(site, "address", [20, 5]),
             })

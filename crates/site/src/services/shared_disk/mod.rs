@@ -206,8 +206,7 @@ fn fence_devices(site: &Site, storage: &Storage) -> String {
     let mut devices = Vec::from_iter(storage.reservations.then(|| "fence-disks".to_owned()));
     devices.extend(storage.sbd.as_ref().map(|_| "fence-sbd".to_owned()));
     let levels = servers.iter().filter_map(|host| {
-        let bmc = fencing::device_of(site, host);
-        let ids = [bmc.as_slice(), &devices].concat();
+        let ids = [fencing::levels_of(site, host), devices.clone()].concat();
         (ids.len() > 1).then_some((host, ids))
     });
     let key = |host: &&str| format!("{host}:{}", reservation_key(host));

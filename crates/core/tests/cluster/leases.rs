@@ -1,0 +1,104 @@
+//! A node loses power together with its BMC.
+
+use quorate_core::api::admin::{Lifetime, Request, Switch};
+use quorate_core::api::start::Timing;
+
+use crate::Cluster;
+
+const THREE: [&str; 3] = ["n1", "n2", "n3"];
+const RESOURCES: &str = "
+primitive ip Dummy meta requires=lease lease-address=192.0.2.1 op monitor interval=1s
+primitive disk Dummy
+location ip-first ip 200: n2
+location ip-second ip 100: n1
+location disk-first disk 200: n2
+location disk-second disk 100: n1
+";
+
+fn after_pulled_cord(nodes: &[&str], more: &str, lost: &str) -> Cluster {
+    let device = |it| {
+        format!("primitive st-{it} stonith:fence_ipmilan params ip={it} pcmk_host_list={it}\n")
+    };
+    let text = String::from_iter(nodes.iter().map(device)) + RESOURCES + more;
+    let timing = Timing {
+        watchdog_ms: Some(15_000),
+        ..Timing::default()
+    };
+    let mut cluster = Cluster::with_timing(nodes, &text, timing);
+    cluster.run(6_000);
+    assert_eq!(cluster.active_on("n2"), ["disk", "ip"]);
+    cluster.dead_bmcs.insert(format!("st-{lost}"));
+    cluster.cut(lost);
+    cluster.run(4_000);
+    cluster
+}
+
+#[test]
+fn only_the_leased_resource_moves_and_not_before_its_guard_has_expired() {
+    let mut cluster = after_pulled_cord(&THREE, "", "n2");
+    assert_eq!(cluster.active_on("n1"), ["ip"]);
+    for name in ["n1", "n2"] {
+        assert_eq!(
+            cluster.hosts[name].guard.held,
+            [[192, 0, 2, 1].into()].into()
+        );
+    }
+    assert!(cluster.hosts["n2"].guard.until.0 < 1_000_000 + cluster.at("ip start n1"));
+    cluster.run(25_000);
+    assert_eq!(cluster.count("disk start"), 1);
+    assert!(cluster.count("st-n2 off") > 1, "fencing is not repeated");
+}
+
+#[test]
+fn a_pair_waits_for_fencing() {
+    assert_eq!(
+        after_pulled_cord(&THREE[..2], "", "n2").count("ip start"),
+        1
+    );
+}
+
+#[test]
+fn a_leased_resource_waits_for_what_it_is_ordered_after() {
+    let cluster = after_pulled_cord(&THREE, "order o Mandatory: disk ip", "n2");
+    assert_eq!(cluster.count("ip start"), 1);
+}
+
+#[test]
+fn the_survivors_restart_and_move_leased_resources() {
+    let mut cluster = after_pulled_cord(&THREE, "", "n3");
+    cluster.hosts.get_mut("n2").unwrap().active.remove("ip");
+    cluster.run(3_000);
+    assert_eq!(cluster.count("ip start n2"), 2);
+    let standby = Request::Standby {
+        node: "n2".into(),
+        switch: Switch::On,
+        lifetime: Lifetime::Forever,
+        who: String::new(),
+    };
+    cluster.ask("n1", standby);
+    cluster.run(3_000);
+    assert_eq!(cluster.active_on("n1"), ["ip"]);
+}
+
+#[test]
+fn a_leased_resource_is_not_stopped_while_its_successor_cannot_start() {
+    let mut cluster = after_pulled_cord(&THREE, "", "n3");
+    let text = cluster.state("n1").document.text.to_string();
+    // The lease of n3 has not covered this resource, so it waits for fencing.
+    let waits = "primitive new Dummy\nlocation new-home new inf: n1\norder o Optional: new ip\n";
+    cluster.ask(
+        "n1",
+        crate::applying(text.replace("ip 100: n1", "ip 900: n1") + waits, ""),
+    );
+    cluster.run(3_000);
+    assert!(cluster.state("n1").document.text.contains("new-home"));
+    assert_eq!(cluster.count("new start"), 0);
+    assert_eq!(cluster.count("ip start") - cluster.count("ip stop"), 1);
+}
+
+#[test]
+fn the_watchdog_counts_after_the_devices_have_failed() {
+    let mut cluster = after_pulled_cord(&THREE, "property watchdog-fallback=true", "n2");
+    cluster.run(25_000);
+    assert!(cluster.at("disk start n1") > cluster.at("power of n2 is gone") + 15_000);
+}
