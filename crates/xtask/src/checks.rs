@@ -41,6 +41,7 @@ pub fn lints(tally: &mut Tally) {
         "--cache-dir=target/mypy",
     ]);
     mypy.args([
+        "crates/e2e/assets/capture.py",
         "crates/e2e/assets/judge.py",
         "crates/e2e/assets/openstack_client.py",
         "crates/e2e/assets/redfish.py",

@@ -24,6 +24,8 @@ pub const TESTS: &[&str] = &[
     "ipmitool",
     "libfaketime",
     "libxml2-utils",
+    "nftables",
+    "sbd",
     "mariadb-backup",
     "mariadb-server",
     "openipmi",

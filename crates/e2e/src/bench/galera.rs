@@ -6,11 +6,11 @@ use clap::{Args, ValueEnum};
 use quorate_lab::{Lab, LabError, down_on_interrupt, state_dir};
 use serde_json::{Value, json};
 
-use super::{Who, context, median, name};
+use super::{Who, context, hardware, median, name};
 use crate::driver::{self, Event, Plan, Step};
 use crate::fault::Fault;
 use crate::galera::stock::{self, Entry, Sst, Timers};
-use crate::galera::{Agents, Setup};
+use crate::galera::{Agents, Setup, keepalived};
 use crate::program::{Profile, build};
 use crate::scenario::galera::GaleraPlan;
 use crate::wait::describe;
@@ -18,7 +18,7 @@ use crate::wait::describe;
 /// Outages of Galera's clients.
 #[derive(Debug, Args)]
 pub struct Galera {
-    /// In turns with Pacemaker and Corosync on the same hosts, with the same agents and detection time.
+    /// In turns with Pacemaker and Corosync on the same hosts, with the same agents and detection time; for the hardware faults, with keepalived.
     #[arg(long)]
     peer: bool,
     /// Print JSON; progress goes to standard error.
@@ -40,7 +40,7 @@ pub struct Galera {
     #[arg(long, value_enum, default_value_t = Agents::Stock, conflicts_with = "entry")]
     agents: Agents,
     /// Only these scenarios.
-    #[arg(long = "scenario", value_name = "NAME", value_parser = SCENARIOS.map(Fault::name))]
+    #[arg(long = "scenario", value_name = "NAME", value_parser = [&SCENARIOS.map(Fault::name)[..], &hardware::FAULTS.map(|it| it.0)].concat())]
     scenarios: Vec<String>,
     /// Where to keep the result, renewed after each round.
     #[arg(long, value_name = "FILE", default_value = "target/bench-galera.json")]
@@ -81,9 +81,22 @@ const SCENARIOS: [Fault; 5] = [
 
 /// Outages and losses of one scenario.
 #[derive(Debug, Clone, Default)]
-struct Sample {
-    outages: Vec<f64>,
-    lost_rows: usize,
+pub(super) struct Sample {
+    pub outages: Vec<f64>,
+    pub lost_rows: usize,
+}
+
+impl Sample {
+    fn print(&self, fault: &str, side: &str) {
+        if let Some(middle) = median(self.outages.clone()) {
+            let least = self.outages.iter().copied().fold(f64::MAX, f64::min);
+            let most = self.outages.iter().copied().fold(0.0, f64::max);
+            println!(
+                "{fault:<16} {side:<16} {least:>7.2} {middle:>7.2} {most:>7.2} {:>10}",
+                self.lost_rows
+            );
+        }
+    }
 }
 
 type Samples = [[Sample; SCENARIOS.len()]; 2];
@@ -91,6 +104,7 @@ type Samples = [[Sample; SCENARIOS.len()]; 2];
 impl Galera {
     /// Measures.
     pub fn measure(&self) -> Result<(), String> {
+        GaleraPlan(Setup::Site).install(false)?;
         GaleraPlan(self.setup(Who::Quorate)).install(false)?;
         if self.peer {
             GaleraPlan(self.setup(Who::Peer)).install(true)?;
@@ -106,6 +120,12 @@ impl Galera {
             &[Who::Quorate]
         };
         let mut samples = Samples::default();
+        let hardware = self.measure_hardware(&program);
+        let who = if SCENARIOS.iter().any(|it| self.is_wanted(it.name())) {
+            who
+        } else {
+            &[]
+        };
         for round in 1..=self.runs {
             for &who in who {
                 eprintln!("round {round} of {}: {}", self.runs, name(who));
@@ -113,16 +133,59 @@ impl Galera {
                     eprintln!("  the rest of the round is lost: {}", describe(error));
                 }
             }
-            let text = format!("{:#}\n", self.to_json(&samples));
+            let text = format!("{:#}\n", self.to_json(&samples, &hardware));
             std::fs::write(&self.output, text)
                 .map_err(|error| format!("cannot write {}: {error}", self.output.display()))?;
         }
         if self.json {
-            println!("{}", self.to_json(&samples));
+            println!("{}", self.to_json(&samples, &hardware));
         } else {
             self.print(&samples);
+            hardware
+                .iter()
+                .for_each(|((fault, side), it)| it.print(fault, side));
         }
         Ok(())
+    }
+
+    fn is_wanted(&self, fault: &str) -> bool {
+        self.scenarios.is_empty() || self.scenarios.iter().any(|it| it == fault)
+    }
+
+    fn measure_hardware(&self, program: &Path) -> hardware::Samples {
+        let faults = Vec::from_iter(
+            hardware::FAULTS
+                .into_iter()
+                .filter(|it| self.is_wanted(it.0)),
+        )
+        .repeat(self.runs);
+        let sides = [
+            ("quorate", None),
+            (
+                "keepalived-tuned",
+                Some(keepalived::Timers::Tuned(self.detection_ms)),
+            ),
+            ("keepalived", Some(keepalived::Timers::Default)),
+        ];
+        let mut samples = hardware::Samples::new();
+        for side in sides
+            .into_iter()
+            .filter(|it| !faults.is_empty() && (self.peer || it.1.is_none()))
+        {
+            if let Err(error) = hardware::measure(
+                (&self.name, program, self.detection_ms),
+                side,
+                &faults,
+                &mut samples,
+            ) {
+                eprintln!(
+                    "  the other runs of {} are lost: {}",
+                    side.0,
+                    describe(error)
+                );
+            }
+        }
+        samples
     }
 
     fn setup(&self, who: Who) -> Setup {
@@ -156,10 +219,8 @@ impl Galera {
             *name = quorate_lab::own_distribution();
         }
         let lab = Lab::up(&options)?;
-        let is_wanted = |fault: &Fault| {
-            let is_named = self.scenarios.iter().any(|name| name == fault.name());
-            plan.faults().contains(fault) && (self.scenarios.is_empty() || is_named)
-        };
+        let is_wanted =
+            |fault: &Fault| plan.faults().contains(fault) && self.is_wanted(fault.name());
         let steps = SCENARIOS.into_iter().filter(is_wanted).map(Step::from);
         let context = context(&lab, program, who, self.detection_ms);
         let played = driver::play(&plan, &context, steps, &mut |event| {
@@ -182,7 +243,7 @@ impl Galera {
         played.stuck.map_or(Ok(()), Err)
     }
 
-    fn to_json(&self, samples: &Samples) -> Value {
+    fn to_json(&self, samples: &Samples, hardware: &hardware::Samples) -> Value {
         let one = |sample: &Sample| {
             json!({
                 "min_s": sample.outages.iter().copied().reduce(f64::min),
@@ -204,32 +265,22 @@ impl Galera {
             "entry": format!("{:?}", self.entry).to_lowercase(),
             "agents": format!("{:?}", self.agents).to_lowercase(),
             "timers": format!("{:?}", self.timers).to_lowercase(),
+            "hardware": Vec::from_iter(hardware.iter().map(|((fault, side), it)| json!({"name": fault, "side": side, "outage": one(it)}))),
             "scenarios": scenarios.collect::<Vec<_>>(),
         })
     }
 
     fn print(&self, samples: &Samples) {
         println!(
-            "{:<16} {:<8} {:>7} {:>7} {:>7} {:>10}",
+            "{:<16} {:<16} {:>7} {:>7} {:>7} {:>10}",
             "scenario", "", "min s", "median", "max", "rows lost"
         );
         for (n, fault) in SCENARIOS.iter().enumerate() {
             for who in [Who::Quorate, Who::Peer] {
-                let sample = &samples[who as usize][n];
-                let Some(middle) = median(sample.outages.clone()) else {
-                    continue;
-                };
-                let least = sample.outages.iter().copied().fold(f64::MAX, f64::min);
-                let most = sample.outages.iter().copied().fold(0.0, f64::max);
-                println!(
-                    "{:<16} {:<8} {least:>7.2} {middle:>7.2} {most:>7.2} {:>10}",
-                    fault.name(),
-                    name(who),
-                    sample.lost_rows
-                );
+                samples[who as usize][n].print(fault.name(), name(who));
             }
             if let Some(ratio) = ratio(&samples[0][n], &samples[1][n]) {
-                println!("{:<16} {:<8} {ratio:>15.2}", "", "ratio");
+                println!("{:<16} {:<16} {ratio:>15.2}", "", "ratio");
             }
         }
     }

@@ -3,6 +3,7 @@
 mod daemons;
 mod footprint;
 mod galera;
+mod hardware;
 mod latency;
 mod members;
 mod policy;

@@ -102,3 +102,11 @@ pub(super) fn wear_links(host: &Host, sent: Wear, received: Wear) -> Done {
     host.wear(Link::Link1, sent, received)?;
     host.wear(Link::Link2, sent, received)
 }
+
+/// Makes a host's writes to the SBD disk fail (`--setro`) or work (`--setrw`).
+pub(crate) fn protect_sbd_disk(host: &Host, option: &str) -> Done {
+    host.shell(&format!(
+        ". /etc/default/sbd && blockdev {option} $SBD_DEVICE"
+    ))
+    .map(drop)
+}

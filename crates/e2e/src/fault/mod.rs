@@ -18,8 +18,8 @@ use std::time::Duration;
 
 use quorate_lab::{BmcMode, Host, Lab, LabError, Link, Stalls, Wear};
 
-pub(crate) use self::machine::cut_heartbeats;
 use self::machine::{at_once, bmc_then, cut, keep_apart, reboot, wear_links};
+pub(crate) use self::machine::{cut_heartbeats, protect_sbd_disk};
 use self::manager::{ADDRESS_AGENT, trap};
 use self::services::{kill, kill_database};
 use crate::cluster::Cluster;
@@ -122,7 +122,7 @@ macro_rules! faults {
 
 faults! {
     // Those of the first demo, which `quorate drill` also has.
-    PowerLoss "power-loss" "power loss of the active server":
+    PowerLoss "power-loss" "crash of the active server":
         |on| on.active.power_off();
     ProcessDeath "process-death" "kill -9 of mariadbd":
         |on| kill_database(on.active);
@@ -134,7 +134,7 @@ faults! {
         |on| on.active.cut(Link::Link1);
     AllLinksLost "all-links-lost" "loss of all heartbeat links of the active server":
         |on| cut_heartbeats(on.active);
-    StandbyLoss "standby-loss" "power loss of the standby":
+    StandbyLoss "standby-loss" "crash of the standby":
         |on| on.other.power_off();
     BothReset "both-reset" "reset of both servers at once":
         |on| at_once(&[on.active, on.other], Host::power_reset);
@@ -150,13 +150,13 @@ faults! {
         |on| bmc_then(on.active, BmcMode::Stuck, Host::freeze);
     BmcLiesFully "bmc-lies-fully" "freeze of the standby with a BMC that falsely reports power off":
         |on| noticed::outlive_fencing(on.active, on.other);
-    BmcSlow "bmc-slow" "power loss of the active server with a slow BMC":
+    BmcSlow "bmc-slow" "crash of the active server with a slow BMC":
         |on| bmc_then(on.active, BmcMode::Slow, Host::power_off);
-    BmcRefuses "bmc-refuses" "power loss of the active server with a BMC that rejects commands":
+    BmcRefuses "bmc-refuses" "crash of the active server with a BMC that rejects commands":
         |on| bmc_then(on.active, BmcMode::Broken, Host::power_off);
     BmcLate "bmc-late" "freeze of the active host with a BMC that reports failure but acts later":
         |on| bmc_then(on.active, BmcMode::Late, Host::freeze);
-    BmcOutOfReach "bmc-out-of-reach" "power loss of the active server with its BMC unreachable from the other server":
+    BmcOutOfReach "bmc-out-of-reach" "crash of the active server with its BMC unreachable from the other server":
         |on| machine::blackhole_bmc(on, "add").and_then(|()| on.active.power_off()), repair |on| machine::blackhole_bmc(on, "del");
     ShortFreeze "short-freeze" "brief freeze of the active host":
         machine::freeze_briefly;
@@ -194,7 +194,7 @@ faults! {
         |on| manager::break_stop(on, "exit 1"), repair manager::online;
     HangingStop "hanging-stop" "standby of the active server, and the stop of the virtual IP hangs":
         |on| manager::break_stop(on, "sleep 600"), repair manager::online;
-    WitnessLost "witness-lost" "power loss of the witness":
+    WitnessLost "witness-lost" "crash of the witness":
         |on| on.witness(Host::power_off);
     WitnessReplaced "witness-replaced" "the witness is removed and joins again":
         |on| on.witness(|witness| on.cluster.replace(witness));
@@ -224,15 +224,17 @@ faults! {
         |on| kill_database(on.other);
     ProxyKilled "proxy-killed" "kill -9 of haproxy":
         |on| kill(on.active, "haproxy");
-    HostKilled "host-killed" "power loss of the host with the virtual IP":
+    HostKilled "host-killed" "crash of the host with the virtual IP":
         |on| on.active.power_off();
-    OtherHostKilled "other-host-killed" "power loss of the other host":
+    PowerCord "power-cord" "power loss of the active host and its BMC":
+        |on| on.active.pull_cord(), repair |on| on.active.plug_cord();
+    OtherHostKilled "other-host-killed" "crash of the other host":
         |on| on.other.power_off();
-    BothKilled "both-killed" "power loss of both hosts at once":
+    BothKilled "both-killed" "crash of both hosts at once":
         |on| at_once(&[on.active, on.other], Host::power_reset);
     NetworkCut "network-cut" "loss of all links of the host with the virtual IP":
         |on| cut(on.active, &Link::ALL);
-    TiebreakerLost "tiebreaker-lost" "power loss of the tiebreaker":
+    TiebreakerLost "tiebreaker-lost" "crash of the tiebreaker":
         |on| on.witness(Host::power_off);
     ControllerStandby "standby" "standby of the host with the virtual IP":
         manager::standby, repair manager::online;
@@ -264,9 +266,9 @@ faults! {
         |on| kill(on.active, "beam.smp");
     OtherBrokerKilled "other-broker-killed" "kill -9 of another broker":
         |on| kill(on.other, "beam.smp");
-    PromotedHostLost "promoted-host-lost" "power loss of the promoted broker's host":
+    PromotedHostLost "promoted-host-lost" "crash of the promoted broker's host":
         |on| on.active.power_off();
-    OtherHostLost "other-host-lost" "power loss of another broker's host":
+    OtherHostLost "other-host-lost" "crash of another broker's host":
         |on| on.other.power_off();
     PromotedHostCutOff "promoted-host-cut-off" "loss of all links of the promoted broker's host":
         |on| cut(on.active, &Link::ALL);
@@ -277,11 +279,11 @@ faults! {
 
     // OpenStack. The active host is the one with the virtual IP; the other one is the database's writer.
     C1PowerLoss "c1-power-loss" "The first controller loses power":
-        |on| on.host(0).power_off();
+        |on| on.host(0).pull_cord(), repair |on| on.host(0).plug_cord();
     C2PowerLoss "c2-power-loss" "The second controller loses power":
-        |on| on.host(1).power_off();
+        |on| on.host(1).pull_cord(), repair |on| on.host(1).plug_cord();
     T1PowerLoss "t1-power-loss" "The tiebreaker loses power":
-        |on| on.host(2).power_off();
+        |on| on.host(2).pull_cord(), repair |on| on.host(2).plug_cord();
     DatabaseKilled "database-killed" "The active database server is killed":
         services::kill_busiest_database;
     BrokerKilled "broker-killed" "A broker is killed":
@@ -322,6 +324,8 @@ faults! {
         machine::reset_by_peer;
     HeartbeatsLost "all-links-lost" "loss of both heartbeat links":
         |on| cut_heartbeats(on.active);
+    ServiceCable "service-cable" "loss of the active server's link to its clients":
+        |on| on.active.cut(Link::Service);
     OnePathLost "one-path-lost" "loss of one storage path during I/O":
         |on| on.active.cut(Link::Path1);
     AllPathsLost "all-paths-lost" "loss of both storage paths":
@@ -334,23 +338,25 @@ faults! {
         |on| cut_heartbeats(on.active);
     Sbd "sbd" "fencing by SBD alone":
         |on| cut_heartbeats(on.active);
+    SbdWriteFails "sbd-write-fails" "fencing by SBD while its disk takes no writes":
+        |on| machine::protect_sbd_disk(on.other, "--setro").and_then(|()| cut_heartbeats(on.active));
     SbdAfterBmc "sbd-after-bmc" "fencing by SBD after a dead BMC":
         |on| bmc_then(on.active, BmcMode::Unreachable, cut_heartbeats);
     SbdPairSplit "sbd-pair-split" "two servers with SBD lose each other":
         |on| cut_heartbeats(on.active);
     SbdPairPowerLoss "sbd-pair-power-loss" "one of two servers with SBD loses power, and stays off":
-        |on| on.active.power_off(), repair |on| on.active.power_on();
+        |on| on.active.pull_cord(), repair |on| on.active.plug_cord();
     SbdPairIsolated "sbd-pair-isolated" "one of two servers with SBD loses its peer and the disks":
         |on| cut(on.active, &Link::PATHS).and_then(|()| cut_heartbeats(on.active));
     AdoptedPairPowerLoss "adopted-pair-power-loss" "a Pacemaker pair with SBD is adopted, and one server loses power":
-        |on| on.active.power_off(), repair |on| on.active.power_on();
+        |on| on.active.pull_cord(), repair |on| on.active.plug_cord();
     FrozenDaemon "frozen-daemon" "frozen daemon, with only a watchdog":
         manager::freeze_daemon;
-    OlderAgents "older-agents" "power loss with the older LVM and mysql agents":
+    OlderAgents "older-agents" "crash with the older LVM and mysql agents":
         |on| on.active.power_off();
-    DrbdPowerLoss "drbd-power-loss" "power loss of DRBD's primary":
+    DrbdPowerLoss "drbd-power-loss" "crash of DRBD's primary":
         |on| on.active.power_off();
-    DrbdStaleReplica "drbd-stale-replica" "power loss of DRBD's primary, with a stale replica":
+    DrbdStaleReplica "drbd-stale-replica" "crash of DRBD's primary, with a stale replica":
         services::lose_the_only_current_replica;
 
     // What happens while the cluster recovers from a first fault.
@@ -367,9 +373,9 @@ faults! {
     // A kill in the middle of a start counts as a failed start.
     ThenDatabaseKilled "then-database-killed" "mariadbd is killed":
         second::kill_next_database, repair |on| on.cluster.forget_failures();
-    ThenPowerLoss "then-power-loss" "the other server also loses power":
+    ThenPowerLoss "then-power-loss" "the other server also crashes":
         second::lose_other_server;
-    ThenWitnessLost "then-witness-lost" "the witness loses power temporarily":
+    ThenWitnessLost "then-witness-lost" "the witness crashes temporarily":
         second::lose_witness;
     ThenApart "then-apart" "the other server and the witness are partitioned temporarily":
         second::partition;

@@ -1,5 +1,6 @@
 //! Galera on the hosts of a lab: with Quorate's agents as [`quorate up`](Site) builds it, or with [Debian's agents](stock).
 
+pub(crate) mod keepalived;
 mod site;
 pub mod stock;
 

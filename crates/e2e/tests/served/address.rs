@@ -2,9 +2,9 @@
 
 use quorate_e2e::galera::Services;
 use quorate_e2e::saved::wait_healthy;
-use quorate_lab::{Host, Link, VIRTUAL_ADDRESS};
+use quorate_lab::{Link, VIRTUAL_ADDRESS};
 
-use super::{PATIENCE, Scene, invocation, on_site, signal, until};
+use super::{Scene, invocation, on_site, signal, until};
 
 const FAKETIME: &str = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
 
@@ -20,15 +20,10 @@ fn a_database_site_keeps_serving_and_remembers_its_outages() {
     });
 }
 
-fn wait_for_move(scene: &Scene<'_>, to: &Host) {
-    until("the address has moved", || to.has_address(VIRTUAL_ADDRESS));
-    scene.judge.wait_served(PATIENCE).unwrap();
-}
-
-fn pulled_cable(scene: &Scene<'_>) {
+pub(super) fn pulled_cable(scene: &Scene<'_>) {
     let [holder, other] = scene.servers();
     holder.cut(Link::Service).unwrap();
-    wait_for_move(scene, other);
+    scene.wait_for_move(other);
     scene.wait_for_problem("service-link-down", holder.name());
     holder.plug(Link::Service).unwrap();
 }
@@ -37,7 +32,7 @@ fn hung_proxy(scene: &Scene<'_>) {
     let [holder, other] = scene.servers();
     let before = invocation(holder, "haproxy");
     signal(holder, "haproxy", "STOP");
-    wait_for_move(scene, other);
+    scene.wait_for_move(other);
     scene.wait_for_problem("instance-not-answering", "proxy");
     until("HAProxy is restarted", || {
         invocation(holder, "haproxy") != before
@@ -57,7 +52,7 @@ fn filtered_port(scene: &Scene<'_>) {
             .quorate("history -n 2")
             .contains("database is not served")
     );
-    wait_for_move(scene, other);
+    scene.wait_for_move(other);
     holder.run(["nft", "delete table inet test"]).unwrap();
 }
 

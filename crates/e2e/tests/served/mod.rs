@@ -1,7 +1,10 @@
-//! Faults that leave every process running, under the outside judge.
+//! Faults of running sites, under the outside judge.
 
 mod address;
+mod capture;
 mod hangs;
+mod hardware;
+mod leases;
 mod services;
 mod upgrade;
 
@@ -105,14 +108,34 @@ impl Scene<'_> {
             .count()
     }
 
-    /// Runs a case that repairs what it breaks, and needs no fencing.
-    fn case(&self, name: &str, case: impl FnOnce(&Self)) {
+    /// Makes the holder of the address the writer too, and returns [`Self::servers`].
+    fn gather(&self) -> [&Host; 2] {
+        let servers = self.servers();
+        servers[0]
+            .run(["quorate", "galera", "switchover", servers[0].name()])
+            .unwrap();
+        self.judge.wait_served(PATIENCE).unwrap();
+        servers
+    }
+
+    fn wait_for_move(&self, to: &Host) {
+        until("the address has moved", || to.has_address(VIRTUAL_ADDRESS));
+        self.judge.wait_served(PATIENCE).unwrap();
+    }
+
+    /// Runs a case that repairs what it breaks.
+    fn judged(&self, name: &str, case: impl FnOnce(&Self)) {
         eprintln!("== {name}");
-        let boots = || Vec::from_iter(self.lab.hosts().iter().map(Host::init));
-        let before = boots();
         case(self);
         self.judge.approve(name);
         wait_healthy(self.lab).unwrap();
+    }
+
+    /// The same for one that needs no fencing.
+    fn case(&self, name: &str, case: impl FnOnce(&Self)) {
+        let boots = || Vec::from_iter(self.lab.hosts().iter().map(Host::init));
+        let before = boots();
+        self.judged(name, case);
         assert_eq!(boots(), before, "{name}: a host was fenced");
     }
 }

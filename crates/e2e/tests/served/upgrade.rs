@@ -53,7 +53,7 @@ fn a_site_of_version_1_0_hides_an_outage_and_is_upgraded_while_clients_are_serve
         });
     });
     let site = Site::open(&lab, &program).unwrap();
-    scene.case("`up` adds the probes", |_| {
+    scene.case("`up` adds the probes and the leases", |_| {
         site.workstation.build().unwrap();
     });
     assert!(site.workstation.changes(&[]).unwrap().is_empty());
@@ -77,6 +77,10 @@ fn a_site_of_version_1_0_hides_an_outage_and_is_upgraded_while_clients_are_serve
             .unwrap();
     });
     scene.case("Keystone hangs again", hang_keystone);
+    scene.judged(
+        "the holder's power cord is pulled",
+        super::hardware::holder_loses_power,
+    );
 }
 
 fn hang_keystone(scene: &Scene<'_>) {

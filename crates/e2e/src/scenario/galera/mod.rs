@@ -214,7 +214,12 @@ impl Scenario for GaleraScenario<'_> {
             step.title()
         ));
         // As with the stock agents, these faults hit the server that has the clients.
-        if self.bank.is_some() && matches!(fault, Fault::ServerKilled | Fault::HostKilled) {
+        if self.bank.is_some()
+            && matches!(
+                fault,
+                Fault::ServerKilled | Fault::HostKilled | Fault::PowerCord
+            )
+        {
             active.run(["quorate", "galera", "switchover", active.name()])?;
             self.wait_served()?;
         }
@@ -245,6 +250,10 @@ impl Scenario for GaleraScenario<'_> {
                 .wait_steady(Duration::from_secs(2), GAP_MAX, OUTAGE_MAX);
         let unserved = (!is_served).then(|| self.unserved().to_string());
         round.record_service(self.client.longest_outage(round.mark.mono), unserved);
+        // Under a lease, the clients are served before the fencing. One that does not come is reported later.
+        let is_fenced =
+            || Ok(round.mark.fenced(self.lab).len() >= round.expected.fenced.unwrap_or(0));
+        let _ = crate::wait::until("the host is fenced", OUTAGE_MAX, 200, is_fenced);
         Ok(())
     }
 
@@ -323,7 +332,7 @@ fn joined(host: &Host, agents: Agents) -> Vec<bool> {
 }
 
 /// Whether the server is a synced member of the primary component together with all others.
-fn synced(host: &Host) -> Result<(), String> {
+pub(crate) fn synced(host: &Host) -> Result<(), String> {
     let state = status_value(host, "wsrep_local_state_comment");
     let size = status_value(host, "wsrep_cluster_size");
     let status = status_value(host, "wsrep_cluster_status");

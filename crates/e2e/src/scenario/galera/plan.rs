@@ -34,6 +34,7 @@ pub(super) const FAULTS: &[Row] = &[
 
 /// Further faults for Quorate's own agents.
 pub(super) const NATIVE_FAULTS: &[Row] = &[
+    (Fault::PowerCord, Moves, ANY, Incremental),
     (Fault::Switchover, Returns, NONE, Either),
     (Fault::ServerFrozen, Returns, NONE, Incremental),
     (Fault::HostFrozen, Moves, ONE, Incremental),

@@ -13,7 +13,7 @@ use super::plan::Stage;
 use super::{StorageScenario, wait_until};
 use crate::driver::{Round, Scenario};
 use crate::fault::services::{DATABASE, has_drbd_constraint};
-use crate::fault::{Fault, cut_heartbeats};
+use crate::fault::{Fault, cut_heartbeats, protect_sbd_disk};
 
 /// Long enough for the cluster to do something wrong.
 const OBSERVATION: Duration = Duration::from_secs(15);
@@ -91,6 +91,18 @@ impl StorageScenario<'_> {
                 std::thread::sleep(OBSERVATION);
                 round.require(!self.has_ended(&round.active), "both servers were reset");
             }
+            Fault::SbdWriteFails => {
+                wait_until("the fencing has failed", 2000, || {
+                    let status = round.other.shell("quorate status; true")?;
+                    Ok(status.contains("did not reach the disks")
+                        || round.other.process(DATABASE).is_some())
+                })?;
+                round.require(
+                    round.other.process(DATABASE).is_none(),
+                    "a failed write counted as a fencing",
+                );
+                protect_sbd_disk(&round.other, "--setrw")?;
+            }
             Fault::VolumeGrown => {
                 let has_grown = blocks(&round.active)? > self.before.blocks;
                 round.require(has_grown, "the file system did not grow");
@@ -132,7 +144,7 @@ impl StorageScenario<'_> {
         let may_live = stage.has_reservations()
             || matches!(
                 round.step.fault,
-                Fault::ServerRebooted | Fault::AllPathsLost
+                Fault::ServerRebooted | Fault::AllPathsLost | Fault::ServiceCable
             );
         let was_reset = round.result.phases.fenced_s.is_some();
         round.require(
@@ -242,6 +254,7 @@ fn is_fenced_by_disk(fault: Fault) -> bool {
         Fault::ReservationsAfterBmc
             | Fault::Reservations
             | Fault::Sbd
+            | Fault::SbdWriteFails
             | Fault::SbdAfterBmc
             | Fault::SbdPairSplit
             | Fault::SbdPairPowerLoss

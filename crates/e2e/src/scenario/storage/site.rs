@@ -24,8 +24,8 @@ const APPARMOR_PROFILE: &str = "/usr/sbin/mariadbd flags=(attach_disconnected) {
 const FOR_THE_LAB: [(&str, &str); 6] = [
     ("detection_ms = 1000", "detection_ms = 5000"),
     (
-        "# watchdog = \"/dev/watchdog\"",
-        "watchdog = \"/dev/watchdog\"\nwatchdog_counts = true",
+        "\"/dev/watchdog\"",
+        "\"/dev/watchdog\"\nwatchdog_counts = true",
     ),
     (
         "lanplus = true",
@@ -69,7 +69,9 @@ impl<'a> Site<'a> {
             workstation.edit("site.toml", old, new)?;
         }
         workstation.admit_clients()?;
-        let text = workstation.read("site.toml")?;
+        let text = workstation
+            .read("site.toml")?
+            .replace("# watchdog =", "watchdog =");
         let site = Self {
             lab,
             workstation,
@@ -109,6 +111,10 @@ impl<'a> Site<'a> {
         for host in servers {
             host.write("/etc/apparmor.d/usr.sbin.mariadbd", APPARMOR_PROFILE)?;
             host.run(["apparmor_parser", "-r", "/etc/apparmor.d/usr.sbin.mariadbd"])?;
+        }
+        // SBD must watch the slot with the node's name, and not the host's.
+        for host in servers {
+            host.run(["hostname", &format!("{}.example.org", host.name())])?;
         }
         self.up(&["--plan"])?;
         self.up(&[])
