@@ -45,6 +45,7 @@ pub fn sequence(catalog: &Catalog, steps: &Steps, options: &Options) -> Schedule
         let chores = chores::add(&mut layout, &links.links);
         let notices = notify::add(&mut layout, &fences);
         nodes::order(&mut layout, &fences);
+        nodes::keep_leased(&mut layout, &fences);
         chores::order_monitors(&mut layout, &chores);
         let cycles = layout.graph.break_cycles();
         let more = concede(inputs, &facts, &cycles);

@@ -89,6 +89,22 @@ impl Graph {
         }
     }
 
+    /// The work that waits for a vertex, directly or through others.
+    pub fn work_after(&self, first: Vertex) -> impl Iterator<Item = &Work> {
+        let outgoing = self.adjacency(|it| it.from);
+        let mut waits = vec![false; self.steps.len()];
+        let mut open = vec![first];
+        while let Some(vertex) = open.pop() {
+            let next = outgoing[vertex].iter().map(|it| self.edges[*it].to);
+            open.extend(next.filter(|it| !std::mem::replace(&mut waits[*it], true)));
+        }
+        self.steps
+            .iter()
+            .zip(waits)
+            .filter(|it| it.1)
+            .map(|it| &it.0.work)
+    }
+
     /// Drops the edges on cycles that are not firm, the least firm first. Returns the work that is still on a cycle. Nothing
     /// may be added afterwards.
     pub fn break_cycles(&mut self) -> Vec<Work> {

@@ -234,7 +234,35 @@ fn after_all_fencing(layout: &mut Layout<'_>, fences: &Fences, vertex: Vertex, u
     }
 }
 
-/// A leased unit waits only for the nodes whose lease does not cover it. One that works is not stopped before it can start again.
+/// A leased unit that works is not stopped while its next start waits for a fencing, which may never succeed.
+pub(super) fn keep_leased(layout: &mut Layout<'_>, fences: &Fences) {
+    let Inputs { catalog, steps, .. } = layout.inputs;
+    let leased = |work: &Work, wanted| match *work {
+        Work::Task(unit, _, Task::Change(phase)) if phase == wanted => {
+            (catalog.unit(unit).spec.requires == Requires::Lease
+                && steps.course(unit).is_handed_over())
+            .then_some(unit)
+        }
+        _ => None,
+    };
+    let graph = &mut layout.graph;
+    let stops = graph.steps.iter().enumerate();
+    let stops = Vec::from_iter(
+        stops.filter_map(|(vertex, it)| Some((leased(&it.work, Phase::Stop)?, vertex))),
+    );
+    for &fence in fences.fence.iter().flatten().filter(|_| !stops.is_empty()) {
+        let waiting = Vec::from_iter(
+            graph
+                .work_after(fence)
+                .filter_map(|it| leased(it, Phase::Start)),
+        );
+        for (_, stop) in stops.iter().filter(|it| waiting.contains(&it.0)) {
+            graph.edge_as(Firmness::Precaution, fence, *stop, Relation::Fencing);
+        }
+    }
+}
+
+/// A leased unit waits only for the nodes whose lease does not cover it.
 fn after_leases(
     layout: &mut Layout<'_>,
     fences: &Fences,
@@ -243,7 +271,6 @@ fn after_leases(
 ) {
     let course = layout.inputs.steps.course(unit);
     let waits = match task {
-        Task::Change(Phase::Stop) => course.is_handed_over(),
         Task::Change(phase) => phase.rises(),
         Task::MigrateTo(_) | Task::MigrateFrom(_) => true,
         _ => false,
