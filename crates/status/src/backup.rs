@@ -176,8 +176,15 @@ impl Backups {
             is_configured |= primitive.id == ARCHIVE_RESOURCE;
         });
         let nodes = || state.nodes.values();
-        let archive =
-            nodes().filter_map(|it| serde_json::from_str(it.private.get(ARCHIVE_ATTRIBUTE)?).ok());
+        let archive = nodes().filter_map(|it| {
+            let mut report: ArchiveReport =
+                serde_json::from_str(it.private.get(ARCHIVE_ATTRIBUTE)?).ok()?;
+            // What a lost host has archived still counts, but its last error is not today's cause.
+            report
+                .error
+                .take_if(|_| it.presence != quorate_core::state::Presence::Online);
+            Some(report)
+        });
         let jobs =
             nodes().filter_map(|it| serde_json::from_str(it.permanent.get(JOBS_ATTRIBUTE)?).ok());
         is_configured.then(|| Self::new(archive.collect(), jobs.collect(), now_ms))
