@@ -98,3 +98,12 @@ fn a_flipped_bit_in_the_logs_format_version_is_reported_as_damage() {
     let outcome = run(&scenario, &Production, Trace::default());
     assert_eq!(outcome.violation, None);
 }
+
+#[test]
+fn all_nodes_set_the_same_lease_terms_when_voters_leave() {
+    let scenario = Scenario::draw(1_798_740_771_544, Shapes::Any);
+    assert_eq!(
+        run(&scenario, &Production, Trace::default()).violation,
+        None
+    );
+}

@@ -126,6 +126,7 @@ impl Engine {
     }
 
     fn apply_change(&mut self, index: u64, change: &Change) {
+        let voters = self.roster.voters();
         self.roster.change(change);
         if change.kind == ChangeKind::Remove {
             // It may have told of itself under another number. Where that is true the others tell it again.
@@ -143,6 +144,10 @@ impl Engine {
             is_own_removal && self.own_changes(index).contains(&ChangeKind::AddLearner);
         if !is_taken_back {
             self.membership(index, tag);
+            if voters != self.roster.voters() {
+                // The terms of service leases depend on the index of this entry.
+                self.tell_membership();
+            }
         }
         self.announce_peers();
         if is_own_removal && !is_taken_back {

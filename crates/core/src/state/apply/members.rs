@@ -107,6 +107,13 @@ pub fn apply_members(
     level: Level,
 ) -> Vec<Change> {
     state.applied = state.applied.max(index);
+    let basis = |state: &ClusterState| {
+        (
+            state.level,
+            Vec::from_iter(state.voters().map(|it| it.0.clone())),
+        )
+    };
+    let earlier = basis(state);
     let had_fallback = facts::has_watchdog_fallback(state);
     if level < Level::SECOND && state.level >= Level::SECOND {
         crate::state::dampening::end(state);
@@ -142,7 +149,10 @@ pub fn apply_members(
         member.role = theirs.role;
         state.nodes.entry(theirs.name.clone()).or_default();
     }
-    leases::set_terms(state);
+    // Other changes arrive in batches, and again after a restart, so their index differs between nodes.
+    if basis(state) != earlier {
+        leases::set_terms(state);
+    }
     if had_fallback && !facts::has_watchdog_fallback(state) {
         crate::state::promises::loosen(state, |_| true);
     }
