@@ -141,6 +141,21 @@ fn each_kind_of_fencing_is_refused_with_placeholders_and_fits_its_agent_without_
 }
 
 #[test]
+fn the_shared_disk_blueprint_has_no_lint() {
+    let directory = tempfile::tempdir().unwrap();
+    let here = directory.path();
+    fs::write(here.join("bmc"), "secret").unwrap();
+    let line = "blueprint shared-disk-mysql --servers a=10.0.0.1,b=10.0.0.2 --witness w=10.0.0.3 --vip 10.0.0.9 --disks 3600a --bmc-password-file bmc";
+    assert!(quorate(here, line).status.success());
+    let checked = quorate(here, "check --no-host site.toml");
+    let remarks = String::from_utf8_lossy(&checked.stderr);
+    assert!(
+        checked.status.success() && !remarks.contains("]: "),
+        "{remarks}"
+    );
+}
+
+#[test]
 fn check_shows_the_generated_lints_and_simulates_a_sites_faults() {
     let directory = blueprint();
     let here = directory.path();
@@ -148,7 +163,6 @@ fn check_shows_the_generated_lints_and_simulates_a_sites_faults() {
     let findings = remarks
         .lines()
         .filter_map(|it| Some(it.split_once("]: ")?.0));
-    // A site file cannot name a second fence device.
     assert_eq!(Vec::from_iter(findings), [""; 0]);
 
     let outcomes = |fault: &str| {
