@@ -367,6 +367,7 @@ impl Host {
     pub fn cut(&self, link: Link) -> Result<(), LabError> {
         let mark = self.pulled_mark(link);
         fs::write(&mark, "").io("cannot write", mark)?;
+        self.set_carrier(link, false)?;
         self.cable(link, &["down"])
     }
 
@@ -387,8 +388,22 @@ impl Host {
             self.cable(link, &["nomaster"])?;
             self.cable(link, &["master", link.name()])?;
         }
-        let _ = fs::remove_file(self.pulled_mark(link));
+        if fs::remove_file(self.pulled_mark(link)).is_ok() {
+            self.set_carrier(link, true)?;
+        }
         self.cable(link, &["up"])
+    }
+
+    /// An emulated network card does not see the state of its port. Only the service link's carrier is watched.
+    fn set_carrier(&self, link: Link, is_up: bool) -> Result<(), LabError> {
+        if link != Link::Service || !self.is_vm() || !self.powered()? {
+            return Ok(());
+        }
+        let (monitor, name) = (self.dir().join("monitor"), link.name());
+        let request = format!(
+            r#"{{"execute": "set_link", "arguments": {{"name": "{name}", "up": {is_up}}}}}"#
+        );
+        fs::write(&monitor, request + "\n").io("cannot write", monitor)
     }
 
     fn pulled_mark(&self, link: Link) -> PathBuf {

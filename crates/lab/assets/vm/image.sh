@@ -11,7 +11,7 @@ packages="
 	linux-image-amd64 initramfs-tools zstd systemd-sysv libpam-systemd dbus udev kmod apparmor
 	iproute2 iputils-ping iputils-arping netbase nftables openssl procps psmisc less openssh-server
 	open-iscsi multipath-tools sg3-utils lvm2 parted drbd-utils
-	mariadb-server resource-agents cluster-glue fence-agents ipmitool sbd"
+	mariadb-server mariadb-backup age resource-agents cluster-glue fence-agents ipmitool sbd"
 
 # By default the initramfs has drivers for all hardware, which an emulated processor takes minutes to pack.
 # Pacemaker's packages are only downloaded, for machines that rehearse an adoption.

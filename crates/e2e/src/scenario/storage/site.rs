@@ -137,7 +137,7 @@ impl<'a> Site<'a> {
     fn describe(&self, to: Stage) -> Result<(), LabError> {
         let mut text = self.text.clone();
         if !to.has_bmc() {
-            let table = text.find("[fencing]").zip(text.find("[storage]"));
+            let table = text.find("[fencing]").zip(text.find("[security]"));
             let (start, end) = table.ok_or_else(|| failure("the site file has no [fencing]"))?;
             text.replace_range(start..end, "");
         }
