@@ -185,7 +185,7 @@ impl Linter<'_> {
                         .help(format!("add a device, or add `{node}` to the pcmk_host_list of an existing one (`hostname` for external/ipmi)")),
                 };
                 self.push(diagnostic);
-            } else if by.len() == 1 {
+            } else if matches!(by[..], [only] if !only.needs_sbd()) {
                 single.push(node.clone());
             }
             let has_one = |device: &&&Device<'_>| matches!(&device.targets, Targets::Listed(nodes) if nodes.len() == 1);
