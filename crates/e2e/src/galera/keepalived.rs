@@ -67,7 +67,7 @@ pub fn replace_quorate(
     ))?;
     // The server that stops last may bootstrap.
     for host in [second, tiebreaker, first] {
-        host.shell("systemctl -q disable --now quorate-watch quorate")?;
+        host.shell("systemctl -q disable --now quorate-watch quorate && for family in inet arp; do nft \"table $family quorate_lease; delete table $family quorate_lease\"; done")?;
     }
     for (host, other, start) in [
         (first, second, "galera_new_cluster"),
