@@ -83,7 +83,7 @@ fn the_survivors_restart_and_move_leased_resources() {
 #[test]
 fn a_leased_resource_is_not_stopped_while_its_successor_cannot_start() {
     let mut cluster = after_pulled_cord(&THREE, "", "n3");
-    let text = cluster.state("n1").document.text.to_string();
+    let text = cluster.state("n1").document.text.clone();
     // The lease of n3 has not covered this resource, so it waits for fencing.
     let waits = "primitive new Dummy\nlocation new-home new inf: n1\norder o Optional: new ip\n";
     cluster.ask(
