@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::output;
 
-/// Where [`write`] puts them.
+/// Where [`write()`] puts them.
 pub const FILE: &str = "target/THIRD-PARTY-LICENSES";
 
 fn cargo(line: &str) -> io::Result<String> {
