@@ -15,6 +15,7 @@ import ssl
 import sys
 import time
 import tomllib
+import urllib.error
 import urllib.request
 from typing import Any, Callable
 
@@ -23,11 +24,14 @@ import pika
 ADDRESS = sys.argv[1]
 QUEUE = "judge"
 LIMIT_S = 10
+SECRETS: dict[str, str] = {}
 
 
 def secret(name: str) -> str:
-    with open("site.secrets.toml", "rb") as file:
-        return str(tomllib.load(file)[name])
+    if name not in SECRETS:
+        with open("site.secrets.toml", "rb") as file:
+            SECRETS[name] = str(tomllib.load(file)[name])
+    return SECRETS[name]
 
 
 def tls() -> ssl.SSLContext | None:
@@ -68,7 +72,8 @@ def drain() -> None:
 
 def token(number: int) -> None:
     def call(headers: dict[str, str], body: bytes | None) -> str:
-        url = f"{'https' if tls() else 'http'}://{ADDRESS}:5000/v3/auth/tokens"
+        host = f"[{ADDRESS}]" if ":" in ADDRESS else ADDRESS
+        url = f"{'https' if tls() else 'http'}://{host}:5000/v3/auth/tokens"
         with urllib.request.urlopen(urllib.request.Request(url, body, headers), context=tls()) as answer:
             return str(answer.headers["X-Subject-Token"])
 
@@ -86,10 +91,17 @@ def late(*_: object) -> None:
 def repeat(request: Callable[[int], None], pause_s: float) -> None:
     signal.signal(signal.SIGALRM, late)
     for number in itertools.count(time.time_ns() // 1000):
+        known = SECRETS.copy()
         try:
             signal.alarm(LIMIT_S)
-            request(number)
+            try:
+                request(number)
+            except (pika.exceptions.ProbableAuthenticationError, urllib.error.HTTPError):
+                # The password may have changed.
+                SECRETS.clear()
+                request(number)
         except Exception as error:
+            SECRETS.update(known)
             print(f"error: {error!r}"[:200])
         signal.alarm(0)
         time.sleep(pause_s)

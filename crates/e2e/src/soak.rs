@@ -66,9 +66,6 @@ pub struct Soak {
     /// The brokers under `ocf:heartbeat:rabbitmq-cluster` in place of `rabbitmq-server-ha`.
     #[arg(long, requires = "rabbitmq")]
     cluster_agent: bool,
-    /// The 2021 document as it stands, once: where its text lies beside the workspace.
-    #[arg(long, exclusive = true)]
-    document: bool,
     /// Milliseconds without an answer after which a node counts as lost.
     #[arg(long, default_value_t = 1000)]
     detection_ms: u64,
@@ -117,15 +114,6 @@ fn is_survived(result: &FaultResult) -> bool {
 impl Soak {
     /// Runs it.
     pub fn run(&self) -> ExitCode {
-        if self.document {
-            return match run_document() {
-                Ok(()) => ExitCode::SUCCESS,
-                Err(error) => {
-                    eprintln!("error: {error}");
-                    ExitCode::FAILURE
-                }
-            };
-        }
         let clock = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .unwrap_or_default();
@@ -306,16 +294,6 @@ impl Soak {
             outcome.lost_rows,
             outcome.rows,
         );
-    }
-}
-
-/// The test that is too long to be run with the others.
-fn run_document() -> Result<(), String> {
-    let status = quorate_testing::cargo::cargo(&["xtask", "e2e", "document"]).status();
-    match status {
-        Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(format!("the document's test ended with {status}")),
-        Err(error) => Err(format!("cargo cannot be run: {error}")),
     }
 }
 

@@ -70,6 +70,12 @@ impl Workstation {
                 .try_for_each(|host| workstation.admit(host))?;
         }
         // A restored lab has the keys, but in another directory.
+        if workstation
+            .read(Self::SSH_CONFIG)
+            .is_ok_and(|it| it.contains(&*workstation.path("key").to_string_lossy()))
+        {
+            return Ok(workstation);
+        }
         let mut config = String::new();
         for host in lab.hosts() {
             config += &format!(
@@ -329,6 +335,16 @@ impl Workstation {
         let text = self.read("site.toml")?;
         let tables = text.split("\n\n").filter(|it| !it.starts_with(head));
         self.write("site.toml", &Vec::from_iter(tables).join("\n\n"))
+    }
+
+    /// The virtual address in `site.toml`.
+    #[must_use]
+    pub fn virtual_address(&self) -> String {
+        let text = self.read("site.toml").unwrap_or_default();
+        let address = text
+            .lines()
+            .find_map(|it| it.strip_prefix("address = ")?.split('"').nth(1));
+        address.unwrap_or(VIRTUAL_ADDRESS).to_owned()
     }
 
     /// A value from the site's secrets file, as `quorate` generated it.

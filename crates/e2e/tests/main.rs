@@ -5,7 +5,6 @@ mod clients;
 mod cluster;
 mod common;
 mod database_site;
-mod document;
 mod galera;
 mod galera_site;
 mod memcached;

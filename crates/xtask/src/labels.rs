@@ -64,7 +64,6 @@ pub const ALL: &[Label] = &[
     task("stock-rabbitmq-faults", "Mirrored queues lose brokers and hosts",
         "demo --rabbitmq --fault promoted-broker-killed,other-broker-killed,promoted-host-lost,other-host-lost"),
     task("stock-rabbitmq-splits", "They are partitioned and reset", "demo --rabbitmq --fault promoted-host-cut-off,network-between,all-reset"),
-    tests("document", "A published control plane, configured as written", &[LAB, MYSQL, GALERA, RABBITMQ], &["e2e/document::"]),
     tests("promotable", "Promotable clones beside Pacemaker, and PostgreSQL",
         &[LAB, MYSQL, PEER, &["postgresql", "resource-agents-paf"]], &["e2e/promotable::"]),
     tests("vm-watchdog", "A real watchdog", &[VM], &["e2e/watchdog::"]),

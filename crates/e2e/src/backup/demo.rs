@@ -223,7 +223,13 @@ impl Demo<'_> {
         let token = issue_token(&site)?;
         let [writer, _] = wait_healthy(lab)?;
         writer.run(["rabbitmqctl", "-q", "add_vhost", VHOST])?;
+        let judge = crate::Judge::start(lab, self.program)?;
         let acknowledged = self.under_load(lab, &site, played)?;
+        if let Some(breach) = judge.breaches().pop() {
+            return Err(failure(breach));
+        }
+        // The restore undoes acknowledged writes on purpose.
+        drop(judge);
         self.drop_table(lab, &site, &acknowledged, played)?;
 
         let mut client = Client::start(&lab.namespace_file(), galera::target(lab));

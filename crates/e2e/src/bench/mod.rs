@@ -8,7 +8,6 @@ mod latency;
 mod members;
 mod policy;
 mod quiet;
-mod rabbitmq;
 mod resources;
 mod results;
 mod tls;
@@ -44,8 +43,6 @@ enum What {
     Failover(Failover),
     /// Outages of Galera's clients under faults and a switchover.
     Galera(galera::Galera),
-    /// Outages of a message publisher, and how long until the brokers are whole again.
-    Rabbitmq(rabbitmq::Rabbitmq),
     /// What many members cost their leader.
     Members(members::Members),
     /// What many resources cost three daemons.
@@ -128,7 +125,6 @@ impl Bench {
         let done = match &self.what {
             What::Failover(failover) => failover.measure(),
             What::Galera(galera) => galera.measure(),
-            What::Rabbitmq(rabbitmq) => rabbitmq.measure(),
             What::Members(members) => members.measure(),
             What::Resources(resources) => resources.measure(),
             What::Policy(policy) => policy.measure(),

@@ -1,4 +1,4 @@
-//! The judge's clients. They read the secrets for each request, so they follow a change of passwords.
+//! The judge's clients. They keep a password until it fails, and then read the secrets file again.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
@@ -8,7 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use mysql_async::prelude::Queryable;
 use quorate_lab::run::run;
-use quorate_lab::{IoContext, LabError, VIRTUAL_ADDRESS, inside};
+use quorate_lab::{IoContext, LabError, inside};
 
 use super::{Judge, lock, note};
 use crate::Workstation;
@@ -20,17 +20,25 @@ const TABLE: &str =
     "CREATE TABLE IF NOT EXISTS judge (n BIGINT UNSIGNED PRIMARY KEY) ENGINE = InnoDB";
 const PAUSE: Duration = Duration::from_millis(250);
 
-/// Runs a statement on a new connection, with the account of the lab's clients or else with Nova's.
-fn query(workstation: &Workstation, statement: &str) -> Result<Vec<u64>, String> {
-    let mut accounts = ["demo", "nova"]
+/// The account of the lab's clients, or else a service's.
+fn account(workstation: &Workstation) -> Result<(&'static str, String), String> {
+    let mut accounts = ["demo", "nova", "keystone"]
         .into_iter()
         .filter_map(|it| Some((it, workstation.secret(&format!("mariadb.{it}")).ok()?)));
-    let (user, password) = accounts
+    accounts
         .find(|it| !it.1.is_empty())
-        .ok_or("the site has no account for the judge")?;
+        .ok_or_else(|| "the site has no account for the judge".to_owned())
+}
+
+/// Runs a statement on a new connection.
+fn query(
+    workstation: &Workstation,
+    (user, password): (&str, String),
+    statement: &str,
+) -> Result<Vec<u64>, String> {
     let target = Target {
         trusted: Some(workstation.path(Workstation::TRUSTED)).filter(|it| it.exists()),
-        address: VIRTUAL_ADDRESS.to_owned(),
+        address: workstation.virtual_address(),
         port: 3306,
         user: user.to_owned(),
         password,
@@ -53,7 +61,13 @@ fn query(workstation: &Workstation, statement: &str) -> Result<Vec<u64>, String>
 impl Judge<'_> {
     fn python(&self, verb: &str) -> Result<Command, LabError> {
         let mut command = self.workstation.python("judge")?;
-        command.args(["-u", "-c", PYTHON_CLIENTS, VIRTUAL_ADDRESS, verb]);
+        command.args([
+            "-u",
+            "-c",
+            PYTHON_CLIENTS,
+            &self.workstation.virtual_address(),
+            verb,
+        ]);
         Ok(command)
     }
 
@@ -61,9 +75,12 @@ impl Judge<'_> {
         let workstation = self.workstation.clone();
         // One attempt can be too slow on a busy machine.
         let ask = move || {
-            (0..5).fold(query(&workstation, statement), |result, _| {
-                result.or_else(|_| query(&workstation, statement))
-            })
+            (0..5).fold(
+                query(&workstation, account(&workstation)?, statement),
+                |result, _| {
+                    result.or_else(|_| query(&workstation, account(&workstation)?, statement))
+                },
+            )
         };
         inside(&self.lab.namespace_file(), ask)?.map_err(failure)
     }
@@ -73,11 +90,16 @@ impl Judge<'_> {
         if client == "rows" {
             self.sql(TABLE)?;
             let (workstation, namespace) = (self.workstation.clone(), self.lab.namespace_file());
+            let mut known = account(&workstation).map_err(failure)?;
             let insert = move |number| {
-                let result = query(
-                    &workstation,
-                    &format!("INSERT INTO judge VALUES ({number})"),
-                );
+                let statement = format!("INSERT INTO judge VALUES ({number})");
+                let result = query(&workstation, known.clone(), &statement).or_else(|error| {
+                    let newest = account(&workstation)
+                        .ok()
+                        .filter(|it| *it != known)
+                        .ok_or(error)?;
+                    query(&workstation, newest.clone(), &statement).inspect(|_| known = newest)
+                });
                 note(&shared, client, result.map(|_| number)).map(|()| std::thread::sleep(PAUSE))
             };
             let first = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() * 1000;

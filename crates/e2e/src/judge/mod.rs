@@ -140,7 +140,14 @@ impl<'l> Judge<'l> {
     #[must_use]
     pub fn breaches(&self) -> Vec<String> {
         let (began, mut all) = (Instant::now(), Vec::new());
-        let is_well = || Ok(self.lab.hosts().iter().all(says_all_is_well));
+        // A lab can have spare and retired hosts.
+        let site = self.workstation.read("site.toml").unwrap_or_default();
+        let is_listed = |host: &&Host| {
+            site.lines()
+                .any(|it| it.trim_start_matches('"').split([' ', '.']).next() == Some(host.name()))
+        };
+        let hosts = Vec::from_iter(self.lab.hosts().iter().filter(is_listed));
+        let is_well = || Ok(!hosts.is_empty() && hosts.iter().copied().all(says_all_is_well));
         let repaired = self.wait_served(REPAIR_MAX).and_then(|()| {
             until(
                 "`status` exits with 0 on all hosts",

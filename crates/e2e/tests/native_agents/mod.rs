@@ -9,7 +9,7 @@ mod slow {
     use quorate_e2e::cluster::Quorate;
     use quorate_e2e::galera::{self, Agents, CONTROLLERS, Services, Site};
     use quorate_e2e::scenario::galera::GaleraScenario;
-    use quorate_e2e::{Fault, Scenario};
+    use quorate_e2e::{Fault, Judge, Scenario};
     use quorate_lab::{Host, Lab};
     use serde_json::Value;
 
@@ -27,6 +27,10 @@ mod slow {
             Services::Database,
             1000,
         ))
+    }
+
+    fn judge(lab: &Lab) -> Judge<'_> {
+        Judge::start(lab, &program()).unwrap()
     }
 
     fn form(lab: &Lab) -> Quorate<'_> {
@@ -155,6 +159,8 @@ mod slow {
             return;
         };
         let cluster = form(&lab);
+        let judge = judge(&lab);
+
         let scenario = GaleraScenario::start(&lab, &cluster, Agents::Native).unwrap();
         scenario.settle().unwrap();
         let [survivor, victim, _] = lab.hosts() else {
@@ -176,6 +182,7 @@ mod slow {
             "{joins:?}"
         );
         assert_eq!(scenario.audit().unwrap(), [""; 0]);
+        judge.approve(lab.name());
     }
 
     #[test]
@@ -233,6 +240,8 @@ mod slow {
                 .unwrap()
                 .contains("galera-accept-loss")
         );
+        let judge = judge(&lab);
+
         // With these the first server passes the second's seqno, so Galera alone would let it join with its extra row.
         for n in 100..120 {
             sql(
@@ -246,6 +255,7 @@ mod slow {
             sql(second, "SELECT count(*), min(n) FROM demo.rows_written"),
             "20\t100"
         );
+        judge.approve(lab.name());
     }
 
     #[test]
@@ -273,6 +283,8 @@ mod slow {
             .shell("quorate --yes apply /root/two.crm && quorate --yes start cl-galera")
             .unwrap();
         until(first, "both servers", is_whole);
+        let judge = judge(&lab);
+
         second
             .set_bmc_mode(quorate_lab::BmcMode::Unreachable)
             .unwrap();
@@ -296,12 +308,17 @@ mod slow {
         });
         sql(first, "INSERT INTO demo.rows_written (n) VALUES (1)");
         assert_eq!(first.process("mariadbd"), server);
+        second.plug_cord().unwrap();
+        first.run(["quorate", "cleanup"]).unwrap();
+        judge.approve(lab.name());
     }
 
     #[test]
     fn every_haproxy_follows_the_writer() {
         let Some(lab) = lab("test-route") else { return };
         let cluster = form(&lab);
+        let judge = judge(&lab);
+
         let mut scenario = GaleraScenario::start(&lab, &cluster, Agents::Native).unwrap();
         let [first, second, _] = lab.hosts() else {
             unreachable!()
@@ -319,6 +336,8 @@ mod slow {
             assert!(all_agree(&report(first)), "{fault:?}");
         }
         let writer = lab.host(report(first)["writer"].as_str().unwrap()).unwrap();
+        judge.approve(lab.name());
+        drop(judge);
         // From here on no daemon or monitor helps.
         first.run(["quorate", "maintenance", "on"]).unwrap();
         for host in lab.hosts() {

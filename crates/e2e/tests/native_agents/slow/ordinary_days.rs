@@ -91,6 +91,8 @@ fn the_writer_moves_when_it_must_and_no_server_is_killed() {
         return;
     };
     let _cluster = form_with_short_timeouts(&lab);
+    let judge = judge(&lab);
+
     let (writer, other) = roles(&lab);
     let before = processes(&lab);
     until(writer, "the route", |_| {
@@ -147,6 +149,7 @@ fn the_writer_moves_when_it_must_and_no_server_is_killed() {
     sql(writer, "SET GLOBAL max_connections = 100");
     assert_eq!(roles(&lab).0.name(), writer.name());
     assert_eq!(processes(&lab), before);
+    judge.approve(lab.name());
 }
 
 #[test]
@@ -155,6 +158,8 @@ fn a_migration_is_left_alone_and_a_lock_on_the_standby_is_not() {
         return;
     };
     let _cluster = form_with_short_timeouts(&lab);
+    let judge = judge(&lab);
+
     let (writer, other) = roles(&lab);
     let before = processes(&lab);
 
@@ -209,6 +214,8 @@ fn a_migration_is_left_alone_and_a_lock_on_the_standby_is_not() {
     dump.wait().unwrap();
     until(writer, "the stop", |_| other.process("mariadbd").is_none());
     assert!(!(other.run(["cat", "/var/lib/mysql/grastate.dat"]).unwrap()).contains(" -1\n"));
+    writer.run(["quorate", "online", other.name()]).unwrap();
+    judge.approve(lab.name());
 }
 
 #[test]
@@ -217,6 +224,8 @@ fn a_server_is_left_to_its_operator_and_keeps_its_rows() {
         return;
     };
     let _cluster = form(&lab);
+    let judge = judge(&lab);
+
     let (writer, other) = roles(&lab);
     let quorate = |words: &str| writer.shell(&format!("quorate --yes {words}")).unwrap();
 
@@ -257,4 +266,5 @@ fn a_server_is_left_to_its_operator_and_keeps_its_rows() {
         assert_eq!(sql(other, "SELECT COUNT(*) FROM demo.rows_written"), rows);
     }
     assert!(history_has(writer, "galera-data-replaced"));
+    judge.approve(lab.name());
 }

@@ -154,6 +154,8 @@ fn a_set_up_that_is_interrupted_at_every_step_completes() {
             .is_err()
     );
     let interrupted = up_with_interruptions(&workstation, &[]);
+    let judge = super::judge(&lab);
+
     // A plan for bare hosts also lists the steps that it cannot check yet.
     let is_certain = |change: &&Value| change["diff"] != "";
     for step in planned
@@ -171,6 +173,7 @@ fn a_set_up_that_is_interrupted_at_every_step_completes() {
         "SELECT COUNT(*) FROM services WHERE topic = 'conductor'",
     );
     assert_eq!(conductors.unwrap(), "3");
+    judge.approve(lab.name());
 }
 
 #[test]
@@ -183,6 +186,8 @@ fn a_running_site_takes_new_settings_and_controllers_and_keeps_its_data() {
     let edit = |old: &str, new: &str| workstation.edit("site.toml", old, new).unwrap();
     edit(NOVA, "\"nova_cell0\"]");
     up(&workstation, &[]);
+    let judge = super::judge(&lab);
+
     let secret = |name| workstation.secret(name).unwrap();
     let query = |statement| {
         sql(
@@ -280,6 +285,7 @@ c.queue_declare('kept', durable=True, arguments={{'x-queue-type': 'quorum'}}); c
             .unwrap()
     };
     assert_eq!(keys(newest), keys(host("c1")));
+    judge.approve(lab.name());
 }
 
 #[test]
@@ -293,6 +299,8 @@ fn mirrored_queues_get_their_agent_and_policy() {
         .unwrap();
     workstation.remove_table("[security]").unwrap();
     up(&workstation, &[]);
+    let judge = super::judge(&lab);
+
     let list = "rabbitmqctl -q --formatter json list_queues -p openstack name policy slave_pids";
     let queues: Value = serde_json::from_str(&lab.hosts()[0].shell(list).unwrap()).unwrap();
     let conductor = queues
@@ -307,4 +315,5 @@ fn mirrored_queues_get_their_agent_and_policy() {
         1,
         "{conductor}"
     );
+    judge.approve(lab.name());
 }

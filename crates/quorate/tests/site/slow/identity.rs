@@ -24,6 +24,8 @@ fn new_passwords_keep_the_endpoints_and_nova_loses_its_system_role() {
 
     // It ends when every API answers.
     workstation.build().unwrap();
+    let judge = super::judge(&lab);
+
     let openstack = |words: &str| host.shell(&format!("{OPENSTACK} {words}")).unwrap();
     let system_roles = || openstack("role assignment list --user nova --system all -f value");
     assert_eq!(system_roles(), "");
@@ -63,4 +65,5 @@ fn new_passwords_keep_the_endpoints_and_nova_loses_its_system_role() {
     );
     // Nova validates this request's token as its own user.
     assert!(openstack("compute service list -f value").contains("nova-conductor"));
+    judge.approve(lab.name());
 }

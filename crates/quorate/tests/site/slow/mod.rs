@@ -26,6 +26,10 @@ fn openstack_lab(distribution: &str, name: &str, hosts: &[&str]) -> Option<Lab> 
     }))
 }
 
+fn judge(lab: &Lab) -> quorate_e2e::Judge<'_> {
+    quorate_e2e::Judge::start(lab, Path::new(super::PROGRAM)).unwrap()
+}
+
 fn lab_of(options: &LabOptions) -> Option<Lab> {
     or_skip(Lab::up(options))
 }

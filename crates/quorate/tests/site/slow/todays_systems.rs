@@ -124,6 +124,7 @@ fn a_site_with_ipv6_dotted_names_and_redfish_fails_over_and_reports_what_is_out_
     up(&workstation, &[]);
     workstation.render_clients().unwrap();
     assert!(serves(&workstation));
+    let judge = super::judge(&lab);
 
     let [c1, c2, t1] = lab.hosts() else {
         unreachable!()
@@ -149,6 +150,8 @@ fn a_site_with_ipv6_dotted_names_and_redfish_fails_over_and_reports_what_is_out_
         status["outdated"][0].is_null()
     });
 
+    judge.approve(lab.name());
+    drop(judge);
     let plugin = "quorate tool crm_resource -r galera -p additional_parameters --parameter-value=--plugin-wsrep-provider=ON";
     t1.shell(plugin).unwrap();
     eventually("the failing eviction is reported", t1, |status| {

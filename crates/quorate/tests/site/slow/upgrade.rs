@@ -28,6 +28,7 @@ fn a_site_of_the_second_release_keeps_its_data_and_its_site_file() {
 
     let after = Workstation::open(&lab, Path::new(PROGRAM)).unwrap();
     up(&after, &["--yes"]);
+    let judge = super::judge(&lab);
 
     assert_eq!(after.read("site.toml").unwrap(), site_file);
     let without_probe = "SELECT id FROM user WHERE id != (SELECT user_id FROM local_user WHERE name = 'quorate_probe') ORDER BY id";
@@ -41,4 +42,5 @@ fn a_site_of_the_second_release_keeps_its_data_and_its_site_file() {
         assert!(version.contains(env!("CARGO_PKG_VERSION")), "{version}");
         host.run(["quorate", "status"]).unwrap();
     }
+    judge.approve(lab.name());
 }

@@ -31,6 +31,8 @@ fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
         other => other.unwrap(),
     };
     let site = Site::open(&lab, program).unwrap();
+    let judge = quorate_e2e::Judge::start(&lab, program).unwrap();
+
     let writer = || {
         site.sql("SELECT @@wsrep_node_name")
             .unwrap_or_default()
@@ -102,6 +104,7 @@ fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
     site.workstation.share_access(own).unwrap();
     reboots(&mut browser, other);
     assert_eq!(browser.problems, Vec::<Value>::new());
+    judge.approve(lab.name());
 }
 
 fn metrics(host: &Host) -> String {
