@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_core::api::admin::{Access, Lifetime, LocalView, Request};
+use quorate_core::api::admin::{LocalView, Request};
 use quorate_core::state::ClusterState;
 use quorate_galera::{Cluster, Kind, Member, Phase};
 use quorate_status::galera::roster::{Roster, standing};
@@ -121,21 +121,13 @@ pub fn run(
 }
 
 /// The cluster after the writer and `target` have listed the statements that they run now.
-fn inspect(
-    context: &Context,
-    roster: &Roster,
-    target: &str,
-    who: &str,
-) -> Result<(Cluster, String, bool)> {
+fn inspect(context: &Context, roster: &Roster, target: &str) -> Result<(Cluster, String, bool)> {
     let id = data_encoding::HEXLOWER.encode(&quorate_node::pki::random::<8>());
-    let request = Request::Attribute {
-        node: target.into(),
-        name: roster.inspection_attribute(),
-        access: Access::Set(id.clone()),
-        lifetime: Lifetime::Private,
-        who: who.to_owned(),
-    };
-    // A role that may move resources need not be allowed to set attributes. The published symptoms are then all that counts.
+    let update = quorate_status::sections::INSPECTION
+        .of(&roster.id)
+        .set(Some(&id));
+    let request = update.request(target, connection::fetch(context)?.0.level);
+    // A role that may move resources need not be allowed to publish. The published symptoms are then all that counts.
     if Client::connect(context)?.ask(&request).is_ok() {
         let has_answered = |state: &ClusterState, _: &LocalView| {
             let mut asked = roster.writer(state).into_iter().chain([target.to_owned()]);
@@ -153,11 +145,11 @@ fn wait_until_clear(
     roster: &Roster,
     target: &str,
     wait: Duration,
-    (who, note): Caller<'_>,
+    (_, note): Caller<'_>,
 ) -> Result<()> {
     let (began, mut shown) = (Instant::now(), String::new());
     loop {
-        let (cluster, inspection, is_candidate) = inspect(context, roster, target, who)?;
+        let (cluster, inspection, is_candidate) = inspect(context, roster, target)?;
         let member = server(&cluster, target)?;
         if !member.is_serving() {
             return Err(refused(format!("{target} is not synced")));
@@ -211,7 +203,7 @@ fn move_writer(
         .exit(Exit::Attention));
     }
     cleared?;
-    Ok(inspect(context, roster, name, who)?.0)
+    Ok(inspect(context, roster, name)?.0)
 }
 
 /// Why a finished move is not what was asked for.

@@ -20,8 +20,14 @@ pub struct Sampler {
 
 impl Sampler {
     pub fn readings(&mut self, sources: Sources) -> &Readings {
-        let is_due =
-            |(known, at): &(Sources, Instant)| *known != sources || at.elapsed() >= READ_EVERY;
+        // Asking a broker takes a second of processor time.
+        let period = READ_EVERY
+            * if sources.has_broker && sources.alarms.is_none() {
+                8
+            } else {
+                1
+            };
+        let is_due = |(known, at): &(Sources, Instant)| *known != sources || at.elapsed() >= period;
         self.collect(Duration::ZERO);
         if self.pending.is_none() && self.begun.as_ref().is_none_or(is_due) {
             let (sender, receiver) = channel();

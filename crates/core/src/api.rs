@@ -11,5 +11,6 @@ pub mod plan;
 pub mod promise;
 pub mod reason;
 pub mod report;
+pub mod section;
 pub mod service;
 pub mod start;

@@ -21,6 +21,7 @@ pub mod power;
 pub mod probes;
 pub(crate) mod promises;
 pub mod running;
+pub mod sections;
 pub mod services;
 pub mod view;
 pub mod weight;
@@ -381,6 +382,9 @@ pub struct NodeStatus {
     /// The service lease of its present boot. Since protocol version 3.
     #[n(35)]
     pub lease: Option<Box<leases::ServiceLease>>,
+    /// What its agents and jobs have published. Since protocol version 3.
+    #[n(36)]
+    pub sections: Option<Box<sections::Sections>>,
 }
 
 impl NodeStatus {
@@ -667,7 +671,15 @@ impl ClusterState {
     /// outlive an upgrade: a Galera supervisor keeps its program until its server restarts.
     #[must_use]
     pub fn encode_for_clients(&self) -> Vec<u8> {
-        let mut bytes = self.encode();
+        let mut state = std::borrow::Cow::Borrowed(self);
+        if self.nodes.values().any(|it| it.sections.is_some()) {
+            state
+                .to_mut()
+                .nodes
+                .values_mut()
+                .for_each(NodeStatus::copy_sections_to_attributes);
+        }
+        let mut bytes = Self::encode(&state);
         if self.level == Level::THIRD {
             bytes[0] -= 1;
         }
@@ -692,6 +704,12 @@ impl ClusterState {
             Some((&version, rest)) if (1..=speaks.0).contains(&u32::from(version)) => {
                 let mut state: Self = minicbor::decode(rest).map_err(SnapshotError::Damaged)?;
                 state.configuration = crate::state::document::derive(&state.document.text);
+                if speaks >= Level::THIRD {
+                    state
+                        .nodes
+                        .values_mut()
+                        .for_each(NodeStatus::remove_copies_of_sections);
+                }
                 Ok(state)
             }
             Some((&version, _)) => Err(SnapshotError::Version {

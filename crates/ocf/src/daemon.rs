@@ -8,6 +8,7 @@ use quorate_core::api::admin::{Access, Lifetime, LocalView, Request, Response};
 use quorate_core::api::service::Record;
 use quorate_core::base::ids::LogIndex;
 use quorate_core::state::ClusterState;
+use quorate_status::sections::{BARRIER, Update};
 
 use super::call::{Failure, Outcome};
 
@@ -60,10 +61,19 @@ pub fn change(node: &str, name: &str, access: Access, lifetime: Lifetime) -> Out
         lifetime,
         who: format!("agent@{node}"),
     };
-    match ask(&request)? {
+    commit(&request)
+}
+
+fn commit(request: &Request) -> Outcome<LogIndex> {
+    match ask(request)? {
         Response::Done { index, .. } => Ok(index),
         other => Err(unexpected(&other).into()),
     }
+}
+
+/// Publishes a section of this node, and returns its place in the log.
+pub fn publish((state, local): &Snapshot, update: &Update) -> Outcome<LogIndex> {
+    commit(&update.request(&local.name, state.level))
 }
 
 /// Adds an event to the history. The cluster must use protocol version 3.
@@ -78,12 +88,7 @@ pub fn announce(node: &str, code: &str, text: String) -> Outcome {
 /// A state that includes everything that the cluster had committed before this call.
 pub fn current_state() -> Outcome<Snapshot> {
     let unique = data_encoding::HEXLOWER.encode(&quorate_node::pki::random::<8>());
-    let index = set(
-        &state()?.1.name,
-        "agent-barrier",
-        &unique,
-        Lifetime::Private,
-    )?;
+    let index = publish(&state()?, &BARRIER.set(Some(&unique)))?;
     state_when(|(state, _)| state.applied >= index)
 }
 

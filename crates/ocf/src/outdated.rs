@@ -3,8 +3,7 @@
 use std::time::{Duration, Instant};
 
 use quorate_agents::processes::ProcessId;
-use quorate_core::api::admin::Lifetime;
-use quorate_status::outdated::attribute;
+use quorate_status::sections::OUTDATED;
 
 use crate::call::{Call, Outcome, remove_file, run_file, write_file};
 use crate::daemon;
@@ -26,11 +25,10 @@ pub fn publish(call: &Call, process: Option<ProcessId>) -> Outcome {
     if std::fs::read_to_string(&file).ok() == program {
         return Ok(());
     }
-    let (node, value) = (
-        daemon::state()?.1.name,
-        program.as_deref().unwrap_or_default(),
-    );
-    daemon::set(&node, &attribute(&call.resource), value, Lifetime::Private)?;
+    daemon::publish(
+        &daemon::state()?,
+        &OUTDATED.of(&call.resource).set(program.as_ref()),
+    )?;
     match program {
         Some(program) => write_file(&file, program),
         None => remove_file(&file),

@@ -5,8 +5,8 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use quorate_core::api::admin::{Access, Lifetime};
 use quorate_status::galera::roster::{is_managed_on, standing};
+use quorate_status::sections::ROUTE;
 use quorate_status::services::Reports;
 
 use super::call::{Agent, Call, Failure, Outcome, Parameter, remove_file, run_file, write_file};
@@ -149,14 +149,15 @@ fn is_serving(call: &Call, node: &str) -> bool {
 /// Keeps the cluster informed of whether HAProxy's own check has closed the writer. Only a change causes a request.
 fn report(call: &Call, down: Option<&str>) -> Outcome {
     let reported = run_file(&call.resource, "reported");
-    let (state, local) = match (down, reported.exists()) {
+    let snapshot = match (down, reported.exists()) {
         (None, false) => return Ok(()),
         _ => daemon::state()?,
     };
-    let name = roster_named(&state, &call.get("galera"))?.route_attribute();
-    let access = down.map_or(Access::Delete, |it| Access::Set(it.to_owned()));
+    let update = ROUTE
+        .of(&call.get("galera"))
+        .set(down.map(str::to_owned).as_ref());
     write_file(&reported, "")?;
-    daemon::change(&local.name, &name, access, Lifetime::Private)?;
+    daemon::publish(&snapshot, &update)?;
     down.map_or_else(|| remove_file(&reported), |_| Ok(()))
 }
 

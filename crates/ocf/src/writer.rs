@@ -86,14 +86,14 @@ fn catch_up(call: &Call, database: &mut Database) -> Outcome {
 fn start(call: &Call) -> Outcome {
     let mut database =
         database(call).ok_or_else(|| Failure::error("no Galera server runs on this node"))??;
-    let (state, local) = daemon::state_at_start(&call.resource)?;
-    let roster = roster_named(&state, &call.get("galera"))?;
+    let snapshot = daemon::state_at_start(&call.resource)?;
+    let roster = roster_named(&snapshot.0, &call.get("galera"))?;
     remove_file(&RunFiles::of(&roster.id).last_write)?;
     set_writer_mark(
         &roster,
-        &local.name,
+        &snapshot,
         &WriterMark {
-            since: state.applied.0,
+            since: snapshot.0.applied.0,
             stopped_at: None,
         },
     )?;

@@ -5,6 +5,7 @@ mod amqp;
 pub mod haproxy;
 mod http;
 pub mod memcached;
+pub mod rabbitmq;
 pub mod settings;
 mod sql;
 mod stream;

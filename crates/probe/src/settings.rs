@@ -35,6 +35,8 @@ pub struct Settings {
     pub proxy: Option<Proxy>,
     /// This host's broker.
     pub broker: Option<Broker>,
+    /// The connection tracker, if this host has one.
+    pub tracker: Option<Tracker>,
     /// This host's firewall.
     pub firewall: Option<Firewall>,
     /// The cache that must follow Keystone's tables.
@@ -76,6 +78,15 @@ pub struct Broker {
     pub tool_prefix: Vec<String>,
     /// The clone that is banned from this host during an alarm, if that is allowed.
     pub clone: Option<String>,
+}
+
+/// The connection tracker.
+#[derive(Serialize, Deserialize)]
+pub struct Tracker {
+    /// Its resource.
+    pub resource: String,
+    /// The file that it touches while it hears another host.
+    pub heard_file: PathBuf,
 }
 
 /// A table of nftables.

@@ -1,11 +1,4 @@
-//! The state of the database's backups, for `status` and the metrics. The services report it in node attributes:
-//!
-//! | attribute | lifetime | value |
-//! |---|---|---|
-//! | `#backup-archive` | private | an [`ArchiveReport`] |
-//! | `#backup-jobs` | permanent | a [`JobsReport`] |
-//!
-//! Both are stored as JSON: add fields only with a default, and rename nothing. Of several nodes' reports, the newest counts.
+//! The state of the database's backups, for `status` and the metrics. Of several nodes' reports, the newest counts.
 
 use std::collections::BTreeMap;
 
@@ -13,16 +6,12 @@ use quorate_core::state::ClusterState;
 use serde::{Deserialize, Serialize};
 
 use crate::picture::Blocked;
-use crate::{duration, when};
+use crate::{duration, sections, when};
 
 /// The resource and systemd unit that archives the binary log.
 pub const ARCHIVE_RESOURCE: &str = "quorate-backup-archive";
 /// The resource and systemd unit that runs the scheduled jobs.
 pub const JOBS_RESOURCE: &str = "quorate-backup-jobs";
-/// The attribute with the [`ArchiveReport`].
-pub const ARCHIVE_ATTRIBUTE: &str = "#backup-archive";
-/// The attribute with the [`JobsReport`].
-pub const JOBS_ATTRIBUTE: &str = "#backup-jobs";
 
 /// An archive that is this far behind is a problem. An idle one on a remote of rclone is confirmed once a minute.
 const BEHIND_MS: i64 = 120_000;
@@ -177,16 +166,14 @@ impl Backups {
         });
         let nodes = || state.nodes.values();
         let archive = nodes().filter_map(|it| {
-            let mut report: ArchiveReport =
-                serde_json::from_str(it.private.get(ARCHIVE_ATTRIBUTE)?).ok()?;
+            let mut report = sections::ARCHIVE.on(it)?;
             // What a lost host has archived still counts, but its last error is not today's cause.
             report
                 .error
                 .take_if(|_| it.presence != quorate_core::state::Presence::Online);
             Some(report)
         });
-        let jobs =
-            nodes().filter_map(|it| serde_json::from_str(it.permanent.get(JOBS_ATTRIBUTE)?).ok());
+        let jobs = nodes().filter_map(|it| sections::JOBS.on(it));
         is_configured.then(|| Self::new(archive.collect(), jobs.collect(), now_ms))
     }
 

@@ -238,7 +238,7 @@ impl Cause<'_> {
             Self::Released { node, .. } => format!(
                 "restore its power or network, and it rejoins by itself; if it stays off, run `quorate fence confirm {node}`"
             ),
-            Self::LeaseUnguarded { .. } => "install nftables on that node".to_owned(),
+            Self::LeaseUnguarded { .. } => "check that `nft list ruleset` works on that node as root; install nftables if it is missing".to_owned(),
             Self::UnfencingFailed { .. } => {
                 "fix the fence device, then run `quorate cleanup`".to_owned()
             }

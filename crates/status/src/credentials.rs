@@ -1,6 +1,4 @@
-//! The certificates and token keys of a site's services. `quorate renew` reports them in each node's permanent attribute `#credentials`.
-//!
-//! The value is a [`Report`] as JSON: add fields only with a default, and rename nothing.
+//! The certificates and token keys of a site's services, as each host reports them.
 
 use std::collections::BTreeMap;
 
@@ -9,9 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::picture::{Blocked, NodeLine};
 use crate::when;
-
-/// The attribute with the [`Report`].
-pub const ATTRIBUTE: &str = "#credentials";
 
 /// What one node reports.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,7 +60,7 @@ impl Credentials {
         let is_online = |name: &str| nodes.iter().any(|it| it.name == name && it.is_online);
         let online = state.nodes.iter().filter(|(name, _)| is_online(&name.0));
         let reports = BTreeMap::from_iter(online.filter_map(|(name, node)| {
-            let report = serde_json::from_str(node.permanent.get(ATTRIBUTE)?).ok()?;
+            let report = crate::sections::CREDENTIALS.on(node)?;
             Some((name.0.clone(), report))
         }));
         (!reports.is_empty()).then(|| Self::new(reports, now_ms))

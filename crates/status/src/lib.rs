@@ -31,6 +31,7 @@ pub mod picture;
 mod promotion_scores;
 pub mod report;
 pub mod resources;
+pub mod sections;
 pub mod services;
 pub mod site;
 #[cfg(test)]

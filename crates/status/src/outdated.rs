@@ -1,4 +1,4 @@
-//! Servers that run an older program than the one installed. Their agents report that in a private attribute.
+//! Servers that run an older program than the one installed. Their agents report that.
 
 use quorate_core::state::ClusterState;
 use serde::Serialize;
@@ -16,25 +16,20 @@ pub struct Outdated {
     pub program: String,
 }
 
-/// The attribute with the path of a resource's replaced program. It is empty or missing otherwise.
-pub fn attribute(resource: &str) -> String {
-    format!("#{}-outdated", quorate_core::base::ids::base(resource))
-}
-
 pub(crate) fn all(state: &ClusterState, resources: &[ResourceLine]) -> Vec<Outdated> {
     let instances = resources
         .iter()
         .flat_map(|line| line.active.iter().map(move |it| (line, it)));
     Vec::from_iter(instances.filter_map(|(line, instance)| {
         let node = state.node(&instance.node.as_str().into())?;
-        let program = node
-            .private
-            .get(&attribute(&line.id))
+        let program = crate::sections::OUTDATED
+            .of(&line.id)
+            .on(node)
             .filter(|it| !it.is_empty())?;
         Some(Outdated {
             resource: line.id.clone(),
             node: instance.node.clone(),
-            program: program.clone(),
+            program,
         })
     }))
 }

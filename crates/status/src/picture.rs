@@ -1,5 +1,7 @@
 //! The picture of a cluster at one moment: what is blocked, nodes, resources, failures.
 
+use std::collections::BTreeMap;
+
 use quorate_core::api::admin::LocalView;
 use quorate_core::api::evidence::FenceOutcome;
 use quorate_core::api::reason::{FenceCause, NodeEvent, WaitCode};
@@ -48,6 +50,12 @@ pub struct Picture {
     /// The services that users know, if hosts probe them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub services: Vec<ServiceLine>,
+    /// The hosts of each replicated service, by resource.
+    #[serde(
+        skip_serializing_if = "BTreeMap::is_empty",
+        serialize_with = "services::replicas::serialize"
+    )]
+    pub replicas: BTreeMap<String, quorate_model::services::replicas::Replicas>,
     /// Those of `blocked` that come from the hosts' reports.
     #[serde(skip)]
     pub reported: Vec<Blocked>,
@@ -325,9 +333,11 @@ impl Picture {
             orphans,
             controls: Controls::of(state, &standing),
             standing,
+            replicas: BTreeMap::new(),
         };
         let reports = Reports::of(state, local);
         picture.services = services::lines(state, &reports, &picture);
+        picture.replicas = services::replicas(state, &reports);
         picture.reported = services::problems(state, &reports, &picture);
         picture.blocked.extend(picture.reported.clone());
         picture

@@ -157,25 +157,6 @@ fn reported_alarms(state: &ClusterState, node: &NodeName) -> Option<Vec<Alarm>> 
     Some(alarms.collect())
 }
 
-/// Parses the Erlang term that `rabbit_alarm:get_alarms()` returns: `[{{resource_limit, disk, rabbit@c1}, []}]`.
-pub fn alarms(answer: &str) -> Result<Vec<Alarm>, String> {
-    if !answer.trim_start().starts_with('[') {
-        return Err(unexpected(answer));
-    }
-    let alarm = |term: &str| {
-        let mut words = term
-            .split([',', '}'])
-            .map(|it| it.trim().trim_matches('\''));
-        let kind = words.next()?.to_owned();
-        let node = words.next()?.split_once('@')?.1.to_owned();
-        Some(Alarm { node, kind })
-    };
-    let terms = answer.split("{resource_limit,").skip(1);
-    terms
-        .map(|it| alarm(it).ok_or_else(|| unexpected(answer)))
-        .collect()
-}
-
 fn unexpected(answer: &str) -> String {
     format!(
         "unexpected answer `{}`",
@@ -206,14 +187,5 @@ mod tests {
             ]
         );
         assert!(back_ends("Permission denied\n").is_err());
-    }
-
-    #[test]
-    fn an_answer_that_is_not_a_list_does_not_mean_no_alarms() {
-        let found = alarms("[{{resource_limit, disk, rabbit@c1}, []}, {{resource_limit, memory, 'rabbit@c-2'}, []}]").unwrap();
-        let found = Vec::from_iter(found.iter().map(|it| (&*it.node, &*it.kind)));
-        assert_eq!(found, [("c1", "disk"), ("c-2", "memory")]);
-        assert_eq!(alarms("[]"), Ok(Vec::new()));
-        assert!(alarms("{badrpc, {'EXIT', noproc}}").is_err() && alarms("").is_err());
     }
 }

@@ -37,6 +37,8 @@ pub struct Notes {
     pub findings: BTreeMap<(&'static str, Place), Finding>,
     /// By task.
     pub conditions: BTreeMap<&'static str, Vec<Condition>>,
+    /// By service: its own list of members.
+    pub members: BTreeMap<&'static str, Vec<String>>,
     /// By subject.
     pub figures: BTreeMap<String, Figure>,
     /// This host's HAProxy has a server for the database's clients.

@@ -3,10 +3,10 @@
 use quorate_core::api::admin::Request;
 use quorate_core::api::service::{Condition, ConditionKind, Fitness, Redundancy, Verdict};
 use quorate_node::clock;
+use quorate_probe::rabbitmq::Status;
 use quorate_probe::settings::Broker;
 use quorate_status::galera::roster::{is_managed_on, standing};
 use quorate_status::services::hosts_of;
-use serde_json::Value;
 
 use crate::board::{Board, Found, Place, condition};
 use crate::cluster::{self, View};
@@ -18,6 +18,7 @@ use crate::host;
 const ASK_EVERY_MS: u64 = 5_000;
 /// The other hosts have reported their own alarms by then.
 const ALONE_MS: u64 = 10_000;
+const MEMBERS_VALID_MS: u64 = 1_800_000;
 const FIRST_BAN_MS: u64 = 60_000;
 const WHO: &str = "quorate watch, for an alarm";
 
@@ -40,26 +41,48 @@ fn tool(broker: &Broker, words: &[&str]) -> Result<String, String> {
 }
 
 fn own_alarms(broker: &Broker) -> Found {
-    let status = tool(
-        broker,
-        &["rabbitmqctl", "-q", "--formatter", "json", "status"],
-    )?;
-    let status: Value = serde_json::from_str(&status)
-        .map_err(|error| format!("cannot read the broker's status: {error}"))?;
-    let own = status["alarms"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter(|it| it["node"] == broker.node);
+    let status = Status::ask(&broker.tool_prefix, "status", 60)?;
+    let own = status
+        .alarms()
+        .filter(|(host, _)| broker.node == format!("rabbit@{host}"));
     Ok(own
-        .filter_map(|it| {
-            Some(condition(
-                ConditionKind::BrokerAlarm,
-                it["resource"].as_str()?,
-                "",
-            ))
-        })
+        .map(|(_, kind)| condition(ConditionKind::BrokerAlarm, kind, ""))
         .collect())
+}
+
+/// Keeps the broker's own list of members on the board. It is read again while it differs from the site's, and otherwise seldom.
+pub fn follow_members(board: &Board, broker: &'static Broker, read_ms: &mut u64) {
+    let (Some(view), now_ms, service) = (board.view(), clock::mono().0, broker.service.as_str())
+    else {
+        return;
+    };
+    let is_expected = board
+        .notes()
+        .members
+        .get(service)
+        .is_some_and(|it| *it == hosts_of(&view.state, service));
+    if is_expected && now_ms - *read_ms < MEMBERS_VALID_MS
+        || !view
+            .reports()
+            .answering(service)
+            .contains(&view.local.name.as_str())
+    {
+        return;
+    }
+    if let Ok(status) = Status::ask(&broker.tool_prefix, "cluster_status", 20) {
+        let full_name = |short| {
+            view.state
+                .members
+                .keys()
+                .map(|it| it.0.as_str())
+                .find(|it| it.split('.').next() == Some(short))
+                .unwrap_or(short)
+        };
+        let mut members = Vec::from_iter(status.members().map(full_name).map(str::to_owned));
+        members.sort();
+        board.notes().members.insert(service, members);
+        *read_ms = now_ms;
+    }
 }
 
 /// No other broker has an alarm, and those that work are a majority.

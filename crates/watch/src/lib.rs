@@ -19,6 +19,7 @@ mod proxy;
 pub mod renewal;
 mod reporter;
 mod revocation;
+mod tracker;
 
 use std::time::Duration;
 
@@ -48,6 +49,19 @@ pub fn run(settings: Settings, context: &Context) -> String {
     if let Some(own) = &settings.broker {
         let mut alarms = broker::Alarms::default();
         board.task("broker", seconds(1), move || alarms.check(board, own));
+        let mut read_ms = 0;
+        board.task("broker members", seconds(30), move || {
+            broker::follow_members(board, own, &mut read_ms);
+            Ok(Vec::new())
+        });
+    }
+    if let Some(own) = &settings.tracker {
+        let mut silence = tracker::Silence::default();
+        board.task(
+            "tracker",
+            seconds(10),
+            move || Ok(silence.check(board, own)),
+        );
     }
     if let Some(own) = &settings.firewall {
         let mut loaded = None;

@@ -21,6 +21,8 @@ pub struct Attempt {
     pub took: Duration,
     /// Why it failed.
     pub error: Option<String>,
+    /// The service answered, but rejected the probe's account.
+    pub is_rejected: bool,
 }
 
 /// Makes one request to each service at the virtual address.
@@ -35,6 +37,7 @@ pub fn once(settings: Settings) -> Vec<Attempt> {
         Some(Attempt {
             service: service.name,
             took: began.elapsed(),
+            is_rejected: matches!(error, Some(quorate_probe::Failure::Rejected(_))),
             error: error.map(|it| finding::one_line(it.text())),
         })
     };

@@ -8,13 +8,11 @@ use quorate_client::connection::{self, Client};
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_client::reader::Source;
-use quorate_core::api::admin::{Access, Lifetime, Request};
-use quorate_core::base::ids::NodeName;
 use quorate_credentials::host::{Config, Options, Outcome, renew};
 use quorate_node::clock;
-use quorate_status::credentials::{ATTRIBUTE, Expiry, Report};
+use quorate_status::credentials::{Expiry, Report};
 use quorate_status::duration;
-use serde_json::json;
+use quorate_status::sections::CREDENTIALS;
 
 use crate::board::Found;
 
@@ -78,27 +76,17 @@ pub fn publish(outcome: &Outcome, context: &Context) -> Result<()> {
         let (overdue_s, ends_s) = (it.overdue_s, it.ends_s);
         (name.clone(), Expiry { overdue_s, ends_s })
     });
-    let report = json!(Report {
+    let update = CREDENTIALS.set(Some(&Report {
         expiries: expiries.collect(),
         errors: outcome.errors.clone(),
-    });
+    }));
     let (state, local) = connection::fetch(context)?;
-    let node = NodeName(local.name);
-    let known = state
-        .nodes
-        .get(&node)
-        .and_then(|it| it.permanent.get(ATTRIBUTE));
-    if known == Some(&report.to_string()) {
+    if update.is_on(state.nodes.get(local.name.as_str())) {
         return Ok(());
     }
     let mut client = Client::connect(context)?;
     client.timeout(Some(Duration::from_secs(10)));
-    let request = Request::Attribute {
-        who: format!("agent@{node}"),
-        node,
-        name: ATTRIBUTE.to_owned(),
-        access: Access::Set(report.to_string()),
-        lifetime: Lifetime::Forever,
-    };
-    client.ask(&request).map(drop)
+    client
+        .ask(&update.request(&local.name, state.level))
+        .map(drop)
 }

@@ -91,6 +91,7 @@ fn report(board: &Board, view: &View) -> HostReport {
                 settings::Redundancy::Failover => Redundancy::Failover,
             },
             needs: it.needs.clone(),
+            members: notes.members.get(it.name.as_str()).cloned(),
             is_public: it.at_address.is_some(),
             is_hosted: it.instance.is_some() || it.name == PROXY,
             restart_after_ms: settings.restart_after_ms(it),

@@ -15,6 +15,7 @@ use quorate_model::cib::{Configuration, Primitive, SetKind};
 use quorate_model::times;
 use quorate_scheduler::plan::{Action, ActionKind, Plan};
 use quorate_status::activity::Role;
+use quorate_status::services::{Reports, replicas};
 use serde_json::{Value, json};
 
 use self::effects::{Affected, Step};
@@ -37,6 +38,10 @@ pub struct Impact {
     pub abandoned: Vec<String>,
     /// Resources that run with parameters other than the configured ones until something restarts them.
     pub stale: Vec<String>,
+    /// Why clients of a replicated service would not be served, by its resource.
+    pub objections: BTreeMap<String, String>,
+    /// Services of which no instance keeps running.
+    interrupted: Vec<String>,
     /// Resources that run now, with the nodes on which they are promoted.
     running: BTreeMap<String, Vec<String>>,
     /// Services that run now; fence devices are none.
@@ -113,7 +118,30 @@ impl Impact {
         let is_blocked = |name: &str| before.blocked.iter().any(|it| base(&it.what) == name);
         let mut ended = Vec::from_iter(placed(&before).difference(&left).cloned());
         ended.retain(|name| running.contains_key(name) || !is_blocked(name));
+        let stopped_on = |id: &str| {
+            let stops = steps.iter().filter(|it| {
+                it.kind == ActionKind::Stop && !it.is_live && base(&it.resource) == id
+            });
+            Vec::from_iter(stops.map(|it| it.node.as_str()))
+        };
+        let is_interrupted = |id: &&String| {
+            let (own, stopped) = (
+                before
+                    .placements
+                    .iter()
+                    .filter(|it| base(&it.resource) == *id),
+                stopped_on(id),
+            );
+            own.flat_map(|it| &it.now)
+                .all(|it| stopped.contains(&it.as_str()))
+        };
+        let replicas = replicas(&current.state, &Reports::of(&current.state, local));
         let mut impact = Self {
+            objections: replicas
+                .iter()
+                .filter_map(|(id, it)| Some((id.clone(), it.objection(&stopped_on(id))?)))
+                .collect(),
+            interrupted: services.iter().filter(is_interrupted).cloned().collect(),
             stopped: services.difference(&left).cloned().collect(),
             ended,
             abandoned: Vec::new(),
@@ -194,6 +222,11 @@ impl Impact {
         if self.stops_everything() && self.interrupts() {
             text.push_str("WARNING: THIS STOPS EVERY RUNNING SERVICE.\n");
         }
+        for (name, why) in &self.objections {
+            text.push_str(&format!(
+                "WARNING: clients will not be served: {name} {why}.\n"
+            ));
+        }
         for name in &self.abandoned {
             text.push_str(&format!(
                 "{name} would be removed while running, and the cluster would no longer stop it. `quorate apply` refuses this: stop it first.\n"
@@ -219,6 +252,8 @@ impl Impact {
             "stopped": self.stopped,
             "abandoned": self.abandoned,
             "stale": self.stale,
+            "interrupted": self.interrupted,
+            "objections": self.objections,
             "quorum": self.outcome.votes,
         })
     }

@@ -2,6 +2,8 @@
 
 use minicbor::{Decode, Encode};
 
+use crate::api::section::SectionKey;
+
 /// Something for the cluster to remember. No record changes a decision of the cluster.
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
 pub enum Record {
@@ -21,6 +23,19 @@ pub enum Record {
     /// An incident that is over.
     #[n(2)]
     Incident(#[n(0)] ClosedIncident),
+    /// Replaces or deletes one section of what the host publishes.
+    #[n(3)]
+    Section {
+        /// Which one.
+        #[n(0)]
+        key: SectionKey,
+        /// Its value, in the format of its topic.
+        #[n(1)]
+        value: Option<String>,
+    },
+    /// Replaces the record of what `quorate up` has applied, which is JSON.
+    #[n(4)]
+    Site(#[n(0)] String),
 }
 
 /// What one host's probes have found. Its times are Unix milliseconds on that host's clock.
@@ -101,6 +116,9 @@ pub struct ServiceReport {
     /// The probe through the virtual address.
     #[n(8)]
     pub at_address: Option<Finding>,
+    /// The hosts that this host's instance counts as members, if the service keeps such a list.
+    #[n(9)]
+    pub members: Option<Vec<String>>,
 }
 
 /// How a service survives the loss of a host.
@@ -197,6 +215,9 @@ pub enum ConditionKind {
     /// A periodic task fails, or does not finish.
     #[n(6)]
     TaskFailed,
+    /// The connection tracker hears nothing from the holder of the virtual address.
+    #[n(7)]
+    TrackerDeaf,
 }
 
 /// A measurement.
@@ -307,6 +328,14 @@ pub struct IncidentEffect {
     /// It is part of a clone.
     #[n(5)]
     pub is_cloned: bool,
+}
+
+impl Record {
+    /// Whether the time of its arrival is stored.
+    #[must_use]
+    pub fn needs_leaders_clock(&self) -> bool {
+        !matches!(self, Self::Section { .. } | Self::Site(_))
+    }
 }
 
 impl Finding {

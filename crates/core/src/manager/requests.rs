@@ -249,8 +249,7 @@ impl Requests {
                 | Request::Transfer { .. }
                 | Request::Fence { .. }
                 | Request::Level { .. }
-                | Request::Record { .. }
-        );
+        ) || matches!(&request, Request::Record { record, .. } if record.needs_leaders_clock());
         // Only the leader hears whether a remote member answers. Of who was removed this node knows by itself.
         let is_of_member = matches!(&request, Request::ConfirmFenced { node, .. }
             if facts::member_named(world.state, &node.0).is_some());

@@ -488,11 +488,16 @@ fn intents_stand(
 }
 
 /// Applies a change; whether a decision can depend on it.
-fn attribute(state: &mut ClusterState, change: AttributeChange) -> bool {
+pub(super) fn attribute(state: &mut ClusterState, change: AttributeChange) -> bool {
     let matters = !change.is_private && may_matter(state, &change.name);
     let Some(status) = state.nodes.get_mut(&change.node) else {
         return false;
     };
+    if change.is_permanent || change.is_private {
+        status.retain_sections(|it| {
+            it.is_durable() != change.is_permanent || it.attribute() != change.name
+        });
+    }
     let map = match (change.is_permanent, change.is_private) {
         (true, _) => &mut status.permanent,
         (_, true) => &mut status.private,

@@ -39,6 +39,9 @@ pub struct ServiceHistory {
     /// In the order in which they were closed.
     #[n(1)]
     pub closed: VecDeque<ClosedIncident>,
+    /// What `quorate up` has applied.
+    #[n(2)]
+    pub site: Option<String>,
 }
 
 /// When one service was served.
@@ -125,6 +128,12 @@ pub fn apply(state: &mut ClusterState, node: &NodeName, record: Record, wall_ms:
             };
             push_bounded(&mut state.changes, CHANGES_MAX, record);
         }
+        Record::Section { key, value } => {
+            if let Some(status) = state.nodes.get_mut(node) {
+                status.set_section(key, value);
+            }
+        }
+        Record::Site(text) => state.services.get_or_insert_default().site = Some(text),
         Record::Incident(incident) => {
             let closed = &mut state.services.get_or_insert_default().closed;
             let is_it = |it: &ClosedIncident| {
@@ -141,7 +150,10 @@ pub fn apply(state: &mut ClusterState, node: &NodeName, record: Record, wall_ms:
 /// Drops what protocol version 2 cannot store.
 pub(super) fn end(state: &mut ClusterState) {
     state.services = None;
-    state.nodes.values_mut().for_each(|it| it.received = None);
+    for node in state.nodes.values_mut() {
+        node.copy_sections_to_attributes();
+        (node.received, node.sections) = (None, None);
+    }
     state.changes.iter_mut().for_each(|it| it.code = None);
 }
 

@@ -10,6 +10,7 @@ mod my_cnf;
 mod openstack;
 pub mod option_file;
 mod rabbitmq;
+pub mod replicas;
 pub mod statistics;
 #[cfg(test)]
 mod tests;

@@ -1,6 +1,8 @@
 //! What each request needs, at one place, and what a remote client is.
 
 use quorate_core::api::admin::{Access, Request, Response};
+use quorate_core::api::section::Topic;
+use quorate_core::api::service::Record;
 use quorate_core::state::ClusterState;
 use quorate_model::crm;
 
@@ -74,6 +76,9 @@ impl Role {
             | Request::FenceCheck { .. }
             | Request::Transfer { .. }
             | Request::Ticket { .. } => Self::Operate,
+            Request::Record { record, .. } if matches!(&**record, Record::Section { key, .. } if key.topic == Topic::GaleraInspection) => {
+                Self::Operate
+            }
             // To vouch that a machine is off is to risk the data; the rest decides who is in and what runs.
             Request::ConfirmFenced { .. }
             | Request::Apply { .. }
@@ -165,6 +170,8 @@ impl Operator {
                     decoded.document.text = crm::mask(&decoded.document.text);
                     // Hashes of tokens open nothing, and are nobody's business.
                     decoded.tokens.clear();
+                    // It has digests of the secrets.
+                    decoded.services.iter_mut().for_each(|it| it.site = None);
                     // Made of the secrets, too: a mask would look like a changed parameter, and a password could be guessed.
                     for status in decoded.nodes.values_mut() {
                         for noted in [

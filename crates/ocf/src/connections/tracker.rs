@@ -157,6 +157,13 @@ impl Tracker {
         let (partial, mut saved) = (file.with_extension("new"), Vec::new());
         loop {
             std::thread::sleep(Duration::from_millis(REPEAT_MS));
+            // `quorate watch` reads the time of this file.
+            let (heard, last) = (file.with_extension("heard"), self.heard().last);
+            if last.is_some_and(|it| it.elapsed().as_millis() <= REPEAT_MS.into())
+                || !heard.exists()
+            {
+                let _ = File::create(heard);
+            }
             let known = self.heard().table.all();
             let save = || {
                 let mut output = File::create(&partial)?;

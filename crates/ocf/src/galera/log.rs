@@ -24,9 +24,14 @@ pub fn roster_named(state: &ClusterState, id: &str) -> Outcome<Roster> {
         .ok_or_else(|| Failure::error(format!("`{id}` is not a primitive of ocf:quorate:galera")))
 }
 
-pub fn set_writer_mark(roster: &Roster, node: &str, mark: &WriterMark) -> Outcome {
-    let value = serde_json::to_string(mark).map_err(Failure::error)?;
-    daemon::set(node, &roster.writer_attribute(), &value, Lifetime::Forever).map(drop)
+pub fn set_writer_mark(roster: &Roster, snapshot: &daemon::Snapshot, mark: &WriterMark) -> Outcome {
+    daemon::publish(
+        snapshot,
+        &quorate_status::sections::WRITER
+            .of(&roster.id)
+            .set(Some(mark)),
+    )
+    .map(drop)
 }
 
 pub fn announce(notice: Notice, resource: &str, node: &str, reason: &str) -> Outcome {

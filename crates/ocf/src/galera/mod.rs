@@ -37,7 +37,11 @@ pub const AGENT: Agent = Agent {
                 None,
                 "The nodes with a database, separated by spaces. A change restarts no server.",
             ),
-            Parameter("arbitrator", Some(""), "The node that runs garbd."),
+            Parameter(
+                "arbitrator",
+                Some(""),
+                "The node that runs garbd. A change restarts no server.",
+            ),
             Parameter(
                 "client_file",
                 Some(""),
@@ -87,7 +91,12 @@ pub const AGENT: Agent = Agent {
         server::PARAMETERS,
     ],
     // The supervisor reads them from the cluster's configuration.
-    reloadable: &["servers", "commit_timeout", "flow_control_timeout"],
+    reloadable: &[
+        "servers",
+        "arbitrator",
+        "commit_timeout",
+        "flow_control_timeout",
+    ],
     timeout_s: 120,
     act: |call, action| match action {
         "start" => Some(start(call)),

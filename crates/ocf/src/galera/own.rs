@@ -1,11 +1,14 @@
 //! What this member publishes in the cluster's log, and the latest state of the cluster.
 
 use quorate_core::api::admin::Lifetime;
+use quorate_core::base::ids::LogIndex;
+use quorate_core::state::NodeStatus;
 use quorate_galera::{Cluster, Health, Record};
 use quorate_status::galera::roster::{Roster, WriterMark, standing};
+use quorate_status::sections::{self, Update};
 
 use super::log;
-use crate::call::{Failure, Outcome};
+use crate::call::Outcome;
 use crate::daemon::{self, Snapshot};
 
 pub(super) struct OwnRecord {
@@ -91,7 +94,7 @@ impl OwnRecord {
         mark.map_or(Ok(()), |mark| {
             log::set_writer_mark(
                 &self.roster,
-                &self.name,
+                &self.snapshot,
                 &WriterMark {
                     stopped_at: Some(seqno),
                     ..mark
@@ -106,28 +109,36 @@ impl OwnRecord {
             self.take(daemon::current_state()?);
         }
         self.is_in_doubt = true;
-        let record = serde_json::to_string(&self.record).map_err(Failure::error)?;
-        let health = serde_json::to_string(&self.health).map_err(Failure::error)?;
-        let synced = u8::from(self.record.phase.is_serving() && self.offers_to_write).to_string();
         // In this order: a server may become the writer only after its term is recorded.
-        for (name, value, lifetime) in [
-            (self.roster.record_attribute(), record, Lifetime::Forever),
-            (self.roster.synced_attribute(), synced, Lifetime::Reboot),
-            (self.roster.health_attribute(), health, Lifetime::Private),
-        ] {
-            let node = self.snapshot.0.node(&self.name.as_str().into());
-            let known = node.and_then(|node| {
-                node.permanent
-                    .get(&name)
-                    .or_else(|| node.transient.get(&name))
-                    .or_else(|| node.private.get(&name))
-            });
-            if known != Some(&value) {
-                let index = daemon::set(&self.name, &name, &value, lifetime)?;
-                self.take(daemon::state_when(|(state, _)| state.applied >= index)?);
-            }
+        self.commit(&sections::MEMBER.of(&self.roster.id).set(Some(&self.record)))?;
+        let name = self.roster.synced_attribute();
+        let synced = u8::from(self.record.phase.is_serving() && self.offers_to_write).to_string();
+        if self.node().and_then(|it| it.transient.get(&name)) != Some(&synced) {
+            self.catch_up(daemon::set(&self.name, &name, &synced, Lifetime::Reboot)?)?;
         }
+        self.commit(&sections::HEALTH.of(&self.roster.id).set(Some(&self.health)))?;
         self.is_in_doubt = false;
+        Ok(())
+    }
+
+    /// Publishes a section without waiting for the state to include it.
+    pub fn send(&self, update: &Update) -> Outcome<LogIndex> {
+        daemon::publish(&self.snapshot, update)
+    }
+
+    fn node(&self) -> Option<&NodeStatus> {
+        self.snapshot.0.nodes.get(self.name.as_str())
+    }
+
+    fn commit(&mut self, update: &Update) -> Outcome {
+        if update.is_on(self.node()) {
+            return Ok(());
+        }
+        self.catch_up(self.send(update)?)
+    }
+
+    fn catch_up(&mut self, index: LogIndex) -> Outcome {
+        self.take(daemon::state_when(|(state, _)| state.applied >= index)?);
         Ok(())
     }
 }

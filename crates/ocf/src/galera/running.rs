@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use quorate_core::api::admin::Lifetime;
 use quorate_galera::{Candidacy, Cluster, History, Kind, Offer, SET_READ_ONLY, Step, Symptom};
 use quorate_status::galera::notice::Notice;
+use quorate_status::sections::{self, Update};
 
 use super::observer::{Observer, QUERY_LIMIT, WORKER_LIMIT};
 use super::supervisor::Supervisor;
@@ -13,7 +13,7 @@ use super::worker::{Pending, Worker, millis};
 use super::{RunFiles, access, arbitrator, files};
 use crate::call::{Failure, Outcome, write_file};
 use crate::sql::{Database, SqlError};
-use crate::{daemon, outdated, sessions};
+use crate::{outdated, sessions};
 
 /// How often a changing seqno or load is reported.
 const REPORT_EVERY: Duration = Duration::from_secs(5);
@@ -35,7 +35,7 @@ pub struct Running<'s, 'c> {
     /// When the eviction list last had an entry.
     evicted_at: Option<Instant>,
     /// The seqno and the load, as they were last reported.
-    reported: [Option<(String, Instant)>; 2],
+    reported: [Option<(Update, Instant)>; 2],
     socket_filter: Option<String>,
     /// The server's answer to an eviction without members, and when it was asked.
     eviction_test: Option<(Result<(), String>, Instant)>,
@@ -269,16 +269,17 @@ impl<'s, 'c> Running<'s, 'c> {
             return;
         };
         let own = &self.supervisor.own;
-        let load = serde_json::json!(self.observer.load).to_string();
         let figures = [
-            (own.roster.seqno_attribute(), seqno.to_string()),
-            (own.roster.load_attribute(), load),
+            sections::SEQNO.of(&own.roster.id).set(Some(&seqno)),
+            sections::LOAD
+                .of(&own.roster.id)
+                .set(Some(&self.observer.load)),
         ];
-        for ((name, value), reported) in figures.into_iter().zip(&mut self.reported) {
+        for (value, reported) in figures.into_iter().zip(&mut self.reported) {
             let is_due =
-                |(known, at): &(String, Instant)| *known != value && at.elapsed() >= REPORT_EVERY;
+                |(known, at): &(Update, Instant)| *known != value && at.elapsed() >= REPORT_EVERY;
             if reported.as_ref().is_none_or(is_due) {
-                let _ = daemon::set(&own.name, &name, &value, Lifetime::Private);
+                let _ = own.send(&value);
                 *reported = Some((value, Instant::now()));
             }
         }

@@ -1,4 +1,4 @@
-//! `quorate galera report|switchover|bootstrap`.
+//! `quorate galera report|synced|switchover|bootstrap`.
 
 use std::time::Duration;
 
@@ -26,6 +26,8 @@ pub struct Args {
 enum Action {
     /// Show each member's state and position, and what a bootstrap waits for.
     Report,
+    /// Exit with 6 unless all servers are synced.
+    Synced,
     /// Drain the writer's sessions and make another server the writer.
     Switchover {
         /// The new writer. By default, the first other synced server.
@@ -70,6 +72,19 @@ pub fn run(args: Args, context: &Context) -> Result {
                 Exit::Attention
             })
         }
+        Action::Synced => match cluster
+            .servers
+            .iter()
+            .find(|it| !it.is_serving() || it.phase() != Phase::Synced)
+        {
+            None => {
+                context.say("All servers are synced.");
+                Ok(Exit::Done)
+            }
+            Some(server) => {
+                Err(refused(format!("{} is not synced", server.name)).exit(Exit::Attention))
+            }
+        },
         Action::Switchover { node, wait } => {
             let note = |text: &str| context.note(text);
             context.say(&switchover::run(

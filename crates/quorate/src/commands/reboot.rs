@@ -39,15 +39,17 @@ pub struct Args {
     /// [default: ssh -o BatchMode=yes {node}].
     #[arg(long, value_name = "COMMAND")]
     via: Option<String>,
-    /// Seconds to wait for a node to drain, and again for it to return with all its services.
-    #[arg(long, default_value_t = 1800, value_name = "SECONDS")]
-    timeout: u32,
+    /// Seconds to wait for a node to drain, and again for it to return with all its services
+    /// [default: 1800, and longer while a state transfer is in progress].
+    #[arg(long, value_name = "SECONDS")]
+    timeout: Option<u32>,
 }
 
 struct Reboot<'a> {
     context: &'a Context,
     via: Via<'a>,
     patience: Duration,
+    waits_for_transfer: bool,
 }
 
 /// Reboots them in turn.
@@ -74,7 +76,8 @@ pub fn run(args: Args, context: &Context) -> Result {
     let reboot = Reboot {
         context,
         via: Via { template, own },
-        patience: Duration::from_secs(args.timeout.into()),
+        patience: Duration::from_secs(args.timeout.unwrap_or(1800).into()),
+        waits_for_transfer: args.timeout.is_none(),
     };
     for node in &nodes {
         refuse_if_needed(&current, node)?;
@@ -109,7 +112,19 @@ fn refuse_if_needed(current: &Current, node: &NodeName) -> Result<()> {
             "let another node run it, or stop it first with `quorate stop`",
         )),
     };
+    let keeps_replicas = || match picture
+        .replicas
+        .iter()
+        .find_map(|(id, it)| Some(format!("{id} {}", it.objection(&[&node.0])?)))
+    {
+        None => Ok(()),
+        Some(why) => Err(Obstacle::new(
+            &why,
+            "start its other members first; `quorate up` removes one that is gone",
+        )),
+    };
     is_whole(current, &picture)
+        .and_then(|()| keeps_replicas())
         .and_then(|()| ready::is_spared(&current.state, &picture, &node.0))
         .and_then(|()| has_no_substitute())
         .map_err(|Obstacle { why, way_out }| {
@@ -252,13 +267,21 @@ impl Reboot<'_> {
     ) -> Result<()> {
         const REPORT_EVERY: Duration = Duration::from_secs(30);
         let (began, mut reported) = (Instant::now(), Instant::now());
+        let mut joining = None::<Instant>;
         loop {
             let current = Current::fetch(self.context).map_err(|error| error.reason);
+            // The agent ends a transfer that does not move. Only the first one counts, because it would try for ever.
+            if current.as_ref().is_ok_and(|it| is_joining(&it.state, node))
+                && self.waits_for_transfer
+                && joining.is_none_or(|at| at.elapsed() < REPORT_EVERY)
+            {
+                joining = Some(Instant::now());
+            }
             let Err(why) = current.and_then(|it| is_done(&it, &Picture::new(&it.state, &it.local)))
             else {
                 return Ok(());
             };
-            if began.elapsed() > self.patience {
+            if joining.unwrap_or(began).elapsed() > self.patience {
                 let seconds = self.patience.as_secs();
                 let reason = format!("{node} {failure} after {seconds} s: {why}");
                 let help = "follow the advice of `quorate status`";
@@ -271,6 +294,15 @@ impl Reboot<'_> {
             std::thread::sleep(POLL_EVERY);
         }
     }
+}
+
+fn is_joining(state: &ClusterState, node: &NodeName) -> bool {
+    state
+        .node(node)
+        .is_some_and(|it| it.presence == quorate_core::state::Presence::Online)
+        && quorate_status::galera::roster::Roster::all(state)
+            .iter()
+            .any(|it| it.member(state, &node.0).phase() == Phase::Joining)
 }
 
 /// The node runs nothing, and the other nodes run everything.

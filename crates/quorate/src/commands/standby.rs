@@ -61,7 +61,7 @@ fn warn(context: &Context, node: &NodeName) -> Result<()> {
     })
 }
 
-/// The effect as lines for the operator, and whether a service is left without a node.
+/// The effect as lines for the operator, and whether a service is left without a node or its majority.
 pub(super) fn effect_of(current: &Current, member: &NodeName) -> (String, bool) {
     let mut state = current.state.clone();
     if let Some(status) = state.nodes.get_mut(member) {
@@ -78,5 +78,5 @@ pub(super) fn effect_of(current: &Current, member: &NodeName) -> (String, bool) 
         let names = ended.join(", ");
         text += &format!("With {member} in standby, no node can run {names}.\n");
     }
-    (text, !ended.is_empty())
+    (text, !ended.is_empty() || !impact.objections.is_empty())
 }

@@ -57,7 +57,7 @@ pub fn run(args: Args, context: &Context) -> Result {
 
 fn show(all: &[Attempt], context: &Context) -> Exit {
     if context.json {
-        let one = |it: &Attempt| json!({"service": it.service, "took_ms": it.took.as_millis(), "error": it.error});
+        let one = |it: &Attempt| json!({"service": it.service, "took_ms": it.took.as_millis(), "error": it.error, "is_rejected": it.is_rejected});
         println!("{}", json!({"probes": Vec::from_iter(all.iter().map(one))}));
     } else if all.is_empty() {
         println!("This host probes no service.");
@@ -66,6 +66,7 @@ fn show(all: &[Attempt], context: &Context) -> Exit {
         service,
         took,
         error,
+        ..
     } in all
     {
         context.say(&match error {

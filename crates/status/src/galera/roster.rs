@@ -1,16 +1,9 @@
-//! A Galera cluster's data in the replicated log. All of it is node attributes, named after the `galera` resource:
+//! A Galera cluster's data in the replicated log: its members' [`sections`], and two node attributes named after the `galera` resource.
 //!
 //! | attribute | lifetime | value |
 //! |---|---|---|
-//! | `#ID-member` | permanent | the member's [`Record`](quorate_galera::Record) |
-//! | `#ID-writer` | permanent | a [`WriterMark`] |
 //! | `ID-accept-loss` | permanent | the epoch in which an operator has chosen this server |
-//! | `ID-synced` | until a reboot | 1 while the server can be the writer |
-//! | `ID-seqno` | private | its last transaction, for display |
-//! | `#ID-load` | private | its [`Load`], for display |
-//! | `#ID-health` | private | the member's [`Health`] |
-//! | `#ID-inspect` | private | on the next writer: a switchover's request for an inspection |
-//! | `#ID-route` | private | the result of HAProxy's check, while it takes the writer for dead |
+//! | `ID-synced` | until a reboot | 1 while the server can be the writer; location rules read it |
 
 use quorate_core::api::admin::LocalView;
 use quorate_core::api::evidence::Evidence;
@@ -19,10 +12,10 @@ use quorate_core::state::{ClusterState, NodeStatus, Presence};
 use quorate_galera::{Cluster, Health, Host, LastWriter, Limits, Member};
 use quorate_model::cib::{Primitive, SetKind};
 use quorate_scheduler::standing::{self, Standing};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::activity::Role;
+use crate::sections::{self, Section};
 
 /// The agent of the servers and the arbitrator.
 pub const MEMBER_AGENT: &str = "galera";
@@ -114,10 +107,6 @@ pub(crate) fn parameter<'p>(primitive: &'p Primitive, name: &str) -> &'p str {
         .unwrap_or_default()
 }
 
-fn permanent<T: DeserializeOwned>(node: Option<&NodeStatus>, name: &str) -> Option<T> {
-    serde_json::from_str(node?.permanent.get(name)?).ok()
-}
-
 impl Roster {
     /// From the values of the agent's parameters.
     pub fn new(id: &str, servers: &str, arbitrator: &str) -> Self {
@@ -175,11 +164,11 @@ impl Roster {
         Self::all(state).into_iter().find(|roster| roster.id == id)
     }
 
-    /// Takes the list of servers from the configuration, so that all members decide on the same one. A deleted resource keeps its list.
+    /// Takes the list of members from the configuration, so that all members decide on the same one. A deleted resource keeps its list.
     pub fn follow(&mut self, state: &ClusterState) {
         let configured = Self::named(state, &self.id);
         if let Some(configured) = configured.filter(|it| !it.servers.is_empty()) {
-            (self.servers, self.timeouts) = (configured.servers, configured.timeouts);
+            *self = configured;
         }
     }
 
@@ -205,34 +194,9 @@ impl Roster {
         format!("{}-accept-loss", self.id)
     }
 
-    /// The name of the attribute that holds a [`WriterMark`].
-    pub fn writer_attribute(&self) -> String {
-        format!("#{}-writer", self.id)
-    }
-
     /// The mark of a node that is or was the writer.
     pub fn writer_mark(&self, state: &ClusterState, node: &str) -> Option<WriterMark> {
-        permanent(state.node(&node.into()), &self.writer_attribute())
-    }
-
-    /// The name of the attribute that holds a member's record.
-    pub fn record_attribute(&self) -> String {
-        format!("#{}-member", self.id)
-    }
-
-    /// The name of the attribute that holds a member's health.
-    pub fn health_attribute(&self) -> String {
-        format!("#{}-health", self.id)
-    }
-
-    /// The name of the attribute that requests an inspection.
-    pub fn inspection_attribute(&self) -> String {
-        format!("#{}-inspect", self.id)
-    }
-
-    /// The name of the attribute that holds the result of HAProxy's check.
-    pub fn route_attribute(&self) -> String {
-        format!("#{}-route", self.id)
+        sections::WRITER.of(&self.id).on(state.nodes.get(node))
     }
 
     /// Whether the server on a node offers to be the writer.
@@ -247,35 +211,14 @@ impl Roster {
         format!("{}-synced", self.id)
     }
 
-    /// The name of the attribute that holds a server's last transaction.
-    pub fn seqno_attribute(&self) -> String {
-        format!("{}-seqno", self.id)
-    }
-
-    /// The name of the attribute that holds a server's [`Load`].
-    pub fn load_attribute(&self) -> String {
-        format!("#{}-load", self.id)
-    }
-
     /// The load that a running server has reported.
     pub fn load(&self, state: &ClusterState, node: &str) -> Option<Load> {
-        serde_json::from_str(
-            state
-                .node(&node.into())?
-                .private
-                .get(&self.load_attribute())?,
-        )
-        .ok()
+        sections::LOAD.of(&self.id).on(state.nodes.get(node))
     }
 
     /// The last transaction that a running server has reported.
     pub fn seqno(&self, state: &ClusterState, node: &str) -> Option<i64> {
-        state
-            .node(&node.into())?
-            .private
-            .get(&self.seqno_attribute())?
-            .parse()
-            .ok()
+        sections::SEQNO.of(&self.id).on(state.nodes.get(node))
     }
 
     /// A member, apart from what the configuration says about its node.
@@ -286,7 +229,7 @@ impl Roster {
             .map(|it| it.evidence);
         Member {
             name: name.to_owned(),
-            record: permanent(node, &self.record_attribute()).unwrap_or_default(),
+            record: sections::MEMBER.of(&self.id).on(node).unwrap_or_default(),
             host: match node.map(|node| node.presence) {
                 _ if node.is_some_and(|it| it.has_revoked(&self.id)) => Host::Fenced,
                 Some(Presence::Online) => Host::Online,
@@ -298,7 +241,12 @@ impl Roster {
                 _ => Host::Offline,
             },
             boot: state.boot(&name.into()).0,
-            forced_in: permanent(node, &self.accept_loss_attribute()),
+            forced_in: node.and_then(|it| {
+                it.permanent
+                    .get(&self.accept_loss_attribute())?
+                    .parse()
+                    .ok()
+            }),
             health: self.health(node).unwrap_or_default(),
             is_managed: true,
             is_standby: false,
@@ -307,7 +255,7 @@ impl Roster {
 
     fn health(&self, node: Option<&NodeStatus>) -> Option<Health> {
         let node = node.filter(|it| it.presence == Presence::Online)?;
-        serde_json::from_str(node.private.get(&self.health_attribute())?).ok()
+        sections::HEALTH.of(&self.id).on(node)
     }
 
     /// The input of the decisions in `quorate_galera`.
@@ -323,13 +271,11 @@ impl Roster {
             ..self.member(state, name)
         };
         let (writer, writer_resource) = (self.writer(state), self.writer_resource(state));
-        let of_each_node = |attribute: String| {
+        let of_each_node = |section: Section<String>| {
             let online = (state.nodes.iter()).filter(|(_, it)| it.presence == Presence::Online);
-            online.filter_map(move |(name, node)| {
-                Some((name.0.clone(), node.private.get(&attribute)?.clone()))
-            })
+            online.filter_map(move |(name, node)| Some((name.0.clone(), section.on(node)?)))
         };
-        let closed_routes = of_each_node(self.route_attribute());
+        let closed_routes = of_each_node(sections::ROUTE.of(&self.id));
         Cluster {
             servers: self.servers.iter().map(member).collect(),
             arbitrator: self.arbitrator.as_ref().map(member),
@@ -344,7 +290,7 @@ impl Roster {
                 is_managed_on(standing, id, writer.as_deref().unwrap_or_default())
             }),
             closed_routes: closed_routes.filter(|_| writer.is_some()).collect(),
-            inspections: of_each_node(self.inspection_attribute()).collect(),
+            inspections: of_each_node(sections::INSPECTION.of(&self.id)).collect(),
             writer,
         }
     }

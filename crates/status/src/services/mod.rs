@@ -2,6 +2,7 @@
 
 mod day;
 mod problems;
+pub(crate) mod replicas;
 mod reports;
 #[cfg(test)]
 mod tests;
@@ -14,6 +15,7 @@ use serde::Serialize;
 
 pub use self::day::Day;
 pub(crate) use self::problems::{clock_offsets, problems};
+pub use self::replicas::replicas;
 pub use self::reports::{Reports, hosts_of};
 use crate::backup::ARCHIVE_RESOURCE;
 use crate::galera::Galera;

@@ -156,9 +156,26 @@ fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport)
                 format!("requests from {hosts} fail"),
             ),
         };
-        let way_out = format!(
-            "correct the other problems first; `quorate explain {resource}` and `quorate watch --once` show more"
-        );
+        let voters = picture
+            .replicas
+            .get(resource)
+            .into_iter()
+            .flat_map(|it| &it.voters);
+        let gone = Vec::from_iter(
+            voters
+                .map(String::as_str)
+                .filter(|it| reports.from(it).is_none()),
+        )
+        .join(", ");
+        let way_out = if gone.is_empty() {
+            format!(
+                "correct the other problems first; `quorate explain {resource}` and `quorate watch --once` show more"
+            )
+        } else {
+            format!(
+                "it may wait for {gone}; if that is gone for good, replace it in the site file and run `quorate up`"
+            )
+        };
         all.push(problem(
             code,
             name,
@@ -184,6 +201,7 @@ fn of_condition(
         ConditionKind::BackEndDown => ("backend-down", format!("its HAProxy sends no clients to {subject}, which answers on its own host: {detail}"), "check the network and the certificates between the two hosts".to_owned()),
         ConditionKind::FirewallOpen => ("firewall-open", format!("the site's firewall is not in effect: {detail}"), "run `quorate up`".to_owned()),
         ConditionKind::DiskFull => ("disk-nearly-full", format!("the file system of {subject} has {detail}"), format!("free space on {host}")),
+        ConditionKind::TrackerDeaf => ("tracker-hears-nothing", format!("its connection tracker hears nothing from {subject}, so clients would wait for their own timeouts after a failover"), format!("open UDP port 5409 from {subject} to {host}")),
         ConditionKind::TaskFailed => ("watch-task-failed", format!("the task `{subject}` fails: {detail}"), format!("see `journalctl -u quorate-watch` on {host}")),
     };
     problem(code, &format!("node {host}"), why, way_out)

@@ -27,7 +27,7 @@ pub(super) struct Affected {
 pub(super) struct Step {
     pub kind: ActionKind,
     pub resource: String,
-    node: String,
+    pub node: String,
     reason: String,
     /// The operator has asked for the resource to be stopped.
     is_intended: bool,

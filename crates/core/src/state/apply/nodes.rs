@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::{Change, owed, probes, unheard, void};
 use crate::api::evidence::{Evidence, FenceOutcome};
 use crate::api::reason::{NodeEvent, Refusal};
+use crate::api::section::SectionKey;
 use crate::base::ids::{Boot, Incarnation, NodeName};
 use crate::base::seeded::{self, Bug};
 use crate::base::shared::Shared;
@@ -27,6 +28,7 @@ fn forget_all_but(state: &mut ClusterState, node: &NodeName, kept: &BTreeSet<Str
         status.resources.retain(|id, _| kept.contains(id));
         status.transient.clear();
         status.private.clear();
+        status.retain_sections(SectionKey::is_durable);
         status.has_history = false;
         status.recent.clear();
         status.watchdog_ms = None;
@@ -187,6 +189,7 @@ pub(super) fn node_left(
     status.reason = NodeEvent::ShutDown.stored();
     status.transient.clear();
     status.private.clear();
+    status.retain_sections(SectionKey::is_durable);
     // A device that it was still starting ends with it, and is no reason to fence it.
     status
         .resources

@@ -8,8 +8,8 @@ use quorate_backup::{archiver, config, guard, jobs, now_ms, store};
 use quorate_client::connection::{self, Client};
 use quorate_client::context::Context;
 use quorate_client::error::{Exit, Result};
-use quorate_core::api::admin::{Access, Lifetime, Request};
-use quorate_status::backup::{ARCHIVE_ATTRIBUTE, ArchiveReport, JOBS_ATTRIBUTE, JobsReport};
+use quorate_status::backup::{ArchiveReport, JobsReport};
+use quorate_status::sections::{ARCHIVE, JOBS, Update};
 use serde_json::json;
 
 use super::{failed, read_config};
@@ -32,36 +32,36 @@ pub enum Service {
 
 /// A report, and the part of it whose change must be published at once.
 struct Report {
-    text: String,
+    update: Update,
     essence: String,
 }
 
 pub fn run(service: Service, path: &Path, context: &Context) -> Result {
-    let publisher = |attribute, lifetime| {
+    let publisher = || {
         let ((sender, reports), context) = (mpsc::channel(), context.clone());
-        std::thread::spawn(move || publish(&reports, attribute, lifetime, &context));
-        move |text, essence| drop(sender.send(Report { text, essence }))
+        std::thread::spawn(move || publish(&reports, &context));
+        move |update, essence| drop(sender.send(Report { update, essence }))
     };
     let ended = match service {
         Service::Store => config::read(path).and_then(|it| store::serve(&it)),
         Service::Guard => guard::run(&read_config(path)?),
         Service::Archive => {
-            let send = publisher(ARCHIVE_ATTRIBUTE, Lifetime::Private);
+            let send = publisher();
             archiver::run(&read_config(path)?, &|it: &ArchiveReport| {
                 send(
-                    json!(it).to_string(),
+                    ARCHIVE.set(Some(it)),
                     json!([it.timeline, it.error]).to_string(),
                 );
             })
         }
         Service::Jobs => {
-            let send = publisher(JOBS_ATTRIBUTE, Lifetime::Forever);
+            let send = publisher();
             jobs::run(&read_config(path)?, &|it| {
                 let dated = JobsReport {
                     at_ms: now_ms(),
                     ..it.clone()
                 };
-                send(json!(dated).to_string(), json!(it).to_string());
+                send(JOBS.set(Some(&dated)), json!(it).to_string());
             })
         }
     };
@@ -69,19 +69,14 @@ pub fn run(service: Service, path: &Path, context: &Context) -> Result {
 }
 
 /// A daemon that is unreachable or has no quorum must not hold up the backups, so this has its own thread.
-fn publish(reports: &Receiver<Report>, attribute: &str, lifetime: Lifetime, context: &Context) {
-    let set = |value: &str| -> Result<()> {
-        let node = connection::node_or_own(context, None)?;
+fn publish(reports: &Receiver<Report>, context: &Context) {
+    let set = |update: &Update| -> Result<()> {
+        let (state, local) = connection::fetch(context)?;
         let mut client = Client::connect(context)?;
         client.timeout(Some(PROGRESS_EVERY));
-        let request = Request::Attribute {
-            who: format!("agent@{node}"),
-            node,
-            name: attribute.to_owned(),
-            access: Access::Set(value.to_owned()),
-            lifetime,
-        };
-        client.ask(&request).map(drop)
+        client
+            .ask(&update.request(&local.name, state.level))
+            .map(drop)
     };
     let (mut pending, mut published) = (None, None::<(String, Instant)>);
     loop {
@@ -93,13 +88,13 @@ fn publish(reports: &Receiver<Report>, attribute: &str, lifetime: Lifetime, cont
         let is_due = |report: &&Report| {
             published.as_ref().is_none_or(|(essence, at)| {
                 *essence != report.essence
-                    || lifetime == Lifetime::Private && at.elapsed() >= PROGRESS_EVERY
+                    || !report.update.key.is_durable() && at.elapsed() >= PROGRESS_EVERY
             })
         };
         if pending
             .as_ref()
             .filter(is_due)
-            .is_some_and(|it| set(&it.text).is_ok())
+            .is_some_and(|it| set(&it.update).is_ok())
         {
             published = pending.take().map(|it| (it.essence, Instant::now()));
             // An error whose text keeps changing must not flood the cluster's log.

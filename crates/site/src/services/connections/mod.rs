@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use quorate_probe::settings as probes;
+
 use super::{Balancing, Endpoint, Reach, Service, galera, unit_clone};
 use crate::Result;
 use crate::file::{Role, Site};
@@ -49,6 +51,13 @@ impl Service for Connections {
             "port": PORT,
         });
         vec![File::unit(Unit::systemd(UNIT), &text)]
+    }
+
+    fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
+        all.tracker = (site.hosts[host].role == Role::Controller).then(|| probes::Tracker {
+            resource: UNIT.to_owned(),
+            heard_file: "/var/lib/quorate-connections/known.heard".into(),
+        });
     }
 
     fn resources(&self, site: &Site, _: &Secrets) -> String {

@@ -134,13 +134,12 @@ impl Service for Galera {
     }
 
     fn certificate(&self, site: &Site, host: &str) -> Option<Certificate> {
-        let servers = site.controllers().len().to_string();
         Some(match site.hosts[host].role {
             Role::Controller => mariadb::certificate(site),
             _ => Certificate {
                 name: ARBITRATOR_CERTIFICATE,
                 group: ARBITRATOR_USER,
-                reload: vec![RESOURCE.to_owned(), host.to_owned(), servers],
+                reload: vec![RESOURCE.to_owned(), host.to_owned()],
             },
         })
     }

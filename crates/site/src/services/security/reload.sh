@@ -7,11 +7,11 @@ reload_database() {
     if pidof mariadbd mysqld >/dev/null; then mariadb --no-defaults --socket="$1" --user=root --skip-ssl -e 'FLUSH LOCAL SSL'; fi
 }
 
-# reload_arbitrator RESOURCE HOST SERVERS: garbd must restart, and its vote is spare only while all servers are synced.
+# reload_arbitrator RESOURCE HOST: garbd must restart, and its vote is spare only while all servers are synced.
 reload_arbitrator() {
     local tries=60
     pgrep -f '^[^ ]*garbd .*socket.ssl_cert' >/dev/null || return 0
-    until [ "$(quorate --json galera --resource "$1" report | grep -o '"state":"synced"' | wc -l)" = "$3" ]; do
+    until quorate galera --resource "$1" synced >/dev/null 2>&1; do
         tries=$((tries - 1))
         [ $tries -gt 0 ] || { echo 'the arbitrator restarts only while all servers are synced' >&2; exit 1; }
         sleep 1

@@ -1,0 +1,72 @@
+//! The input of the guard of planned stops.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_core::api::service::{Redundancy, Verdict};
+use quorate_core::state::ClusterState;
+use quorate_model::services::replicas::Replicas;
+
+use super::{Reports, hosts_of};
+use crate::galera::roster::Roster;
+
+/// The replicated services, by resource.
+pub fn replicas(state: &ClusterState, reports: &Reports<'_>) -> BTreeMap<String, Replicas> {
+    let mut all = BTreeMap::<String, Replicas>::new();
+    for (host, received) in &reports.all {
+        for service in received
+            .report
+            .services
+            .iter()
+            .filter(|it| it.is_hosted && it.redundancy != Redundancy::Failover)
+        {
+            let replicas = all.entry(service.resource.clone()).or_default();
+            let works = service
+                .instance
+                .as_ref()
+                .is_some_and(|it| !matches!(it.verdict, Verdict::Fails | Verdict::Starting));
+            if works
+                && state
+                    .holders_of(&service.resource)
+                    .any(|it| it.0.0 == *host)
+            {
+                replicas.working.insert((*host).to_owned());
+                replicas
+                    .voters
+                    .extend(service.members.iter().flatten().cloned());
+            }
+            if service.redundancy == Redundancy::Majority {
+                replicas.voters.extend(
+                    hosts_of(state, &service.name)
+                        .into_iter()
+                        .map(str::to_owned),
+                );
+            }
+        }
+    }
+    for roster in Roster::all(state) {
+        let serving = roster
+            .servers
+            .iter()
+            .filter(|it| roster.member(state, it).is_serving());
+        all.insert(
+            roster.id.clone(),
+            Replicas {
+                voters: BTreeSet::new(),
+                working: serving.cloned().collect(),
+            },
+        );
+    }
+    all
+}
+
+pub(crate) fn serialize<S: serde::Serializer>(
+    all: &BTreeMap<String, Replicas>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(all.iter().map(|(id, it)| {
+        (
+            id,
+            serde_json::json!({"voters": it.voters, "working": it.working}),
+        )
+    }))
+}
