@@ -415,6 +415,7 @@ impl Drop for Lab {
     fn drop(&mut self) {
         if self.ephemeral && std::thread::panicking() {
             report!("{}", crate::diagnosis::of(self));
+            self.ephemeral = std::env::var_os("QUORATE_LAB_KEEP").is_none();
         }
         if self.ephemeral
             && let Err(error) = remove(&self.layout)

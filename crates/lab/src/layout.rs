@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::error::LabError;
 
 /// Most hosts in a lab.
-pub const HOSTS_MAX: usize = 5;
+pub const HOSTS_MAX: usize = 6;
 
 /// Default directory that keeps the labs' state (disk images, logs).
 pub const STATE_DEFAULT: &str = "/var/tmp/quorate-lab";

@@ -11,8 +11,12 @@ mod distribution;
 pub mod file;
 pub mod host;
 pub mod import;
+#[cfg(test)]
+mod layers;
 mod merge;
+mod plan;
 mod quote;
+mod read;
 pub mod render;
 pub mod secrets;
 mod services;

@@ -2,14 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use quorate_credentials::certificate;
 use ring::rand::{SecureRandom, SystemRandom};
 use serde::Deserialize;
 
-use crate::file::Site;
-use crate::services::security::{self, authorities};
-use crate::services::{self, backup, rabbitmq};
-use crate::{Problem, Result, line_number, quote};
+use crate::quote;
 
 /// The secret of the fence devices. `fencing.HOST` overrides it for one host.
 pub const FENCING: &str = "fencing";
@@ -38,120 +34,9 @@ pub enum Entry {
 
 /// The values by name. It has no `Debug`, so that it cannot be logged.
 #[derive(Default)]
-pub struct Secrets(BTreeMap<String, String>);
+pub struct Secrets(pub(crate) BTreeMap<String, String>);
 
 impl Secrets {
-    /// Reads the text of the file `name`; `resolve` gives the value of each entry. Errors never quote the text.
-    pub fn parse(
-        name: &str,
-        text: &str,
-        resolve: impl Fn(Entry) -> std::result::Result<String, String>,
-    ) -> Result<Self> {
-        let help = "write each secret as \"NAME\" = 'VALUE', { file = \"PATH\" } or { env = \"VARIABLE\" }";
-        let problem = |offset, what: &str| {
-            let line = line_number(text, offset);
-            Problem::input(format!("{name}:{line}: {what}"), help)
-        };
-        let entries: BTreeMap<String, toml::Spanned<Entry>> = toml::from_str(text)
-            .map_err(|error| problem(error.span().map_or(0, |s| s.start), "invalid entry"))?;
-        let mut values = BTreeMap::new();
-        for (key, entry) in entries {
-            let offset = entry.span().start;
-            let value = resolve(entry.into_inner()).map_err(|why| problem(offset, &why))?;
-            // RabbitMQ's agent passes the cookie to a shell unquoted.
-            let (is_valid, rule) = match key.as_str() {
-                rabbitmq::COOKIE_SECRET => (
-                    value.chars().all(|c| c.is_ascii_alphanumeric()),
-                    "must consist of letters and digits",
-                ),
-                backup::KEY_SECRET => (
-                    backup::key::is_valid(&value),
-                    "must be a key from age-keygen, or several with one space between them",
-                ),
-                name if authorities::is_one(name) => (
-                    authorities::is_valid(name, &value),
-                    "must be a CA as `quorate up` generated it, under a name that ends with a number",
-                ),
-                _ => (
-                    !value.contains(char::is_control),
-                    "must not contain a control character",
-                ),
-            };
-            if value.is_empty() {
-                return Err(problem(offset, &format!("the secret `{key}` is empty")));
-            }
-            if !is_valid {
-                return Err(problem(offset, &format!("the secret `{key}` {rule}")));
-            }
-            values.insert(key, value);
-        }
-        Ok(Self(values))
-    }
-
-    /// Generates the secrets that the site needs and that are missing. Returns the lines to append to the file.
-    pub fn generate_missing(&mut self, site: &Site) -> String {
-        let mut lines = String::new();
-        let mut names = Vec::from_iter(services::of(site).iter().flat_map(|it| it.secrets(site)));
-        names.extend(
-            site.security
-                .iter()
-                .flat_map(|_| authorities::missing(self)),
-        );
-        for name in names {
-            self.0.entry(name).or_insert_with_key(|name| {
-                let value = match name.as_str() {
-                    backup::KEY_SECRET => backup::key::encode(&random()),
-                    name if authorities::is_one(name) => authorities::generate(),
-                    _ => data_encoding::HEXLOWER.encode(&random::<20>()),
-                };
-                lines += &line(name, &value);
-                value
-            });
-        }
-        lines
-    }
-
-    /// Adds the operator's certificate of the public APIs, with its key. `files` names where the text is from.
-    pub fn add_api_certificate(&mut self, site: &Site, files: &str, text: &str) -> Result<()> {
-        let help = "give the certificate first, then its intermediate CAs, and its key in the same file or as `api_key`";
-        certificate::with_key(text)
-            .map_err(|why| Problem::input(format!("{files}: {why}"), help))?;
-        let name = site.security.as_ref().and_then(|it| it.api_name.as_deref());
-        let name = name.unwrap_or_default();
-        if !certificate::is_for(text, name) {
-            let message = format!("{files}: the certificate is not valid for `{name}`");
-            return Err(Problem::input(
-                message,
-                "correct `api_name`, or use another certificate",
-            ));
-        }
-        let lines = text.lines().map(str::trim).filter(|it| !it.is_empty());
-        let text = String::from_iter(lines.map(|line| format!("{line}\n")));
-        self.0.insert(security::PUBLIC_SECRET.to_owned(), text);
-        Ok(())
-    }
-
-    /// Fails if a secret that only the operator knows is missing.
-    pub fn require_given(&self, site: &Site, file: &str) -> Result<()> {
-        let hosts = services::fencing::hosts_with_secrets(site);
-        if hosts.iter().any(|name| self.fencing(name).is_empty()) {
-            return Err(Problem::input(
-                format!("{file} does not contain the password of the BMCs or other fence devices"),
-                format!("add the line \"{FENCING}\" = 'PASSWORD'"),
-            ));
-        }
-        match services::fencing::levels::all(site)
-            .filter_map(services::fencing::levels::Level::secret)
-            .find(|it| self.get(it).is_empty())
-        {
-            Some(name) => Err(Problem::input(
-                format!("{file} does not contain the password of a fencing level"),
-                format!("add the line \"{name}\" = 'PASSWORD'"),
-            )),
-            None => Ok(()),
-        }
-    }
-
     pub(crate) fn get(&self, name: &str) -> &str {
         self.0.get(name).map_or("", String::as_str)
     }
@@ -216,6 +101,9 @@ pub(crate) fn random<const N: usize>() -> [u8; N] {
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
+    use crate::Result;
+    use crate::file::Site;
+    use crate::services::security::authorities;
 
     pub fn parse(text: &str) -> Result<Secrets> {
         Secrets::parse("secrets.toml", text, |entry| match entry {

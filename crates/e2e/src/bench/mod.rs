@@ -11,6 +11,7 @@ mod quiet;
 mod resources;
 mod results;
 mod tls;
+mod up;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -53,6 +54,8 @@ enum What {
     Backup(crate::backup::bench::Backup),
     /// The database's transaction rate with and without TLS.
     Tls(tls::Tls),
+    /// The time of `quorate up`, beside that of version 1.0.0.
+    Up,
 }
 
 /// Outages of the demo's database.
@@ -130,6 +133,7 @@ impl Bench {
             What::Policy(policy) => policy.measure(),
             What::Backup(backup) => backup.measure(),
             What::Tls(tls) => tls.measure(),
+            What::Up => up::measure(),
         };
         match done {
             Ok(()) => ExitCode::SUCCESS,

@@ -276,6 +276,8 @@ mod slow {
         let without = Vec::from_iter(text.lines().filter(is_kept))
             .join("\n")
             .replace(" arbitrator=tiebreaker", "")
+            // With a lease, its end would take the place of the fencing.
+            .replace(" requires=lease", "")
             .replace("galera meta clone-max=3", "galera meta clone-max=2");
         assert!(!without.contains("arbitrator"), "{without}");
         first.write("/root/two.crm", &(without + "\n")).unwrap();

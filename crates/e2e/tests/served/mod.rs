@@ -5,14 +5,16 @@ mod capture;
 mod hangs;
 mod hardware;
 mod leases;
+mod life;
+mod plans;
 mod services;
 mod upgrade;
 
 use std::time::{Duration, Instant};
 
-use quorate_e2e::Judge;
 use quorate_e2e::galera::{Services, Site};
 use quorate_e2e::saved::wait_healthy;
+use quorate_e2e::{Judge, Workstation};
 use quorate_lab::{Host, Lab, VIRTUAL_ADDRESS};
 use serde_json::Value;
 
@@ -74,6 +76,10 @@ impl Scene<'_> {
         let mut both = [&self.lab.hosts()[0], &self.lab.hosts()[1]];
         both.sort_by_key(|it| !it.has_address(VIRTUAL_ADDRESS));
         both
+    }
+
+    fn workstation(&self) -> Workstation {
+        Workstation::open(self.lab, &common::program().unwrap()).unwrap()
     }
 
     fn tiebreaker(&self) -> &Host {

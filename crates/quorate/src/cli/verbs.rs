@@ -19,7 +19,7 @@ const GROUPS: [(&str, &str); 8] = [
     ),
     (
         "Set up and test",
-        "blueprint import up render drill lab completions tool",
+        "blueprint import up site render drill lab completions tool",
     ),
     (
         "Manage members and credentials",

@@ -54,6 +54,7 @@ pub mod restore;
 pub mod run;
 pub mod show;
 pub mod simulate;
+pub mod site;
 pub mod standby;
 pub mod start;
 pub mod status;
@@ -165,6 +166,8 @@ verbs! {
     Import => import;
     /// Set up or update the hosts, the cluster and the services of a site file.
     Up => up;
+    /// Show who has applied which change of the site file, and where the backups are.
+    Site => site;
     /// Write a site's files to a directory, for other deployment tools.
     Render => render;
     /// Create a cluster with this host as its first node.

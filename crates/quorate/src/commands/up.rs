@@ -2,7 +2,7 @@
 
 use std::io::IsTerminal;
 use std::path::PathBuf;
-use std::sync::Mutex;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use quorate_client::configure::read_backup;
@@ -14,6 +14,8 @@ use serde_json::json;
 
 use crate::site_check;
 use crate::site_files::{AccessArgs, NewSecrets, SiteFiles, site_error};
+
+const PROGRESS_WIDTH: usize = 60;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -36,6 +38,9 @@ pub struct Args {
     /// Also update the hosts' packages within their release: after a backup, one drained host at a time, and while a client is watched.
     #[arg(long, conflicts_with_all = ["adopt", "restore"])]
     upgrade: bool,
+    /// Apply the files although they undo a later change, or a new setting fails its verification.
+    #[arg(long)]
+    force: bool,
     #[command(flatten)]
     access: AccessArgs,
 }
@@ -66,13 +71,19 @@ pub fn run(args: Args, context: &Context) -> Result {
         format: args.format,
         restore: args.restore,
         upgrades: args.upgrade,
+        insists: args.force,
+        by: format!(
+            "{}:{}",
+            quorate_client::connection::who(),
+            args.site.canonicalize().unwrap_or(args.site).display()
+        ),
         program,
     };
     let terminal = Terminal {
         context,
         begun: Instant::now(),
         host_width: files.site.hosts.keys().map(String::len).max().unwrap_or(0),
-        turn: Mutex::new(()),
+        turn: Mutex::new(false),
     };
     let changes = up(
         &files.site,
@@ -80,8 +91,9 @@ pub fn run(args: Args, context: &Context) -> Result {
         files.configuration.as_deref(),
         &options,
         &terminal,
-    )
-    .map_err(site_error)?;
+    );
+    drop(terminal.begin_line());
+    let changes = changes.map_err(site_error)?;
     let seconds = terminal.begun.elapsed().as_secs_f64();
     let ports = firewall::ports(&files.site);
     if context.json {
@@ -130,12 +142,23 @@ struct Terminal<'a> {
     begun: Instant,
     host_width: usize,
     /// Hosts are worked on in parallel, and a question must not be interrupted by progress.
-    turn: Mutex<()>,
+    /// It is true while the last line is one that the next replaces.
+    turn: Mutex<bool>,
+}
+
+impl Terminal<'_> {
+    fn begin_line(&self) -> MutexGuard<'_, bool> {
+        let mut is_temporary = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+        if std::mem::take(&mut *is_temporary) {
+            eprint!("\r{:PROGRESS_WIDTH$}\r", "");
+        }
+        is_temporary
+    }
 }
 
 impl Operator for Terminal<'_> {
     fn show(&self, progress: Progress, change: &Change) {
-        let _turn = self.turn.lock();
+        let mut is_temporary = self.begin_line();
         let Change {
             host,
             step,
@@ -146,17 +169,24 @@ impl Operator for Terminal<'_> {
         if self.context.json {
             eprintln!(
                 "{}",
-                json!({"host": host, "step": step, "state": progress, "seconds": seconds})
+                json!({"host": host, "step": step, "state": progress, "summary": summary, "seconds": seconds})
             );
             return;
         }
         let state = match progress {
             Progress::Ok if !summary.is_empty() => format!("ok: {summary}"),
-            Progress::Ok => format!("ok ({seconds:.1} s)"),
+            Progress::Ok if step.starts_with("test:") => format!("ok ({seconds:.1} s)"),
+            Progress::Ok => {
+                *is_temporary = std::io::stderr().is_terminal();
+                if *is_temporary {
+                    eprint!("{:.PROGRESS_WIDTH$}", format!("checked {host}: {step}"));
+                }
+                return;
+            }
             Progress::Changing => format!("{summary} ..."),
             Progress::Changed => format!("changed ({seconds:.1} s)"),
             Progress::Planned => format!("PLANNED: {summary}"),
-            Progress::Waiting => "waiting ...".to_owned(),
+            Progress::Waiting => format!("waiting: {summary:.100}"),
         };
         let (elapsed, width) = (self.begun.elapsed().as_secs(), self.host_width);
         println!(
@@ -176,15 +206,19 @@ impl Operator for Terminal<'_> {
     }
 
     fn warn(&self, text: &str) {
-        let _turn = self.turn.lock();
+        let _turn = self.begin_line();
         match self.context.json {
             true => eprintln!("{}", json!({ "warning": text })),
             false => eprintln!("warning: {text}"),
         }
     }
 
+    fn allows(&self, consequence: &str) -> bool {
+        self.context.yes && self.agrees(consequence)
+    }
+
     fn agrees(&self, question: &str) -> bool {
-        let _turn = self.turn.lock();
+        let _turn = self.begin_line();
         if self.context.yes {
             eprintln!("{question}");
         }

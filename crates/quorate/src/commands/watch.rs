@@ -67,7 +67,7 @@ fn show(all: &[Attempt], context: &Context) -> Exit {
         took,
         error,
         ..
-    } in all
+    } in all.iter().filter(|_| !context.json)
     {
         context.say(&match error {
             None => format!("{service}: answered in {} ms", took.as_millis()),

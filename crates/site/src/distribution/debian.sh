@@ -56,3 +56,12 @@ initramfs_path() {
 rebuild_initramfs() {
     update-initramfs -u -k "$(uname -r)"
 }
+
+# Prints the process that holds a lock of the package manager, if one does.
+package_lock_holder() {
+    lslocks -rn -o PATH,COMMAND,PID | awk '$1 ~ "^/var/(lib|cache)/(dpkg|apt)/" { print $2 " (process " $3 ")"; exit }'
+}
+
+has_automatic_updates() {
+    command -v unattended-upgrade && apt-config dump APT::Periodic::Unattended-Upgrade | grep -q '"[^0"]'
+}

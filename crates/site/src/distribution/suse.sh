@@ -43,3 +43,13 @@ initramfs_path() {
 rebuild_initramfs() {
     dracut --force
 }
+
+package_lock_holder() {
+    local pid
+    pid=$(read_if_present /run/zypp.pid)
+    [ -z "$pid" ] || [ ! -d "/proc/$pid" ] || echo "$(cat "/proc/$pid/comm") (process $pid)"
+}
+
+has_automatic_updates() {
+    systemctl -q is-enabled os-update.timer
+}

@@ -3,7 +3,7 @@
 mod addresses;
 mod network;
 mod source;
-mod validate;
+pub(crate) mod tables;
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -12,11 +12,11 @@ use quorate_model::lint::{Member, WatchdogUse};
 use serde::Deserialize;
 
 use crate::distribution::{self, Distribution};
-use crate::services::shared_disk::Storage;
-use crate::services::{address, backup, fencing, galera, openstack, rabbitmq, security, watch};
 pub use network::Network;
 pub(crate) use network::in_url;
 pub(crate) use source::Source;
+use tables::storage::Storage;
+use tables::{address, backup, fencing, galera, rabbitmq, security, service, watch};
 
 /// A validated site file.
 #[derive(Debug, Clone, Deserialize)]
@@ -26,10 +26,10 @@ pub struct Site {
     pub name: String,
     #[serde(rename = "kind")]
     stated_kind: Option<StatedKind>,
-    distribution: Option<String>,
+    pub(crate) distribution: Option<String>,
     /// The file's name and text, to read it again once the hosts' distribution is known.
     #[serde(skip)]
-    origin: (String, String),
+    pub(crate) origin: (String, String),
     /// The virtual address of the database and the APIs.
     pub address: Option<IpAddr>,
     /// Heartbeat networks, for hosts that do not list their own addresses.
@@ -69,7 +69,7 @@ pub struct Site {
     #[serde(default)]
     pub(crate) rabbitmq: rabbitmq::Settings,
     #[serde(default)]
-    pub(crate) services: BTreeMap<String, openstack::Settings>,
+    pub(crate) services: BTreeMap<String, service::Settings>,
 }
 
 /// What `up` builds.
@@ -171,11 +171,6 @@ impl Site {
             .as_deref()
             .is_none_or(|it| it == distribution::AUTO);
         (is_open && self.kind().has_services()).then(|| self.distribution().name)
-    }
-
-    /// What the site leaves open.
-    pub fn security_warnings(&self) -> Vec<String> {
-        security::warnings(self)
     }
 
     /// Whether `up` loads the firewall's rules.
@@ -292,17 +287,6 @@ impl Site {
     /// Whether `up` runs one of `[services]`.
     pub(crate) fn runs(&self, service: &str) -> bool {
         self.services.get(service).is_some_and(|it| it.run)
-    }
-
-    pub(crate) fn databases_of<'a>(&'a self, service: &'a str) -> Vec<&'a str> {
-        match (
-            &self.services[service].databases,
-            openstack::component(service),
-        ) {
-            (Some(listed), _) => listed.iter().map(String::as_str).collect(),
-            (None, Some(component)) => component.databases().to_vec(),
-            (None, None) => vec![service],
-        }
     }
 }
 

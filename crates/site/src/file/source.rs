@@ -7,12 +7,12 @@ use crate::{Problem, Result, line_number};
 
 /// The file's text, for errors that name a line.
 pub struct Source<'a> {
-    pub(super) name: &'a str,
-    pub(super) text: &'a str,
+    pub name: &'a str,
+    pub text: &'a str,
 }
 
 impl Source<'_> {
-    pub(super) fn problem_at(&self, offset: usize, message: &str, help: &str) -> Problem {
+    pub fn problem_at(&self, offset: usize, message: &str, help: &str) -> Problem {
         let number = line_number(self.text, offset);
         let line = self.text.lines().nth(number - 1).unwrap_or_default();
         let line: String = line.chars().take(160).collect();
@@ -37,7 +37,7 @@ impl Source<'_> {
     }
 
     /// The keys that the file has in a table.
-    pub(super) fn keys(&self, path: &[&str]) -> Vec<String> {
+    pub fn keys(&self, path: &[&str]) -> Vec<String> {
         let root: toml::Table = toml::from_str(self.text).unwrap_or_default();
         let table = (path.iter()).try_fold(&root, |table, key| table.get(*key)?.as_table());
         Vec::from_iter(table.into_iter().flat_map(|it| it.keys().cloned()))

@@ -118,3 +118,19 @@ start_own_unit() {
     systemctl restart "$1"
     unmark "$2"
 }
+
+# with_file TEXT COMMAND...: the command gets the path of a private file with the text as its last argument.
+with_file() {
+    local file code=0
+    file=$(mktemp /run/quorate-XXXXXX)
+    printf %s "$1" >"$file"
+    shift
+    "$@" "$file" || code=$?
+    rm -f "$file"
+    return $code
+}
+
+# The units that run with outdated files.
+due_restarts() {
+    [ ! -d "$STATE" ] || find "$STATE" -maxdepth 1 -name 'restart.*' -printf '%f\n' | cut -d. -f2-
+}

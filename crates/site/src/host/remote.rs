@@ -1,16 +1,23 @@
 //! Runs shell scripts on hosts. A script travels on standard input, so nothing in it appears in a process list.
 
-use std::io::Write;
+use std::collections::BTreeMap;
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::PathBuf;
-use std::process::{Command, Output, Stdio};
+use std::process::{Child, Command, Stdio};
+use std::sync::{Condvar, Mutex, PoisonError};
 
 use quorate_shell::Transport;
 
+use super::locked;
 use crate::{Problem, Result};
 
-/// Runs one script at a time on a host, also across runs: a script that outlives an interrupted run finishes before the next begins.
-const LOCKED_SHELL: [&str; 6] = ["flock", "-o", "-w", "1800", "/run/quorate-site.lock", "sh"];
-
+/// Each script shares this lock, so that the next run can wait for one that has outlived an interrupted run.
+pub(super) const SCRIPTS_LOCK: &str = "/run/quorate-site.lock";
+const LOCKED_SHELL: [&str; 7] = ["flock", "-s", "-o", "-w", "1800", SCRIPTS_LOCK, "sh"];
+/// It encloses a script's output, because a login shell or a bastion may print too.
+pub(super) const MARKER: &str = "::quorate-output::";
+/// sshd allows ten sessions on one connection by default.
+const SESSIONS_MAX: usize = 6;
 /// The exit code with which ssh reports its own failures.
 const SSH_FAILED: i32 = 255;
 
@@ -30,6 +37,9 @@ pub struct Access {
 pub struct Remote {
     access: Access,
     sockets: tempfile::TempDir,
+    /// The open sessions, by host.
+    sessions: Mutex<BTreeMap<String, usize>>,
+    closed: Condvar,
 }
 
 impl Remote {
@@ -45,17 +55,48 @@ impl Remote {
             .tempdir_in("/tmp");
         let sockets = sockets
             .map_err(|e| Problem::failed(format!("cannot create a directory in /tmp: {e}"), ""))?;
-        Ok(Self { access, sockets })
+        Ok(Self {
+            access,
+            sockets,
+            sessions: Mutex::default(),
+            closed: Condvar::new(),
+        })
     }
 
     /// Runs a script that stops at its first failing command, and returns its output.
     pub fn run(&self, host: &str, destination: &str, script: &str) -> Result<String> {
-        // The braces keep a script that arrives in part from running, and its commands from reading the rest of it.
-        let script = format!(
-            "{{\nset -eu\ntrap '' HUP\nexport LC_ALL=C.UTF-8 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n\
-             cd /\n{script}\n}} </dev/null\n"
-        );
-        self.send(host, destination, &LOCKED_SHELL, script.as_bytes())
+        self.send(
+            host,
+            destination,
+            &LOCKED_SHELL,
+            enclosed(script).as_bytes(),
+        )
+    }
+
+    /// Gives the output of a script to a program. Each end is a host with its destination.
+    pub(super) fn pipe(
+        &self,
+        from: (&str, &str),
+        script: &str,
+        to: (&str, &str),
+        words: &[&str],
+    ) -> Result<()> {
+        let mut source = spawn(&mut self.command(from.0, from.1, &LOCKED_SHELL))?;
+        let _ = source
+            .stdin
+            .take()
+            .map(|mut it| it.write_all(enclosed(script).as_bytes()));
+        let mut output = BufReader::new(source.stdout.take().expect("it is piped"));
+        let _ = (&mut output)
+            .split(b'\n')
+            .map_while(io::Result::ok)
+            .any(|it| it.ends_with(MARKER.as_bytes()));
+        let received = self.send(to.0, to.1, words, &mut output);
+        if received.is_ok() {
+            let _ = io::copy(&mut output, &mut io::sink());
+        }
+        drop(output);
+        received.and(self.finish(from.1, source)).map(drop)
     }
 
     /// Writes bytes to a file.
@@ -82,7 +123,7 @@ impl Remote {
         }
     }
 
-    fn send(&self, host: &str, destination: &str, words: &[&str], input: &[u8]) -> Result<String> {
+    pub(super) fn command(&self, host: &str, destination: &str, words: &[&str]) -> Command {
         let sudo: &[&str] = if self.access.uses_sudo {
             &["sudo", "-n"]
         } else {
@@ -92,16 +133,50 @@ impl Remote {
             .transport()
             .words(host, destination, &[sudo, words].concat());
         let mut command = Command::new(&words[0]);
-        let output = communicate(command.args(&words[1..]), input).map_err(|error| {
-            let program = command.get_program().display();
-            let help = "install the OpenSSH client, or name another command with --via";
-            Problem::failed(format!("cannot run `{program}`: {error}"), help)
-        })?;
+        command
+            .args(&words[1..])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
+        command
+    }
+
+    fn send(
+        &self,
+        host: &str,
+        destination: &str,
+        words: &[&str],
+        mut input: impl Read + Send,
+    ) -> Result<String> {
+        let open = self.closed.wait_while(locked(&self.sessions), |it| {
+            it.get(host) >= Some(&SESSIONS_MAX)
+        });
+        *open
+            .unwrap_or_else(PoisonError::into_inner)
+            .entry(host.to_owned())
+            .or_default() += 1;
+        let result = spawn(&mut self.command(host, destination, words)).and_then(|mut child| {
+            let stdin = child.stdin.take();
+            std::thread::scope(|scope| {
+                // A command that stops reading early reports that by its exit code.
+                scope.spawn(move || stdin.map(|mut stdin| io::copy(&mut input, &mut stdin)));
+                self.finish(destination, child)
+            })
+        });
+        *locked(&self.sessions).entry(host.to_owned()).or_default() -= 1;
+        self.closed.notify_all();
+        result
+    }
+
+    fn finish(&self, destination: &str, child: Child) -> Result<String> {
+        let output = child
+            .wait_with_output()
+            .map_err(|error| Problem::failed(error.to_string(), ""))?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         if output.status.success() {
-            return Ok(text(&output.stdout));
+            return Ok(own_output(&text(&output.stdout)).to_owned());
         }
-        let all = text(&output.stdout) + &text(&output.stderr);
+        let all = own_output(&text(&output.stdout)).to_owned() + &text(&output.stderr);
         let lines: Vec<&str> = all.lines().filter(|line| !line.trim().is_empty()).collect();
         let message = match lines[lines.len().saturating_sub(15)..].join("\n") {
             nothing if nothing.is_empty() => format!("the command failed ({})", output.status),
@@ -117,16 +192,47 @@ impl Remote {
     }
 }
 
-fn communicate(command: &mut Command, input: &[u8]) -> std::io::Result<Output> {
-    command.stdin(Stdio::piped());
-    let mut child = command
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()?;
-    let stdin = child.stdin.take();
-    std::thread::scope(|scope| {
-        // A command that stops reading early reports that by its exit code.
-        scope.spawn(move || stdin.map(|mut stdin| stdin.write_all(input)));
-        child.wait_with_output()
+pub(super) fn spawn(command: &mut Command) -> Result<Child> {
+    command.spawn().map_err(|error| {
+        let program = command.get_program().display();
+        let help = "install the OpenSSH client, or name another command with --via";
+        Problem::failed(format!("cannot run `{program}`: {error}"), help)
     })
+}
+
+/// The braces keep a script that arrives in part from running, and its commands from reading the rest of it.
+fn enclosed(script: &str) -> String {
+    format!(
+        "{{\nset -eu\ntrap '' HUP\numask 022\nexport LC_ALL=C.UTF-8 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n\
+         cd /\necho {MARKER}\n{script}\ncode=$?\necho {MARKER}\nexit $code\n}} </dev/null\n"
+    )
+}
+
+fn own_output(text: &str) -> &str {
+    let marker = format!("{MARKER}\n");
+    let rest = text.split_once(&marker).map_or(text, |it| it.1);
+    rest.rsplit_once(&marker).map_or(rest, |it| it.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_login_that_prints_and_has_a_strict_umask_changes_no_result() {
+        let run = |script| {
+            let login = "printf welcome; umask 077; sh -c \"$0\" && echo bye";
+            let output = Command::new("sh")
+                .args(["-c", login, &enclosed(script)])
+                .output()
+                .unwrap();
+            output
+                .status
+                .success()
+                .then(|| own_output(str::from_utf8(&output.stdout).unwrap()).to_owned())
+        };
+        assert_eq!(run("true").unwrap(), "");
+        assert_eq!(run("umask; printf end").unwrap(), "0022\nend");
+        assert_eq!(run("false && true"), None);
+    }
 }

@@ -96,6 +96,10 @@ impl Hosts for Scripted {
 impl Operator for Scripted {
     fn show(&self, _: Progress, _: &Change) {}
 
+    fn allows(&self, question: &str) -> bool {
+        self.agrees(question)
+    }
+
     fn agrees(&self, question: &str) -> bool {
         self.questions.lock().unwrap().push(question.to_owned());
         !self.refuses

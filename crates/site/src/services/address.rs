@@ -2,24 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
-
 use crate::Result;
+pub use crate::file::tables::address::Settings;
 use crate::file::{Site, Source, setting_text};
 use crate::template::template;
 
 const DEFAULT_AGENT: &str = "ocf:heartbeat:IPaddr2";
 /// In a parameter's value, it stands for the virtual address.
 const ADDRESS: &str = "{address}";
-
-/// The `[address_resource]` table.
-#[derive(Debug, Clone, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct Settings {
-    agent: Option<String>,
-    parameters: BTreeMap<String, toml::Value>,
-    timeout_s: Option<u32>,
-}
 
 impl Settings {
     fn agent(&self) -> &str {

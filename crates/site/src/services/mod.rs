@@ -28,9 +28,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::Result;
 use crate::file::{Kind, Role, Site, Source};
+use crate::plan::{Observed, Outline, Replication};
 use crate::secrets::Secrets;
 use crate::steps::Run;
 use crate::steps::files::File;
+use crate::steps::restart::Unit;
 use crate::template::template;
 
 /// The built-in OpenStack services, in the order in which `up` sets them up.
@@ -82,6 +84,34 @@ pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
     services
 }
 
+/// What the plan needs to know about them.
+pub fn outlines(site: &Site) -> Vec<Outline> {
+    let all = of(site);
+    let previous = [""].into_iter().chain(all.iter().map(|it| it.name()));
+    all.iter()
+        .zip(previous)
+        .map(|(service, previous)| Outline {
+            starts_with_previous: service.starts_with(previous),
+            units: service
+                .restarts()
+                .into_iter()
+                .map(|(unit, it)| (unit.name, it))
+                .collect(),
+        })
+        .collect()
+}
+
+/// The resources that the guard of planned stops covers.
+pub fn replicated(site: &Site) -> Vec<String> {
+    let units = outlines(site).into_iter().flat_map(|it| it.units);
+    let units = units
+        .filter(|it| matches!(it.1, Replication::Copies | Replication::Majority))
+        .map(|it| it.0);
+    units
+        .chain(matches!(site.kind(), Kind::Galera).then(|| haproxy::UNIT.to_owned()))
+        .collect()
+}
+
 /// The services that put something on a host.
 pub fn on<'a>(site: &'a Site, host: &str) -> Vec<Box<dyn Service + 'a>> {
     let mut services = of(site);
@@ -94,7 +124,7 @@ pub fn endpoints(site: &Site) -> Vec<Endpoint> {
     Vec::from_iter(of(site).iter().flat_map(|service| service.endpoints(site)))
 }
 
-/// What a service declares, and its steps in the order in which `up` runs them. `up` runs each step for all services before the next.
+/// What a service declares, and its steps in the order in which `up` runs them. The plan decides when each runs.
 ///
 /// The declarations are pure. `lead` is the member on which commands for the whole cluster run.
 #[allow(unused_variables)]
@@ -155,6 +185,21 @@ pub trait Service: Sync {
         None
     }
 
+    /// The units that the plan restarts when their files change.
+    fn restarts(&self) -> Vec<(Unit, Replication)> {
+        Vec::new()
+    }
+
+    /// Whether it can start beside the service before it.
+    fn starts_with(&self, previous: &str) -> bool {
+        true
+    }
+
+    /// Adds what only the service knows, such as its own list of members.
+    fn observe(&self, run: &Run<'_>, seen: &mut Observed) -> Result<()> {
+        Ok(())
+    }
+
     /// Finds what would make a later step fail. Nothing has been changed yet.
     fn inspect(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         Ok(())
@@ -180,8 +225,33 @@ pub trait Service: Sync {
         Ok(())
     }
 
-    /// Waits for the service, and completes its set-up. The services before it are ready.
+    /// Waits until its members are the site's hosts. Nothing restarts before that.
+    fn settle(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        Ok(())
+    }
+
+    /// The database is ready. This runs beside other services' steps.
+    fn tables(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        Ok(())
+    }
+
+    /// The services that it needs are ready. This provides what its new files refer to, such as accounts.
     fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        Ok(())
+    }
+
+    /// Waits until it can do without a host, beyond what the guard knows.
+    fn before_stop(&self, run: &Run<'_>, host: &str) -> Result<()> {
+        Ok(())
+    }
+
+    /// Restarts one of its [`Service::restarts`], and returns when that is ready.
+    fn restart(&self, run: &Run<'_>, lead: &str, unit: &Unit, host: &str) -> Result<()> {
+        unit.restart_on(run, lead, host)
+    }
+
+    /// It runs with its current files. Waits until it is served, and completes its set-up.
+    fn complete(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         Ok(())
     }
 

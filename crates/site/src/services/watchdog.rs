@@ -50,7 +50,7 @@ impl Service for Watchdog {
                 "to rely on it anyway, add watchdog_counts = true to the site file",
             )
         };
-        run.each(&run.site.servers(), check).map(drop)
+        run.each(&run.servers(), check).map(drop)
     }
 
     fn joined(&self, run: &Run<'_>, lead: &str) -> Result<()> {
@@ -65,7 +65,7 @@ pub fn set_up(run: &Run<'_>, has_sbd: bool, lead: &str) -> Result<()> {
     let wanted = template!(Toml, "watchdog.toml", {"device": own, "counts": site.watchdog_counts});
     let outdated = Unit::systemd(SBD_UNIT).mark();
     // The database's server comes last, so that the database moves only once.
-    let servers = site.servers();
+    let servers = run.servers();
     let is_active = run.each(&servers, |host| run.holds(host, &mariadb::is_running()))?;
     let mut servers = Vec::from_iter(is_active.into_iter().zip(servers));
     servers.sort_unstable();

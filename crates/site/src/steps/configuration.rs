@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use quorate_model::crm::{self, OnExisting};
 
-use super::{Change, Run, Step, diff, items, poll};
+use super::{Change, Run, Step, diff, items, poll, strings};
 use crate::host::{Script, cmd};
 use crate::merge::{Merged, merge};
+use crate::plan::record::digest;
 use crate::{Problem, Result};
 
 /// The mark that `up` has put, or is about to put, the cluster in maintenance, and must end it.
@@ -48,25 +49,46 @@ fn record(part: &str) -> String {
     format!("{part}.crm")
 }
 
-/// A part as it was last applied.
-pub fn recorded(run: &Run<'_>, host: &str, part: &str) -> Result<String> {
-    run.sh(host, &cmd!["read_state", record(part)])
+/// Each host's copy of a part.
+fn copies(run: &Run<'_>, part: &str) -> Result<Vec<String>> {
+    run.each(&run.all_hosts(), |host| {
+        run.sh(host, &cmd!["read_state", record(part)])
+    })
+}
+
+/// A part as it was last applied: the copy that the cluster's record names, or else the most common one. A new host has none.
+pub fn recorded(run: &Run<'_>, part: &str) -> Result<String> {
+    let all = copies(run, part)?;
+    let rank = |text: &&String| {
+        (
+            !text.is_empty(),
+            run.seen.parts.get(part) == Some(&digest(text)),
+            all.iter().filter(|it| it == text).count(),
+        )
+    };
+    Ok(all.iter().max_by_key(rank).cloned().unwrap_or_default())
 }
 
 /// Removes the resources of the parts that were applied earlier, and that the site no longer has.
 pub fn remove_others(run: &Run<'_>, lead: &str, parts: &[Part]) -> Result<()> {
-    let records = run.sh(lead, &cmd!["list_states", "*.crm"])?;
+    let records = run
+        .each(&run.all_hosts(), |host| {
+            run.sh(host, &cmd!["list_states", "*.crm"])
+        })?
+        .concat();
     let names = records.lines().filter_map(|it| it.strip_suffix(".crm"));
-    let mut others = names.filter(|name| parts.iter().all(|part| part.name != *name));
+    let mut others = std::collections::BTreeSet::from_iter(names)
+        .into_iter()
+        .filter(|name| parts.iter().all(|part| part.name != *name));
     others.try_for_each(|name| apply(run, lead, &Part::new(name, String::new())))
 }
 
 pub fn apply(run: &Run<'_>, lead: &str, part: &Part) -> Result<()> {
-    let all = run.site.all_hosts();
-    let read = |host: &str| recorded(run, host, &part.name);
+    let all = run.all_hosts();
+    let _alone = (!run.is_plan).then(|| run.alone());
     let merged = || -> Result<(String, Merged)> {
         let live = run.sh(lead, &show())?;
-        let merged = merge(&live, &read(lead)?, &part.text);
+        let merged = merge(&live, &recorded(run, &part.name)?, &part.text);
         Ok((live, merged))
     };
     let is_unfinished = || Ok(run.marked(&all, OWN_MAINTENANCE)?.is_some());
@@ -81,7 +103,9 @@ pub fn apply(run: &Run<'_>, lead: &str, part: &Part) -> Result<()> {
             return Ok(Some(Change::to("take over the running resources")));
         }
         if merged.text == live {
-            let is_recorded = run.each(&all, read)?.iter().all(|text| *text == part.text);
+            let is_recorded = copies(run, &part.name)?
+                .iter()
+                .all(|text| *text == part.text);
             return Ok(Change::unless(is_recorded, "record it on all hosts"));
         }
         let question = (!merged.edited.is_empty()).then(|| {
@@ -90,9 +114,16 @@ pub fn apply(run: &Run<'_>, lead: &str, part: &Part) -> Result<()> {
                 merged.edited.join(", ")
             )
         });
+        let (effects, mut questions) = if live.trim().is_empty() {
+            Default::default()
+        } else {
+            effects(run, lead, &merged)
+        };
+        questions.extend(question);
+        let question = (!questions.is_empty()).then(|| questions.join("; "));
         let (before, after) = crm::mask_both(&live, &merged.text);
         Ok(Some(Change {
-            diff: diff("configuration", &before, &after) + &effects(run, lead, &merged),
+            diff: diff("configuration", &before, &after) + &effects,
             ..Change::to("apply it").asking(question)
         }))
     };
@@ -111,23 +142,26 @@ pub fn apply(run: &Run<'_>, lead: &str, part: &Part) -> Result<()> {
     })
 }
 
-/// With `--plan`: what the change would do to running services.
-fn effects(run: &Run<'_>, lead: &str, merged: &Merged) -> String {
-    if !run.is_plan || merged.replaced.is_empty() {
-        return String::new();
-    }
+/// What the change would do to running services, and the part of that which clients would notice.
+fn effects(run: &Run<'_>, lead: &str, merged: &Merged) -> (String, Vec<String>) {
     let plan = cmd!["quorate", "--json", "plan", "-"].allowing(3);
-    let plan = run
+    let impact = &run
         .json(lead, &plan.with_input(&merged.text))
-        .unwrap_or_default();
-    let line = |effect: &serde_json::Value| {
-        let text = |key: &str| effect[key].as_str().unwrap_or_default();
-        format!("{} {}\n", text("resource"), text("what"))
-    };
-    items(&plan["impact"]["services"])
-        .iter()
-        .map(line)
-        .collect()
+        .unwrap_or_default()["impact"];
+    let (mut all, mut noticed) = (String::new(), Vec::new());
+    for effect in items(&impact["services"]) {
+        let [name, what] = ["resource", "what"].map(|key| effect[key].as_str().unwrap_or_default());
+        let is_helper = name.starts_with("quorate-") || name == "address-drain";
+        let is_interrupted = strings(&impact["interrupted"])
+            .chain(strings(&impact["stopped"]))
+            .any(|it| it == name)
+            || impact["objections"][name].is_string();
+        all += &format!("{name} {what}\n");
+        noticed.extend(
+            (is_interrupted && !is_helper).then(|| format!("{name} {what}, which interrupts it")),
+        );
+    }
+    (all, noticed)
 }
 
 fn with_maintenance(text: &str, is_on: bool) -> Result<String> {

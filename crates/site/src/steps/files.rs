@@ -7,7 +7,7 @@ use data_encoding::BASE64;
 use super::restart::Unit;
 use super::{Change, Run, Step, diff};
 use crate::host::{STATE, Script, cmd, sh};
-use crate::{Result, quote};
+use crate::{Problem, Result, quote};
 
 const SCRIPTS: &str = include_str!("files.sh");
 
@@ -33,6 +33,12 @@ pub struct File {
     pub is_secret: bool,
     /// The condition under which a file that `up` did not write may be replaced without asking.
     pub(crate) replaceable_if: Script,
+    /// The beginning of lines that only a new instance reads. Their change restarts nothing.
+    pub(crate) read_once: Option<&'static str>,
+    /// Checks a new version as its consumer reads it, before that replaces the present one. Its last argument is a path.
+    pub(crate) verifier: Script,
+    /// Gives a new version to the running service, in the same way.
+    pub(crate) loader: Script,
 }
 
 impl File {
@@ -50,6 +56,9 @@ impl File {
             restarts: Vec::new(),
             is_secret: false,
             replaceable_if: cmd!["false"],
+            read_once: None,
+            verifier: Script::default(),
+            loader: Script::default(),
         }
     }
 
@@ -79,6 +88,28 @@ impl File {
         self
     }
 
+    pub(crate) fn verified_by(self, verifier: Script) -> Self {
+        Self { verifier, ..self }
+    }
+
+    /// Whether a service that has read `earlier` must restart.
+    pub(crate) fn outdates(&self, earlier: &str) -> bool {
+        self.read_once.is_none_or(|start| {
+            let matters = |line: &&str| !line.starts_with(start);
+            self.text
+                .lines()
+                .filter(matters)
+                .ne(earlier.lines().filter(matters))
+        })
+    }
+
+    fn given_to(&self, command: &Script) -> Script {
+        command
+            .clone()
+            .under(cmd!["with_file", self.text])
+            .quietly()
+    }
+
     pub(crate) fn with_mode(self, mode: u32) -> Self {
         Self { mode, ..self }
     }
@@ -101,12 +132,31 @@ struct Outdated<'a> {
     is_edited: bool,
 }
 
+impl Outdated<'_> {
+    fn is_replaced(&self) -> bool {
+        self.content
+            .as_ref()
+            .is_some_and(|it| *it != self.file.text)
+    }
+}
+
 /// Writes those of the files that differ, on the step's host.
 pub fn write(run: &Run<'_>, step: &Step<'_>, files: &[File]) -> Result<()> {
     let host = step.host;
     let check = || {
         let outdated = find_outdated(run, host, files)?;
         if run.is_plan {
+            for Outdated { file, .. } in outdated.iter().filter(|it| {
+                it.is_replaced() && it.file.verifier != Script::default() && !run.insists
+            }) {
+                run.execute(host, &file.given_to(&file.verifier))
+                    .map_err(|problem| {
+                        Problem::input(
+                            format!("the new {} would not work: {}", file.path, problem.message),
+                            "correct the site's files, or pass --force",
+                        )
+                    })?;
+            }
             for unit in affected(&outdated) {
                 unit.note_planned(run, host)?;
             }
@@ -117,6 +167,13 @@ pub fn write(run: &Run<'_>, step: &Step<'_>, files: &[File]) -> Result<()> {
         let outdated = find_outdated(run, host, files)?;
         // First, so that an interruption cannot leave a changed file without its restart.
         let script = Script::from_iter(affected(&outdated).into_iter().map(Unit::request))
+            .then(
+                outdated
+                    .iter()
+                    .filter(|it| it.is_replaced())
+                    .map(|it| it.file.given_to(&it.file.loader))
+                    .collect(),
+            )
             .then(sh!(begin_replacing_files))
             .then(Script::from_iter(outdated.iter().map(replace)));
         run.execute(host, &script)
@@ -124,7 +181,34 @@ pub fn write(run: &Run<'_>, step: &Step<'_>, files: &[File]) -> Result<()> {
 }
 
 fn affected<'a>(outdated: &[Outdated<'a>]) -> BTreeSet<&'a Unit> {
-    BTreeSet::from_iter(outdated.iter().flat_map(|it| &it.file.restarts))
+    let read = outdated.iter().filter(|it| {
+        it.content
+            .as_ref()
+            .is_none_or(|earlier| it.file.outdates(earlier))
+    });
+    BTreeSet::from_iter(read.flat_map(|it| &it.file.restarts))
+}
+
+/// Restores the versions that these files had when a run last finished. Returns those that had another.
+pub fn put_back(run: &Run<'_>, host: &str, mut files: Vec<File>) -> Result<Vec<File>> {
+    // The running service has the new version of these.
+    files.retain(|it| it.loader == Script::default());
+    let restored = run.sh(
+        host,
+        &sh!(begin_replacing_files).then(
+            files
+                .iter()
+                .map(|it| sh!(put_file_back, attributes(it)))
+                .collect(),
+        ),
+    )?;
+    files.retain(|file| restored.lines().any(|it| it == file.path));
+    Ok(files)
+}
+
+/// The present versions have proved to work.
+pub fn forget_previous() -> Script {
+    cmd!["rm", "-rf", format!("{STATE}/previous")]
 }
 
 /// The first arguments of the script file's functions: the path, the name of its record, owner, group and mode.

@@ -20,7 +20,7 @@ examine_file() {
 }
 
 begin_replacing_files() {
-    install -d -m 700 "$STATE" "$STATE/files"
+    install -d -m 700 "$STATE" "$STATE/files" "$STATE/previous"
     trap 'systemctl daemon-reload' EXIT
 }
 
@@ -34,6 +34,7 @@ replace_file() {
     local path="$1" new="$1.quorate-new" record="$STATE/files/$2" sum
     mkdir -p "$(dirname "$path")"
     rm -f "$new"
+    [ ! -e "$path" ] || [ -e "$STATE/previous/$2" ] || cp -pL "$path" "$STATE/previous/$2"
     (umask 077; printf %s "$6" >"$new")
     chown "$(file_owner "$3" "$4")" "$new"
     chmod "$5" "$new"
@@ -43,4 +44,15 @@ replace_file() {
     mv "$new" "$path"
     sync "$(dirname "$path")"
     echo "$sum" >"$record"
+}
+
+# put_file_back PATH RECORD: prints the path if it had an earlier version.
+put_file_back() {
+    local previous="$STATE/previous/$2"
+    [ -e "$previous" ] && ! cmp -s "$previous" "$1" || return 0
+    sha256sum <"$previous" | cut -c-64 >>"$STATE/files/$2"
+    cp -p "$previous" "$1.quorate-new"
+    sync "$1.quorate-new"
+    mv "$1.quorate-new" "$1"
+    echo "$1"
 }

@@ -2,90 +2,33 @@
 
 pub mod configuration;
 pub mod files;
+pub mod guard;
+mod progress;
 pub mod restart;
 #[cfg(test)]
 mod tests;
 
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use serde::Serialize;
 use serde_json::Value;
 
-use crate::file::Site;
-use crate::host::{Hosts, Script, cmd};
+pub use progress::{Change, Operator, Progress};
+
+use crate::file::{Role, Site};
+use crate::host::{Hosts, Script, cmd, locked};
+use crate::plan::Observed;
 use crate::secrets::Secrets;
 use crate::{Problem, ProblemKind, Result};
 
 /// The end of every failed step's advice.
 pub const CONTINUES: &str = ", then run `quorate up` again; it continues where it stopped";
 
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The timeout of Galera's promote operation, which includes a state transfer.
+/// The pause between attempts grows, because a check takes processor time from the service that it waits for.
+const FIRST_PAUSE: Duration = Duration::from_millis(250);
+const LONGEST_PAUSE: Duration = Duration::from_millis(1500);
+/// How long work that is in progress may stand still.
 const LONGEST_WAIT: Duration = Duration::from_secs(30 * 60);
-
-/// A change that was made or, with `--plan`, would be.
-#[derive(Debug, Clone, Default, Serialize)]
-pub struct Change {
-    /// The host.
-    pub host: String,
-    /// The step's name.
-    pub step: String,
-    /// What changes.
-    pub summary: String,
-    /// The differences in files or configuration, without secrets.
-    pub diff: String,
-    /// What would be lost, if the operator must agree first.
-    pub question: Option<String>,
-    /// How long it took.
-    pub seconds: f64,
-}
-
-impl Change {
-    pub(crate) fn to(summary: impl Into<String>) -> Self {
-        Self {
-            summary: summary.into(),
-            ..Self::default()
-        }
-    }
-
-    pub(crate) fn unless(is_done: bool, summary: &str) -> Option<Self> {
-        (!is_done).then(|| Self::to(summary))
-    }
-
-    pub(crate) fn asking(self, question: impl Into<Option<String>>) -> Self {
-        Self {
-            question: question.into(),
-            ..self
-        }
-    }
-}
-
-/// The state of a step.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Progress {
-    /// Nothing had to be done.
-    Ok,
-    /// The change is being made.
-    Changing,
-    /// The change was made and verified.
-    Changed,
-    /// The change would be made.
-    Planned,
-    /// A service is not ready yet.
-    Waiting,
-}
-
-/// Shows progress to the operator, and asks for confirmation.
-pub trait Operator: Sync {
-    /// Shows the state of a step.
-    fn show(&self, progress: Progress, change: &Change);
-    /// Shows something that does not stop the run.
-    fn warn(&self, _text: &str) {}
-    /// Asks whether something may be overwritten or stopped.
-    fn agrees(&self, question: &str) -> bool;
-}
 
 /// One step on one host.
 pub struct Step<'a> {
@@ -95,7 +38,7 @@ pub struct Step<'a> {
     log: Script,
     hint: String,
     patience: Duration,
-    /// A condition under which a wait continues beyond its patience.
+    /// While it succeeds, a wait continues beyond its patience. Its output changes as the work advances.
     is_working: Option<Script>,
 }
 
@@ -141,7 +84,7 @@ impl<'a> Step<'a> {
         self
     }
 
-    /// Lets a wait continue while a condition holds, up to [`LONGEST_WAIT`].
+    /// Lets a wait continue while a condition holds, and its output has changed within [`LONGEST_WAIT`].
     pub fn longer_while(mut self, condition: Script) -> Self {
         self.is_working = Some(condition);
         self
@@ -149,6 +92,7 @@ impl<'a> Step<'a> {
 }
 
 /// One run of `up`.
+#[derive(Clone)]
 pub struct Run<'a> {
     pub site: &'a Site,
     pub secrets: &'a Secrets,
@@ -160,9 +104,20 @@ pub struct Run<'a> {
     /// The point to which a new site's database is restored.
     pub restores: Option<&'a str>,
     operator: &'a dyn Operator,
-    changes: Mutex<Vec<Change>>,
-    /// With `--plan`: hosts and units that the planned file changes would restart.
-    planned_restarts: Mutex<Vec<(String, String)>>,
+    /// Use inputs that fail their verification.
+    pub insists: bool,
+    /// In a plan: earlier steps will install what this one's checks may lack.
+    pub is_provisional: bool,
+    /// The site before the first change.
+    pub seen: Arc<Observed>,
+    /// The planned changes that the operator has agreed to.
+    pub agreed: Arc<Vec<Change>>,
+    changes: Arc<Mutex<Vec<Change>>>,
+    turn: Arc<Mutex<()>>,
+    /// The administrator's token for the site's APIs, and when it was issued.
+    pub token: Arc<Mutex<Option<(String, Instant)>>>,
+    /// In a plan: units and hosts that the planned file changes would restart.
+    pub planned_restarts: Arc<Mutex<Vec<(String, String)>>>,
 }
 
 impl<'a> Run<'a> {
@@ -180,13 +135,61 @@ impl<'a> Run<'a> {
             erasable: &[],
             restores: None,
             operator,
-            changes: Mutex::default(),
-            planned_restarts: Mutex::default(),
+            insists: false,
+            is_provisional: false,
+            seen: Arc::default(),
+            agreed: Arc::default(),
+            changes: Arc::default(),
+            turn: Arc::default(),
+            token: Arc::default(),
+            planned_restarts: Arc::default(),
         }
     }
 
     pub fn into_changes(self) -> Vec<Change> {
-        self.changes.into_inner().unwrap_or_default()
+        std::mem::take(&mut locked(&self.changes))
+    }
+
+    /// The same run with its own list of changes.
+    pub fn fork(&self) -> Self {
+        Self {
+            changes: Arc::default(),
+            ..self.clone()
+        }
+    }
+
+    /// For work that steps must not do side by side.
+    pub fn alone(&self) -> MutexGuard<'_, ()> {
+        locked(&self.turn)
+    }
+
+    /// The hosts of some roles, without those that are down.
+    pub fn names(&self, is_wanted: impl Fn(Role) -> bool) -> Vec<&'a str> {
+        let mut all = self.site.names(is_wanted);
+        all.retain(|it| !self.seen.absent.contains(*it));
+        all
+    }
+
+    pub fn all_hosts(&self) -> Vec<&'a str> {
+        self.names(|_| true)
+    }
+
+    pub fn controllers(&self) -> Vec<&'a str> {
+        self.names(|role| role == Role::Controller)
+    }
+
+    pub fn servers(&self) -> Vec<&'a str> {
+        self.names(|role| role == Role::Server)
+    }
+
+    pub fn brokers(&self) -> Vec<&'a str> {
+        self.names(|role| role.is_in_galera() && self.site.is_control_plane())
+    }
+
+    /// Those of the hosts on which the operator has not stopped the services.
+    pub fn serving(&self, mut hosts: Vec<&'a str>) -> Vec<&'a str> {
+        hosts.retain(|it| self.seen.serves(it));
+        hosts
     }
 
     pub fn sh(&self, host: &str, script: &Script) -> Result<String> {
@@ -244,13 +247,7 @@ impl<'a> Run<'a> {
         hosts: &[&str],
         work: impl Fn(&str) -> Result<T> + Sync,
     ) -> Result<Vec<T>> {
-        std::thread::scope(|scope| {
-            let threads = Vec::from_iter(hosts.iter().map(|host| scope.spawn(|| work(host))));
-            let results = threads.into_iter().map(std::thread::ScopedJoinHandle::join);
-            results
-                .map(|result| result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-                .collect()
-        })
+        side_by_side(hosts, |host| work(host)).into_iter().collect()
     }
 
     /// `check` returns the change that is needed, if any. After `change`, it must return none within the step's patience.
@@ -264,7 +261,7 @@ impl<'a> Run<'a> {
         let needed = match check() {
             Ok(needed) => needed,
             // What the check needs may be installed or started by an earlier step.
-            Err(_) if self.is_plan && self.has_changes() => {
+            Err(problem) if self.can_postpone(&problem) => {
                 Some(Change::to("to be checked after the steps above"))
             }
             Err(problem) => return Err(self.explain(step, problem)),
@@ -278,15 +275,19 @@ impl<'a> Run<'a> {
             return Ok(());
         }
         if let Some(question) = &needed.question {
-            let diff = self.secrets.mask(&needed.diff);
-            if !self
-                .operator
-                .agrees(&format!("{diff}{}: {question}", step.host))
+            let is_it = |it: &Change| {
+                it.step == step.name && (it.host == step.host || it.question == needed.question)
+            };
+            if !self.agreed.iter().any(is_it)
+                && !self.operator.allows(&format!("{}: {question}", step.host))
             {
                 return Err(Problem {
                     kind: ProblemKind::NotConfirmed,
-                    message: format!("not confirmed: {}: {question}", step.host),
-                    help: "answer `yes`, or pass --yes; --plan shows every question first".into(),
+                    message: format!(
+                        "stopped before a change that the plan did not foresee: {}: {question}",
+                        step.host
+                    ),
+                    help: "run `quorate up` again, which plans it and asks".into(),
                 });
             }
         }
@@ -326,19 +327,57 @@ impl<'a> Run<'a> {
             return Ok(());
         }
         let begun = Instant::now();
-        if is_ready().is_err() {
-            self.report(step, Progress::Waiting, Change::default(), begun);
-            let is_working = |condition| self.holds(step.host, condition).unwrap_or(false);
-            while let Err(problem) = poll(step.patience, &is_ready) {
-                if begun.elapsed() > LONGEST_WAIT
-                    || !step.is_working.as_ref().is_some_and(is_working)
-                {
-                    return Err(self.explain(step, problem));
-                }
+        let Err(reason) = is_ready() else {
+            self.report(step, Progress::Ok, Change::default(), begun);
+            return Ok(());
+        };
+        self.waiting(step, reason.message.lines().last().unwrap_or_default());
+        let (mut progress, mut advanced) = (None, begun);
+        while let Err(problem) = poll(step.patience, &is_ready) {
+            let now = step
+                .is_working
+                .as_ref()
+                .and_then(|it| self.sh(step.host, it).ok());
+            if now != progress {
+                (progress, advanced) = (now, Instant::now());
             }
+            if progress.is_none() || advanced.elapsed() > LONGEST_WAIT {
+                return Err(self.explain(step, problem));
+            }
+            self.waiting(step, problem.message.lines().last().unwrap_or_default());
         }
-        self.report(step, Progress::Ok, Change::default(), begun);
+        self.report(
+            step,
+            Progress::Ok,
+            Change::to(format!("ready after {} s", begun.elapsed().as_secs())),
+            begun,
+        );
         Ok(())
+    }
+
+    /// Says what a step waits for.
+    pub fn waiting(&self, step: &Step<'_>, reason: &str) {
+        self.report(
+            step,
+            Progress::Waiting,
+            Change::to(self.secrets.mask(reason)),
+            Instant::now(),
+        );
+    }
+
+    /// A change that the plan has decided on.
+    pub fn change(
+        &self,
+        step: &Step<'_>,
+        change: &Change,
+        work: impl FnOnce() -> Result<()>,
+    ) -> Result<()> {
+        let is_done = std::cell::Cell::new(false);
+        self.ensure(
+            step,
+            || Ok((!is_done.replace(true)).then(|| change.clone())),
+            work,
+        )
     }
 
     /// A step that has no check, and is safe to repeat.
@@ -358,8 +397,11 @@ impl<'a> Run<'a> {
         self.operator.warn(text);
     }
 
-    fn has_changes(&self) -> bool {
-        self.changes.lock().is_ok_and(|changes| !changes.is_empty())
+    /// Whether a plan can leave a failed check for later. A problem with advice is a finding, and any other may be a service that starts.
+    pub fn can_postpone(&self, problem: &Problem) -> bool {
+        self.is_plan
+            && problem.kind == ProblemKind::Failed
+            && (self.is_provisional || problem.help.is_empty())
     }
 
     fn report(&self, step: &Step<'_>, progress: Progress, change: Change, begun: Instant) {
@@ -370,7 +412,10 @@ impl<'a> Run<'a> {
             seconds: begun.elapsed().as_secs_f64(),
             ..change
         };
-        self.operator.show(progress, &change);
+        // A plan is shown when it is complete.
+        if progress != Progress::Planned {
+            self.operator.show(progress, &change);
+        }
         if let (Progress::Changed | Progress::Planned, Ok(mut changes)) =
             (progress, self.changes.lock())
         {
@@ -380,6 +425,10 @@ impl<'a> Run<'a> {
 
     /// Adds the host, the step, the service's log and what to try.
     pub fn explain(&self, step: &Step<'_>, problem: Problem) -> Problem {
+        // An inner step knows better which host is at fault.
+        if problem.help.ends_with(CONTINUES) {
+            return problem;
+        }
         let mut message = format!(
             "{}: step `{}` failed: {}",
             step.host, step.name, problem.message
@@ -405,12 +454,36 @@ impl<'a> Run<'a> {
     }
 }
 
+/// Works on all items at once. All finish, even if one fails.
+pub fn side_by_side<I: Sync, T: Send>(items: &[I], work: impl Fn(&I) -> T + Sync) -> Vec<T> {
+    std::thread::scope(|scope| {
+        let threads = Vec::from_iter(items.iter().map(|item| scope.spawn(|| work(item))));
+        threads
+            .into_iter()
+            .map(|it| {
+                it.join()
+                    .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+            })
+            .collect()
+    })
+}
+
+/// The strings of a JSON array.
+pub fn strings(value: &Value) -> impl Iterator<Item = String> {
+    items(value)
+        .iter()
+        .filter_map(|it| Some(it.as_str()?.to_owned()))
+}
+
 /// Repeats an attempt until it succeeds or the time is over.
 pub fn poll<T>(patience: Duration, attempt: impl Fn() -> Result<T>) -> Result<T> {
-    let deadline = Instant::now() + patience;
+    let (deadline, mut pause) = (Instant::now() + patience, FIRST_PAUSE);
     loop {
         match attempt() {
-            Err(_) if Instant::now() < deadline => std::thread::sleep(POLL_INTERVAL),
+            Err(_) if Instant::now() < deadline => {
+                std::thread::sleep(pause);
+                pause = LONGEST_PAUSE.min(pause * 5 / 4);
+            }
             result => return result,
         }
     }

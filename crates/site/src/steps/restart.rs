@@ -33,12 +33,12 @@ impl Unit {
         self.is_running.clone().under(cmd!["mark_if", self.mark()])
     }
 
-    /// With `--plan`, nothing is marked on the hosts.
+    /// In a plan, nothing is marked on the hosts.
     pub(super) fn note_planned(&self, run: &Run<'_>, host: &str) -> Result<()> {
         if run.holds(host, &self.is_running)?
             && let Ok(mut planned) = run.planned_restarts.lock()
         {
-            planned.push((host.to_owned(), self.name.clone()));
+            planned.push((self.name.clone(), host.to_owned()));
         }
         Ok(())
     }
@@ -46,12 +46,13 @@ impl Unit {
     fn is_requested(&self, run: &Run<'_>, host: &str) -> Result<bool> {
         let planned = run.planned_restarts.lock();
         let is_planned =
-            planned.is_ok_and(|all| all.iter().any(|(h, u)| h == host && *u == self.name));
+            planned.is_ok_and(|all| all.iter().any(|(u, h)| h == host && *u == self.name));
         Ok(is_planned || run.is_marked(host, &self.mark())?)
     }
 
-    fn step<'a>(&self, host: &'a str, verb: &str) -> Step<'a> {
+    pub fn step<'a>(&self, host: &'a str, verb: &str) -> Step<'a> {
         Step::new(host, format!("{verb} {}", self.name))
+            .journal(&[&self.name])
             .log(cmd!["quorate", "explain", self.name])
             .hint("correct the setting in the site file")
     }
@@ -91,7 +92,7 @@ impl Unit {
 
     /// Restarts a resource that runs on one server, if it is marked and the operator agrees. Returns whether it was marked.
     pub fn restart_once(&self, run: &Run<'_>, lead: &str, question: &str) -> Result<bool> {
-        let servers = run.site.servers();
+        let servers = run.servers();
         let is_needed = || {
             let marks = run.each(&servers, |host| self.is_requested(run, host))?;
             Ok(marks.contains(&true))
@@ -108,11 +109,6 @@ impl Unit {
         Ok(was_needed)
     }
 
-    /// Has the cluster restart it on each host where it is marked.
-    pub fn restart_in_turn(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        self.in_turn(run, "restart", |host| self.restart_on(run, lead, host))
-    }
-
     /// Calls `renew` for each host where it is marked. `renew` returns when the service is ready there. `verb` names the step.
     pub fn in_turn(
         &self,
@@ -121,7 +117,7 @@ impl Unit {
         renew: impl Fn(&str) -> Result<()>,
     ) -> Result<()> {
         let is_needed = |host: &str| self.is_requested(run, host);
-        let all = run.site.all_hosts();
+        let all = run.all_hosts();
         let needed = run.each(&all, is_needed)?;
         for (host, _) in all
             .into_iter()

@@ -65,7 +65,9 @@ fn a_failed_restart_leaves_the_other_hosts_alone_and_stays_due() {
     let hosts = Scripted::default()
         .on("holds", "yes")
         .failing("restart app --node c1", "start failed");
-    let result = Unit::systemd("app").restart_in_turn(&hosts.run(&inputs(&example())), "c1");
+    let (inputs, unit) = (inputs(&example()), Unit::systemd("app"));
+    let run = hosts.run(&inputs);
+    let result = unit.in_turn(&run, "restart", |host| unit.restart_on(&run, "c1", host));
     assert!(result.unwrap_err().message.contains("start failed"));
     assert_eq!(hosts.calls("quorate --yes restart").len(), 1);
     assert!(hosts.calls("unmark").is_empty());

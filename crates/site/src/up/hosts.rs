@@ -40,6 +40,8 @@ pub struct Facts {
     pub links: Vec<IpAddr>,
     /// The cluster that its `node.toml` names.
     pub cluster: Option<String>,
+    /// What else on the host can disturb the site.
+    pub warnings: Vec<String>,
 }
 
 /// The condition that a host's Quorate has the newest agent and the verbs that the site uses there.
@@ -54,7 +56,7 @@ pub fn is_new_enough(site: &Site, host: &str) -> Script {
         Some(name) => format!("{AGENT_DIRECTORY}/{name}"),
         None => PROGRAM.to_owned(),
     };
-    let newest_verb = site.kind().has_services().then_some("watch");
+    let newest_verb = site.kind().has_services().then_some("site");
     sh!(has_quorate_with, PROGRAM, file, newest_verb)
 }
 
@@ -62,23 +64,16 @@ pub fn daemon() -> Unit {
     Unit::systemd("quorate")
 }
 
-/// The site for the distribution that its first host runs. [`inspect`] then checks the others.
-pub fn detect(run: &Run<'_>) -> Result<Site> {
-    let host = run.site.names(|role| !role.is_witness())[0];
-    let detect = || {
-        let release = run.sh(host, &sh!(print_release))?;
-        let table = distribution::ALL.iter().find(|it| it.is_release(&release));
-        let unknown = || {
-            let message = format!(
-                "the host runs {}, for which `up` has no packages",
-                release.trim()
-            );
-            Problem::failed(message, format!("install one of {}", distribution::names()))
-        };
-        table.ok_or_else(unknown)
-    };
-    let table = detect().map_err(|problem| run.explain(&Step::new(host, "inspect"), problem))?;
-    run.site.on(table.name)
+/// The name of the distribution with this `ID-VERSION_ID`.
+pub fn distribution_of(release: &str) -> Result<&'static str> {
+    let table = distribution::ALL.iter().find(|it| it.is_release(release));
+    table.map(|it| it.name).ok_or_else(|| {
+        let message = format!(
+            "the host runs {}, for which `up` has no packages",
+            release.trim()
+        );
+        Problem::failed(message, format!("install one of {}", distribution::names()))
+    })
 }
 
 /// Finds what would make a later step fail, before anything is changed.
@@ -184,7 +179,13 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
         );
         Problem::failed(message, "correct the site file, or configure the interface")
     })?;
+    let updates = all("updates").into_iter().map(|_| format!("{host} installs updates automatically, and a package can restart its service on all hosts at once; turn that off, and use `quorate up --upgrade`"));
+    let firewalls = all("firewall").into_iter().map(|it| format!("{host} runs {it}, which must admit the ports that `quorate up --plan` lists, and TCP port 5407"));
     Ok(Facts {
+        warnings: updates
+            .chain(firewalls)
+            .filter(|_| site.kind().has_services())
+            .collect(),
         name: host.to_owned(),
         links,
         cluster: all("cluster").first().map(|name| (*name).to_owned()),
@@ -208,7 +209,37 @@ pub fn missing_packages(run: &Run<'_>, host: &str) -> Result<Vec<String>> {
     Ok(Vec::from_iter(missing.lines().map(str::to_owned)))
 }
 
-pub fn packages(run: &Run<'_>, host: &str) -> Result<()> {
+/// Gives a host its packages, users and Quorate.
+pub fn install(run: &Run<'_>, host: &str, executable: &Path) -> Result<()> {
+    packages(run, host)?;
+    users(run, host)?;
+    program(run, host, executable)?;
+    autostart(run, host)
+}
+
+/// Runs a command of the package manager once no other process has its lock, as automatic updates do after a first boot.
+pub fn manage_packages(run: &Run<'_>, host: &str, command: &Script) -> Result<()> {
+    let is_free = || {
+        let holder = run.sh(host, &cmd!["package_lock_holder"])?;
+        require(holder.is_empty(), format!("{} has the lock", holder.trim()))
+    };
+    // It can take the lock again between two of the command's parts.
+    let mut attempts = 0..5;
+    loop {
+        run.wait(
+            &Step::new(host, "package manager")
+                .hint("let that process finish")
+                .patience_s(1800),
+            is_free,
+        )?;
+        match run.execute(host, &command.clone().quietly()) {
+            Err(_) if attempts.next().is_some() && is_free().is_err() => {}
+            result => return result,
+        }
+    }
+}
+
+fn packages(run: &Run<'_>, host: &str) -> Result<()> {
     if wanted_packages(run.site, host).is_empty() {
         return Ok(());
     }
@@ -222,9 +253,10 @@ pub fn packages(run: &Run<'_>, host: &str) -> Result<()> {
             ))
         },
         || {
-            run.execute(
+            manage_packages(
+                run,
                 host,
-                &cmd!["install_packages", missing_packages(run, host)?].quietly(),
+                &cmd!["install_packages", missing_packages(run, host)?],
             )
         },
     )

@@ -1,23 +1,45 @@
 //! Forms the cluster, and keeps its members equal to the site's hosts.
 
+use std::time::Duration;
+
 use serde_json::Value;
 
 use super::SCRIPTS;
 use super::hosts::{Facts, daemon};
 use crate::host::{Script, cmd, sh};
-use crate::steps::{Change, Run, Step, items, require};
+use crate::services::{self, rabbitmq};
+use crate::steps::{Run, Step, configuration, guard, items, poll, require};
 use crate::{Problem, Result};
+
+/// The daemon's own default for a drain.
+const DRAIN_S: u64 = 120;
+
+pub fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
+    let hint = "check that TCP port 5407 is open between all hosts on each heartbeat network";
+    Step::new(host, name).journal(&["quorate"]).hint(hint)
+}
 
 fn start() -> Script {
     cmd!["systemctl", "-q", "enable", "--now", "quorate"]
 }
 
-fn remove(name: &str) -> Script {
-    cmd!["quorate", "--yes", "remove", name]
+/// Gives a drain the longest stop timeout in addition, unless the operator has set `drain_s`.
+fn lengthen_drain(run: &Run<'_>) -> Script {
+    let all = super::generated_resources(run);
+    let stops = all
+        .iter()
+        .flat_map(|it| &it.operations.list)
+        .filter(|it| it.name == "stop");
+    let longest_ms = stops
+        .filter_map(|it| {
+            quorate_model::times::milliseconds(&it.extra.iter().find(|it| it.0 == "timeout")?.1)
+        })
+        .max();
+    Script::from_iter(longest_ms.map(|ms| sh!(set_drain_time, DRAIN_S, DRAIN_S + ms / 1000)))
 }
 
-/// The server on which commands for the whole cluster run: a member, if there is one.
-pub fn lead<'a>(run: &Run<'_>, facts: &'a [Facts]) -> Result<&'a str> {
+/// The first server that is a member, or the first of a new site.
+pub fn first_server<'a>(run: &Run<'_>, facts: &'a [Facts]) -> Result<&'a str> {
     let site = run.site;
     for host in facts {
         if let Some(other) = host.cluster.as_ref().filter(|name| **name != site.name) {
@@ -54,85 +76,148 @@ fn node(run: &Run<'_>, lead: &str, name: &str) -> Result<Option<Value>> {
         .cloned())
 }
 
-pub fn form(run: &Run<'_>, lead: &str, facts: &[Facts]) -> Result<()> {
-    let site = run.site;
-    let step = |host, name| {
-        let hint = "check that TCP port 5407 is open between all hosts on each heartbeat network";
-        Step::new(host, name).journal(&["quorate"]).hint(hint)
-    };
-    let identity = |host: &Facts| {
-        let mut options = vec!["--name".to_owned(), host.name.clone()];
-        for link in &host.links {
-            options.extend(["--address".to_owned(), link.to_string()]);
-        }
-        options
-    };
-    let is_configured = &cmd!["is_member"];
-    let is_started = &cmd!["is_enabled_and_active", "quorate"];
-    for host in facts.iter().filter(|host| host.name == lead) {
-        let init = cmd![
-            "quorate",
-            "init",
-            identity(host),
-            "--cluster",
-            site.name,
-            "--detection-ms",
-            site.detection_ms
-        ];
-        run.ensure_that(&step(lead, "cluster"), is_configured, "create it", &init)?;
-    }
-    for host in facts
+fn identity(host: &Facts) -> Vec<String> {
+    let addresses = host
+        .links
         .iter()
-        .filter(|host| host.cluster.is_some() || host.name == lead)
-    {
+        .flat_map(|it| ["--address".to_owned(), it.to_string()]);
+    ["--name".to_owned(), host.name.clone()]
+        .into_iter()
+        .chain(addresses)
+        .collect()
+}
+
+pub fn form(run: &Run<'_>, lead: &Facts) -> Result<()> {
+    let (site, lengthen) = (run.site, lengthen_drain(run));
+    let init = cmd![
+        "quorate",
+        "init",
+        identity(lead),
+        "--cluster",
+        site.name,
+        "--detection-ms",
+        site.detection_ms
+    ];
+    run.ensure_that(
+        &step(&lead.name, "cluster"),
+        &cmd!["is_member"],
+        "create it",
+        &init.then(lengthen.clone()),
+    )?;
+    let mut members = run.all_hosts();
+    members.retain(|it| {
+        *it == lead.name || run.seen.enrolled.contains(*it) && run.seen.members.contains_key(*it)
+    });
+    if lengthen != Script::default() {
+        let script = daemon().request().then(lengthen);
+        run.each(&members, |host| {
+            run.ensure_that(
+                &step(host, "drain time"),
+                &sh!(has_other_drain_time, DRAIN_S),
+                "let the database finish its stop",
+                &script,
+            )
+        })?;
+    }
+    start_daemons(run, &lead.name, &members)
+}
+
+pub fn start_daemons(run: &Run<'_>, lead: &str, members: &[&str]) -> Result<()> {
+    run.each(members, |host| {
         run.ensure_that(
-            &step(&host.name, "daemon"),
-            is_started,
+            &step(host, "daemon"),
+            &cmd!["is_enabled_and_active", "quorate"],
             "start it",
             &start(),
-        )?;
-    }
+        )
+    })?;
     run.wait(&step(lead, "quorum"), || {
         require(
             run.status(lead)?["has_quorum"] == true,
             "the cluster has no quorum",
         )
+    })
+}
+
+pub fn join(run: &Run<'_>, lead: &str, host: &Facts) -> Result<()> {
+    let name = host.name.as_str();
+    let token = run.json(
+        lead,
+        &cmd!["quorate", "--json", "token", "create", "--expires", "10"],
+    )?;
+    let token = format!("{}\n", token["token"].as_str().unwrap_or_default());
+    let witness = run.site.hosts[name]
+        .role
+        .is_witness()
+        .then_some("--witness");
+    let join = cmd!["quorate", "join", "-", identity(host), witness].with_input(&token);
+    // One script: a member that has joined but does not run would be fenced.
+    run.execute(
+        name,
+        &join.quietly().then(lengthen_drain(run)).then(start()),
+    )?;
+    poll(Duration::from_secs(30), || {
+        require(
+            node(run, lead, name)?.is_some_and(|it| it["is_online"] == true),
+            "it is not online",
+        )
+    })
+}
+
+/// Waits until every service can do without a host.
+pub fn spare(run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
+    guard::wait_until_spare(run, lead, &services::replicated(run.site), host)?;
+    super::each_service(run, |it| it.before_stop(run, host))
+}
+
+/// Puts a host in standby, and waits until nothing runs there.
+pub fn drain(run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
+    run.execute(lead, &cmd!["quorate", "--yes", "standby", host].quietly())?;
+    let step = Step::new(lead, format!("{host} drained")).log(cmd!["quorate", "status"]);
+    run.wait(&step.patience_s(900), || {
+        let status = run.status(lead)?;
+        let mut active = items(&status["resources"])
+            .iter()
+            .flat_map(|it| items(&it["active"]));
+        let left = active
+            .find(|it| it["node"] == host)
+            .and_then(|it| it["id"].as_str());
+        require(
+            left.is_none(),
+            format!("{} is still active", left.unwrap_or_default()),
+        )?;
+        run.execute(lead, &configuration::settle())
+    })
+}
+
+pub fn remove(run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
+    // The fencing of a host that has just died may be in progress.
+    poll(Duration::from_secs(60), || {
+        if node(run, lead, host)?.is_some() {
+            run.execute(lead, &cmd!["quorate", "--yes", "remove", host])?;
+        }
+        require(node(run, lead, host)?.is_none(), "it is still a member")
     })?;
-    remove_departed(run, lead)?;
-    for host in facts
-        .iter()
-        .filter(|host| host.cluster.is_none() && host.name != lead)
+    let has_left = run.seen.members[host].is_online && !run.site.hosts.contains_key(host);
+    if has_left
+        && run
+            .execute(host, &sh!(retire_host, host, run.site.name))
+            .is_err()
     {
-        let name = host.name.as_str();
-        let check = || {
-            let Some(node) = node(run, lead, name)? else {
-                return Ok(Some(Change::to("join the cluster")));
-            };
-            if run.holds(name, is_configured)? {
-                return Ok(Change::unless(
-                    node["is_online"] == true,
-                    "start the daemon",
-                ));
-            }
-            let question = "a member of this name exists, but this host does not have its state; it will be removed and join again";
-            Ok(Some(
-                Change::to("replace the member").asking(question.to_owned()),
-            ))
-        };
-        run.ensure(&step(name, "member"), check, || {
-            if node(run, lead, name)?.is_some() {
-                run.execute(lead, &remove(name))?;
-            }
-            let create = cmd!["quorate", "--json", "token", "create", "--expires", "10"];
-            let token = run.json(lead, &create)?;
-            let token = format!("{}\n", token["token"].as_str().unwrap_or_default());
-            let witness = site.hosts[name].role.is_witness().then_some("--witness");
-            let join = cmd!["quorate", "join", "-", identity(host), witness].with_input(&token);
-            // One script: a member that has joined but does not run would be fenced.
-            run.execute(name, &join.quietly().then(start()))
-        })?;
+        run.warn(&format!("{host} was removed, but cannot be reached; run `systemctl disable --now quorate quorate-watch` there"));
     }
     Ok(())
+}
+
+/// Makes a former member ready to join.
+pub fn reset(run: &Run<'_>, host: &str) -> Result<()> {
+    let broker = Script::from_iter(run.site.is_control_plane().then(rabbitmq::set_data_aside));
+    run.execute(
+        host,
+        &cmd!["systemctl", "-q", "disable", "--now", "quorate"]
+            .then(broker)
+            .then(cmd!["quorate", "--yes", "leave", "--wipe"].quietly()),
+    )
 }
 
 /// Restarts each daemon whose executable `up` has replaced. Resources keep running.
@@ -148,26 +233,24 @@ pub fn reload_daemons(run: &Run<'_>, lead: &str) -> Result<()> {
     })
 }
 
-/// Removes the members that the site no longer lists.
-fn remove_departed(run: &Run<'_>, lead: &str) -> Result<()> {
-    let departed = || -> Result<Vec<String>> {
-        let status = run.status(lead)?;
-        let names = items(&status["nodes"])
-            .iter()
-            .filter_map(|node| node["name"].as_str());
-        let unlisted = names.filter(|name| !run.site.hosts.contains_key(*name));
-        Ok(unlisted.map(str::to_owned).collect())
-    };
-    let hint =
-        "put a running node in standby; confirm a dead one with `quorate fence confirm NODE`";
-    run.ensure(
-        &Step::new(lead, "former members").hint(hint),
+/// For a site that is known to lack redundancy: waits until clients are served.
+pub fn verify_served(run: &Run<'_>, lead: &str) -> Result<()> {
+    run.wait(
+        &Step::new(lead, "status")
+            .log(cmd!["quorate", "status"])
+            .hint("follow the advice of `quorate status`")
+            .patience_s(60),
         || {
-            let names = departed()?.join(", ");
-            let question = format!("these members are not in the site file and will be removed from the cluster: {names}");
-            Ok(Change::unless(names.is_empty(), &format!("remove {names}")).map(|c| c.asking(question)))
+            let status = run.status(lead)?;
+            let unserved = items(&status["services"])
+                .iter()
+                .find(|it| it["state"] == "not-served" && it["name"] != "backups")
+                .and_then(|it| it["name"].as_str());
+            require(
+                unserved.is_none(),
+                format!("{} is not served", unserved.unwrap_or_default()),
+            )
         },
-        || departed()?.iter().try_for_each(|name| run.execute(lead, &remove(name))),
     )
 }
 
@@ -178,7 +261,11 @@ pub fn verify(run: &Run<'_>, lead: &str) -> Result<()> {
         .hint("follow the advice of `quorate status`")
         .patience_s(60);
     run.wait(&step, || {
-        let is_well = run.holds(lead, &cmd!["quorate", "status"])?;
-        require(is_well, "the cluster needs attention")
+        if run.holds(lead, &cmd!["quorate", "status"])? {
+            return Ok(());
+        }
+        let first = &run.status(lead)?["blocked"][0];
+        let [what, why] = ["what", "why"].map(|key| first[key].as_str().unwrap_or_default());
+        require(false, format!("the cluster needs attention: {what}: {why}"))
     })
 }

@@ -1,28 +1,37 @@
-//! `quorate up`: makes the hosts match the site.
+//! `quorate up`: observes the hosts, plans, asks once, and acts.
 //!
-//! Every step derives what to do from the hosts, never from an earlier step of the same run. An interrupted run therefore needs no recovery.
+//! A plan follows from the hosts, never from an earlier run. An interrupted run therefore needs no recovery.
 
+mod act;
 mod adopt;
+mod clients;
 mod hosts;
 mod members;
+mod observe;
 mod preflight;
+mod round;
 mod upgrade;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
 
+use quorate_model::cib::Primitive;
 use quorate_model::crm;
 
+pub use crate::plan::record::{Place, Record, Revision};
 pub use crate::steps::{Change, Operator, Progress};
 pub(crate) use hosts::wanted_packages;
 
 use crate::file::Site;
-use crate::host::{Access, Connected, Remote, cmd};
-use crate::render::{self, Part};
+use crate::host::{Access, Connected, Lock, Remote, sh};
+use crate::plan::Observed;
 use crate::secrets::Secrets;
 use crate::services::shared_disk::Storage;
 use crate::services::{self, Service, security};
-use crate::steps::{Run, Step, configuration, restart};
-use crate::{Problem, Result};
+use crate::steps::{Run, Step, side_by_side};
+use crate::{Problem, ProblemKind, Result, render};
+use round::Round;
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
@@ -43,8 +52,23 @@ pub struct Options {
     pub restore: Option<String>,
     /// Afterwards, update the packages on one host after the other.
     pub upgrades: bool,
+    /// Apply files that undo later changes, or that fail their verification.
+    pub insists: bool,
+    /// The user, the machine and the path of the site file.
+    pub by: String,
     /// The executable to copy to hosts that do not have Quorate.
     pub program: PathBuf,
+}
+
+/// What lasts for the whole command.
+struct Job<'a> {
+    options: &'a Options,
+    /// The text of the site's `configuration` file.
+    own: Option<&'a str>,
+    connected: &'a Connected,
+    /// The hosts that do not answer, each with the reason.
+    unreachable: BTreeMap<String, Problem>,
+    locks: Vec<Lock>,
 }
 
 /// Runs all steps, and returns the changes. `own_configuration` is the text of the site's `configuration` file.
@@ -55,6 +79,83 @@ pub fn up(
     options: &Options,
     operator: &dyn Operator,
 ) -> Result<Vec<Change>> {
+    check_options(site, options)?;
+    let destinations = site
+        .hosts
+        .iter()
+        .filter_map(|(name, it)| Some((name.clone(), it.ssh.clone()?)));
+    let mut connected = Connected {
+        remote: Remote::new(options.access.clone())?,
+        destinations: Mutex::new(destinations.collect()),
+        scripts: "",
+    };
+    let (site, unreachable) = reach(&Run::new(site, secrets, &connected, operator))?;
+    connected.scripts = site.distribution().scripts;
+    let mut run = Run::new(&site, secrets, &connected, operator);
+    (run.erasable, run.restores, run.insists) =
+        (&options.format, options.restore.as_deref(), options.insists);
+    run.seen = Arc::new(Observed {
+        absent: unreachable.keys().cloned().collect(),
+        ..Observed::default()
+    });
+    let lock = |host| {
+        Lock::take(&connected, host, &options.by, || {
+            run.waiting(
+                &Step::new(host, "lock"),
+                "a command of an earlier run has not finished",
+            );
+        })
+    };
+    let locks = run
+        .all_hosts()
+        .into_iter()
+        .filter(|_| !options.is_plan)
+        .map(lock)
+        .collect::<Result<_>>()?;
+    let job = Job {
+        options,
+        own: own_configuration,
+        connected: &connected,
+        unreachable,
+        locks,
+    };
+
+    // The operator has agreed to the update that an interrupted run has left in standby.
+    if options.upgrades && !options.is_plan {
+        upgrade::resume(&run)?;
+    }
+    upgrade::refuse_if_unfinished(&run, options.upgrades)?;
+    let mut round = Round::plan(&job, &run)?;
+    round.warnings().iter().for_each(|it| operator.warn(it));
+    let mut planned = round.planned.clone();
+    if options.upgrades {
+        planned.extend(upgrade::plan(&round.run)?);
+    }
+    if options.is_plan {
+        planned
+            .iter()
+            .for_each(|it| operator.show(Progress::Planned, it));
+        return Ok(planned);
+    }
+    run.agreed = Arc::new(ask(planned, operator)?);
+    round.run.agreed = run.agreed.clone();
+    let mut changes = run.clone().into_changes();
+    if let Some(first) = security::first_round(&run)? {
+        let mut with_both = run.clone();
+        with_both.site = &first;
+        changes.extend(Round::plan(&job, &with_both)?.act()?);
+        round = Round::plan(&job, &run)?;
+    }
+    changes.extend(round.act()?);
+    round.finish()?;
+    if options.upgrades {
+        upgrade::all(&run)?;
+    }
+    changes.extend(run.into_changes());
+    Ok(changes)
+}
+
+fn check_options(site: &Site, options: &Options) -> Result<()> {
     let disks = Vec::from_iter(site.storage.iter().flat_map(Storage::all_disks));
     if let Some(unknown) = options.format.iter().find(|wwid| !disks.contains(wwid)) {
         let message = format!("--format names `{unknown}`, which is not a disk of the site");
@@ -82,87 +183,70 @@ pub fn up(
             "put each server in standby, update its packages, and run `quorate online`",
         ));
     }
-    let detected = site.assumed_distribution().map(|_| {
-        let remote = Remote::new(options.access.clone())?;
-        hosts::detect(&Run::new(
-            site,
-            secrets,
-            &Connected { site, remote },
-            operator,
-        ))
-    });
-    let detected = detected.transpose()?;
-    if let Some(warning) = detected.as_ref().and_then(Site::warning) {
-        operator.warn(&warning);
-    }
-    let site = detected.as_ref().unwrap_or(site);
-    let on_hosts = |work: fn(&Run<'_>) -> Result<()>| {
-        let remote = Remote::new(options.access.clone())?;
-        let connected = Connected { site, remote };
-        let mut run = Run::new(site, secrets, &connected, operator);
-        run.is_plan = options.is_plan;
-        work(&run).map(|()| run.into_changes())
-    };
-    // A host that an interrupted update has left in standby comes first: the other steps wait for its services.
-    let mut changes = match options.upgrades {
-        true => on_hosts(upgrade::resume)?,
-        false => Vec::new(),
-    };
-    changes.extend(round(site, secrets, own_configuration, options, operator)?);
-    if options.upgrades {
-        changes.extend(on_hosts(upgrade::all)?);
-    }
-    Ok(changes)
+    Ok(())
 }
 
-/// Runs all steps once. The move of a running site to TLS takes a second round.
-fn round(
-    site: &Site,
-    secrets: &Secrets,
-    own_configuration: Option<&str>,
-    options: &Options,
-    operator: &dyn Operator,
-) -> Result<Vec<Change>> {
-    let remote = Remote::new(options.access.clone())?;
-    let connected = Connected { site, remote };
-    let mut run = Run::new(site, secrets, &connected, operator);
-    (run.is_plan, run.erasable) = (options.is_plan, &options.format);
-    run.restores = options.restore.as_deref();
-    let all = site.all_hosts();
-    let parts = render::parts(site, secrets, own_configuration);
-    let inspect = || run.each(&all, |host| hosts::inspect(&run, host, options.adopts));
-    let (mut facts, mut changes) = (inspect()?, Vec::new());
-    if let Some(first) = security::first_round(&run)? {
-        changes = round(&first, secrets, own_configuration, options, operator)?;
-        facts = inspect()?;
+/// The site on the distribution that its hosts run, and the hosts that do not answer.
+fn reach(run: &Run<'_>) -> Result<(Site, BTreeMap<String, Problem>)> {
+    let (all, mut unreachable, mut detected) = (run.all_hosts(), BTreeMap::new(), None);
+    for (host, answer) in all
+        .iter()
+        .zip(side_by_side(&all, |host| run.sh(host, &sh!(print_release))))
+    {
+        let explain = |problem| {
+            run.explain(
+                &Step::new(host, "inspect").hint("log in as root, or pass --sudo"),
+                problem,
+            )
+        };
+        match answer {
+            Err(problem) => drop(unreachable.insert((*host).to_owned(), explain(problem))),
+            Ok(release)
+                if detected.is_none()
+                    && run.site.assumed_distribution().is_some()
+                    && !run.site.hosts[*host].role.is_witness() =>
+            {
+                detected = Some(
+                    run.site
+                        .on(hosts::distribution_of(&release).map_err(explain)?)?,
+                );
+            }
+            Ok(_) => {}
+        }
     }
-    upgrade::refuse_if_unfinished(&run, options.upgrades)?;
-    let lead = members::lead(&run, &facts)?;
-    let subject = preflight::Subject {
-        parts: &parts,
-        own: own_configuration,
-        program: &options.program,
+    if let Some(warning) = detected.as_ref().and_then(Site::warning) {
+        run.warn(&warning);
+    }
+    Ok((detected.unwrap_or_else(|| run.site.clone()), unreachable))
+}
+
+/// Asks about all that the plan would interrupt, remove or leave behind. Returns those changes.
+fn ask(mut planned: Vec<Change>, operator: &dyn Operator) -> Result<Vec<Change>> {
+    planned.retain(|it| it.question.is_some());
+    let line = |it: &Change| {
+        let place = if it.step == round::CONSEQUENCE {
+            String::new()
+        } else {
+            format!("{}: ", it.host)
+        };
+        format!(
+            "\n  - {place}{}",
+            it.question.as_deref().unwrap_or_default()
+        )
     };
-    let expected = adopt::Expected {
-        wanted: &parts[0].text,
-        imported: options.imported.as_deref(),
-    };
-    let can_undo = options.adopts && !options.is_plan && adopt::is_under_way(&run)?;
-    prepare(&run, lead, &facts, options, &subject, &expected)
-        .and_then(|()| build(&run, lead, &facts, &parts))
-        .map_err(|problem| match can_undo {
-            true => adopt::put_back(&run, &expected, problem),
-            false => problem,
-        })?;
-    // A service may not have synchronized what it was just told: RabbitMQ's file for a new vhost is empty after a power cut.
-    let flush = adopt::forget().then(cmd!["sync", "-f", "/var/lib"]);
-    run.each(&all, |host| {
-        run.wait(&Step::new(host, "flush to disk"), || {
-            run.execute(host, &flush)
-        })
-    })?;
-    changes.extend(run.into_changes());
-    Ok(changes)
+    let list = String::from_iter(planned.iter().map(line));
+    if planned.is_empty()
+        || operator.agrees(&format!(
+            "This run has consequences (--plan shows the differences):{list}\n"
+        ))
+    {
+        return Ok(planned);
+    }
+    Err(Problem {
+        kind: ProblemKind::NotConfirmed,
+        message: format!("not confirmed, so nothing was changed:{list}"),
+        help: "answer `yes`, or pass --yes; --plan shows the differences".into(),
+    })
 }
 
 /// Runs one step of every service.
@@ -170,61 +254,13 @@ fn each_service(run: &Run<'_>, step: impl Fn(&dyn Service) -> Result<()>) -> Res
     services::of(run.site).iter().try_for_each(|it| step(&**it))
 }
 
-/// Checks everything that can be checked, and only then makes the hosts ready for the cluster.
-fn prepare(
-    run: &Run<'_>,
-    lead: &str,
-    facts: &[hosts::Facts],
-    options: &Options,
-    subject: &preflight::Subject<'_>,
-    expected: &adopt::Expected<'_>,
-) -> Result<()> {
-    security::inspect_removal(run)?;
-    each_service(run, |service| service.inspect(run, lead))?;
-    if options.adopts {
-        adopt::inspect(run, lead, facts, expected)?;
-    }
-    let is_checked = preflight::check(run, lead, facts, subject)?;
-    run.each(&run.site.all_hosts(), |host| {
-        hosts::packages(run, host)?;
-        hosts::users(run, host)?;
-        hosts::program(run, host, &options.program)?;
-        hosts::autostart(run, host)
-    })?;
-    each_service(run, |service| service.before_files(run, lead))?;
-    run.each(&run.site.all_hosts(), |host| hosts::files(run, host))?;
-    if !is_checked && !run.is_plan {
-        preflight::check(run, lead, facts, subject)?;
-    }
-    match options.adopts {
-        true => adopt::release_resources(run, expected),
-        false => Ok(()),
-    }
-}
-
-fn build(run: &Run<'_>, lead: &str, facts: &[hosts::Facts], parts: &[Part]) -> Result<()> {
-    each_service(run, |service| service.prepare(run, lead))?;
-    members::form(run, lead, facts)?;
-    members::reload_daemons(run, lead)?;
-    each_service(run, |service| service.joined(run, lead))?;
-    services::backup::remove(run, lead)?;
-    configuration::apply(run, lead, &parts[0])?;
-    each_service(run, |service| service.refresh(run, lead))?;
-    // Before the waits: a changed file may be what a service needs in order to start.
-    if run.site.kind().has_services() {
-        restart::retry_failed(run, lead, &generated_resources(run))?;
-    }
-    each_service(run, |service| service.start(run, lead))?;
-    each_service(run, |service| service.finish(run, lead))?;
-    configuration::remove_others(run, lead, parts)?;
-    members::verify(run, lead)
-}
-
-/// The IDs of the services' primitives, without fence devices.
-fn generated_resources(run: &Run<'_>) -> Vec<String> {
+/// The services' primitives, without fence devices.
+fn generated_resources(run: &Run<'_>) -> Vec<Primitive> {
     let parts = render::parts(run.site, run.secrets, None).into_iter();
     let document = crm::parse(&String::from_iter(parts.map(|part| part.text))).0;
     let primitives = document.configuration().primitives();
-    let services = primitives.filter(|it| it.class.as_deref() != Some("stonith"));
-    Vec::from_iter(services.map(|it| it.id.clone()))
+    primitives
+        .filter(|it| it.class.as_deref() != Some("stonith"))
+        .cloned()
+        .collect()
 }

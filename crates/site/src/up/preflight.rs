@@ -49,7 +49,7 @@ pub fn check(run: &Run<'_>, lead: &str, facts: &[Facts], subject: &Subject<'_>) 
             return Ok(None);
         }
         // The generated resources need nothing of the other hosts that `up` does not provide.
-        let mut servers = run.site.names(|role| !role.is_witness());
+        let mut servers = run.names(|role| !role.is_witness());
         servers.retain(|host| *host == lead || subject.own.is_some());
         let missing = run.each(&servers, |host| hosts::missing_packages(run, host))?;
         let has_packages = missing.iter().all(Vec::is_empty);
@@ -90,7 +90,7 @@ pub fn check(run: &Run<'_>, lead: &str, facts: &[Facts], subject: &Subject<'_>) 
 
 /// The configuration now, and after all parts have been applied.
 fn texts(run: &Run<'_>, lead: &str, is_formed: bool, parts: &[Part]) -> Result<(String, String)> {
-    let records = parts.iter().map(|part| recorded(run, lead, &part.name));
+    let records = parts.iter().map(|part| recorded(run, &part.name));
     let records: Vec<String> = records.collect::<Result<_>>()?;
     let live = match is_formed {
         // A later step starts a daemon that is not running.

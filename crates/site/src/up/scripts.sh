@@ -24,6 +24,9 @@ describe_host() {
     for unit in pacemaker corosync; do
         if systemctl -q is-active $unit || systemctl -q is-enabled $unit 2>/dev/null; then echo manager $unit; fi
     done
+    ! has_automatic_updates >/dev/null 2>&1 || echo updates automatic
+    ! systemctl -q is-active firewalld || echo firewall firewalld
+    ! grep -qsx ENABLED=yes /etc/ufw/ufw.conf || echo firewall ufw
     sed -n 's/^cluster *= *"\(.*\)".*/cluster \1/p' /etc/quorate/node.toml 2>/dev/null || true
 }
 
@@ -97,4 +100,24 @@ link_program() {
     rm -rf "$2"
     install -d -m 700 "$2"
     [ ! -x "$1" ] || { ln -s "$1" "$2"; echo linked; }
+}
+
+# set_drain_time DEFAULT SECONDS
+set_drain_time() {
+    sed -i "s/^drain_s = $1\$/drain_s = $2/" /etc/quorate/node.toml
+    sync /etc/quorate/node.toml /etc/quorate
+}
+
+has_other_drain_time() {
+    ! grep -qsx "drain_s = $1" /etc/quorate/node.toml
+}
+
+# retire_host NAME CLUSTER: its data stays. The name may by now lead to another machine.
+retire_host() {
+    local unit
+    grep -qxF "name = \"$1\"" /etc/quorate/node.toml
+    grep -qxF "cluster = \"$2\"" /etc/quorate/node.toml
+    for unit in quorate-watch quorate; do
+        is_unit_off $unit || systemctl -q disable --now --no-block $unit
+    done
 }

@@ -1,6 +1,7 @@
 //! Backups of the database: the services of `quorate database`, and the rebuilding of a lost site.
 
 pub mod key;
+pub mod place;
 mod settings;
 mod steps;
 
@@ -15,6 +16,7 @@ use super::{Endpoint, Reach, Service, galera, keystone, security};
 use crate::Result;
 use crate::distribution::Family;
 use crate::file::{Kind, Role, Site, Source, setting_text};
+use crate::plan::{Observed, Replication};
 use crate::secrets::Secrets;
 use crate::steps::Run;
 use crate::steps::configuration::{self, Part};
@@ -253,9 +255,34 @@ impl Service for Backup<'_> {
     fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         steps::finish_rebuild(run, self.0)?;
         let (name, text) = (PART, self.resources(run.site, run.secrets));
-        configuration::apply(run, lead, &Part::new(name, text))?;
-        for unit in [ARCHIVE, JOBS] {
-            Unit::systemd(unit).restart_in_turn(run, lead)?;
+        configuration::apply(run, lead, &Part::new(name, text))
+    }
+
+    fn starts_with(&self, _: &str) -> bool {
+        false
+    }
+
+    fn restarts(&self) -> Vec<(Unit, Replication)> {
+        [ARCHIVE, JOBS]
+            .map(|it| (Unit::systemd(it), Replication::Background))
+            .into()
+    }
+
+    fn observe(&self, run: &Run<'_>, seen: &mut Observed) -> Result<()> {
+        place::observe(run, seen);
+        Ok(())
+    }
+
+    fn complete(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        if [ARCHIVE, JOBS]
+            .iter()
+            .any(|it| run.seen.stopped.contains(*it))
+            || self
+                .0
+                .host(run.site)
+                .is_some_and(|it| run.seen.absent.contains(it))
+        {
+            return Ok(());
         }
         steps::wait_for_backup(run, lead)
     }
@@ -263,7 +290,7 @@ impl Service for Backup<'_> {
 
 /// Stops the services of a site that no longer has `[backup]`. The backups stay.
 pub fn remove(run: &Run<'_>, lead: &str) -> Result<()> {
-    if run.site.backup.is_some() || configuration::recorded(run, lead, PART)?.is_empty() {
+    if run.site.backup.is_some() || configuration::recorded(run, PART)?.is_empty() {
         return Ok(());
     }
     steps::host_services(run, None)?;
@@ -329,6 +356,18 @@ impl Backup<'_> {
                 .iter()
                 .map(|(key, value)| format!("{key} = {value}\n")),
         );
-        Some(File::secret(RCLONE_FILE, &format!("[{name}]\n{lines}")))
+        // It exits with 3 if the directory does not exist yet.
+        let verifier = crate::host::cmd![
+            "timeout",
+            "60",
+            "rclone",
+            "lsd",
+            "--retries=1",
+            "--low-level-retries=1",
+            self.0.destination,
+            "--config"
+        ]
+        .allowing(3);
+        Some(File::secret(RCLONE_FILE, &format!("[{name}]\n{lines}")).verified_by(verifier))
     }
 }

@@ -27,3 +27,15 @@ install_saved_keys() {
 has_no_failed_backup() {
     ! quorate --json status | grep -q -e backup-failed -e backup-destination -e backup-archive-behind
 }
+
+list_backups() {
+    [ ! -d "$1" ] || find "$1/" -ignore_readdir_race -maxdepth 1 -type f ! -name '.*' -printf '%Ts %s %f\n'
+}
+
+# accept_backups INCOMING DIRECTORY
+accept_backups() {
+    sync -f "$1"
+    find "$1" -type f -exec mv -t "$2" {} +
+    rmdir "$1"
+    sync "$2"
+}

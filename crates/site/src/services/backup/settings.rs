@@ -1,10 +1,7 @@
 //! The `[backup]` table.
 
-use std::collections::BTreeMap;
-
-use serde::Deserialize;
-
 use crate::Result;
+pub use crate::file::tables::backup::Settings;
 use crate::file::{Kind, Role, Site, Source, period_s};
 use crate::services::mariadb;
 
@@ -26,36 +23,6 @@ const FORBIDDEN: [&str; 13] = [
     "log_bin_index",
     "skip_log_bin",
 ];
-
-/// The `[backup]` table.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct Settings {
-    /// A directory, or `NAME:PATH` for rclone.
-    pub destination: String,
-    /// The host with the directory.
-    host: Option<String>,
-    schedule: String,
-    test_schedule: String,
-    retention: String,
-    pub work_directory: String,
-    /// The options of the remote.
-    pub rclone: BTreeMap<String, toml::Value>,
-}
-
-impl Default for Settings {
-    fn default() -> Self {
-        Self {
-            destination: "/var/backups/quorate".into(),
-            host: None,
-            schedule: "02:00".into(),
-            test_schedule: "1d".into(),
-            retention: "7d".into(),
-            work_directory: "/var/lib/quorate-backup".into(),
-            rclone: BTreeMap::new(),
-        }
-    }
-}
 
 fn is_directory(path: &str) -> bool {
     let is_part = |part: &str| !["", ".", ".."].contains(&part);

@@ -2,7 +2,7 @@
 
 use super::{
     ARCHIVE, BROKER_EXPORT, CLUSTER_EXPORT, JOBS, KEY_FILE, KEY_SECRET, KEYSTONE_KEYS, STORE,
-    Settings, database_hosts,
+    Settings,
 };
 use crate::file::Kind;
 use crate::host::{cmd, sh};
@@ -24,15 +24,13 @@ fn saved_files(settings: &Settings) -> String {
 }
 
 fn has_database(run: &Run<'_>) -> Result<bool> {
-    Ok(run
-        .marked(&run.site.controllers(), galera::PREPARED)?
-        .is_some())
+    Ok(run.marked(&run.controllers(), galera::PREPARED)?.is_some())
 }
 
 /// A deleted line in the secrets file gets a new value, with which the existing backups could not be read.
 pub fn inspect(run: &Run<'_>) -> Result<()> {
     let keys = Vec::from_iter(run.secrets.get(KEY_SECRET).split(' '));
-    run.each(&database_hosts(run.site), |host| {
+    run.each(&run.names(|role| !role.is_witness()), |host| {
         let present = run.sh(host, &cmd!["read_if_present", KEY_FILE])?;
         insist(
             present.is_empty() || present.lines().any(|key| keys.contains(&key)),
@@ -44,8 +42,7 @@ pub fn inspect(run: &Run<'_>) -> Result<()> {
             ),
         )
     })?;
-    let is_own_rebuild =
-        || Ok::<_, Problem>(run.marked(&run.site.controllers(), REBUILDING)?.is_some());
+    let is_own_rebuild = || Ok::<_, Problem>(run.marked(&run.controllers(), REBUILDING)?.is_some());
     insist(
         run.restores.is_none() || !has_database(run)? || is_own_rebuild()?,
         "--restore is for new hosts, and this site has a database",
@@ -73,7 +70,7 @@ pub fn host_services(run: &Run<'_>, settings: Option<&Settings>) -> Result<()> {
             None => Unit::systemd(STORE).keep_disabled(run, host),
         }
     };
-    run.each(&site.all_hosts(), on_host).map(drop)
+    run.each(&run.all_hosts(), on_host).map(drop)
 }
 
 /// Before Galera's first start: restores the database, or makes sure that nothing waits to be restored.
@@ -81,7 +78,7 @@ pub fn prepare_new_site(run: &Run<'_>, settings: &Settings) -> Result<()> {
     if !matches!(run.site.kind(), Kind::Galera) || has_database(run)? {
         return Ok(());
     }
-    let host = run.site.controllers()[0];
+    let host = run.controllers()[0];
     let step = Step::new(host, "backup destination").hint("check [backup] in the site file");
     let list = || {
         run.json(
@@ -135,7 +132,7 @@ pub fn prepare_new_site(run: &Run<'_>, settings: &Settings) -> Result<()> {
 
 /// Gives the brokers their saved definitions. Users and permissions that exist have just been set from the secrets file, and stay.
 pub fn finish_rebuild(run: &Run<'_>, settings: &Settings) -> Result<()> {
-    let Some(host) = run.marked(&run.site.controllers(), REBUILDING)? else {
+    let Some(host) = run.marked(&run.controllers(), REBUILDING)? else {
         return Ok(());
     };
     let exports = format!("{}/exports", saved_files(settings));

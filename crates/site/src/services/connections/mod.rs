@@ -5,10 +5,9 @@ use std::net::IpAddr;
 use quorate_probe::settings as probes;
 
 use super::{Balancing, Endpoint, Reach, Service, galera, unit_clone};
-use crate::Result;
 use crate::file::{Role, Site};
+use crate::plan::Replication;
 use crate::secrets::Secrets;
-use crate::steps::Run;
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
 use crate::template::template;
@@ -73,8 +72,8 @@ impl Service for Connections {
             })
     }
 
-    fn refresh(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        Unit::systemd(UNIT).restart_in_turn(run, lead)
+    fn restarts(&self) -> Vec<(Unit, Replication)> {
+        vec![(Unit::systemd(UNIT), Replication::Background)]
     }
 }
 

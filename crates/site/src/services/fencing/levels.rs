@@ -2,28 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::Result;
+pub use crate::file::tables::fencing::Level;
 use crate::file::{Site, Source, setting_text};
 
 /// Where a host has the levels' passwords.
 const PASSWORDS: &str = "/etc/quorate/fencing-levels";
-
-type Parameters = BTreeMap<String, toml::Value>;
-
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Level {
-    name: String,
-    pub agent: String,
-    user: Option<String>,
-    #[serde(default)]
-    parameters: Parameters,
-    /// By host: the further parameters of each outlet that feeds it. All of them must be off.
-    outlets: BTreeMap<String, Vec<Parameters>>,
-}
 
 /// A site's further levels.
 pub fn all(site: &Site) -> impl Iterator<Item = &Level> {
@@ -43,7 +29,7 @@ impl Level {
     }
 
     /// The ID and the parameters of each of a host's devices.
-    fn devices_of(&self, host: &str) -> Vec<(String, BTreeMap<&str, String>)> {
+    pub(super) fn devices_of(&self, host: &str) -> Vec<(String, BTreeMap<&str, String>)> {
         let mut devices = Vec::new();
         for (number, outlet) in (1..).zip(self.outlets.get(host).into_iter().flatten()) {
             let mut all = BTreeMap::new();

@@ -3,6 +3,7 @@
 mod agents;
 mod bmc;
 pub mod levels;
+mod verify;
 
 pub use agents::{PRESETS, Preset, packages};
 
@@ -10,10 +11,10 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use quorate_model::stored_secrets;
-use serde::Deserialize;
 use serde_json::json;
 
 use super::Service;
+pub use crate::file::tables::fencing::Settings;
 use crate::file::{Host, Kind, Role, Site, Source, setting_text};
 use crate::host::cmd;
 use crate::secrets::Secrets;
@@ -27,22 +28,6 @@ const PASSWORDS: &str = "/etc/quorate/bmc";
 
 /// How long a host may take to boot, where leases let the others serve meanwhile.
 const BOOT_S: u32 = 600;
-
-/// The `[fencing]` table.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Settings {
-    pub agent: String,
-    pub user: Option<String>,
-    /// The parameter that gets a host's secret.
-    secret: Option<String>,
-    /// In place of those that are known for the agent.
-    packages: Option<Vec<String>>,
-    #[serde(default)]
-    pub parameters: BTreeMap<String, toml::Value>,
-    #[serde(default)]
-    levels: Vec<levels::Level>,
-}
 
 /// The secret of most agents. They can read it through `password_script`.
 const PASSWORD: &str = "password";
@@ -204,7 +189,7 @@ impl Service for Fencing {
         devices.unwrap_or_default() + &options
     }
 
-    /// Fails if the names of two hosts' BMCs resolve to one address.
+    /// Fails if the names of two hosts' BMCs resolve to one address, or a device would no longer answer.
     fn inspect(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         let mut seen = BTreeMap::new();
         for (target, (name, port)) in bmc::exclusive(run.site) {
@@ -225,7 +210,7 @@ impl Service for Fencing {
                 }
             }
         }
-        Ok(())
+        verify::changed_devices(run, lead)
     }
 }
 

@@ -5,7 +5,6 @@ mod steps;
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
 use serde_json::json;
 
 use quorate_probe::settings as probes;
@@ -21,6 +20,7 @@ use super::{Balancing, Endpoint, Reach, Service, unit_clone};
 use crate::Result;
 use crate::distribution::Family;
 use crate::file::{Role, Site, Source};
+use crate::plan::Replication;
 use crate::secrets::Secrets;
 use crate::steps::Run;
 use crate::steps::files::File;
@@ -62,14 +62,6 @@ const DEFAULTS: [(&str, &str); 4] = [
     ("wsrep_sst_method", "mariabackup"),
     ("wsrep_sst_auth", "mysql:"),
 ];
-
-/// The `[galera]` table: parameters of `ocf:quorate:galera`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Settings {
-    commit_timeout_s: Option<u32>,
-    flow_control_timeout_s: Option<u32>,
-}
 
 /// How a distribution installs Galera.
 struct Installation {
@@ -191,9 +183,13 @@ impl Service for Galera {
         let check_address = (site.is_ipv6() || super::endpoints(site).iter().any(is_shared))
             .then(|| site.address_of(host));
         vec![
-            File::new(paths.own_option_file, &server)
-                .restarting(server_unit())
-                .readable_by("mysql"),
+            // The agent passes the members when it starts a server.
+            File {
+                read_once: Some("wsrep_cluster_address"),
+                ..mariadb::option_file(site, &server)
+            }
+            .restarting(server_unit())
+            .readable_by("mysql"),
             File::new("/etc/galera-python-clustercheck/my.cnf", &client)
                 .restarting(Unit::systemd(CHECK_UNIT)),
             File::drop_in(
@@ -255,14 +251,27 @@ impl Service for Galera {
         steps::prepare_data(run)
     }
 
-    fn refresh(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        Unit::systemd(CHECK_UNIT).restart_in_turn(run, lead)
+    fn restarts(&self) -> Vec<(Unit, Replication)> {
+        vec![
+            (Unit::systemd(CHECK_UNIT), Replication::Copies),
+            (server_unit(), Replication::Copies),
+        ]
     }
 
-    fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+    fn settle(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         steps::wait_for_all(run)?;
-        accounts::ensure(run, lead, Passwords::AlsoOld)?;
-        steps::restart_in_turn(run, lead)?;
+        accounts::ensure(run, lead, Passwords::AlsoOld)
+    }
+
+    fn restart(&self, run: &Run<'_>, lead: &str, unit: &Unit, host: &str) -> Result<()> {
+        if unit.name == RESOURCE {
+            steps::restart(run, lead, host)
+        } else {
+            unit.restart_on(run, lead, host)
+        }
+    }
+
+    fn complete(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         steps::wait_for_writer(run, lead)
     }
 

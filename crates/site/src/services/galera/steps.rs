@@ -1,6 +1,6 @@
 //! Galera's steps: data directories, the first bootstrap, waits and restarts.
 
-use super::{BETWEEN_MEMBERS, DATA_DIRECTORY, RESOURCE, WRITER, member_count, server_unit};
+use super::{BETWEEN_MEMBERS, DATA_DIRECTORY, RESOURCE, WRITER, server_unit};
 use crate::Result;
 use crate::host::{Script, cmd, sh};
 use crate::services::mariadb::{self, ERROR_LOG, sql};
@@ -24,7 +24,7 @@ fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
 pub fn require_transfer_script(run: &Run<'_>, method: &str) -> Result<()> {
     let name = format!("wsrep_sst_{method}");
     let hint = "install the package with Galera's scripts; from MariaDB 12.3 that is mariadb-server-galera";
-    run.each(&run.site.controllers(), |host| {
+    run.each(&run.controllers(), |host| {
         let step = Step::new(host, "state transfers").hint(hint).patience_s(0);
         run.wait(&step, || {
             let exists = run.holds(host, &cmd!["command", "-v", name])?;
@@ -42,7 +42,7 @@ fn own_databases(run: &Run<'_>, host: &str) -> Result<String> {
 
 /// Bootstraps from one controller, once. The others get a directory that a state transfer can replace.
 pub fn prepare_data(run: &Run<'_>) -> Result<()> {
-    let controllers = run.site.controllers();
+    let controllers = run.controllers();
     let mut source = run.marked(&controllers, PREPARED)?;
     if source.is_none() {
         let contents = run.each(&controllers, |host| own_databases(run, host))?;
@@ -123,26 +123,34 @@ fn variable(run: &Run<'_>, host: &str, name: &str) -> Result<String> {
 
 /// Waits until every server is synced, and the arbitrator is a member.
 pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
-    let controllers = run.site.controllers();
-    let size = member_count(run.site).to_string();
+    let controllers = run.serving(run.controllers());
     run.each(&controllers, |host| {
         let step = step(host, "database ready").patience_s(180);
-        run.wait(&step.longer_while(mariadb::is_running()), || {
-            let state = variable(run, host, "wsrep_local_state_comment")?;
-            require(state == "Synced", format!("the server's state is {state}"))
-        })
+        run.wait(
+            &step.longer_while(
+                mariadb::is_running()
+                    .quietly()
+                    .then(cmd!["du", "-sm", DATA_DIRECTORY].allowing(1)),
+            ),
+            || {
+                let state = variable(run, host, "wsrep_local_state_comment")?;
+                require(state == "Synced", format!("the server's state is {state}"))
+            },
+        )
     })?;
-    let is_complete = || {
+    // With all servers synced, the one that is missing is the arbitrator.
+    let members = run.serving(run.site.galera_hosts());
+    let suspect = run
+        .serving(run.site.tiebreakers())
+        .pop()
+        .unwrap_or(controllers[0]);
+    run.wait(&step(suspect, "database members").patience_s(120), || {
         let found = variable(run, controllers[0], "wsrep_cluster_size")?;
         require(
-            found == size,
-            format!("Galera has {found} members, not {size}"),
+            found.parse().is_ok_and(|it: usize| it >= members.len()),
+            format!("Galera has {found} members, not {}", members.len()),
         )
-    };
-    run.wait(
-        &step(controllers[0], "database members").patience_s(60),
-        is_complete,
-    )
+    })
 }
 
 /// Waits until every HAProxy sends clients to a server.
@@ -155,17 +163,14 @@ pub fn wait_for_writer(run: &Run<'_>, lead: &str) -> Result<()> {
     })
 }
 
-/// Restarts the servers whose files have changed. The writer hands its role over first.
-pub fn restart_in_turn(run: &Run<'_>, lead: &str) -> Result<()> {
-    let unit = server_unit();
-    unit.in_turn(run, "restart", |host| {
-        let report = cmd!["quorate", "--json", "galera", "report"].allowing(6);
-        if run.holds(host, &unit.is_running)? && run.json(lead, &report)?["writer"] == host {
-            run.execute(lead, &cmd!["quorate", "galera", "switchover"])?;
-        }
-        unit.restart_on(run, lead, host)?;
-        wait_for_all(run)
-    })
+/// The writer hands its role over first.
+pub fn restart(run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
+    let report = cmd!["quorate", "--json", "galera", "report"].allowing(6);
+    if run.json(lead, &report)?["writer"] == host {
+        run.execute(lead, &cmd!["quorate", "galera", "switchover"])?;
+    }
+    server_unit().restart_on(run, lead, host)?;
+    wait_for_all(run)
 }
 
 #[cfg(test)]
@@ -220,14 +225,10 @@ mod tests {
             .on("holds pidof", "yes")
             .on("galera report", r#"{"writer": "c2"}"#)
             .on("wsrep_local_state_comment", "state\tSynced\n")
-            .on("wsrep_cluster_size", "size\t3\n")
-            .on("c1: holds is_marked restart.galera", "yes")
-            .on("c2: holds is_marked restart.galera", "yes")
-            .after("c1: unmark restart.galera")
-            .on("c1: holds is_marked restart.galera", "")
-            .after("c2: unmark restart.galera")
-            .on("c2: holds is_marked restart.galera", "");
-        restart_in_turn(&hosts.run(&inputs(&example())), "c1").unwrap();
+            .on("wsrep_cluster_size", "size\t3\n");
+        for host in ["c1", "c2"] {
+            restart(&hosts.run(&inputs(&example())), "c1", host).unwrap();
+        }
         hosts.assert_order(&[
             "restart galera --node c1",
             "wsrep_cluster_size",

@@ -22,6 +22,10 @@ impl Component for Glance {
         include_str!("templates/service.toml.j2")
     }
 
+    fn starts_with(&self, previous: &str) -> bool {
+        previous != super::keystone::NAME
+    }
+
     fn settings(&self, site: &Site, _: &Secrets, host: &str) -> String {
         template!(Oslo, "glance.conf", {
             "address": site.address_of(host),

@@ -92,9 +92,12 @@ impl Service for Haproxy {
         });
         let mut files = vec![
             File::verbatim(HOLD_FILE, HOLD),
-            File::new("/etc/haproxy/haproxy.cfg", &settings),
+            File::new("/etc/haproxy/haproxy.cfg", &settings).verified_by(sh!(verify_haproxy)),
         ];
-        files.extend(has_public.then(|| File::secret(PUBLIC_FILE, secrets.get(PUBLIC_SECRET))));
+        files.extend(has_public.then(|| {
+            File::secret(PUBLIC_FILE, secrets.get(PUBLIC_SECRET))
+                .verified_by(sh!(verify_public_certificate))
+        }));
         if site.distribution().family == Family::Suse {
             let text = template!(Words, "apparmor", {"socket": ADMIN_SOCKET, "state_file": STATE_FILE, "trusted": security::TRUSTED_FILE});
             files.push(File::new("/etc/apparmor.d/local/haproxy", &text));
@@ -144,7 +147,7 @@ impl Service for Haproxy {
 
     fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
         match run.site.distribution().family == Family::Suse && !run.is_plan {
-            true => run.execute_on(&run.site.controllers(), &sh!(load_haproxy_profile)),
+            true => run.execute_on(&run.controllers(), &sh!(load_haproxy_profile)),
             false => Ok(()),
         }
     }

@@ -10,7 +10,7 @@ use crate::steps::{Run, require};
 /// Checks that every HAProxy sends clients to the host. `BACKEND` stands for any host.
 pub fn is_served(run: &Run<'_>, backend: &str, host: &str) -> Result<()> {
     let script = sh!(tell_haproxy, ADMIN_SOCKET, "show stat");
-    let answers = run.each(&run.site.controllers(), |host| run.sh(host, &script))?;
+    let answers = run.each(&run.controllers(), |host| run.sh(host, &script))?;
     let rows = answers
         .iter()
         .filter_map(|it| statistics::rows(it))

@@ -1,16 +1,19 @@
 //! Keystone's users and catalog.
 
+use std::time::{Duration, Instant};
+
 use quorate_probe::ACCOUNT;
 use serde_json::{Value, json};
 
 use super::{ADMIN, NAME, REGION, SCRIPTS, SERVICE_PROJECT, api, secret_of};
-use crate::host::{Script, cmd, sh};
+use crate::host::{Script, cmd, locked, sh};
 use crate::services::openstack::Api;
 use crate::services::{memcached, security, watch};
 use crate::steps::{Change, Run, Step, items, require};
 use crate::template::template;
 use crate::{Problem, Result};
 
+const TOKEN_KEPT: Duration = Duration::from_secs(120);
 /// In the order in which they are created.
 const INTERFACES: [&str; 3] = ["admin", "internal", "public"];
 
@@ -92,7 +95,15 @@ struct Session<'a> {
 
 impl<'a> Session<'a> {
     fn open(run: &'a Run<'a>, lead: &'a str) -> Result<Self> {
-        let token = log_in(run, lead, ADMIN)?.token;
+        // A login costs a bcrypt hash. A plan's hosts remember the answer themselves.
+        let known = locked(&run.token)
+            .clone()
+            .filter(|it| it.1.elapsed() < TOKEN_KEPT);
+        let (token, since) = match known {
+            Some(known) => known,
+            None => (log_in(run, lead, ADMIN)?.token, Instant::now()),
+        };
+        *locked(&run.token) = (!run.is_plan && !token.is_empty()).then(|| (token.clone(), since));
         Ok(Self { run, lead, token })
     }
 
@@ -326,7 +337,7 @@ pub fn move_endpoints(run: &Run<'_>, lead: &str, before: &Script) -> Result<()> 
             ))
         },
         || {
-            run.execute_on(&run.site.controllers(), before)?;
+            run.execute_on(&run.controllers(), before)?;
             let session = Session::open(run, lead)?;
             for (id, url) in outdated(&session)? {
                 let body = json!({"endpoint": {"url": url}});

@@ -37,7 +37,7 @@ fn are_alike(run: &Run<'_>, hosts: [&str; 2]) -> Result<bool> {
 }
 
 pub fn prepare(run: &Run<'_>, lead: &str) -> Result<()> {
-    let mut controllers = run.site.controllers();
+    let mut controllers = run.controllers();
     let source = run.marked(&controllers, KEYS)?.unwrap_or(lead);
     run.ensure_that(
         &Step::new(source, "keystone keys"),

@@ -11,8 +11,11 @@ use super::watch;
 use crate::Result;
 use crate::distribution::Family;
 use crate::file::{Site, Source, setting_text};
-use crate::host::{Script, cmd};
+use crate::host::{Script, cmd, sh};
+use crate::steps::files::File;
 use crate::steps::{Run, Step};
+
+const SCRIPTS: &str = include_str!("scripts.sh");
 
 pub const PORT: u16 = 3306;
 pub const ERROR_LOG: &str = "/var/log/mysql/error.log";
@@ -80,6 +83,11 @@ pub fn installation(site: &Site) -> Installation {
             socket: "/var/run/mysql/mysql.sock",
         },
     }
+}
+
+/// The site's option file.
+pub fn option_file(site: &Site, text: &str) -> File {
+    File::new(installation(site).own_option_file, text).verified_by(sh!(verify_server_options))
 }
 
 pub fn normalized(option: &str) -> String {

@@ -8,6 +8,7 @@ use crate::Result;
 use crate::distribution::Family;
 use crate::file::{Role, Site};
 use crate::host::cmd;
+use crate::plan::Replication;
 use crate::secrets::Secrets;
 use crate::steps::Run;
 use crate::steps::files::File;
@@ -73,13 +74,16 @@ impl Service for Memcached {
         unit_clone(site, UNIT)
     }
 
-    fn refresh(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        Unit::systemd(UNIT).restart_in_turn(run, lead)
+    fn restarts(&self) -> Vec<(Unit, Replication)> {
+        vec![(Unit::systemd(UNIT), Replication::Copies)]
     }
 }
 
 /// Empties the cache of every controller.
 pub fn flush(run: &Run<'_>) -> Result<()> {
     let flush = cmd!["socat", "-", format!("TCP:127.0.0.1:{}", CACHE.port)];
-    run.execute_on(&run.site.controllers(), &flush.with_input("flush_all\n"))
+    run.execute_on(
+        &run.serving(run.controllers()),
+        &flush.with_input("flush_all\n"),
+    )
 }

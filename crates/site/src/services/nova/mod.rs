@@ -61,7 +61,7 @@ impl Component for Nova {
                 &cmd!["systemctl", "-q", "disable", "--now", METADATA_UNIT],
             )
         };
-        run.each(&run.site.controllers(), disable).map(drop)
+        run.each(&run.controllers(), disable).map(drop)
     }
 }
 

@@ -13,6 +13,7 @@ use super::{Balancing, COMPONENTS, Endpoint, Reach, Service, keystone, unit_reso
 use crate::Result;
 use crate::file::{Role, Site, Source};
 use crate::host::Script;
+use crate::plan::Replication;
 use crate::secrets::Secrets;
 use crate::steps::Run;
 use crate::steps::files::File;
@@ -49,6 +50,11 @@ pub trait Component: Sync {
     /// What runs before the commands of its `setup`. It must be safe to repeat.
     fn setup(&self, site: &Site) -> Script {
         Script::default()
+    }
+
+    /// As [`Service::starts_with`].
+    fn starts_with(&self, previous: &str) -> bool {
+        false
     }
 
     /// As [`Service::prepare`].
@@ -91,6 +97,11 @@ impl OpenStack<'_> {
             true => self.settings.all_units(),
             false => Vec::new(),
         }
+    }
+
+    /// Whether its tables are created while Keystone starts. A command of the site file may need the services before it.
+    fn has_early_tables(&self) -> bool {
+        self.component.is_some() && self.name != keystone::NAME && !self.settings.has_own_setup
     }
 
     /// The Keystone user that is created with it.
@@ -254,6 +265,47 @@ impl Service for OpenStack<'_> {
         match self.settings.run {
             true => steps::start(run, lead, self),
             false => Ok(()),
+        }
+    }
+
+    fn restarts(&self) -> Vec<(Unit, Replication)> {
+        let replication = |unit| {
+            if self.settings.is_single(unit) {
+                Replication::Single
+            } else {
+                Replication::Copies
+            }
+        };
+        self.own_units()
+            .into_iter()
+            .map(|it| (Unit::systemd(it), replication(it)))
+            .collect()
+    }
+
+    /// What a declared service needs is not known.
+    fn starts_with(&self, previous: &str) -> bool {
+        self.component.is_some_and(|it| it.starts_with(previous))
+    }
+
+    fn tables(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        if self.has_early_tables() {
+            steps::set_up(run, lead, self)
+        } else {
+            Ok(())
+        }
+    }
+
+    fn restart(&self, run: &Run<'_>, lead: &str, unit: &Unit, host: &str) -> Result<()> {
+        unit.restart_on(run, lead, host)?;
+        steps::wait_ready(run, self, &unit.name, host)
+    }
+
+    fn complete(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        steps::wait_for_units(run, lead, self)?;
+        if self.keystone_user() == Some(keystone::ADMIN) {
+            keystone::register_itself(run, lead)
+        } else {
+            Ok(())
         }
     }
 

@@ -1,87 +1,11 @@
 //! A `[services.NAME]` table. A built-in service is declared in the same form, and the site file adds to that.
 
-use std::collections::BTreeMap;
-use std::num::NonZeroU16;
-
-use serde::Deserialize;
-
 use super::component;
 use crate::Result;
 use crate::distribution::Family;
+pub use crate::file::tables::service::{Api, Settings};
 use crate::file::{Site, Source, in_url};
 use crate::services::{glance, keystone};
-
-/// A `[services.NAME]` table.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Settings {
-    pub databases: Option<Vec<String>>,
-    /// Whether `up` also installs and runs it.
-    #[serde(default)]
-    pub run: bool,
-    workers: Option<NonZeroU16>,
-    /// Whether it reads oslo.config's files, and logs in to Keystone.
-    #[serde(default = "yes")]
-    pub openstack: bool,
-    #[serde(default)]
-    pub packages: Vec<String>,
-    /// Commands that run once, on one controller, before its first start.
-    #[serde(default)]
-    pub setup: Vec<String>,
-    /// Commands that run after each update of a controller's packages.
-    #[serde(default)]
-    pub upgrade: Vec<String>,
-    #[serde(default)]
-    pub apis: Vec<Api>,
-    /// Units that run on every controller. An API's unit need not be listed.
-    #[serde(default)]
-    units: Vec<String>,
-    /// How many of those are built in.
-    #[serde(skip)]
-    built_in_units: usize,
-    /// Units that run on one controller at a time.
-    #[serde(default)]
-    pub single_units: Vec<String>,
-    /// Sections of its settings that get its Keystone account.
-    #[serde(default)]
-    pub logins: Vec<String>,
-    /// A directory that all controllers share.
-    pub store: Option<String>,
-    /// More options for its settings file, by section.
-    #[serde(default)]
-    pub settings: BTreeMap<String, BTreeMap<String, toml::Value>>,
-}
-
-/// An HTTP server behind the virtual address.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Api {
-    /// Its unit. It is also the name of HAProxy's section.
-    pub unit: String,
-    /// Its port at the virtual address.
-    pub port: NonZeroU16,
-    own_port: Option<NonZeroU16>,
-    /// The path of the health check.
-    #[serde(default = "root")]
-    pub health: String,
-    /// A WSGI script, or `MODULE:NAME`. With one, `up` writes the unit.
-    pub wsgi: Option<String>,
-    /// Its type in Keystone's catalog, if it has an entry there.
-    pub catalog_type: Option<String>,
-    #[serde(default)]
-    catalog_path: String,
-    /// Paths to which a POST may be sent twice.
-    #[serde(default)]
-    pub repeatable: Vec<String>,
-}
-
-fn yes() -> bool {
-    true
-}
-
-fn root() -> String {
-    "/".to_owned()
-}
 
 impl Api {
     /// Its port at each controller's own address.
@@ -170,6 +94,7 @@ pub fn complete(site: &mut Site) {
         let text = crate::template::fill(format, name, component.declaration(), &values);
         let own: Settings = toml::from_str(&text).expect("each declaration has a snapshot");
         settings.packages.splice(0..0, own.packages);
+        settings.has_own_setup = !settings.setup.is_empty();
         settings.setup.splice(0..0, own.setup);
         settings.upgrade.splice(0..0, own.upgrade);
         settings.logins.splice(0..0, own.logins);
@@ -289,4 +214,14 @@ fn validate_values(settings: &Settings, source: &Source<'_>, name: &str) -> Resu
         )?;
     }
     Ok(())
+}
+
+impl Site {
+    pub(crate) fn databases_of<'a>(&'a self, service: &'a str) -> Vec<&'a str> {
+        match (&self.services[service].databases, component(service)) {
+            (Some(listed), _) => listed.iter().map(String::as_str).collect(),
+            (None, Some(component)) => component.databases().to_vec(),
+            (None, None) => vec![service],
+        }
+    }
 }

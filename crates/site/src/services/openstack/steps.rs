@@ -7,7 +7,7 @@ use crate::host::{Script, cmd, sh};
 use crate::services::{Service, haproxy, keystone, rabbitmq};
 use crate::steps::configuration::{self, Part};
 use crate::steps::restart::Unit;
-use crate::steps::{Change, Run, Step, insist, mark};
+use crate::steps::{Change, Run, Step, guard, insist, mark};
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
@@ -19,7 +19,7 @@ fn store_step<'a>(host: &'a str, service: &OpenStack<'_>, store: &str) -> Step<'
 }
 
 pub fn inspect_store(run: &Run<'_>, service: &OpenStack<'_>, store: &str) -> Result<()> {
-    run.each(&run.site.controllers(), |host| {
+    run.each(&run.controllers(), |host| {
         let exists = run.holds(host, &cmd!["test", "-d", store])?;
         insist(exists, format!("{store} is not a directory"), "")
             .map_err(|problem| run.explain(&store_step(host, service, store), problem))
@@ -34,7 +34,7 @@ pub fn prepare_store(
     service: &OpenStack<'_>,
     store: &str,
 ) -> Result<()> {
-    let (name, controllers) = (service.name, run.site.controllers());
+    let (name, controllers) = (service.name, run.controllers());
     let file = format!("{store}/.quorate-shared");
     let is_seen = sh!(is_owned_by, name, file);
     let first = run.first_where(&controllers, &is_seen)?.unwrap_or(lead);
@@ -71,7 +71,7 @@ pub fn upgrade_tables(run: &Run<'_>, service: &OpenStack<'_>, host: &str) -> Res
     run.once(&step, || run.execute(host, &script))
 }
 
-fn set_up(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
+pub fn set_up(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
     let name = service.name;
     let script = service.component.map(|it| it.setup(run.site));
     let script = (script.unwrap_or_default()).then(commands(service, &service.settings.setup));
@@ -79,47 +79,64 @@ fn set_up(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
         return Ok(());
     }
     let tables = format!("{name}.tables");
-    let has_tables = || Ok(run.marked(&run.site.controllers(), &tables)?.is_some());
-    run.ensure(
-        &Step::new(lead, format!("{name} tables")),
-        || Ok(Change::unless(has_tables()?, "create them")),
-        || run.execute(lead, &script.then(mark(&tables))),
-    )
+    // Every controller has the mark, so that it outlasts the replacement of one.
+    let marks = || run.each(&run.controllers(), |host| run.is_marked(host, &tables));
+    let check = || {
+        marks().map(|it| {
+            Change::unless(
+                !it.contains(&false),
+                if it.contains(&true) {
+                    "record them on all controllers"
+                } else {
+                    "create them"
+                },
+            )
+        })
+    };
+    run.ensure(&Step::new(lead, format!("{name} tables")), check, || {
+        if !marks()?.contains(&true) {
+            run.execute(lead, &script.then(mark(&tables)))?;
+        }
+        run.execute_on(&run.controllers(), &mark(&tables))
+    })
 }
 
 pub fn start(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
     let name = service.name;
-    set_up(run, lead, service)?;
+    if !service.has_early_tables() {
+        set_up(run, lead, service)?;
+    }
     // Before the start: a daemon exits if Keystone rejects its user.
     if service.keystone_user() == Some(name) {
+        let _alone = (!run.is_plan).then(|| run.alone());
         keystone::register(run, lead, name)?;
     }
     let text = service.resources(run.site, run.secrets);
-    configuration::apply(run, lead, &Part::new(name, text))?;
-    restart_in_turn(run, lead, service)?;
-    wait_for_units(run, lead, service)?;
-    match name {
-        keystone::NAME => keystone::register_itself(run, lead),
-        _ => Ok(()),
-    }
+    configuration::apply(run, lead, &Part::new(name, text))
 }
 
 pub fn wait_for_units(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
-    service.own_units().into_iter().try_for_each(|unit| {
-        let hosts = match service.settings.is_single(unit) {
-            true => vec![lead],
-            false => run.site.controllers(),
-        };
-        (run.each(&hosts, |host| wait_ready(run, service, unit, host))).map(drop)
-    })
+    service
+        .own_units()
+        .into_iter()
+        .filter(|it| !run.seen.stopped.contains(*it))
+        .try_for_each(|unit| {
+            let hosts = match service.settings.is_single(unit) {
+                true => vec![lead],
+                false => run.serving(run.controllers()),
+            };
+            (run.each(&hosts, |host| wait_ready(run, service, unit, host))).map(drop)
+        })
 }
 
 fn restart_in_turn(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
     service.own_units().into_iter().try_for_each(|unit| {
         let own = Unit::systemd(unit);
         own.in_turn(run, "restart", |host| {
-            own.restart_on(run, lead, host)?;
-            wait_ready(run, service, unit, host)
+            if !service.settings.is_single(unit) {
+                guard::wait_until_spare(run, lead, &[unit.to_owned()], host)?;
+            }
+            service.restart(run, lead, &own, host)
         })
     })
 }
@@ -134,7 +151,8 @@ pub fn move_endpoints(run: &Run<'_>, lead: &str) -> Result<()> {
     let units = callers.iter().flat_map(OpenStack::own_units);
     let requests = Script::from_iter(units.map(|unit| Unit::systemd(unit).request()));
     keystone::move_endpoints(run, lead, &requests)?;
-    match run.is_plan {
+    // Restarts that wait for a host are still marked.
+    match run.is_plan || run.serving(run.controllers()).len() < 2 {
         true => Ok(()),
         false => callers
             .iter()
@@ -143,12 +161,12 @@ pub fn move_endpoints(run: &Run<'_>, lead: &str) -> Result<()> {
 }
 
 /// Waits until a unit works on a host, or on any controller if it runs on one at a time.
-fn wait_ready(run: &Run<'_>, service: &OpenStack<'_>, unit: &str, host: &str) -> Result<()> {
+pub fn wait_ready(run: &Run<'_>, service: &OpenStack<'_>, unit: &str, host: &str) -> Result<()> {
     let step = Step::new(host, format!("{unit} ready")).journal(&[unit]);
     run.wait(&step.patience_s(300), || {
         let is_active = &Unit::systemd(unit).is_running;
         let running = match service.settings.is_single(unit) {
-            true => run.first_where(&run.site.controllers(), is_active)?,
+            true => run.first_where(&run.controllers(), is_active)?,
             false => None,
         };
         let host = running.unwrap_or(host);

@@ -1,11 +1,10 @@
 //! RabbitMQ, on the controllers and the tiebreaker.
 
+mod members;
 mod steps;
 
 use std::borrow::Cow;
 use std::net::IpAddr;
-
-use serde::Deserialize;
 
 use quorate_probe::settings as probes;
 
@@ -13,8 +12,10 @@ use super::connections::drain_before_stop;
 use super::security::{self, Certificate};
 use super::watch;
 use super::{Balancing, Endpoint, Reach, Service};
+pub use crate::file::tables::rabbitmq::{Queues, Settings};
 use crate::file::{Role, Site, Source, in_url};
 use crate::host::{cmd, sh};
+use crate::plan::{Observed, Replication};
 use crate::secrets::Secrets;
 use crate::steps::Run;
 use crate::steps::files::File;
@@ -22,12 +23,13 @@ use crate::steps::restart::Unit;
 use crate::template::template;
 use crate::{Result, quote};
 
+pub use members::{force_boot, forget, set_data_aside};
 pub use steps::import;
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
 /// The name of the resource and of the unit.
-const UNIT: &str = "rabbitmq-server";
+pub const UNIT: &str = "rabbitmq-server";
 /// Its name in `status`.
 const SERVICE: &str = "messages";
 const HOME: &str = "/var/lib/rabbitmq";
@@ -60,30 +62,6 @@ const PROMOTE_SCRIPT: &str = include_str!("../../../../../examples/rabbitmq/ocf-
 const CONTROL_FILE: &str = "/usr/local/sbin/ocf-rabbitmqctl";
 const CONTROL_WRAPPER: &str = include_str!("../../../../../examples/rabbitmq/ocf-rabbitmqctl");
 
-/// The `[rabbitmq]` table.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct Settings {
-    cluster_name: Option<String>,
-    pub vhost: String,
-    pub user: String,
-    queues: Queues,
-    /// The prefix of an installation that replaces the distribution's package.
-    installed_in: Option<String>,
-}
-
-impl Default for Settings {
-    fn default() -> Self {
-        Self {
-            cluster_name: None,
-            vhost: "openstack".into(),
-            user: "openstack".into(),
-            queues: Queues::Quorum,
-            installed_in: None,
-        }
-    }
-}
-
 impl Settings {
     pub fn is_mirrored(&self) -> bool {
         self.queues == Queues::Mirrored
@@ -107,13 +85,6 @@ impl Settings {
         });
         own.collect()
     }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-enum Queues {
-    Quorum,
-    Mirrored,
 }
 
 pub struct Rabbitmq;
@@ -248,12 +219,18 @@ impl Service for Rabbitmq {
             (short_name(host).to_owned(), numbers)
         };
         let addresses = template!(Words, "erl_inetrc", {"brokers": Vec::from_iter(site.brokers().iter().map(entry)), "is_ipv6": site.is_ipv6()});
+        let prefix = site.rabbitmq.installed_in.as_deref().unwrap_or("");
         let mut files = vec![
             File::new("/etc/rabbitmq/rabbitmq-env.conf", &environment).restarting(unit()),
-            File::verbatim(ADDRESSES_FILE, &addresses).restarting(unit()),
-            // A running broker keeps its cookie, so a new one cannot be introduced by restarting brokers in turn.
+            File {
+                read_once: Some("{host,"),
+                loader: sh!(load_broker_addresses, prefix),
+                ..File::verbatim(ADDRESSES_FILE, &addresses).restarting(unit())
+            },
+            // A running broker keeps its cookie, and its links outlast a change. So each gets the new one while it runs.
             File {
                 user: "rabbitmq",
+                loader: sh!(load_broker_cookie, prefix),
                 group: "rabbitmq".into(),
                 // The package generates a cookie. It matters only once a broker has run with it.
                 replaceable_if: sh!(has_no_broker_data, DATA_DIRECTORY),
@@ -282,7 +259,10 @@ impl Service for Rabbitmq {
             "is_mirrored": site.rabbitmq.is_mirrored(),
             "brokers": Vec::from_iter(site.brokers().into_iter().map(short_name)),
         });
-        files.push(File::new("/etc/rabbitmq/rabbitmq.conf", &settings).restarting(unit()));
+        files.push(File {
+            read_once: Some("cluster_formation.classic_config."),
+            ..File::new("/etc/rabbitmq/rabbitmq.conf", &settings).restarting(unit())
+        });
         if let Some(tls) = &tls {
             let text = template!(Options, "inter-node-tls.config", {"tls": tls});
             files.push(File::verbatim(LINKS_FILE, &text).restarting(unit()));
@@ -356,20 +336,38 @@ impl Service for Rabbitmq {
         steps::move_links_to_tls(run, lead)
     }
 
+    fn restarts(&self) -> Vec<(Unit, Replication)> {
+        vec![(unit(), Replication::Majority)]
+    }
+
+    fn observe(&self, run: &Run<'_>, seen: &mut Observed) -> Result<()> {
+        members::observe(run, seen)
+    }
+
+    fn settle(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        members::wait_for_all(run)?;
+        members::replicate_queues(run, lead)
+    }
+
     fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        steps::wait_for_all(run)?;
-        steps::definitions(run, lead)?;
-        unit().in_turn(run, "restart", |host| {
-            unit().restart_on(run, lead, host)?;
-            steps::wait_for_all(run)
-        })?;
-        steps::replicate_queues(run, lead)?;
+        steps::definitions(run, lead)
+    }
+
+    fn before_stop(&self, run: &Run<'_>, host: &str) -> Result<()> {
+        members::wait_until_spare(run, host)
+    }
+
+    fn restart(&self, run: &Run<'_>, lead: &str, unit: &Unit, host: &str) -> Result<()> {
+        unit.restart_on(run, lead, host)?;
+        members::wait_for_all(run)
+    }
+
+    fn complete(&self, run: &Run<'_>, _: &str) -> Result<()> {
         steps::wait_for_address(run)
     }
 
-    fn returned(&self, run: &Run<'_>, _: &str, host: &str) -> Result<()> {
-        steps::wait_for_all(run)?;
-        steps::wait_for_replicas(run, host)
+    fn returned(&self, run: &Run<'_>, _: &str, _: &str) -> Result<()> {
+        members::wait_for_all(run)
     }
 }
 

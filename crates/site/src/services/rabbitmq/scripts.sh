@@ -50,3 +50,27 @@ mark_replicas() {
     rm -f "$STATE/$1".*
     mark "$1.$2"
 }
+
+# tell_running_broker PREFIX FILE EXPRESSION: the Erlang expression has the file's path as `Path`.
+tell_running_broker() {
+    pgrep -f '^[^ ]*beam.smp .* -s rabbit ' >/dev/null || return 0
+    chown rabbitmq "$2"
+    broker_tool "$1" rabbitmqctl -q eval "Path = \"$2\", $3, ok."
+}
+
+load_broker_addresses() {
+    tell_running_broker "$@" '{ok, Terms} = file:consult(Path), inet_db:clear_hosts(), [inet_db:add_host(Ip, Names) || {host, Ip, Names} <- Terms]'
+}
+
+load_broker_cookie() {
+    tell_running_broker "$@" '{ok, Cookie} = file:read_file(Path), erlang:set_cookie(node(), binary_to_atom(Cookie))'
+}
+
+# stored_brokers DIRECTORY: the members that a broker has on its disk.
+stored_brokers() {
+    grep -ohs 'rabbit@[A-Za-z0-9-]*' "$1/cluster_nodes.config" || true
+}
+
+has_quorum_queues() {
+    find "$1" -path '*/quorum/*' -name config | grep -q .
+}

@@ -7,21 +7,19 @@ use serde_json::{Value, json};
 
 use super::{
     BETWEEN_BROKERS, COOKIE_FILE, COOKIE_SECRET, DATA_DIRECTORY, HOME, PASSWORD_SECRET, SCRIPTS,
-    UNIT, listeners, port, replicates_replies, short_name, unit,
+    UNIT, listeners, replicates_replies, short_name, unit,
 };
+use crate::Result;
 use crate::file::in_url;
 use crate::host::{Script, cmd, sh};
 use crate::secrets::random;
 use crate::services::{Endpoint, haproxy, watch};
-use crate::steps::{Change, Run, Step, insist, items, mark, require};
-use crate::{Result, quote};
+use crate::steps::{Change, Run, Step, insist, items, mark};
 
 /// The mark of a host whose broker data belongs to this site.
-const PREPARED: &str = "broker";
-/// The mark of a broker that holds a replica of the queues that existed when it joined.
-const REPLICATED: &str = "broker.replicas";
+pub const PREPARED: &str = "broker";
 
-fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
+pub fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
     let log = format!("/var/log/rabbitmq/rabbit@{}.log", short_name(host));
     let ports = Endpoint::open_between_hosts(&BETWEEN_BROKERS);
     Step::new(host, name)
@@ -31,57 +29,37 @@ fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
 }
 
 /// The prefix of RabbitMQ's installation, or nothing for the distribution's.
-fn prefix<'a>(run: &Run<'a>) -> &'a str {
+pub fn prefix<'a>(run: &Run<'a>) -> &'a str {
     run.site.rabbitmq.installed_in.as_deref().unwrap_or("")
 }
 
 /// Runs one of RabbitMQ's tools.
-fn tool(run: &Run<'_>, command: &[&str]) -> Script {
+pub fn tool(run: &Run<'_>, command: &[&str]) -> Script {
     sh!(broker_tool, prefix(run), command)
 }
 
+/// The agent for mirrored queues has the cookie as a parameter.
 pub fn inspect_cookies(run: &Run<'_>) -> Result<()> {
+    if !run.site.rabbitmq.is_mirrored() {
+        return Ok(());
+    }
     let compare = |host: &str| {
         let cookie = run.sh(host, &sh!(cookie_in_use, PREPARED, COOKIE_FILE))?;
         insist(
             ["", run.secrets.get(COOKIE_SECRET)].contains(&cookie.trim_end()),
-            "RabbitMQ's cookie differs from the secret, and cannot be rotated while brokers run",
+            "RabbitMQ's cookie differs from the secret, and cannot be rotated with mirrored queues",
             &format!("copy {COOKIE_FILE} into the secrets file as `{COOKIE_SECRET}`"),
         )
     };
     let inspect = |host: &str| {
         compare(host).map_err(|problem| run.explain(&Step::new(host, "inspect"), problem))
     };
-    run.each(&run.site.brokers(), inspect).map(drop)
+    run.each(&run.brokers(), inspect).map(drop)
 }
 
-fn listens(run: &Run<'_>, host: &str) -> Script {
-    sh!(
-        broker_listens,
-        format!("{}:{}", in_url(run.site.address_of(host)), port(run.site))
-    )
-}
-
-/// The hosts in one list of `cluster_status`.
-fn members(run: &Run<'_>, host: &str, list: &str) -> Result<Vec<String>> {
-    // The tool takes seconds, so it runs only when a broker listens.
-    let command = ["rabbitmqctl", "-q", "--formatter", "json", "cluster_status"];
-    let script = listens(run, host).then(tool(run, &command));
-    let status = run.json(host, &script)?;
-    let names = items(&status[list])
-        .iter()
-        .filter_map(|node| node.as_str()?.split_once('@'));
-    Ok(names.map(|(_, host)| host.to_owned()).collect())
-}
-
-/// A broker joins the others only with an empty data directory, and only if they do not remember an earlier broker of its name.
+/// A broker joins the others only with an empty data directory.
 pub fn prepare_data(run: &Run<'_>) -> Result<()> {
-    let brokers = run.site.brokers();
-    let prepared = run.each(&brokers, |host| run.is_marked(host, PREPARED))?;
-    let survivor = prepared
-        .iter()
-        .position(|is_prepared| *is_prepared)
-        .map(|index| brokers[index]);
+    let brokers = run.brokers();
     let prepare = |host: &str| {
         let has_data = cmd!["has_content", DATA_DIRECTORY];
         let check = || {
@@ -94,11 +72,6 @@ pub fn prepare_data(run: &Run<'_>) -> Result<()> {
             Ok(Some(Change::to("prepare an empty broker").asking(question)))
         };
         run.ensure(&step(host, "broker files"), check, || {
-            if let Some(survivor) = survivor
-                && run.holds(survivor, &unit().is_running)?
-            {
-                forget(run, survivor, |name| name == short_name(host))?;
-            }
             let owner = ["-o", "rabbitmq", "-g", "rabbitmq", "-m", "750"];
             let script = cmd!["set_aside", DATA_DIRECTORY]
                 .then(cmd!["install", "-d", owner, HOME, "/var/log/rabbitmq"])
@@ -109,23 +82,12 @@ pub fn prepare_data(run: &Run<'_>) -> Result<()> {
     run.each(&brokers, prepare).map(drop)
 }
 
-fn forget(run: &Run<'_>, survivor: &str, is_gone: impl Fn(&str) -> bool) -> Result<()> {
-    for name in members(run, survivor, "disk_nodes")?
-        .iter()
-        .filter(|name| is_gone(name))
-    {
-        let script = sh!(forget_broker, prefix(run), format!("rabbit@{name}"));
-        run.execute(survivor, &script.quietly())?;
-    }
-    Ok(())
-}
-
 /// A broker speaks either TLS or clear text to the others, so all must change at once. `security` has asked the operator.
 pub fn move_links_to_tls(run: &Run<'_>, lead: &str) -> Result<()> {
     if !run.site.tls().is_offered() {
         return Ok(());
     }
-    let brokers = run.site.brokers();
+    let brokers = run.brokers();
     let check = || {
         let plain = run.first_where(&brokers, &sh!(runs_without_tls))?;
         Ok(Change::unless(
@@ -142,49 +104,6 @@ pub fn move_links_to_tls(run: &Run<'_>, lead: &str) -> Result<()> {
     })
 }
 
-/// Waits until all brokers run in one cluster.
-pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
-    let brokers = run.site.brokers();
-    run.each(&brokers, |host| {
-        let is_ready = || {
-            require(
-                run.holds(host, &listens(run, host))?,
-                "the broker does not listen",
-            )
-        };
-        run.wait(&step(host, "broker ready").patience_s(600), is_ready)
-    })?;
-    run.wait(
-        &step(brokers[0], "brokers clustered").patience_s(600),
-        || {
-            let running = members(run, brokers[0], "running_nodes")?;
-            let is_whole = brokers
-                .iter()
-                .all(|host| running.iter().any(|name| name == short_name(host)));
-            require(
-                is_whole,
-                format!(
-                    "only these brokers are in the cluster: {}",
-                    running.join(", ")
-                ),
-            )
-        },
-    )
-}
-
-/// Waits until each quorum queue could lose another broker than this one.
-pub fn wait_for_replicas(run: &Run<'_>, host: &str) -> Result<()> {
-    let mut others = run.site.brokers().into_iter().filter(|it| *it != host);
-    let check = tool(
-        run,
-        &["rabbitmq-queues", "-q", "check_if_node_is_quorum_critical"],
-    );
-    others.try_for_each(|other| {
-        let step = step(other, "queue replicas").patience_s(600);
-        run.wait(&step, || run.execute(other, &check.clone().quietly()))
-    })
-}
-
 /// Waits until every controller reaches the brokers at the virtual address, before the services are told to.
 pub fn wait_for_address(run: &Run<'_>) -> Result<()> {
     let (port, section) = listeners(run.site)[0];
@@ -192,7 +111,7 @@ pub fn wait_for_address(run: &Run<'_>) -> Result<()> {
         "TCP:{}:{port},connect-timeout=3",
         in_url(run.site.virtual_address())
     );
-    run.each(&run.site.controllers(), |host| {
+    run.each(&run.serving(run.controllers()), |host| {
         let step = Step::new(host, "brokers behind the address").journal(&[haproxy::UNIT]);
         let hint = format!("open TCP port {port} at the virtual address");
         run.wait(&step.hint(hint), || {
@@ -317,81 +236,17 @@ pub fn import(run: &Run<'_>, host: &str, document: &str) -> Result<()> {
     run.execute(host, &sh!(import_definitions, prefix(run), document))
 }
 
-/// A quorum queue does not extend itself to a new broker, and keeps counting a departed one.
-pub fn replicate_queues(run: &Run<'_>, lead: &str) -> Result<()> {
-    let brokers = run.site.brokers();
-    let version = &quote::url(&hash(b"", &brokers.join(" ")))[..16];
-    let name = format!("{REPLICATED}.{version}");
-    let outdated = || -> Result<Vec<&str>> {
-        let marks = run.each(&brokers, |host| run.is_marked(host, &name))?;
-        Ok(brokers
-            .iter()
-            .zip(marks)
-            .filter(|(_, has)| !has)
-            .map(|(host, _)| *host)
-            .collect())
-    };
-    run.ensure(
-        &step(lead, "queue replicas"),
-        || {
-            Ok(Change::unless(
-                outdated()?.is_empty(),
-                "place them on all brokers",
-            ))
-        },
-        || {
-            forget(run, lead, |name| {
-                brokers.iter().all(|it| short_name(it) != name)
-            })?;
-            let queues = cmd![
-                "find",
-                DATA_DIRECTORY,
-                "-path",
-                "*/quorum/*",
-                "-name",
-                "config"
-            ];
-            let has_queues = !run.sh(lead, &queues)?.is_empty();
-            for host in outdated()? {
-                if has_queues {
-                    let node = format!("rabbit@{}", short_name(host));
-                    let grow = tool(run, &["rabbitmq-queues", "-q", "grow", &node, "all"]);
-                    run.execute(lead, &grow.quietly())?;
-                }
-                run.execute(host, &sh!(mark_replicas, REPLICATED, version))?;
-            }
-            Ok(())
-        },
-    )
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::blueprint::tests::example;
     use crate::host::scripted::Scripted;
-    use crate::services::tests::inputs;
+    use crate::services::tests::{inputs, without};
 
     #[test]
-    fn a_reinstalled_broker_is_forgotten_before_it_joins() {
-        let hosts = Scripted::default()
-            .on("holds", "yes")
-            .on("c2: holds", "")
-            .on(
-                "cluster_status",
-                r#"{"disk_nodes": ["rabbit@c1", "rabbit@c2"]}"#,
-            )
-            .after("c2: mark broker")
-            .on("c2: holds is_marked", "yes");
-        prepare_data(&hosts.run(&inputs(&example()))).unwrap();
-        let forget = "c1: quietly forget_broker '' rabbit@c2";
-        assert_eq!(hosts.calls("forget_broker"), [forget]);
-        hosts.assert_order(&[forget, "c2: mark broker"]);
-    }
-
-    #[test]
-    fn a_changed_cookie_is_refused() {
-        let inputs = inputs(&example());
+    fn a_changed_cookie_is_refused_with_mirrored_queues() {
+        let inputs =
+            inputs(&without("[security]", &example()).replace("\"quorum\"", "\"mirrored\""));
         let inspect = |cookie: &str| {
             let hosts = Scripted::default().on("t1: cookie_in_use", cookie);
             inspect_cookies(&hosts.run(&inputs))

@@ -16,7 +16,6 @@ use quorate_probe::settings as probes;
 
 pub use settings::{Settings, Tls};
 pub use steps::{first_round, inspect_removal, renew};
-pub use warnings::warnings;
 
 use super::{Service, keystone, rabbitmq};
 use crate::Result;
@@ -224,7 +223,9 @@ impl Service for Firewall<'_> {
         let unit = || Unit::systemd(FIREWALL_UNIT);
         let text = template!(Systemd, "firewall.service", {"rules": RULES_FILE});
         vec![
-            File::new(RULES_FILE, &firewall::rules(site)).restarting(unit()),
+            File::new(RULES_FILE, &firewall::rules(site))
+                .verified_by(crate::host::cmd!["nft", "-c", "-f"])
+                .restarting(unit()),
             File::unit(unit(), &text),
         ]
     }

@@ -20,12 +20,12 @@ const OFFERED: &str = "tls.offered";
 /// The mark of a site whose own services all use TLS, so that its servers can refuse clear text.
 const REQUIRED: &str = "tls.required";
 
-fn hosts(site: &Site) -> Vec<&str> {
-    site.names(|role| role != Role::Witness)
+fn hosts<'a>(run: &Run<'a>) -> Vec<&'a str> {
+    run.names(|role| role != Role::Witness)
 }
 
 fn is_running_site(run: &Run<'_>) -> Result<bool> {
-    let member = run.first_where(&run.site.all_hosts(), &cmd!["is_member"])?;
+    let member = run.first_where(&run.all_hosts(), &cmd!["is_member"])?;
     Ok(member.is_some())
 }
 
@@ -36,7 +36,7 @@ pub fn first_round(run: &Run<'_>) -> Result<Option<Site>> {
         && matches!(site.kind(), Kind::Galera)
         && !run.is_plan
         && is_running_site(run)?
-        && run.marked(&hosts(site), REQUIRED)?.is_none();
+        && run.marked(&hosts(run), REQUIRED)?.is_none();
     Ok(is_needed.then(|| {
         let mut first = site.clone();
         (first.security.iter_mut()).for_each(|it| it.tls = Tls::Optional);
@@ -49,7 +49,7 @@ pub fn inspect_removal(run: &Run<'_>) -> Result<()> {
     if run.site.security.is_some() || !run.site.kind().has_services() {
         return Ok(());
     }
-    let secured = run.first_where(&hosts(run.site), &cmd!["test", "-e", RENEWAL_FILE])?;
+    let secured = run.first_where(&hosts(run), &cmd!["test", "-e", RENEWAL_FILE])?;
     insist(
         secured.is_none(),
         "the hosts were set up with [security], but the site file has no such table",
@@ -58,7 +58,7 @@ pub fn inspect_removal(run: &Run<'_>) -> Result<()> {
 }
 
 pub fn inspect(run: &Run<'_>) -> Result<()> {
-    let (site, all) = (run.site, hosts(run.site));
+    let (site, all) = (run.site, hosts(run));
     insist(
         site.tls().is_offered() || run.marked(&all, OFFERED)?.is_none(),
         "the site uses TLS, which cannot be turned off",
@@ -80,7 +80,7 @@ pub fn inspect(run: &Run<'_>) -> Result<()> {
 
 /// Asks before a running site begins to use TLS, and again before it refuses clear text.
 pub fn record_level(run: &Run<'_>, lead: &str) -> Result<()> {
-    let (tls, all) = (run.site.tls(), hosts(run.site));
+    let (tls, all) = (run.site.tls(), hosts(run));
     let record = |name, summary, question: Option<&str>| {
         let check = || {
             let marks = run.each(&all, |host| run.is_marked(host, name))?;
@@ -95,7 +95,7 @@ pub fn record_level(run: &Run<'_>, lead: &str) -> Result<()> {
     if tls.is_offered() {
         let question = "all brokers will stop together once, and no message is delivered until they are back; \
             the other services restart in turn, and the catalog changes to https, for which clients need the CA from `quorate render --client`";
-        let has_brokers = !run.site.brokers().is_empty();
+        let has_brokers = !run.brokers().is_empty();
         record(OFFERED, "begin to use it", has_brokers.then_some(question))?;
     }
     let question = "clients without TLS will be refused, and the servers restart for that; \
@@ -116,7 +116,7 @@ pub fn change_authority(run: &Run<'_>) -> Result<()> {
             false => Vec::new(),
         })
     };
-    let all = hosts(run.site);
+    let all = hosts(run);
     let found = all.iter().copied().zip(run.each(&all, trusted_on)?);
     let found = Vec::from_iter(found.filter(|(_, trusted)| !trusted.is_empty()));
     let Some(signing) = wanted.first() else {
@@ -166,7 +166,7 @@ pub fn accept_token_keys(run: &Run<'_>, security: &Security<'_>) -> Result<()> {
             &command(None),
         )
     };
-    run.each(&run.site.controllers(), accept).map(drop)
+    run.each(&run.controllers(), accept).map(drop)
 }
 
 fn renew_on(run: &Run<'_>, host: &str) -> Result<()> {
@@ -180,9 +180,13 @@ fn renew_on(run: &Run<'_>, host: &str) -> Result<()> {
 
 /// Gives every host current certificates and token keys, if the site has `[security]`.
 pub fn renew(run: &Run<'_>) -> Result<()> {
-    let all = hosts(run.site).into_iter();
-    let mut all = all.filter(|_| run.site.security.is_some());
-    all.try_for_each(|host| renew_on(run, host))
+    let mut all = hosts(run);
+    all.retain(|_| run.site.security.is_some());
+    // Running services load them one after the other.
+    if run.is_plan || run.seen.members.is_empty() {
+        return run.each(&all, |host| renew_on(run, host)).map(drop);
+    }
+    all.into_iter().try_for_each(|host| renew_on(run, host))
 }
 
 pub fn schedule(run: &Run<'_>) -> Result<()> {
@@ -194,7 +198,7 @@ pub fn schedule(run: &Run<'_>) -> Result<()> {
             &cmd!["systemctl", "-q", "enable", RENEWAL_UNIT],
         )
     };
-    run.each(&hosts(run.site), schedule).map(drop)
+    run.each(&hosts(run), schedule).map(drop)
 }
 
 /// The first renewal had no cluster to report to.
@@ -204,7 +208,7 @@ pub fn report(run: &Run<'_>) -> Result<()> {
             run.execute(host, &cmd!["quorate", "renew"].quietly())
         })
     };
-    run.each(&hosts(run.site), report).map(drop)
+    run.each(&hosts(run), report).map(drop)
 }
 
 pub fn firewall(run: &Run<'_>, is_wanted: bool) -> Result<()> {
@@ -225,7 +229,7 @@ pub fn firewall(run: &Run<'_>, is_wanted: bool) -> Result<()> {
         let step = Step::new(host, "firewall").journal(&[FIREWALL_UNIT]);
         run.ensure_that(&step, &is_done, summary, &change)
     };
-    run.each(&run.site.all_hosts(), ensure).map(drop)
+    run.each(&run.all_hosts(), ensure).map(drop)
 }
 
 #[cfg(test)]

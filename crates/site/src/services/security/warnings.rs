@@ -78,3 +78,10 @@ pub fn warnings(site: &Site) -> Vec<String> {
     );
     all
 }
+
+impl Site {
+    /// What the site leaves open.
+    pub fn security_warnings(&self) -> Vec<String> {
+        warnings(self)
+    }
+}

@@ -106,7 +106,7 @@ fn permit(content: &Content, wwid: &str, format: &[String]) -> Result<()> {
 
 /// Before anything is changed: every server sees the disks, and they may be used.
 pub fn inspect(run: &Run<'_>, storage: &Storage) -> Result<()> {
-    let servers = run.site.servers();
+    let servers = run.servers();
     run.each(&servers, |host| {
         let step =
             Step::new(host, "inspect the disks").hint("correct the WWID, or connect the disk");
@@ -123,7 +123,7 @@ pub fn inspect(run: &Run<'_>, storage: &Storage) -> Result<()> {
 }
 
 pub fn prepare(run: &Run<'_>, storage: &Storage) -> Result<()> {
-    let servers = run.site.servers();
+    let servers = run.servers();
     let host = servers[0];
     for wwid in storage.all_disks() {
         let (disk, timeout_s) = (device(wwid), storage.sbd_timeout_s);
@@ -181,7 +181,7 @@ pub fn prepare(run: &Run<'_>, storage: &Storage) -> Result<()> {
 }
 
 fn erase(run: &Run<'_>, storage: &Storage, wwid: &str) -> Result<()> {
-    let (servers, disk) = (run.site.servers(), device(wwid));
+    let (servers, disk) = (run.servers(), device(wwid));
     let is_used = sh!(is_disk_in_use, disk, storage.sbd.as_deref() == Some(wwid));
     run.each(&servers, |host| {
         let message = format!("the disk {wwid} is in use on {host}");
@@ -193,7 +193,7 @@ fn erase(run: &Run<'_>, storage: &Storage, wwid: &str) -> Result<()> {
 
 /// A reservation outlives its fence device, and would refuse the writes of a server that no longer registers its key.
 pub fn clear_reservations(run: &Run<'_>, storage: &Storage) -> Result<()> {
-    for host in run.site.servers() {
+    for host in run.servers() {
         let (key, disks) = (reservation_key(host), storage.devices());
         let reserved = || run.sh(host, &sh!(reserved_disks, key, disks));
         run.ensure(

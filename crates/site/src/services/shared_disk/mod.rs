@@ -96,8 +96,7 @@ impl Service for SharedDisk<'_> {
             "sbd": storage.sbd,
         });
         let mut files = vec![
-            File::new(mariadb::installation(site).own_option_file, &options)
-                .restarting(server::database_unit()),
+            mariadb::option_file(site, &options).restarting(server::database_unit()),
             File::new("/etc/multipath/conf.d/quorate.conf", &multipath)
                 .restarting(Unit::systemd(MULTIPATH_UNIT)),
             // Quorate is ordered after this target. Without `blk-availability` there, the agent would reload systemd during a failover.
@@ -154,7 +153,7 @@ impl Service for SharedDisk<'_> {
     }
 
     fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        let servers = run.site.servers();
+        let servers = run.servers();
         run.each(&servers, |host| server::prepare(run, self.0, host))?;
         security::renew(run)?;
         disks::prepare(run, self.0)?;

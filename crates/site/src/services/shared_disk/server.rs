@@ -52,7 +52,7 @@ pub fn prepare(run: &Run<'_>, storage: &Storage, host: &str) -> Result<()> {
 pub fn record_id(run: &Run<'_>) -> Result<()> {
     match run.is_plan {
         true => Ok(()),
-        false => run.execute_on(&run.site.servers(), &mark(OWNS_DATA)),
+        false => run.execute_on(&run.servers(), &mark(OWNS_DATA)),
     }
 }
 

@@ -33,7 +33,7 @@ pub fn wait_for_database<'a>(run: &Run<'a>, lead: &'a str) -> Result<&'a str> {
     let socket = format!("--socket={}", mariadb::installation(run.site).socket);
     let ping = cmd!["mariadb-admin", "--no-defaults", socket, "ping"];
     let find = || {
-        let host = run.first_where(&run.site.servers(), &ping)?;
+        let host = run.first_where(&run.servers(), &ping)?;
         host.ok_or_else(|| Problem::failed("no server runs the database", ""))
     };
     if run.is_plan {

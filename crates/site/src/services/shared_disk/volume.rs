@@ -17,7 +17,7 @@ const NEEDS_RESIZE: &str = "quorate-needs-resize";
 
 /// The server that may change the volume group: the one whose system ID it has.
 fn owner<'a>(run: &Run<'a>, storage: &Storage) -> Result<&'a str> {
-    let (servers, group) = (run.site.servers(), &storage.volume_group);
+    let (servers, group) = (run.servers(), &storage.volume_group);
     let script = sh!(system_ids, group);
     let answers = run.each(&servers, |host| run.sh(host, &script))?;
     let answers = Vec::from_iter(
@@ -70,7 +70,7 @@ fn inventory(run: &Run<'_>, storage: &Storage, host: &str) -> Result<(u64, u64, 
 }
 
 pub fn prepare(run: &Run<'_>, storage: &Storage) -> Result<()> {
-    run.each(&run.site.servers(), |host| {
+    run.each(&run.servers(), |host| {
         run.ensure_that(
             &Step::new(host, "LVM's devices file"),
             &sh!(are_devices_known, storage.partitions()),
@@ -108,7 +108,7 @@ pub fn prepare(run: &Run<'_>, storage: &Storage) -> Result<()> {
     };
     run.ensure(&step("logical volume"), check, || {
         // The cluster could activate it elsewhere while it is being prepared here.
-        let manager = run.first_where(&run.site.servers(), &cmd!["quorate", "show", VOLUME_GROUP])?;
+        let manager = run.first_where(&run.servers(), &cmd!["quorate", "show", VOLUME_GROUP])?;
         let message = format!("the cluster manages {group}, but the volume {volume} does not exist");
         let help = "restore `volume` in the site file; to start again with an empty database, delete the group `db` and its resources";
         insist(manager.is_none(), message, help)?;
@@ -147,7 +147,7 @@ pub fn prepare(run: &Run<'_>, storage: &Storage) -> Result<()> {
 /// Every server sees the volume group and would not activate it at boot.
 fn test(run: &Run<'_>, storage: &Storage) -> Result<()> {
     let group = &storage.volume_group;
-    run.each(&run.site.servers(), |host| {
+    run.each(&run.servers(), |host| {
         run.wait(&Step::new(host, "test: inactive at boot"), || {
             let options = ["--foreign", "--noheadings", "--binary"];
             let setting = run.sh(host, &cmd!["vgs", options, "-o", "autoactivation", group])?;

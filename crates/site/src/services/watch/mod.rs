@@ -3,7 +3,6 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use quorate_probe::settings::{self, Request, Target};
-use serde::Deserialize;
 
 use super::{Service, security};
 use crate::Result;
@@ -22,21 +21,6 @@ const REPLACED: [&str; 2] = ["quorate-renew.timer", "quorate-backup-guard"];
 pub const PASSWORD_SECRET: &str = "watch.password";
 /// Where it answers HAProxy's agent checks.
 pub const AGENT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 5411);
-
-/// The `[watch]` table.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct Settings {
-    restart_after_s: u32,
-}
-
-impl Default for Settings {
-    fn default() -> Self {
-        Self {
-            restart_after_s: 30,
-        }
-    }
-}
 
 /// A request in clear text.
 pub fn plain(address: IpAddr, port: u16, request: Request) -> Target {
@@ -87,6 +71,23 @@ pub fn settings(site: &Site, host: &str) -> settings::Settings {
     all
 }
 
+/// After an update of a library, needrestart would restart the units on all hosts at once, and drain each with `quorate.service`.
+fn restart_exceptions(site: &Site, host: &str) -> String {
+    let services = super::on(site, host);
+    let units = services
+        .iter()
+        .flat_map(|it| it.units(site, site.hosts[host].role));
+    let all = [
+        "quorate(-.*)?".to_owned(),
+        "galera-python-clustercheck".to_owned(),
+    ]
+    .into_iter()
+    .chain(units);
+    String::from_iter(
+        all.map(|unit| format!("$nrconf{{override_rc}}{{qr(^{unit}\\.service$)}} = 0;\n")),
+    )
+}
+
 pub struct Watch;
 
 impl Service for Watch {
@@ -127,6 +128,10 @@ impl Service for Watch {
                 Unit::systemd(UNIT),
                 &template!(Systemd, "watch.service", {}),
             ),
+            File::new(
+                "/etc/needrestart/conf.d/quorate-site.conf",
+                &restart_exceptions(site, host),
+            ),
         ]
     }
 
@@ -141,10 +146,17 @@ impl Service for Watch {
                 .iter()
                 .try_for_each(|it| Unit::systemd(it).keep_disabled(run, host))
         };
-        run.each(&run.site.all_hosts(), on_host).map(drop)
+        run.each(&run.all_hosts(), on_host).map(drop)
     }
 
     fn finish(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        if settings(run.site, &run.seen.lead)
+            .services
+            .iter()
+            .any(|it| run.seen.stopped.contains(&it.resource))
+        {
+            return Ok(());
+        }
         let on_host = |host: &str| {
             let hint = format!("check that {host} may connect to the virtual address");
             let step = Step::new(host, "clients served").hint(hint).patience_s(60);
@@ -152,6 +164,6 @@ impl Service for Watch {
                 run.execute(host, &cmd!["quorate", "watch", "--once"].quietly())
             })
         };
-        run.each(&run.site.all_hosts(), on_host).map(drop)
+        run.each(&run.all_hosts(), on_host).map(drop)
     }
 }

@@ -33,15 +33,12 @@ fn query() -> Script {
 /// The first host on which Pacemaker runs.
 fn active_host<'a>(run: &Run<'a>) -> Result<Option<&'a str>> {
     let is_active = cmd!["systemctl", "-q", "is-active", "pacemaker"];
-    run.first_where(&run.site.all_hosts(), &is_active)
+    run.first_where(&run.all_hosts(), &is_active)
 }
 
 /// Whether an adoption is about to begin, or was interrupted.
 pub fn is_under_way(run: &Run<'_>) -> Result<bool> {
-    Ok(active_host(run)?.is_some()
-        || run
-            .marked(&run.site.all_hosts(), OWN_MAINTENANCE)?
-            .is_some())
+    Ok(active_host(run)?.is_some() || run.marked(&run.all_hosts(), OWN_MAINTENANCE)?.is_some())
 }
 
 /// Fails unless Pacemaker's configuration is the one that was imported.
@@ -62,7 +59,7 @@ pub fn inspect(run: &Run<'_>, lead: &str, facts: &[Facts], expected: &Expected<'
 
 /// Puts Pacemaker in maintenance mode, then stops and disables it on every host.
 pub fn release_resources(run: &Run<'_>, expected: &Expected<'_>) -> Result<()> {
-    let all = run.site.all_hosts();
+    let all = run.all_hosts();
     if let Some(host) = active_host(run)? {
         let step = Step::new(host, "Pacemaker's maintenance mode").journal(&["pacemaker"]);
         let check = || {

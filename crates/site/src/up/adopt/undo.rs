@@ -38,7 +38,7 @@ impl Before<'_> {
 pub fn put_back(run: &Run<'_>, expected: &Expected<'_>, problem: Problem) -> Problem {
     let read = cmd!["read_state", BEFORE];
     let (mut reached, mut unreachable) = (Vec::new(), Vec::new());
-    for host in run.site.all_hosts() {
+    for host in run.all_hosts() {
         match run.sh(host, &read) {
             Ok(lines) => reached.push(Before { host, lines }),
             Err(_) => unreachable.push(host),

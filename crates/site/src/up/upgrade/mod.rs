@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{each_service, hosts, members};
 use crate::file::Kind;
 use crate::host::{cmd, sh};
-use crate::steps::{Change, Run, Step, configuration, insist, items, mark, require};
+use crate::steps::{Change, Run, Step, insist, items, mark};
 use crate::{Problem, Result, services};
 
 const SCRIPTS: &str = include_str!("scripts.sh");
@@ -84,7 +84,7 @@ fn needed(run: &Run<'_>, host: &str) -> Result<Option<Change>> {
 }
 
 pub fn refuse_if_unfinished(run: &Run<'_>, upgrades: bool) -> Result<()> {
-    let host = run.marked(&run.site.all_hosts(), UNFINISHED)?;
+    let host = run.marked(&run.all_hosts(), UNFINISHED)?;
     insist(
         host.is_none() || upgrades,
         format!(
@@ -97,17 +97,37 @@ pub fn refuse_if_unfinished(run: &Run<'_>, upgrades: bool) -> Result<()> {
 
 /// Finishes the host at which an earlier run has stopped.
 pub fn resume(run: &Run<'_>) -> Result<()> {
-    match run.marked(&run.site.all_hosts(), UNFINISHED)? {
+    match run.marked(&run.all_hosts(), UNFINISHED)? {
         Some(host) if !run.is_plan => one(run, host),
         _ => Ok(()),
     }
 }
 
+/// The changes that [`all`] would make.
+pub fn plan(run: &Run<'_>) -> Result<Vec<Change>> {
+    let missing = run
+        .site
+        .all_hosts()
+        .into_iter()
+        .find(|it| !run.seen.serves(it));
+    if let Some(host) = missing
+        && run.marked(&run.all_hosts(), UNFINISHED)?.is_none()
+    {
+        return Err(Problem::failed(
+            format!("{host} is down or in standby, so the site cannot spare another host"),
+            "`quorate status` shows how to bring it back",
+        ));
+    }
+    let mut run = run.fork();
+    run.is_plan = true;
+    all(&run).map(|()| run.into_changes())
+}
+
 pub fn all(run: &Run<'_>) -> Result<()> {
-    let hosts = run.site.all_hosts();
+    let hosts = run.all_hosts();
     let is_due = run.each(&hosts, |host| {
         let step = Step::new(host, "package lists").hint("check the host's package sources");
-        run.execute(host, &cmd!["refresh_package_lists"].quietly())
+        hosts::manage_packages(run, host, &cmd!["refresh_package_lists"])
             .and_then(|()| Ok(needed(run, host)?.is_some()))
             .map_err(|problem| run.explain(&step, problem))
     })?;
@@ -115,7 +135,7 @@ pub fn all(run: &Run<'_>) -> Result<()> {
     if due.is_empty() {
         return Ok(());
     }
-    let servers = run.site.names(|role| !role.is_witness());
+    let servers = run.names(|role| !role.is_witness());
     let status = run.status(servers[0]).unwrap_or_default();
     let active = active_server(run, &status);
     // The host that clients need least shows a bad package first, and the database moves as seldom as it can.
@@ -174,7 +194,7 @@ fn back_up(run: &Run<'_>, servers: &[&str], active: Option<&str>, due: &[&str]) 
 }
 
 fn one(run: &Run<'_>, host: &str) -> Result<()> {
-    let servers = run.site.names(|role| !role.is_witness());
+    let servers = run.names(|role| !role.is_witness());
     let lead = *servers.iter().find(|it| **it != host).unwrap_or(&host);
     let step = Step::new(host, "update")
         .log(cmd!["quorate", "status"])
@@ -199,27 +219,15 @@ fn update(run: &Run<'_>, lead: &str, host: &str, watch: &client::Watch<'_>) -> R
     if !run.is_marked(host, UNFINISHED)? {
         members::verify(run, lead)?;
     }
+    members::spare(run, lead, host)?;
     run.execute(host, &mark(UNFINISHED))?;
-    run.execute(lead, &cmd!["quorate", "--yes", "standby", host].quietly())?;
-    let step = Step::new(host, "drain").log(cmd!["quorate", "status"]);
-    run.wait(&step.patience_s(900), || {
-        let status = run.status(lead)?;
-        let mut active = items(&status["resources"])
-            .iter()
-            .flat_map(|it| items(&it["active"]));
-        let left = active.find(|it| it["node"] == host);
-        require(
-            left.is_none(),
-            format!("{} is still active", left.unwrap_or(&Value::Null)["id"]),
-        )?;
-        run.execute(lead, &configuration::settle())
-    })?;
+    members::drain(run, lead, host)?;
     if let Err(problem) = watch.check() {
         // The others do not serve without this host, which has not been changed yet.
         run.execute(lead, &cmd!["quorate", "online", host])?;
         return Err(problem);
     }
-    run.execute(host, &cmd!["install_updates"].quietly())?;
+    hosts::manage_packages(run, host, &cmd!["install_updates"])?;
     hosts::autostart(run, host)?;
     run.execute(
         host,

@@ -2,8 +2,9 @@
 
 use std::net::IpAddr;
 
-use super::{Kind, Role, Site, Source};
-use crate::services::{self, galera, openstack};
+use crate::file::tables::galera;
+use crate::file::{Kind, Role, Site, Source};
+use crate::services::{self, openstack};
 use crate::{Result, distribution};
 
 /// The most hosts that a site can have; every host votes.

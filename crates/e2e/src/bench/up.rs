@@ -1,0 +1,57 @@
+//! `cargo xtask bench up`: the blueprint's OpenStack site, set up by version 1.0.0 and by this one.
+//!
+//! Both are debug builds, and the hosts already have the packages.
+
+use std::path::Path;
+use std::time::Instant;
+
+use quorate_lab::{Lab, LabError};
+use serde_json::{Value, json};
+
+use super::median;
+use crate::program::{Profile, build};
+use crate::releases::Release;
+use crate::wait::{describe, failure};
+use crate::{Workstation, packages, saved};
+
+/// Prints one line of JSON.
+pub fn measure() -> Result<(), String> {
+    packages::check_machine()?;
+    packages::ensure(&[packages::LAB, packages::SITE].concat())?;
+    let directory = quorate_testing::cargo::target().join("tmp");
+    let released = Release::THIRD
+        .program(&directory.to_string_lossy())
+        .ok_or("this clone lacks version 1.0.0")?;
+    let own = times(&build(Profile::Dev)?).map_err(describe)?;
+    println!(
+        "{}",
+        json!({"own": own, "released": times(&released).map_err(describe)?})
+    );
+    Ok(())
+}
+
+fn times(program: &Path) -> Result<Value, LabError> {
+    let lab = Lab::up(&saved::with_openstack(&saved::bare_hosts(
+        "bench-up",
+        &["c1", "c2", "t1"],
+    )))?;
+    let (workstation, hosts) = (
+        Workstation::open(&lab, program)?,
+        Vec::from_iter(lab.hosts()),
+    );
+    workstation.blueprint("openstack", &hosts[..2], Some(hosts[2]))?;
+    workstation.set_detection(3000)?;
+    let time = || {
+        let (mut command, began) = (workstation.up(&[]), Instant::now());
+        let is_done = command
+            .stdout(std::io::stderr())
+            .status()
+            .is_ok_and(|it| it.success());
+        is_done
+            .then(|| began.elapsed().as_secs_f64())
+            .ok_or_else(|| failure("`quorate up` failed"))
+    };
+    let new_s = time()?;
+    saved::wait_healthy(&lab)?;
+    Ok(json!({"new_s": new_s, "unchanged_s": median(vec![time()?, time()?, time()?])}))
+}

@@ -1,0 +1,11 @@
+//! The tables of the site file as plain data. Each service checks and interprets its own.
+
+pub mod address;
+pub mod backup;
+pub mod fencing;
+pub mod galera;
+pub mod rabbitmq;
+pub mod security;
+pub mod service;
+pub mod storage;
+pub mod watch;

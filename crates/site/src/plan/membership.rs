@@ -1,0 +1,123 @@
+//! Hosts that leave and join, and the backups that they take along.
+
+use super::record::Place;
+use super::{Action, Observed, Plan};
+use crate::file::Site;
+use crate::{Problem, Result};
+
+/// The members that are not in the site, or whose hosts were installed anew.
+pub fn leaving<'a>(site: &Site, seen: &'a Observed) -> Vec<&'a String> {
+    let stays = |it: &String| {
+        site.hosts.contains_key(it) && (seen.enrolled.contains(it) || seen.absent.contains(it))
+    };
+    seen.members.keys().filter(|it| !stays(it)).collect()
+}
+
+/// The lead of a new site creates the cluster.
+pub fn joining<'a>(site: &'a Site, seen: &Observed) -> Vec<&'a String> {
+    let leaving = leaving(site, seen);
+    site.hosts
+        .keys()
+        .filter(|it| **it != seen.lead && (!seen.members.contains_key(*it) || leaving.contains(it)))
+        .collect()
+}
+
+/// A member that runs keeps its vote until the new hosts have joined, unless one of them takes its name.
+fn keeps_vote(site: &Site, seen: &Observed, host: &String) -> bool {
+    seen.members[host].is_online && !site.hosts.contains_key(host)
+}
+
+impl Plan {
+    /// This comes before the new files, which close the firewall to the hosts that leave.
+    pub(super) fn depart(&mut self, site: &Site, seen: &Observed) -> Result<()> {
+        let (leaving, mut replicas) = (leaving(site, seen), seen.replicas.clone());
+        for host in &leaving {
+            self.consequences.push(match (site.hosts.contains_key(*host), seen.members[*host].is_online) {
+                (true, _) => format!("{host} does not have the state of the member of that name, which will be removed and join again"),
+                (false, false) => format!("{host} is not in the site file, and will be removed from the cluster"),
+                (false, true) => format!("{host} is not in the site file: its services will stop or move, and it will be removed from the cluster"),
+            });
+        }
+        let (running, dead): (Vec<_>, Vec<_>) = leaving
+            .into_iter()
+            .partition(|it| seen.members[*it].is_online);
+        dead.into_iter()
+            .for_each(|it| self.then(Action::Remove(it.clone())));
+        for service in replicas.values_mut() {
+            let is_gone = |it: &&String| {
+                (!site.hosts.contains_key(*it) || seen.empty_brokers.contains(*it))
+                    && !running.contains(it)
+            };
+            let gone = Vec::from_iter(service.voters.iter().filter(is_gone).cloned());
+            if !gone.is_empty() && service.working.is_empty() {
+                self.consequences.push(format!("the brokers will start without {}; users and queues that only those had are lost", gone.join(", ")));
+                self.then(Action::ForceBoot);
+                service.working = service
+                    .voters
+                    .iter()
+                    .filter(|it| !gone.contains(it))
+                    .cloned()
+                    .collect();
+            }
+            service.voters.retain(|it| !gone.contains(it));
+            gone.into_iter()
+                .for_each(|it| self.then(Action::Forget(it)));
+        }
+        for host in running {
+            self.then(Action::Drain(host.clone()));
+            for (name, service) in &mut replicas {
+                if let Some(why) = service.objection(&[host]) {
+                    let help = "add the new hosts in one run and remove the old ones in the next, when `quorate status` shows no problem";
+                    return Err(Problem::failed(
+                        format!("{host} cannot be removed now: {name} {why}"),
+                        help,
+                    ));
+                }
+                service.working.remove(host);
+                if service.voters.remove(host) {
+                    self.then(Action::Forget(host.clone()));
+                }
+            }
+            if !keeps_vote(site, seen, host) {
+                self.then(Action::Remove(host.clone()));
+            }
+        }
+        for host in joining(site, seen)
+            .into_iter()
+            .filter(|it| seen.enrolled.contains(*it))
+        {
+            self.consequences.push(format!("{host} is no longer a member; it will join again, and the data of its broker, if any, is set aside"));
+            self.then(Action::Reset(host.clone()));
+        }
+        Ok(())
+    }
+
+    pub(super) fn join(&mut self, site: &Site, seen: &Observed) {
+        joining(site, seen)
+            .into_iter()
+            .for_each(|it| self.then(Action::Join(it.clone())));
+        for host in leaving(site, seen)
+            .into_iter()
+            .filter(|it| keeps_vote(site, seen, it))
+        {
+            self.then(Action::Remove(host.clone()));
+        }
+    }
+
+    /// The source and the target, if the backups must and can be copied.
+    pub(super) fn backups(
+        &mut self,
+        wanted: Option<&Place>,
+        seen: &Observed,
+    ) -> Option<(Place, Place)> {
+        let from = seen.backups.as_ref()?;
+        self.consequences.push(match wanted {
+            None => format!("no more backups will be made; the existing ones stay in {from}"),
+            Some(to) if seen.lacks_backups => format!("the backups in {from} cannot be read, so no earlier point will be restorable; new ones begin in {to}"),
+            Some(to) if to == from => return None,
+            Some(to) if to.host.is_some() && from.host.is_some() => return Some((from.clone(), to.clone())),
+            Some(to) => format!("the existing backups stay in {from}, and new ones begin in {to}; to keep them restorable, copy them there first"),
+        });
+        None
+    }
+}

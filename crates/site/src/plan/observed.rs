@@ -1,0 +1,86 @@
+//! The inputs of a plan.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_model::services::replicas::Replicas;
+
+use super::record::{Difference, Place, Undone};
+
+pub type Names = BTreeSet<String>;
+
+/// What a stop of one instance of a unit means for clients.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Replication {
+    /// It runs on each controller, and one is enough.
+    Copies,
+    /// It runs on each broker's host, and needs a majority.
+    Majority,
+    /// It has one instance.
+    Single,
+    /// Clients do not use it.
+    Background,
+}
+
+/// What the plan needs to know about a service.
+#[derive(Debug, Clone)]
+pub struct Outline {
+    /// It does not need the service before it, so both start side by side.
+    pub starts_with_previous: bool,
+    /// The units that restart when their files change, in order.
+    pub units: Vec<(String, Replication)>,
+}
+
+/// A member of the cluster.
+#[derive(Debug, Clone, Copy)]
+pub struct Member {
+    pub is_online: bool,
+    pub is_witness: bool,
+}
+
+/// The site as it is.
+#[derive(Debug, Clone, Default)]
+pub struct Observed {
+    /// The server on which commands for the whole cluster run.
+    pub lead: String,
+    pub members: BTreeMap<String, Member>,
+    /// The site's hosts that have a member's data.
+    pub enrolled: Names,
+    /// Its hosts that are down.
+    pub absent: Names,
+    /// Its hosts on which the operator has stopped services, each with the reason and the command that ends it.
+    pub resting: BTreeMap<String, (String, String)>,
+    /// The resources that the operator has stopped.
+    pub stopped: Names,
+    /// What is in maintenance.
+    pub unmanaged: Option<String>,
+    /// By resource.
+    pub replicas: BTreeMap<String, Replicas>,
+    /// The site's hosts whose brokers have none of its data.
+    pub empty_brokers: Names,
+    pub writer: Option<String>,
+    /// Units and hosts that run with outdated files, or will once the files are written.
+    pub due: BTreeSet<(String, String)>,
+    pub backups: Option<Place>,
+    /// They cannot be read there.
+    pub lacks_backups: bool,
+    /// Between the site's files and its record, if it has one.
+    pub difference: Option<Difference>,
+    pub undone: Vec<Undone>,
+    /// The recorded digests of the configuration's parts.
+    pub parts: BTreeMap<String, String>,
+}
+
+impl Observed {
+    /// Whether a host of the site is expected to run its services.
+    pub fn serves(&self, host: &str) -> bool {
+        !self.absent.contains(host) && !self.resting.contains_key(host)
+    }
+
+    /// The changed keys.
+    pub fn changed(&self) -> impl Iterator<Item = &str> {
+        self.difference
+            .iter()
+            .flat_map(Difference::keys)
+            .map(String::as_str)
+    }
+}

@@ -1,0 +1,229 @@
+//! Carries a plan out.
+
+use super::round::{CONSEQUENCE, Round};
+use super::{adopt, generated_resources, hosts, members};
+use crate::Result;
+use crate::file::Kind;
+use crate::host::{Lock, cmd};
+use crate::plan::{Action, Phase, Replication, Task};
+use crate::services::{self, Service, backup, rabbitmq};
+use crate::steps::{Change, Run, Step, configuration, files, guard, insist, restart, side_by_side};
+
+impl Round<'_> {
+    /// Returns the changes.
+    pub fn act(&self) -> Result<Vec<Change>> {
+        let run = &self.run;
+        let is_agreed = |it: &Change| {
+            it.step != CONSEQUENCE
+                || run
+                    .agreed
+                    .iter()
+                    .any(|agreed| agreed.question == it.question)
+        };
+        insist(
+            self.planned.iter().all(is_agreed),
+            "the site has changed since the plan",
+            "run `quorate up` again",
+        )?;
+        if self.planned.is_empty() && matches!(run.site.kind(), Kind::Galera) && self.is_settled() {
+            return Ok(Vec::new());
+        }
+        let changes = self.or_back_to_pacemaker(|| {
+            let changes = self
+                .plan
+                .stages
+                .iter()
+                .map(|it| self.stage(it))
+                .collect::<Result<Vec<_>>>()?;
+            if self.job.options.adopts {
+                members::verify(run, self.lead())?;
+            }
+            Ok(changes.concat())
+        })?;
+        // A service may not have synchronized what it was just told: RabbitMQ's file for a new vhost is empty after a power cut.
+        let flush = adopt::forget().then(cmd!["sync", "-f", "/var/lib"]);
+        run.each(&run.all_hosts(), |host| {
+            run.wait(&Step::new(host, "flush to disk"), || {
+                run.execute(host, &flush)
+            })
+        })?;
+        Ok(changes)
+    }
+
+    fn stage(&self, actions: &[Action]) -> Result<Vec<Change>> {
+        insist(
+            self.job.locks.iter().any(Lock::is_held),
+            "this run has lost its lock on all hosts",
+            "run `quorate up` again",
+        )?;
+        // The last steps end what the earlier files need, such as their passwords.
+        if actions == [Action::Task(Task::Service(Phase::Finish, 0))]
+            && self.plan.deferred.is_empty()
+        {
+            self.run
+                .execute_on(&self.run.all_hosts(), &files::forget_previous())?;
+        }
+        let watched = |action: &Action| {
+            let run = self.run.fork();
+            let result = self.perform(&run, action).map(|()| run.into_changes());
+            self.keep_clients_served(action, result)
+        };
+        Ok(side_by_side(actions, watched)
+            .into_iter()
+            .collect::<Result<Vec<_>>>()?
+            .concat())
+    }
+
+    fn perform(&self, run: &Run<'_>, action: &Action) -> Result<()> {
+        let lead = self.lead();
+        let (host, name, summary) = action.describe().unwrap_or_default();
+        let step = Step::new(host.unwrap_or(lead), name);
+        let change = |step: Step<'_>, work: &dyn Fn() -> Result<()>| {
+            run.change(&step, &Change::to(&summary), work)
+        };
+        match action {
+            Action::Task(task) => self.task(run, *task),
+            Action::CopyBackups { from, to, is_last } => change(step, &|| {
+                backup::place::copy(run, self.job.connected, from, to, *is_last)?;
+                let mut record = self.record.clone();
+                record.backups = Some(to.clone());
+                if *is_last {
+                    self.store(&record)
+                } else {
+                    Ok(())
+                }
+            }),
+            Action::ForceBoot => change(step, &|| rabbitmq::force_boot(run)),
+            Action::Drain(host) => change(step, &|| {
+                members::spare(run, lead, host).and_then(|()| members::drain(run, lead, host))
+            }),
+            Action::Forget(host) => change(step, &|| rabbitmq::forget(run, host)),
+            Action::Remove(host) => change(
+                step.hint(format!(
+                    "if {host} is off, run `quorate fence confirm {host}`"
+                )),
+                &|| members::remove(run, lead, host),
+            ),
+            Action::Reset(host) => change(step, &|| members::reset(run, host)),
+            Action::Join(host) => change(members::step(host, "member"), &|| {
+                members::join(run, lead, self.facts_of(host))
+            }),
+            Action::Restart {
+                service,
+                unit,
+                host,
+            } => self.restart(run, &*services::of(run.site)[*service], unit, host),
+        }
+    }
+
+    fn facts_of(&self, host: &str) -> &hosts::Facts {
+        self.facts
+            .iter()
+            .find(|it| it.name == host)
+            .expect("a host that joins has been inspected")
+    }
+
+    /// In a plan, this runs only the checks.
+    pub fn task(&self, run: &Run<'_>, task: Task) -> Result<()> {
+        let (lead, all) = (self.lead(), run.all_hosts());
+        match task {
+            Task::Install => run
+                .each(&all, |host| {
+                    hosts::install(run, host, &self.job.options.program)
+                })
+                .map(drop),
+            Task::Files => {
+                run.each(&all, |host| hosts::files(run, host))?;
+                if !self.is_checked && !run.is_plan {
+                    self.check_configuration(run)?;
+                }
+                if self.job.options.adopts {
+                    adopt::release_resources(run, &self.expected())
+                } else {
+                    Ok(())
+                }
+            }
+            Task::Form => members::form(run, self.facts_of(lead)),
+            Task::ReloadDaemons => members::reload_daemons(run, lead),
+            Task::Configure => backup::remove(run, lead)
+                .and_then(|()| configuration::apply(run, lead, &self.parts[0])),
+            Task::Retry if !run.site.kind().has_services() => Ok(()),
+            Task::Retry => {
+                let devices = all
+                    .iter()
+                    .filter_map(|it| services::fencing::device_of(run.site, it));
+                restart::retry_failed(
+                    run,
+                    lead,
+                    &Vec::from_iter(
+                        generated_resources(run)
+                            .into_iter()
+                            .map(|it| it.id)
+                            .chain(devices),
+                    ),
+                )
+            }
+            Task::RemoveOthers => configuration::remove_others(run, lead, &self.parts),
+            Task::Service(phase, index) => {
+                let service = &*services::of(run.site)[index];
+                match phase {
+                    Phase::BeforeFiles => service.before_files(run, lead),
+                    Phase::Prepare => service.prepare(run, lead),
+                    Phase::Joined => service.joined(run, lead),
+                    Phase::Refresh => service.refresh(run, lead),
+                    Phase::Settle => service.settle(run, lead),
+                    Phase::Tables => service.tables(run, lead),
+                    Phase::Start => service.start(run, lead),
+                    Phase::Complete => self
+                        .late_restarts(run, service)
+                        .and_then(|()| service.complete(run, lead)),
+                    Phase::Finish => service.finish(run, lead),
+                }
+            }
+        }
+    }
+
+    /// An instance can start or move between the plan and the writing of its files.
+    fn late_restarts(&self, run: &Run<'_>, service: &dyn Service) -> Result<()> {
+        if run.is_plan || run.seen.members.is_empty() || service.restarts().is_empty() {
+            return Ok(());
+        }
+        let _alone = run.alone();
+        for host in run.all_hosts() {
+            let due = run.sh(host, &cmd!["due_restarts"])?;
+            let mut due = due.lines().filter(|it| {
+                !self
+                    .plan
+                    .deferred
+                    .contains_key(&((*it).to_owned(), host.to_owned()))
+            });
+            due.try_for_each(|unit| self.restart(run, service, unit, host))?;
+        }
+        Ok(())
+    }
+
+    /// Restarts a unit of the service, if it is marked, once the others can do without it.
+    fn restart(&self, run: &Run<'_>, service: &dyn Service, name: &str, host: &str) -> Result<()> {
+        let Some((unit, replication)) = service.restarts().into_iter().find(|it| it.0.name == name)
+        else {
+            return Ok(());
+        };
+        if !run.is_marked(host, &unit.mark())? {
+            return Ok(());
+        }
+        run.change(
+            &unit.step(host, "restart"),
+            &Change::to("its files have changed"),
+            || {
+                if run.holds(host, &unit.is_running)? {
+                    if matches!(replication, Replication::Copies | Replication::Majority) {
+                        guard::wait_until_spare(run, self.lead(), &[name.to_owned()], host)?;
+                        service.before_stop(run, host)?;
+                    }
+                    service.restart(run, self.lead(), &unit, host)?;
+                }
+                run.execute(host, &cmd!["unmark", unit.mark()])
+            },
+        )
+    }
+}

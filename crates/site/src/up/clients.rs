@@ -1,0 +1,182 @@
+//! Watches the site's probes after each change, and takes back a step that has stopped clients or a service.
+
+use std::collections::BTreeSet;
+
+use super::round::Round;
+use crate::file::Role;
+use crate::host::{Script, cmd};
+use crate::plan::{Action, Phase, Task};
+use crate::services::{self, Service};
+use crate::steps::{Change, Step, files, guard, items, require};
+use crate::{Problem, Result};
+
+impl Round<'_> {
+    /// Whether every service ran on all its hosts and was served, when the site was observed.
+    pub fn is_settled(&self) -> bool {
+        let (all, controllers) = (items(&self.status["services"]), self.run.controllers());
+        !all.is_empty()
+            && all
+                .iter()
+                .all(|it| it["state"] == "served" && it["spare_hosts"] != 0)
+            && items(&self.status["blocked"]).is_empty()
+            && self
+                .run
+                .seen
+                .replicas
+                .values()
+                .all(|it| controllers.iter().all(|host| it.working.contains(*host)))
+    }
+
+    /// Waits until a new client gets each service that was served before the run.
+    fn wait_served(&self) -> Result<()> {
+        let (run, seen) = (&self.run, &self.run.seen);
+        let served = Vec::from_iter(
+            items(&self.status["services"])
+                .iter()
+                .filter(|it| it["state"] == "served")
+                .map(|it| &it["name"]),
+        );
+        // The probes use TLS before the services do.
+        let begins_tls = seen
+            .changed()
+            .any(|it| ["security", "security.tls"].contains(&it));
+        let hosts = run
+            .names(|role| role != Role::Witness)
+            .into_iter()
+            .filter(|it| seen.enrolled.contains(*it) && seen.members.contains_key(*it));
+        // A tiebreaker never has the address, so its requests cross the network.
+        let Some(host) = hosts
+            .max_by_key(|it| run.site.hosts[*it].role.is_witness())
+            .filter(|_| !served.is_empty() && !self.plan.interrupts && !begins_tls)
+        else {
+            return Ok(());
+        };
+        run.wait(
+            &Step::new(host, "clients still served").hint("correct the site's files"),
+            || {
+                let answer = run.json(
+                    host,
+                    &cmd!["quorate", "--json", "watch", "--once"].allowing(6),
+                )?;
+                // The probes get a new password before their accounts do.
+                let failed = items(&answer["probes"])
+                    .iter()
+                    .filter(|it| served.contains(&&it["service"]) && it["is_rejected"] != true);
+                let errors = Vec::from_iter(failed.filter_map(|it| {
+                    Some(format!(
+                        "{}: {}",
+                        it["service"].as_str()?,
+                        it["error"].as_str()?
+                    ))
+                }));
+                require(errors.is_empty(), errors.join("; "))
+            },
+        )
+    }
+
+    /// Passes the result of an action on, unless clients are no longer served.
+    pub fn keep_clients_served(
+        &self,
+        action: &Action,
+        result: Result<Vec<Change>>,
+    ) -> Result<Vec<Change>> {
+        let problem = match (&result, action) {
+            (_, Action::Task(Task::Install) | Action::CopyBackups { .. }) => return result,
+            (Ok(changes), _) if changes.is_empty() => return result,
+            (Err(problem), Action::Restart { .. }) => problem.clone(),
+            _ => match self.wait_served() {
+                Ok(()) => return result,
+                Err(unserved) => result.err().unwrap_or(unserved),
+            },
+        };
+        let index = match action {
+            Action::Restart { service, .. }
+            | Action::Task(Task::Service(
+                Phase::Prepare | Phase::Refresh | Phase::Start,
+                service,
+            )) => *service,
+            _ => return Err(problem),
+        };
+        let outcome = match self.take_back(action, &*services::of(self.run.site)[index]) {
+            Ok(paths) if paths.is_empty() => return Err(problem),
+            Ok(paths) => format!(
+                "the earlier {} is in use again",
+                Vec::from_iter(paths).join(", ")
+            ),
+            Err(other) => format!(
+                "putting the earlier files back did not help: {}",
+                other.message
+            ),
+        };
+        Err(Problem {
+            message: format!("{}\n{outcome}", problem.message),
+            ..problem
+        })
+    }
+
+    /// Restores the service's files, and has the instances that have read the new ones read those. Returns the paths.
+    fn take_back(&self, action: &Action, service: &dyn Service) -> Result<BTreeSet<String>> {
+        let (run, lead) = (&self.run.fork(), self.lead());
+        let (mut paths, mut outdated) = (BTreeSet::new(), BTreeSet::new());
+        // A new host has only its packages' versions.
+        for host in run
+            .names(|role| service.is_on(role))
+            .into_iter()
+            .filter(|it| run.seen.enrolled.contains(*it))
+        {
+            for file in files::put_back(run, host, service.files(run.site, run.secrets, host))? {
+                paths.insert(file.path);
+                outdated.extend(file.restarts.into_iter().map(|unit| (host, unit)));
+            }
+        }
+        if paths.is_empty() {
+            return Ok(paths);
+        }
+        run.warn(&format!(
+            "putting the earlier files of {} back",
+            service.name()
+        ));
+        self.task(run, Task::Retry)?;
+        if let Action::Restart {
+            unit: name,
+            host: failed,
+            ..
+        } = action
+        {
+            let mut outdated = Vec::from_iter(outdated);
+            outdated.sort_by_key(|it| (it.0 != failed, it.1.name != *name));
+            for (host, unit) in outdated {
+                if host == failed && unit.name == *name
+                    || !run.is_marked(host, &unit.mark())? && run.holds(host, &unit.is_running)?
+                {
+                    let guarded = Vec::from_iter(
+                        services::replicated(run.site)
+                            .into_iter()
+                            .filter(|it| *it == unit.name),
+                    );
+                    guard::wait_until_spare(run, lead, &guarded, host)?;
+                    service.before_stop(run, host)?;
+                    // A failing instance may be between two attempts.
+                    run.wait(&unit.step(host, "restore").patience_s(60), || {
+                        service.restart(run, lead, &unit, host)
+                    })?;
+                }
+                run.execute(host, &cmd!["unmark", unit.mark()])?;
+            }
+        } else if let Action::Task(task) = action {
+            run.each(&run.all_hosts(), |host| {
+                run.execute(
+                    host,
+                    &Script::from_iter(
+                        outdated
+                            .iter()
+                            .filter(|it| it.0 == host)
+                            .map(|it| it.1.request()),
+                    ),
+                )
+            })?;
+            self.task(run, *task)?;
+        }
+        self.wait_served().map(|()| paths)
+    }
+}
