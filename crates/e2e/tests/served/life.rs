@@ -65,7 +65,12 @@ fn live(distribution: &str) {
         judge: Judge::start(&lab, &program).unwrap(),
     };
 
-    let servers = || [first, second].map(|it| it.process("mariadbd"));
+    // A restore test starts a second server.
+    let server = |host: &Host| {
+        host.shell("pgrep -ox mariadbd; pgrep -ox beam.smp")
+            .unwrap()
+    };
+    let servers = || [first, second].map(server);
     let before = servers();
     life.add(added, "controller");
     life.up("a controller is added", &[]);
@@ -87,7 +92,7 @@ fn live(distribution: &str) {
     life.remove(next);
     life.up("the tiebreaker is retired", &["--yes"]);
     next.pull_cord().unwrap();
-    assert_eq!(second.process("mariadbd"), before[1]);
+    assert_eq!(server(second), before[1]);
 
     life.rotate_secrets(second);
     assert_eq!(site.workstation.changes(&[]).unwrap(), Vec::<Value>::new());
@@ -107,7 +112,14 @@ fn live(distribution: &str) {
             "/var/tmp/first",
         ])
         .unwrap();
-    added.shell("cd /var/tmp/first; find . -name early.ibd | xargs grep -q from-the-first-day && ! find . -name judge.ibd | grep -q .").unwrap();
+    let rows = added.run([
+        "mariadb",
+        "--socket=/var/tmp/first/scratch.sock",
+        "-Ne",
+        "SELECT t FROM early; SHOW TABLES LIKE 'judge'",
+        "demo",
+    ]);
+    assert_eq!(rows.unwrap(), "from-the-first-day\n");
 }
 
 /// Writes a row after the first base backup, and returns its GTID.
@@ -195,6 +207,12 @@ fn brokers_that_wait_for_a_reinstalled_host_are_recovered() {
                 "{preview}"
             );
             scene.quorate("clear cl-rabbitmq-server");
+        });
+        scene.case("a host that was removed by hand joins again", |scene| {
+            scene.quorate("standby tiebreaker");
+            until("it is removed", || first.shell("quorate --yes remove tiebreaker").is_ok());
+            first.shell("rabbitmq-queues -q shrink rabbit@tiebreaker && rabbitmqctl forget_cluster_node rabbit@tiebreaker").unwrap();
+            workstation.build().unwrap();
         });
         scene.judged(
             "the tiebreaker loses its disk in a power cut of the site",

@@ -145,13 +145,22 @@ fn stale_files(scene: &Scene<'_>) {
     scene.up(&["--force"], 0, "set root's password");
 }
 
-/// The server accepts the option, and then closes each connection of an ordinary account.
+/// The server accepts both options. The first shows on a server that is not the writer, and the second only to clients.
 fn taken_back(scene: &Scene<'_>) {
-    let option = "[mariadb]\ninit_connect = \"CALL missing()\"";
-    scene.edit(SITE, "[mariadb]", option);
-    scene.up(&[], 1, "75-quorate.cnf is in use again");
-    assert_eq!(scene.setting("init_connect = ''"), ["1"; 2]);
-    scene.edit(SITE, option, "[mariadb]");
+    for (statement, step) in [
+        ("CALL missing()", "`galera answers` failed"),
+        (
+            "SET SESSION TRANSACTION READ ONLY",
+            "`clients still served` failed",
+        ),
+    ] {
+        let option = format!("[mariadb]\ninit_connect = {statement:?}");
+        scene.edit(SITE, "[mariadb]", &option);
+        scene.up(&[], 1, step);
+        eprintln!("longest gaps {:.1?}", scene.judge.take_gaps());
+        assert_eq!(scene.setting("init_connect = ''"), ["1"; 2]);
+        scene.edit(SITE, &option, "[mariadb]");
+    }
     scene.up(&[], 0, "No changes");
 }
 
@@ -169,7 +178,7 @@ fn other_software(scene: &Scene<'_>) {
         ["quorate.service", "haproxy.service", "cron.service"].map(is_restarted),
         [false, false, true]
     );
-    host.shell("grep -x 'drain_s = 720' /etc/quorate/node.toml && dpkg -r --force-depends psmisc && mkdir /etc/ufw && echo ENABLED=yes >/etc/ufw/ufw.conf").unwrap();
+    host.shell("grep -x 'drain_s = 720' /etc/quorate/node.toml && dpkg -r --force-depends psmisc && mkdir -p /etc/ufw && echo ENABLED=yes >/etc/ufw/ufw.conf").unwrap();
     host.shell("nft 'add table inet other; add chain inet other in { type filter hook input priority 0; }; add rule inet other in udp dport 5409 drop'").unwrap();
     scene.up(&["--plan"], 0, "installs updates automatically");
     scene.up(&["--plan"], 0, "runs ufw");

@@ -175,7 +175,9 @@ impl Operator for Terminal<'_> {
         }
         let state = match progress {
             Progress::Ok if !summary.is_empty() => format!("ok: {summary}"),
-            Progress::Ok if step.starts_with("test:") => format!("ok ({seconds:.1} s)"),
+            Progress::Ok if step.starts_with("test:") || *seconds >= 10.0 => {
+                format!("ok ({seconds:.1} s)")
+            }
             Progress::Ok => {
                 *is_temporary = std::io::stderr().is_terminal();
                 if *is_temporary {

@@ -1,7 +1,8 @@
 # shellcheck shell=dash
 
 is_installed() {
-    [ "$(dpkg-query -W -f '${Status}' "$1" 2>/dev/null)" = 'install ok installed' ]
+    local states
+    states=$(dpkg-query -W -f '${Status}\n' "$@" 2>/dev/null) && ! echo "$states" | grep -qvx 'install ok installed'
 }
 
 # Whether a file belongs to a package.

@@ -1,7 +1,7 @@
 # shellcheck shell=dash
 
 is_installed() {
-    rpm -q --whatprovides "$1" >/dev/null
+    rpm -q --whatprovides "$@" >/dev/null
 }
 
 is_packaged() {

@@ -5,6 +5,7 @@ mod remote;
 mod script;
 #[cfg(test)]
 pub(crate) mod scripted;
+mod session;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};

@@ -9,6 +9,7 @@ use std::sync::{Condvar, Mutex, PoisonError};
 use quorate_shell::Transport;
 
 use super::locked;
+use super::session::{Answer, Session};
 use crate::{Problem, Result};
 
 /// Each script shares this lock, so that the next run can wait for one that has outlived an interrupted run.
@@ -37,7 +38,9 @@ pub struct Access {
 pub struct Remote {
     access: Access,
     sockets: tempfile::TempDir,
-    /// The open sessions, by host.
+    /// The shells that wait for a script, by host.
+    idle: Mutex<BTreeMap<String, Vec<Session>>>,
+    /// The number of scripts that run, by host.
     sessions: Mutex<BTreeMap<String, usize>>,
     closed: Condvar,
 }
@@ -59,18 +62,18 @@ impl Remote {
             access,
             sockets,
             sessions: Mutex::default(),
+            idle: Mutex::default(),
             closed: Condvar::new(),
         })
     }
 
     /// Runs a script that stops at its first failing command, and returns its output.
     pub fn run(&self, host: &str, destination: &str, script: &str) -> Result<String> {
-        self.send(
-            host,
-            destination,
-            &LOCKED_SHELL,
-            enclosed(script).as_bytes(),
-        )
+        let script = enclosed(script);
+        self.in_turn(host, || match self.access.via {
+            None => self.in_session(host, destination, &script),
+            Some(_) => self.send(host, destination, &LOCKED_SHELL, script.as_bytes()),
+        })
     }
 
     /// Gives the output of a script to a program. Each end is a host with its destination.
@@ -141,6 +144,39 @@ impl Remote {
         command
     }
 
+    /// Does work that needs a session, once the host has room for one.
+    fn in_turn<T>(&self, host: &str, work: impl FnOnce() -> T) -> T {
+        let busy = self.closed.wait_while(locked(&self.sessions), |it| {
+            it.get(host) >= Some(&SESSIONS_MAX)
+        });
+        *busy
+            .unwrap_or_else(PoisonError::into_inner)
+            .entry(host.to_owned())
+            .or_default() += 1;
+        let result = work();
+        *locked(&self.sessions).entry(host.to_owned()).or_default() -= 1;
+        self.closed.notify_all();
+        result
+    }
+
+    fn in_session(&self, host: &str, destination: &str, script: &str) -> Result<String> {
+        let idle = locked(&self.idle).get_mut(host).and_then(Vec::pop);
+        let mut session = match idle.and_then(|mut it| it.is_open().then_some(it)) {
+            Some(session) => session,
+            None => Session::new(spawn(&mut self.command(host, destination, &["sh"]))?),
+        };
+        let Some(answer) = session.run(&LOCKED_SHELL, script) else {
+            return self
+                .finish(destination, session.into_child())
+                .and(Err(Problem::failed("the connection has ended", "")));
+        };
+        locked(&self.idle)
+            .entry(host.to_owned())
+            .or_default()
+            .push(session);
+        self.judge(destination, &answer)
+    }
+
     fn send(
         &self,
         host: &str,
@@ -148,41 +184,47 @@ impl Remote {
         words: &[&str],
         mut input: impl Read + Send,
     ) -> Result<String> {
-        let open = self.closed.wait_while(locked(&self.sessions), |it| {
-            it.get(host) >= Some(&SESSIONS_MAX)
-        });
-        *open
-            .unwrap_or_else(PoisonError::into_inner)
-            .entry(host.to_owned())
-            .or_default() += 1;
-        let result = spawn(&mut self.command(host, destination, words)).and_then(|mut child| {
-            let stdin = child.stdin.take();
-            std::thread::scope(|scope| {
-                // A command that stops reading early reports that by its exit code.
-                scope.spawn(move || stdin.map(|mut stdin| io::copy(&mut input, &mut stdin)));
-                self.finish(destination, child)
-            })
-        });
-        *locked(&self.sessions).entry(host.to_owned()).or_default() -= 1;
-        self.closed.notify_all();
-        result
+        let mut child = spawn(&mut self.command(host, destination, words))?;
+        let stdin = child.stdin.take();
+        std::thread::scope(|scope| {
+            // A command that stops reading early reports that by its exit code.
+            scope.spawn(move || stdin.map(|mut stdin| io::copy(&mut input, &mut stdin)));
+            self.finish(destination, child)
+        })
     }
 
     fn finish(&self, destination: &str, child: Child) -> Result<String> {
-        let output = child
+        let ended = child
             .wait_with_output()
             .map_err(|error| Problem::failed(error.to_string(), ""))?;
-        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        if output.status.success() {
-            return Ok(own_output(&text(&output.stdout)).to_owned());
+        let [output, errors] =
+            [ended.stdout, ended.stderr].map(|it| String::from_utf8_lossy(&it).into_owned());
+        self.judge(
+            destination,
+            &Answer {
+                output,
+                errors,
+                code: ended.status.code(),
+            },
+        )
+    }
+
+    fn judge(&self, destination: &str, answer: &Answer) -> Result<String> {
+        let output = own_output(&answer.output).to_owned();
+        if answer.code == Some(0) {
+            return Ok(output);
         }
-        let all = own_output(&text(&output.stdout)).to_owned() + &text(&output.stderr);
+        let all = output + &answer.errors;
         let lines: Vec<&str> = all.lines().filter(|line| !line.trim().is_empty()).collect();
         let message = match lines[lines.len().saturating_sub(15)..].join("\n") {
-            nothing if nothing.is_empty() => format!("the command failed ({})", output.status),
+            nothing if nothing.is_empty() => answer
+                .code
+                .map_or("the command was killed".to_owned(), |code| {
+                    format!("the command failed with exit code {code}")
+                }),
             last => last,
         };
-        let help = match (output.status.code(), &self.access.via) {
+        let help = match (answer.code, &self.access.via) {
             (Some(SSH_FAILED), None) => {
                 format!("check that `ssh {destination} true` works without a prompt")
             }

@@ -86,7 +86,8 @@ impl Plan {
             .into_iter()
             .filter(|it| seen.enrolled.contains(*it))
         {
-            self.consequences.push(format!("{host} is no longer a member; it will join again, and the data of its broker, if any, is set aside"));
+            self.consequences
+                .push(format!("{host} is no longer a member, and will join again"));
             self.then(Action::Reset(host.clone()));
         }
         Ok(())

@@ -171,10 +171,22 @@ impl Record {
                 is_known: !key.starts_with(SECRET) && self.copies.get(by) >= Some(number),
             })
         };
-        self.difference(wanted)
-            .into_iter()
-            .flatten()
-            .filter_map(undone)
+        let all = BTreeMap::from_iter(
+            self.difference(wanted)
+                .into_iter()
+                .flatten()
+                .filter_map(|it| Some((it.0.clone(), undone(it)?))),
+        );
+        // A table stands for its keys.
+        let is_in_table = |key: &str| {
+            !key.starts_with(SECRET)
+                && key
+                    .rsplit_once('.')
+                    .is_some_and(|it| all.contains_key(it.0))
+        };
+        all.iter()
+            .filter(|it| !is_in_table(it.0))
+            .map(|it| it.1.clone())
             .collect()
     }
 

@@ -8,11 +8,13 @@ file_owner() {
 
 # examine_file PATH RECORD USER GROUP MODE IS_REPLACEABLE...: prints one line, which is empty if the file does not exist.
 examine_file() {
-    local path="$1" record="$STATE/files/$2" wanted
-    wanted="$(file_owner "$3" "$4") $5"
+    local path="$1" record="$STATE/files/$2" wanted="$3:root $5" sum known=
+    [ "$4" = root ] || wanted="$(file_owner "$3" "$4") $5"
     shift 5
     if [ -e "$path" ]; then
-        if grep -qxs "$(sha256sum <"$path" | cut -c-64)" "$record" || "$@" || is_pristine "$path"; then printf 'known '; else printf 'edited '; fi
+        sum=$(sha256sum <"$path")
+        [ ! -s "$record" ] || read -r known <"$record" || true
+        if [ "$known" = "${sum%% *}" ] || grep -qxs "${sum%% *}" "$record" || "$@" || is_pristine "$path"; then printf 'known '; else printf 'edited '; fi
         if [ "$(stat -L -c '%U:%G %a' "$path")" = "$wanted" ]; then printf 'same '; else printf 'other '; fi
         base64 -w0 "$path"
     fi

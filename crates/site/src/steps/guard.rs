@@ -47,3 +47,23 @@ pub fn wait_until_spare(run: &Run<'_>, lead: &str, resources: &[String], host: &
         require(objection.is_none(), objection.unwrap_or_default())
     })
 }
+
+/// Waits until an instance that worked before the run answers its probe again.
+pub fn wait_until_working(run: &Run<'_>, lead: &str, resource: &str, host: &str) -> Result<()> {
+    let works = |all: &BTreeMap<String, Replicas>| {
+        all.get(resource)
+            .is_some_and(|it| it.working.contains(host))
+    };
+    if !works(&run.seen.replicas) {
+        return Ok(());
+    }
+    let step = Step::new(host, format!("{resource} answers"))
+        .journal(&["quorate-watch"])
+        .hint("correct the setting in the site file");
+    run.wait(&step.patience_s(60), || {
+        require(
+            works(&replicas(&run.status(lead)?, &[resource.to_owned()])),
+            "it does not answer its probe",
+        )
+    })
+}

@@ -221,6 +221,7 @@ impl Round<'_> {
                         service.before_stop(run, host)?;
                     }
                     service.restart(run, self.lead(), &unit, host)?;
+                    guard::wait_until_working(run, self.lead(), name, host)?;
                 }
                 run.execute(host, &cmd!["unmark", unit.mark()])
             },

@@ -97,7 +97,24 @@ impl Round<'_> {
             )) => *service,
             _ => return Err(problem),
         };
-        let outcome = match self.take_back(action, &*services::of(self.run.site)[index]) {
+        let service = &*services::of(self.run.site)[index];
+        // Only the database accepts two passwords, so these services' earlier files would no longer work.
+        let is_rotated = self
+            .run
+            .seen
+            .difference
+            .iter()
+            .flatten()
+            .any(|(key, before)| {
+                before.is_some()
+                    && ["secret.rabbitmq.password", "secret.keystone."]
+                        .iter()
+                        .any(|it| key.starts_with(it))
+            });
+        if service.name() == services::backup::PART || is_rotated && service.own_part().is_some() {
+            return Err(problem);
+        }
+        let outcome = match self.take_back(action, service) {
             Ok(paths) if paths.is_empty() => return Err(problem),
             Ok(paths) => format!(
                 "the earlier {} is in use again",

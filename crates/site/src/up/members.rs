@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::SCRIPTS;
 use super::hosts::{Facts, daemon};
 use crate::host::{Script, cmd, sh};
-use crate::services::{self, rabbitmq};
+use crate::services;
 use crate::steps::{Run, Step, configuration, guard, items, poll, require};
 use crate::{Problem, Result};
 
@@ -211,11 +211,9 @@ pub fn remove(run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
 
 /// Makes a former member ready to join.
 pub fn reset(run: &Run<'_>, host: &str) -> Result<()> {
-    let broker = Script::from_iter(run.site.is_control_plane().then(rabbitmq::set_data_aside));
     run.execute(
         host,
         &cmd!["systemctl", "-q", "disable", "--now", "quorate"]
-            .then(broker)
             .then(cmd!["quorate", "--yes", "leave", "--wipe"].quietly()),
     )
 }

@@ -40,6 +40,7 @@ has_quorate_with() {
 
 missing_packages() {
     local package
+    ! is_installed "$@" || return 0
     for package; do is_installed "$package" || echo "$package"; done
 }
 

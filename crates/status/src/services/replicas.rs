@@ -48,13 +48,15 @@ pub fn replicas(state: &ClusterState, reports: &Reports<'_>) -> BTreeMap<String,
             .servers
             .iter()
             .filter(|it| roster.member(state, it).is_serving());
-        all.insert(
-            roster.id.clone(),
-            Replicas {
-                voters: BTreeSet::new(),
-                working: serving.cloned().collect(),
-            },
+        let (serving, replicas) = (
+            BTreeSet::from_iter(serving.cloned()),
+            all.entry(roster.id.clone()).or_default(),
         );
+        replicas.working.retain(|it| serving.contains(it));
+        // Without an answered probe, the last copy is still protected.
+        if replicas.working.is_empty() {
+            replicas.working = serving;
+        }
     }
     all
 }

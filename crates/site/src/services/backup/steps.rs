@@ -167,6 +167,26 @@ pub fn finish_rebuild(run: &Run<'_>, settings: &Settings) -> Result<()> {
     })
 }
 
+/// The cluster's report still describes the backups that are lost, so this asks the destination.
+pub fn begin_anew(run: &Run<'_>, lead: &str) -> Result<()> {
+    run.wait(
+        &Step::new(lead, "new base backup")
+            .journal(&[ARCHIVE, JOBS])
+            .patience_s(120)
+            .longer_while(sh!(has_no_failed_backup)),
+        || {
+            let list = run.json(
+                lead,
+                &cmd!["quorate", "--json", "database", "list"].allowing(6),
+            )?;
+            require(
+                !items(&list["bases"]).is_empty(),
+                "the destination has none yet",
+            )
+        },
+    )
+}
+
 /// Waits until the present could be restored.
 pub fn wait_for_backup(run: &Run<'_>, lead: &str) -> Result<()> {
     let step = Step::new(lead, "first backup")

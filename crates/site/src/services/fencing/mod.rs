@@ -28,6 +28,8 @@ const PASSWORDS: &str = "/etc/quorate/bmc";
 
 /// How long a host may take to boot, where leases let the others serve meanwhile.
 const BOOT_S: u32 = 600;
+/// The same where the database waits for it.
+const SHARED_DISK_BOOT_S: u32 = 300;
 
 /// The secret of most agents. They can read it through `password_script`.
 const PASSWORD: &str = "password";
@@ -179,7 +181,7 @@ impl Service for Fencing {
                 let addresses = hosts.map(|it| format!("{it}={}", site.address_of(it)));
                 template!(Crm, "options.crm", {
                     "detection_ms": site.detection_ms,
-                    "boot_s": site.boot_timeout_s.or(matches!(site.kind(), Kind::Galera).then_some(BOOT_S)),
+                    "boot_s": site.boot_timeout_s.unwrap_or(if site.storage.is_some() { SHARED_DISK_BOOT_S } else { BOOT_S }),
                     "has_fallback": has_watchdog_fallback(site),
                     "addresses": Vec::from_iter(addresses),
                 })

@@ -145,9 +145,16 @@ impl Service for Haproxy {
             })
     }
 
-    fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        match run.site.distribution().family == Family::Suse && !run.is_plan {
-            true => run.execute_on(&run.controllers(), &sh!(load_haproxy_profile)),
+    fn prepare(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        if run.is_plan {
+            return Ok(());
+        }
+        if run.site.distribution().family == Family::Suse {
+            run.execute_on(&run.controllers(), &sh!(load_haproxy_profile))?;
+        }
+        // HAProxy takes a new server for up. Before its host joins, that refuses clients at once; while it starts, it would keep them waiting.
+        match run.seen.changed().any(|it| it.starts_with("hosts.")) {
+            true => self.refresh(run, lead),
             false => Ok(()),
         }
     }

@@ -3,7 +3,7 @@
 use super::steps::{PREPARED, prefix, step, tool};
 use super::{DATA_DIRECTORY, SCRIPTS, UNIT, port, short_name, unit};
 use crate::file::in_url;
-use crate::host::{Script, cmd, sh};
+use crate::host::{Script, sh};
 use crate::plan::record::digest;
 use crate::plan::{Names, Observed};
 use crate::steps::{Change, Run, items, require, strings};
@@ -124,11 +124,6 @@ pub fn force_boot(run: &Run<'_>) -> Result<()> {
     Ok(())
 }
 
-/// For a host that joins again: the others have forgotten its broker.
-pub fn set_data_aside() -> Script {
-    cmd!["set_aside", DATA_DIRECTORY]
-}
-
 /// Waits until all brokers run in one cluster.
 pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
     let brokers = run.serving(run.brokers());
@@ -238,19 +233,24 @@ pub fn replicate_queues(run: &Run<'_>, lead: &str) -> Result<()> {
             .map(|it| *it.0)
             .collect())
     };
-    let grow = |host: &str| {
-        run.wait(&step(host, "new replicas").patience_s(120), || {
+    let grow = |hosts: &[&str]| {
+        run.wait(&step(lead, "new replicas").patience_s(120), || {
             run.execute(
                 lead,
-                &tool(run, &["rabbitmq-queues", "-q", "grow", &node(host), "all"]).quietly(),
+                &hosts
+                    .iter()
+                    .map(|it| {
+                        tool(run, &["rabbitmq-queues", "-q", "grow", &node(it), "all"]).quietly()
+                    })
+                    .collect(),
             )?;
-            let lacking = queues(run, lead)
+            let all = queues(run, lead);
+            let lacking = hosts
                 .iter()
-                .filter(|it| !it.contains(&node(host)))
-                .count();
+                .find(|host| all.iter().any(|it| !it.contains(&node(host))));
             require(
-                lacking == 0,
-                format!("{lacking} queues have no replica here"),
+                lacking.is_none(),
+                format!("some queues have no replica on {}", lacking.unwrap_or(&"")),
             )
         })
     };
@@ -266,12 +266,11 @@ pub fn replicate_queues(run: &Run<'_>, lead: &str) -> Result<()> {
             let has_queues = run
                 .first_where(&brokers, &sh!(has_quorum_queues, DATA_DIRECTORY))?
                 .is_some();
-            outdated()?.into_iter().try_for_each(|host| {
-                if has_queues {
-                    grow(host)?;
-                }
-                run.execute(host, &sh!(mark_replicas, REPLICATED, version))
-            })
+            let hosts = outdated()?;
+            if has_queues {
+                grow(&hosts)?;
+            }
+            run.execute_on(&hosts, &sh!(mark_replicas, REPLICATED, version))
         },
     )
 }

@@ -23,7 +23,7 @@ use crate::steps::restart::Unit;
 use crate::template::template;
 use crate::{Result, quote};
 
-pub use members::{force_boot, forget, set_data_aside};
+pub use members::{force_boot, forget};
 pub use steps::import;
 
 const SCRIPTS: &str = include_str!("scripts.sh");

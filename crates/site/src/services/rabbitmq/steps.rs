@@ -63,11 +63,19 @@ pub fn prepare_data(run: &Run<'_>) -> Result<()> {
     let prepare = |host: &str| {
         let has_data = cmd!["has_content", DATA_DIRECTORY];
         let check = || {
-            if run.is_marked(host, PREPARED)? {
+            let is_forgotten = run
+                .seen
+                .replicas
+                .get(UNIT)
+                .is_some_and(|it| it.voters.len() > 1 && !it.voters.contains(host))
+                && !run.site.rabbitmq.is_mirrored()
+                && run.holds(host, &has_data)?
+                && !run.holds(host, &unit().is_running)?;
+            if run.is_marked(host, PREPARED)? && !is_forgotten {
                 return Ok(None);
             }
             let question = run.holds(host, &has_data)?.then(|| {
-                format!("{DATA_DIRECTORY} contains another broker's data; it will be moved to {DATA_DIRECTORY}.before-quorate.*")
+                format!("{DATA_DIRECTORY} contains the data of a broker that is not a member; it will be moved to {DATA_DIRECTORY}.before-quorate.*")
             });
             Ok(Some(Change::to("prepare an empty broker").asking(question)))
         };

@@ -86,6 +86,11 @@ pub fn record_level(run: &Run<'_>, lead: &str) -> Result<()> {
             let marks = run.each(&all, |host| run.is_marked(host, name))?;
             let is_change = !marks.contains(&true) && is_running_site(run)?;
             let question = question.filter(|_| is_change).map(str::to_owned);
+            let summary = if marks.contains(&true) {
+                "record it on all hosts"
+            } else {
+                summary
+            };
             Ok(Change::unless(!marks.contains(&false), summary).map(|it| it.asking(question)))
         };
         run.ensure(&Step::new(lead, "tls"), check, || {
