@@ -92,6 +92,12 @@ pub(super) fn reinstall(host: &Host) {
 
 fn bad_inputs(scene: &Scene<'_>) {
     scene.refuses(
+        (SITE, quorate_lab::VIRTUAL_ADDRESS, "10.78.0.99"),
+        &[],
+        7,
+        "which interrupts it",
+    );
+    scene.refuses(
         (SITE, "[mariadb]", "[mariadb]\nmax_conections = 5"),
         &["--yes"],
         3,

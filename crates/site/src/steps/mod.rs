@@ -222,7 +222,16 @@ impl<'a> Run<'a> {
     }
 
     pub fn json(&self, host: &str, script: &Script) -> Result<Value> {
-        let text = self.sh(host, script)?;
+        let text = self.sh(host, script).map_err(|problem| {
+            // With --json, Quorate's errors are JSON too.
+            let answer: Value = serde_json::from_str(&problem.message).unwrap_or_default();
+            Problem {
+                message: answer["error"]["reason"]
+                    .as_str()
+                    .map_or(problem.message, str::to_owned),
+                ..problem
+            }
+        })?;
         serde_json::from_str(&text)
             .map_err(|error| Problem::failed(format!("unexpected output ({error})"), ""))
     }
