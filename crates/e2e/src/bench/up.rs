@@ -30,6 +30,17 @@ pub fn measure() -> Result<(), String> {
     Ok(())
 }
 
+/// The processor time that this machine has used: user, nice and system.
+fn busy_s() -> f64 {
+    let text = std::fs::read_to_string("/proc/stat").unwrap_or_default();
+    text.split_whitespace()
+        .skip(1)
+        .take(3)
+        .filter_map(|it| it.parse::<f64>().ok())
+        .sum::<f64>()
+        / 100.0
+}
+
 fn times(program: &Path) -> Result<Value, LabError> {
     let lab = Lab::up(&saved::with_openstack(&saved::bare_hosts(
         "bench-up",
@@ -51,7 +62,10 @@ fn times(program: &Path) -> Result<Value, LabError> {
             .then(|| began.elapsed().as_secs_f64())
             .ok_or_else(|| failure("`quorate up` failed"))
     };
-    let new_s = time()?;
+    let before_s = busy_s();
+    let (new_s, new_cpu_s) = (time()?, busy_s() - before_s);
     saved::wait_healthy(&lab)?;
-    Ok(json!({"new_s": new_s, "unchanged_s": median(vec![time()?, time()?, time()?])}))
+    Ok(
+        json!({"new_s": new_s, "new_cpu_s": new_cpu_s, "unchanged_s": median(vec![time()?, time()?, time()?])}),
+    )
 }

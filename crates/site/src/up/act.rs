@@ -29,16 +29,11 @@ impl Round<'_> {
             return Ok(Vec::new());
         }
         let changes = self.or_back_to_pacemaker(|| {
-            let changes = self
-                .plan
-                .stages
-                .iter()
-                .map(|it| self.stage(it))
-                .collect::<Result<Vec<_>>>()?;
+            let changes = self.stages()?;
             if self.job.options.adopts {
                 members::verify(run, self.lead())?;
             }
-            Ok(changes.concat())
+            Ok(changes)
         })?;
         // A service may not have synchronized what it was just told: RabbitMQ's file for a new vhost is empty after a power cut.
         let flush = adopt::forget().then(cmd!["sync", "-f", "/var/lib"]);
@@ -48,6 +43,43 @@ impl Round<'_> {
             })
         })?;
         Ok(changes)
+    }
+
+    /// A service's tables are created in the background. Only that service and the restarts wait for them.
+    fn stages(&self) -> Result<Vec<Change>> {
+        std::thread::scope(|scope| {
+            let (mut changes, mut background) = (Vec::new(), Vec::new());
+            for stage in &self.plan.stages {
+                let mut others = Vec::new();
+                for action in stage {
+                    if let Action::Task(Task::Service(Phase::Tables, index)) = action {
+                        background.push((
+                            *index,
+                            scope.spawn(|| self.stage(std::slice::from_ref(action))),
+                        ));
+                    } else {
+                        others.push(action.clone());
+                    }
+                }
+                let is_needed = |index| {
+                    others.iter().any(|it| {
+                        matches!(
+                            it,
+                            Action::Restart { .. } | Action::Task(Task::Service(Phase::Finish, _))
+                        ) || *it == Action::Task(Task::Service(Phase::Start, index))
+                    })
+                };
+                for (_, thread) in background.extract_if(.., |it| is_needed(it.0)) {
+                    changes.extend(
+                        thread
+                            .join()
+                            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?,
+                    );
+                }
+                changes.extend(self.stage(&others)?);
+            }
+            Ok(changes)
+        })
     }
 
     fn stage(&self, actions: &[Action]) -> Result<Vec<Change>> {

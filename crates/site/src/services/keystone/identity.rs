@@ -32,6 +32,10 @@ fn request(
     token: &str,
     body: Option<Value>,
 ) -> Result<Answer> {
+    require(
+        !run.is_plan || !run.seen.members.is_empty(),
+        "Keystone does not run yet",
+    )?;
     let options = template!(Options, "request.curl", {
         "method": method,
         "url": format!("{}/{path}", api(run.site).url(run.site)),
@@ -39,7 +43,17 @@ fn request(
         "trusted": security::trusted_path(run.site),
         "body": body.map(|body| body.to_string()),
     });
-    let curl = cmd!["curl", "-sS", "--noproxy", "*", "-m", "60", "-i", "-K", "-"];
+    let curl = cmd![
+        "curl",
+        "-sS",
+        "--noproxy",
+        "*",
+        "-m",
+        if run.is_plan { "15" } else { "60" },
+        "-i",
+        "-K",
+        "-"
+    ];
     let output = run.sh(lead, &curl.with_input(&options))?;
     let (head, body) = output.split_once("\r\n\r\n").unwrap_or((&output, ""));
     let mut headers = head.lines().filter_map(|line| line.split_once(": "));

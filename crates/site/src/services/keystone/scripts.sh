@@ -5,10 +5,9 @@ keystone_manage() {
 }
 
 create_keystone_keys() {
-    local keys
-    for keys in fernet credential; do
-        keystone_manage "${keys}_setup" --keystone-user keystone --keystone-group keystone
-    done
+    keystone_manage fernet_setup --keystone-user keystone --keystone-group keystone &
+    keystone_manage credential_setup --keystone-user keystone --keystone-group keystone
+    wait $!
 }
 
 # key_checksums DIRECTORY: the key in use comes last.

@@ -4,6 +4,8 @@
 broker_tool() {
     local prefix="$1"
     shift
+    # Erlang's idle schedulers would otherwise spin.
+    export ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none'
     if [ -z "$prefix" ]; then
         "$@"
     else

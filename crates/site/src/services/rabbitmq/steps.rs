@@ -225,17 +225,30 @@ pub fn definitions(run: &Run<'_>, lead: &str) -> Result<()> {
             "json",
         ],
     );
-    let missing = || Ok(missing_definitions(run, &run.json(lead, &export)?));
+    let missing = || {
+        let is_new = run.is_plan && run.seen.members.is_empty();
+        Ok(missing_definitions(
+            run,
+            &if is_new {
+                Value::Null
+            } else {
+                run.json(lead, &export)?
+            },
+        ))
+    };
+    // Each export starts Erlang, so the change uses what the check has found.
+    let found = std::cell::Cell::new(Value::Null);
     run.ensure(
         &step(lead, "broker definitions"),
         || {
-            let (names, _) = missing()?;
+            let (names, document) = missing()?;
+            found.set(document);
             Ok(Change::unless(
                 names.is_empty(),
                 &format!("set {}", names.join(", ")),
             ))
         },
-        || import(run, lead, &missing()?.1.to_string()),
+        || import(run, lead, &found.take().to_string()),
     )
 }
 
