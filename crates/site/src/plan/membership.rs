@@ -41,8 +41,17 @@ impl Plan {
         let (running, dead): (Vec<_>, Vec<_>) = leaving
             .into_iter()
             .partition(|it| seen.members[*it].is_online);
-        dead.into_iter()
-            .for_each(|it| self.then(Action::Remove(it.clone())));
+        for host in dead {
+            if seen.writer.is_none()
+                && !site.controllers().is_empty()
+                && !seen.members[host].is_witness
+            {
+                self.consequences.push(format!(
+                    "the database has no writer; transactions that only {host} had will be lost"
+                ));
+            }
+            self.then(Action::Remove(host.clone()));
+        }
         for service in replicas.values_mut() {
             let is_gone = |it: &&String| {
                 (!site.hosts.contains_key(*it) || seen.empty_brokers.contains(*it))
