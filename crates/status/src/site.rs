@@ -77,13 +77,9 @@ pub struct Alarm {
 
 /// Where a node's services listen, as it is written before a port: its entry in the option `service-addresses`, or else its name.
 pub fn service_host(state: &ClusterState, node: &str) -> String {
-    let pairs = state.option("service-addresses").unwrap_or_default();
-    let mut pairs = pairs.split_whitespace().filter_map(|it| it.split_once('='));
-    match pairs.find(|(name, _)| *name == node) {
-        Some((_, address)) if address.contains(':') => format!("[{address}]"),
-        Some((_, address)) => address.to_owned(),
-        None => node.to_owned(),
-    }
+    state
+        .service_address(node)
+        .unwrap_or_else(|| node.to_owned())
 }
 
 /// The resources that run RabbitMQ.

@@ -151,7 +151,7 @@ pub enum Effect {
     NodeDead {
         /// Who.
         node: NodeName,
-        /// Its addresses on the cluster's links, `host:port`.
+        /// Its addresses on the cluster's links and for its services, `host:port`.
         addresses: Vec<String>,
     },
     /// Run the alert programs with these variables (`CRM_alert_*` as Pacemaker's).

@@ -386,9 +386,16 @@ impl Node {
     pub(super) fn end_connections(&self, node: &NodeName, out: &mut Outbox) {
         if *node != self.name {
             let member = self.state.members.get(node);
+            let mut addresses = member.map(|m| m.addresses.clone()).unwrap_or_default();
+            // The node's name need not resolve to the address of its services.
+            addresses.extend(
+                self.state
+                    .service_address(&node.0)
+                    .map(|it| format!("{it}:0")),
+            );
             out.effect(Effect::NodeDead {
                 node: node.clone(),
-                addresses: member.map(|m| m.addresses.clone()).unwrap_or_default(),
+                addresses,
             });
         }
     }

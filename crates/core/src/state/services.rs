@@ -75,6 +75,23 @@ impl Received {
     }
 }
 
+impl ClusterState {
+    /// A node's entry in the option `service-addresses`, as it is written before a port.
+    #[must_use]
+    pub fn service_address(&self, node: &str) -> Option<String> {
+        let mut pairs = self
+            .option("service-addresses")?
+            .split_whitespace()
+            .filter_map(|it| it.split_once('='));
+        let (_, address) = pairs.find(|it| it.0 == node)?;
+        Some(if address.contains(':') {
+            format!("[{address}]")
+        } else {
+            address.to_owned()
+        })
+    }
+}
+
 impl NodeStatus {
     /// Its latest report, if it is online and has not booted since. The report may have expired.
     #[must_use]

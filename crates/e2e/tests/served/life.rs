@@ -80,6 +80,16 @@ fn live(distribution: &str) {
     super::hardware::wait_for_release(second, first);
     life.judge.wait_served(PATIENCE).unwrap();
     eprintln!("the power loss itself: {:.1?}", life.judge.take_gaps());
+    let closed = format!(
+        "Closed the connections to {}:",
+        first.address(Link::Service)
+    );
+    assert!(
+        second
+            .run(["journalctl", "-u", "quorate"])
+            .unwrap()
+            .contains(&closed)
+    );
     life.remove(first);
     life.add(spare, "controller");
     life.up("a dead controller is replaced", &["--yes"]);
