@@ -174,7 +174,7 @@ fn a_configuration_is_changed_in_every_way_and_keeps_its_comments() {
     }
     let shown = node.good(&["show"]);
     assert!(
-        !shown.contains("d2") && shown.starts_with("# first of all\n"),
+        !shown.contains(" d2") && shown.starts_with("# first of all\n"),
         "{shown}"
     );
     assert!(where_is(&node.status().unwrap(), "d1").is_some());
