@@ -5,7 +5,7 @@ use super::{Action, Observed, Plan};
 use crate::file::Site;
 use crate::{Problem, Result};
 
-/// The members that are not in the site, or whose hosts were installed anew.
+/// The members that are not in the site, or whose hosts were reinstalled.
 pub fn leaving<'a>(site: &Site, seen: &'a Observed) -> Vec<&'a String> {
     let stays = |it: &String| {
         site.hosts.contains_key(it) && (seen.enrolled.contains(it) || seen.absent.contains(it))

@@ -285,7 +285,7 @@ impl Service for Backup<'_> {
             return Ok(());
         }
         if run.seen.lacks_backups {
-            steps::begin_anew(run, lead)?;
+            steps::wait_for_new_base(run, lead)?;
         }
         steps::wait_for_backup(run, lead)
     }

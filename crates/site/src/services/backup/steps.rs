@@ -168,7 +168,7 @@ pub fn finish_rebuild(run: &Run<'_>, settings: &Settings) -> Result<()> {
 }
 
 /// The cluster's report still describes the backups that are lost, so this asks the destination.
-pub fn begin_anew(run: &Run<'_>, lead: &str) -> Result<()> {
+pub fn wait_for_new_base(run: &Run<'_>, lead: &str) -> Result<()> {
     run.wait(
         &Step::new(lead, "new base backup")
             .journal(&[ARCHIVE, JOBS])
