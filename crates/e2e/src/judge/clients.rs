@@ -22,8 +22,11 @@ const PAUSE: Duration = Duration::from_millis(250);
 
 /// The account of the lab's clients, or else a service's.
 fn account(workstation: &Workstation) -> Result<(&'static str, String), String> {
+    // The secrets file can outlast a service.
+    let site = workstation.read("site.toml").unwrap_or_default();
     let mut accounts = ["demo", "nova", "keystone"]
         .into_iter()
+        .filter(|it| site.contains(&format!("\n[services.{it}]")))
         .filter_map(|it| Some((it, workstation.secret(&format!("mariadb.{it}")).ok()?)));
     accounts
         .find(|it| !it.1.is_empty())
