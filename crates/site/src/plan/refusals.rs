@@ -94,7 +94,7 @@ pub fn check(site: &Site, seen: &Observed, plan: &Plan) -> Result<()> {
     let down = seen.absent.first().map(|it| {
         (
             format!("{it} is down"),
-            "start it; if it is gone for good, replace it in the site file".to_owned(),
+            "start it; if it will not return, replace it in the site file".to_owned(),
         )
     });
     let Some((why, help)) = down.or_else(|| seen.resting.values().next().cloned()) else {

@@ -92,7 +92,7 @@ impl Service for Haproxy {
         });
         let mut files = vec![
             File::verbatim(HOLD_FILE, HOLD),
-            File::new("/etc/haproxy/haproxy.cfg", &settings).verified_by(sh!(verify_haproxy)),
+            File::new("/etc/haproxy/haproxy.cfg", &settings).verified_by(sh!(verify_haproxy, HOLD)),
         ];
         files.extend(has_public.then(|| {
             File::secret(PUBLIC_FILE, secrets.get(PUBLIC_SECRET))
