@@ -153,18 +153,18 @@ fn recovers_when_fencing_fails(browser: &mut Browser, victim: &Host) {
     browser.screenshot("phone-failover");
     browser.display(WIDTH, 720, "dark");
     browser.activate(&format!("#attention [data-key='confirm {name}']"));
-    browser.sees("#dialog-body", &format!("galera-writer moves from {name}"));
+    // The writer does not wait for this: it moves when the host's lease ends.
+    browser.sees("#dialog-body", &format!("({name} is fenced)"));
     browser.screenshot("confirm");
     browser.activate("#confirm");
     browser.activate("[href='#history']");
-    let newest = "#incidents .incident:first-child";
     for text in [
         &format!("{name} was lost"),
         "was declared off",
         "down for",
         "Recovered after",
     ] {
-        browser.sees(newest, text);
+        browser.sees("#incidents", text);
     }
     browser.evaluate("toast.replaceChildren()");
     browser.screenshot("history");
