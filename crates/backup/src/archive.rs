@@ -284,11 +284,22 @@ impl Archive {
 
     /// Ends a timeline, unless it has ended. The archiver then begins the next one.
     pub fn end_timeline(&self, timeline: u32, reason: &str) -> Result {
+        self.end(timeline, reason, false)
+    }
+
+    pub(crate) fn end(&self, timeline: u32, reason: &str, is_loss: bool) -> Result {
         if self.list()?.contains_key(&Name::End(timeline).to_string()) {
             return Ok(());
         }
         let (at_ms, reason) = (now_ms(), reason.to_owned());
-        self.put_json(&Name::End(timeline), &End { at_ms, reason })
+        self.put_json(
+            &Name::End(timeline),
+            &End {
+                at_ms,
+                reason,
+                is_loss,
+            },
+        )
     }
 
     /// Reads one log, and checks that it has the transactions that its name says.
@@ -317,7 +328,9 @@ impl Archive {
             }
         };
         let named = |error: Error| match error.kind {
-            ErrorKind::Damaged => Error::damaged(format!("{name} is invalid: {error}")),
+            ErrorKind::Damaged if error.transaction.is_none() => {
+                Error::damaged(format!("{name} is invalid: {error}"))
+            }
             _ => error,
         };
         self.get(&name, &|_| {}, |output| read(output).map_err(named))

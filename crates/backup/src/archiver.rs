@@ -10,24 +10,27 @@ use quorate_status::backup::ArchiveReport;
 use crate::archive::Archive;
 use crate::binlog::MAGIC;
 use crate::catalog::{self, FORMAT, Head, Log, Name};
+use crate::cluster::Cluster;
 use crate::config::Config;
+use crate::plan::Cause;
 use crate::server::{Logging, Server};
 use crate::source::{Batch, Next, Source};
+use crate::state::State;
 use crate::store::Listing;
 use crate::{Error, ErrorKind, Result, log, now_ms, plan};
 
 /// How often the head of an idle database is renewed, in intervals of the destination.
-const IDLE_INTERVALS: u32 = 6;
+pub(crate) const IDLE_INTERVALS: u32 = 6;
 /// Small logs are merged when there are this many, or when they have this size.
 const MERGE_COUNT: usize = 600;
 const MERGE_BYTES: usize = 16 << 20;
 
 /// Runs for ever. `report` gets the state after each round.
-pub fn run(config: &Config, report: &dyn Fn(&ArchiveReport)) -> Result {
+pub fn run(config: &Config, cluster: &dyn Cluster, report: &dyn Fn(&ArchiveReport)) -> Result {
     let archive = Archive::open(&config.destination, &config.key_file)?;
     let mut state = ArchiveReport::default();
     loop {
-        let result = follow(config, &archive, &mut |timeline, head| {
+        let result = follow(config, &archive, cluster, &mut |timeline, head| {
             if state.error.is_some() || state.timeline != Some(timeline) {
                 log(format!(
                     "Archiving timeline {timeline} after {}.",
@@ -56,31 +59,42 @@ pub fn run(config: &Config, report: &dyn Fn(&ArchiveReport)) -> Result {
 }
 
 /// Archives until the timeline ends.
-fn follow(config: &Config, archive: &Archive, report: &mut dyn FnMut(u32, &Head)) -> Result {
+fn follow(
+    config: &Config,
+    archive: &Archive,
+    cluster: &dyn Cluster,
+    report: &mut dyn FnMut(u32, &Head),
+) -> Result {
     let mut server = Server::connect(&config.database.socket)?;
     server.catch_up()?;
     let logging = server.logging()?;
-    let (timeline, mut head) = open_timeline(archive, &mut server, &logging)?;
+    keep_ownership(archive, cluster)?;
+    let (timeline, mut head) = open_timeline(archive, cluster, &mut server, &logging)?;
     let mut source = Source::new(&logging.directory, &server.log_files()?, &head)?;
     let (interval, mut merger) = (archive.store.interval(), Merger::default());
     let (mut written_at, mut listed_at) = (None::<Instant>, Instant::now());
+    let mut known_state = crate::state::Version::default();
     let is_old = |at: Instant| at.elapsed() >= interval * IDLE_INTERVALS;
     loop {
         let (began, began_ms, last) = (Instant::now(), now_ms(), head.last);
         server.catch_up()?;
         let files = server.log_files()?;
+        let mut changed = State::read_if_changed(&mut server, logging.domain, &mut known_state);
         let gap = loop {
-            match source.next(&files)? {
+            let next = source.next(&files)?;
+            // Only from a server that continues the timeline.
+            if let Some((number, state)) = changed.take_if(|_| !matches!(next, Next::Gap(..))) {
+                archive.put_json(&Name::State(timeline, number), &state)?;
+            }
+            match next {
                 Next::Batch(batch) => append(archive, timeline, &mut head, &batch, &mut merger)?,
                 Next::Nothing => break None,
-                Next::Gap(reason) => break Some(reason),
+                Next::Gap(cause, reason) => break Some((cause, reason)),
             }
             report(timeline, &head);
         };
-        if let Some(reason) = gap {
-            archive.put_json(&Name::Head(timeline), &head)?;
-            log(format!("Timeline {timeline} ends: {reason}."));
-            return archive.end_timeline(timeline, &reason);
+        if let Some(gap) = gap {
+            return leave(archive, cluster, (timeline, head), gap);
         }
         if head.last != last || written_at.is_none_or(is_old) {
             head.complete_ms = began_ms;
@@ -91,6 +105,7 @@ fn follow(config: &Config, archive: &Archive, report: &mut dyn FnMut(u32, &Head)
         merger.store_if_due(archive, timeline, head.last)?;
         if is_old(listed_at) {
             listed_at = began;
+            keep_ownership(archive, cluster)?;
             let files = archive.list()?;
             if files.contains_key(&Name::End(timeline).to_string())
                 || newest(&files) != Some(timeline)
@@ -99,6 +114,72 @@ fn follow(config: &Config, archive: &Archive, report: &mut dyn FnMut(u32, &Head)
             }
         }
         std::thread::sleep(interval.saturating_sub(began.elapsed()));
+    }
+}
+
+fn keep_ownership(archive: &Archive, cluster: &dyn Cluster) -> Result {
+    if !archive.check_owner(cluster)? {
+        archive.claim(cluster)?;
+    }
+    Ok(())
+}
+
+/// Passes the work to a server that has not been asked yet, or else ends the timeline.
+fn leave(
+    archive: &Archive,
+    cluster: &dyn Cluster,
+    (timeline, mut head): (u32, Head),
+    (cause, reason): (Cause, String),
+) -> Result {
+    let mut servers = cluster
+        .servers()
+        .into_iter()
+        .filter(|_| cause != Cause::Unlogged);
+    head.asked.extend(servers.next());
+    let next = servers.find(|it| !head.asked.contains(it));
+    head.asked.extend(next.clone());
+    archive.put_json(&Name::Head(timeline), &head)?;
+    if let Some(server) = next {
+        log(format!("Trying {server}, because {reason}."));
+        cluster.move_archiver(&server);
+        return Ok(());
+    }
+    log(format!("Timeline {timeline} ends: {reason}."));
+    archive.end(timeline, &reason, cause == Cause::Missing)
+}
+
+/// Archives the rest of a stopped server's log. The service must not be running.
+pub fn finish(config: &Config, archive: &Archive) -> Result {
+    let (directory, stored) = (&config.database.directory, archive.list()?);
+    let index = std::fs::read_to_string(directory.join("binlog.index")).unwrap_or_default();
+    let files = Vec::from_iter(
+        index
+            .lines()
+            .filter_map(|it| Some((it.to_owned(), directory.join(it).metadata().ok()?.len()))),
+    );
+    let Some(timeline) = newest(&stored).filter(|_| !files.is_empty()) else {
+        return Ok(());
+    };
+    let Ok(mut head) = resume(archive, timeline, &stored)? else {
+        return Ok(());
+    };
+    let mut source = Source::new(directory, &files, &head)?;
+    loop {
+        match source.next(&files)? {
+            Next::Batch(batch) => {
+                append(archive, timeline, &mut head, &batch, &mut Merger::default())?;
+            }
+            Next::Gap(_, reason) => return Err(Error::failed(reason)),
+            Next::Nothing => {
+                return archive.put_json(
+                    &Name::Head(timeline),
+                    &Head {
+                        complete_ms: now_ms(),
+                        ..head
+                    },
+                );
+            }
+        }
     }
 }
 
@@ -115,6 +196,7 @@ fn append(
         batch.write(out)
     })?;
     (head.last, head.fingerprint) = (last, batch.last.fingerprint);
+    head.asked.clear();
     merger.add(after, batch)
 }
 
@@ -125,7 +207,12 @@ fn newest(files: &Listing) -> Option<u32> {
 }
 
 /// The newest timeline if this database can continue it, or else a new one.
-fn open_timeline(archive: &Archive, server: &mut Server, logging: &Logging) -> Result<(u32, Head)> {
+fn open_timeline(
+    archive: &Archive,
+    cluster: &dyn Cluster,
+    server: &mut Server,
+    logging: &Logging,
+) -> Result<(u32, Head)> {
     let files = archive.list()?;
     archive.check_format(&files)?;
     let number = newest(&files);
@@ -157,7 +244,14 @@ fn open_timeline(archive: &Archive, server: &mut Server, logging: &Logging) -> R
         .max()
         .unwrap_or(0);
     let first = plan::first_number(archived.max(server.last_number(logging.domain)?));
-    let (number, began_ms) = (number.unwrap_or(0).saturating_add(1), now_ms());
+    // Files that are missing may return, so their names are not used again.
+    let remembered = cluster
+        .memory()
+        .and_then(|it| it.held.iter().map(|it| it.timeline).max());
+    let (number, began_ms) = (
+        number.max(remembered).unwrap_or(0).saturating_add(1),
+        now_ms(),
+    );
     mark(server, logging, number, first)?;
     let head = Head {
         origin: logging.origin.clone(),
@@ -168,6 +262,7 @@ fn open_timeline(archive: &Archive, server: &mut Server, logging: &Logging) -> R
         fingerprint: 0,
         began_ms,
         complete_ms: began_ms,
+        asked: Vec::new(),
         reason,
     };
     archive.put_json(&Name::Head(number), &head)?;

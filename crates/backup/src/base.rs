@@ -1,24 +1,21 @@
 //! Takes a base backup of the server on this host.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Instant;
 
+use quorate_mariadb::account;
+
 use crate::archive::Archive;
 use crate::catalog::{self, Base, Head, Log, Name, Seal};
 use crate::config::Config;
+use crate::pause::Pause;
 use crate::server::{Logging, Server};
 use crate::source::Source;
 use crate::tool::Tool;
-use crate::{Error, Progress, Result, cannot, disk, now_ms, size};
+use crate::{Error, Progress, Result, cannot, disk, now_ms, settings, size};
 
-/// Server options that a replay needs, and that `backup-my.cnf` lacks.
-const OPTIONS: [&str; 3] = [
-    "lower_case_table_names",
-    "character_set_server",
-    "collation_server",
-];
+const ATTEMPTS: u32 = 3;
 /// How long the archive may take to get a transaction, in intervals of the destination.
 const PATIENCE_INTERVALS: u32 = 120;
 
@@ -76,26 +73,62 @@ pub fn wait_for_archive(
 /// With Galera, the server leaves flow control by itself while `mariadb-backup` blocks its commits, so the others continue.
 pub fn take(config: &Config, archive: &Archive, progress: Progress<'_>) -> Result<Base> {
     let _lock = disk::lock(&config.work_directory, "backup")?;
+    let mut flaw = "";
+    for _ in 0..ATTEMPTS {
+        match attempt(config, archive, progress)? {
+            Ok(base) => return Ok(base),
+            Err(found) => flaw = found,
+        }
+        crate::log(format!("Discarded the copy, because {flaw}."));
+    }
+    Err(Error::failed(format!("the backup would not restore: {flaw}")).help("try again"))
+}
+
+/// The backup, or why `mariadb-backup` has made one that would not restore.
+fn attempt(
+    config: &Config,
+    archive: &Archive,
+    progress: Progress<'_>,
+) -> Result<std::result::Result<Base, &'static str>> {
     let mut server = Server::connect(&config.database.socket)?;
     let logging = server.logging()?;
+    let pause = (!logging.origin.is_empty())
+        .then(|| Pause::prepare(&mut server, progress))
+        .transpose()?;
     let (timeline, _) = current_head(archive, &logging)?;
     server.catch_up()?;
-    let [version] = server.row("SELECT @@version")?;
-    let mut options = BTreeMap::new();
-    for name in OPTIONS {
-        let [value] = server.row(&format!("SELECT @@global.{name}"))?;
-        options.insert(name.to_owned(), value);
-    }
+    let [version, user] = server.row("SELECT @@version, CURRENT_USER()")?;
+    let login = match user.starts_with(account::NAME) {
+        true => [
+            format!("--defaults-file={}", account::FILE),
+            format!("--user={}", account::NAME),
+        ],
+        false => ["--no-defaults", "--user=root"].map(str::to_owned),
+    };
+    let options = settings::read(&mut server)?;
+    crate::outside::remove_dead_links(&mut server, &config.database.directory)?;
     drop(server);
     let (began_ms, data_bytes) = (now_ms(), data_bytes(&config.database.directory));
     let name = Name::Data(timeline, began_ms);
-    let (file, log) = copy(config, archive, &name, &|bytes| {
+    let (upload, file, log) = copy(config, archive, &login, &name, &|bytes| {
         progress(&format!(
             "copying about {} of data: {} stored",
             size(data_bytes),
             size(bytes)
         ));
     })?;
+    if !pause.map_or(Ok(true), Pause::has_happened)? {
+        return Ok(Err(
+            "Galera kept committing, as it does in a state transfer or with wsrep_mode=BF_ABORT_MARIABACKUP",
+        ));
+    }
+    if log.lines().any(crate::outside::is_tracked) {
+        crate::outside::checkpoint(&mut Server::connect(&config.database.socket)?);
+        return Ok(Err(
+            "a table with a DATA DIRECTORY was just created, renamed or dropped",
+        ));
+    }
+    upload.commit()?;
     let finished_ms = now_ms();
     progress("waiting for the archive to reach the backup");
     let last = place(config, archive, &logging, timeline, &log).inspect_err(|_| {
@@ -118,32 +151,37 @@ pub fn take(config: &Config, archive: &Archive, progress: Progress<'_>) -> Resul
         file,
     };
     archive.put_json(&Name::Base(timeline, began_ms), &base)?;
-    Ok(base)
+    Ok(Ok(base))
 }
 
-/// Stores the data, and returns the end of `mariadb-backup`'s log too.
+/// Uploads the data, and returns the end of `mariadb-backup`'s log too.
 fn copy(
     config: &Config,
     archive: &Archive,
+    [defaults, user]: &[String; 2],
     name: &Name,
     count: crate::archive::Count<'_>,
-) -> Result<(Seal, String)> {
+) -> Result<(Box<dyn crate::store::Upload>, Seal, String)> {
     let work = config.work_directory.join("backup");
     disk::remove_directory(&work)?;
     std::fs::create_dir(&work).map_err(cannot("create", &work))?;
     let path = |option: &str, path: &Path| format!("--{option}={}", path.display());
     let words = [
         "mariadb-backup",
-        "--no-defaults",
+        defaults,
         "--backup",
         "--stream=mbstream",
-        "--user=root",
+        user,
+        &settings::open_files_option(),
         &path("socket", &config.database.socket),
         &path("target-dir", &work),
         // Without it, the server's redo log is buffered in /tmp.
         &path("tmpdir", &work),
     ];
-    let mut backup = Tool::filter(&words, Stdio::null())?;
+    let mut backup = Tool::spawn_keeping(
+        crate::tool::command(&words).stdout(Stdio::piped()),
+        crate::outside::is_tracked,
+    )?;
     let mut compress = Tool::filter(&["zstd", "-1", "--quiet"], backup.stdout())?;
     let (upload, seal) = archive.put_output(name, compress.stdout(), count)?;
     compress.finish()?;
@@ -154,8 +192,7 @@ fn copy(
             crate::tool::cause(&log)
         )));
     }
-    upload.commit()?;
-    Ok((seal, log))
+    Ok((upload, seal, log))
 }
 
 /// The file and the offset in "MySQL binlog position: filename 'binlog.000002', position '763', …".

@@ -2,10 +2,14 @@
 //!
 //! The format is in MariaDB's manual, under "Replication Protocol".
 
+mod event;
+
 use std::fmt;
 use std::io::{self, Read};
 use std::ops::Range;
 use std::str::FromStr;
+
+pub(crate) use event::{Content, as_utf8, with_statement};
 
 use crate::{Error, Result};
 
@@ -20,6 +24,7 @@ const STATEMENT_CHARACTERS_MAX: usize = 120;
 const QUERY: u8 = 2;
 const FORMAT: u8 = 15;
 const XID: u8 = 16;
+const TABLE_MAP: u8 = 19;
 const INCIDENT: u8 = 26;
 const XA_PREPARE: u8 = 38;
 const ANNOTATE_ROWS: u8 = 160;
@@ -84,7 +89,7 @@ pub struct Transaction {
     pub bytes: Range<u64>,
     /// A checksum of what it does. It is equal on all servers of a Galera cluster.
     pub fingerprint: u32,
-    /// The beginning of its first statement.
+    /// The beginning of its first statement, without its strings.
     pub statement: String,
     /// It changes the schema or the accounts.
     pub is_ddl: bool,
@@ -127,7 +132,7 @@ fn query_text(body: &[u8]) -> &[u8] {
 
 fn one_line(text: &[u8]) -> String {
     let text = String::from_utf8_lossy(&text[..text.len().min(STATEMENT_CHARACTERS_MAX)]);
-    text.replace(char::is_control, " ")
+    quorate_mariadb::statement::redacted(&text).replace(char::is_control, " ")
 }
 
 impl<R: Read> Reader<R> {

@@ -37,10 +37,14 @@ pub enum Name {
     Data(u32, i64),
     /// A binary log.
     Log(u32, Log),
+    /// The accounts and settings after the transaction with this number.
+    State(u32, u64),
     /// What a lost site needs beside the database.
     Site(i64),
     /// The [`Jobs`].
     Jobs,
+    /// The [`Owner`].
+    Owner,
     /// A file that is being written.
     Partial(i64, String),
 }
@@ -60,7 +64,11 @@ impl fmt::Display for Name {
             Self::Log(timeline, Log { after, last }) => {
                 write!(out, "{timeline:04}-log-{after:016}-{last:016}.binlog.age")
             }
+            Self::State(timeline, number) => {
+                write!(out, "{timeline:04}-state-{number:016}.json.age")
+            }
             Self::Site(at) => write!(out, "site-{}.tar.age", stamp(*at)),
+            Self::Owner => write!(out, "owner.json.age"),
             Self::Jobs => write!(out, "jobs.json.age"),
             Self::Partial(at, unique) => write!(out, "partial-{}-{unique}", stamp(*at)),
         }
@@ -77,6 +85,7 @@ impl Name {
         };
         let name = match Vec::from_iter(text.split('-'))[..] {
             ["jobs.json.age"] => Self::Jobs,
+            ["owner.json.age"] => Self::Owner,
             ["site", rest] => Self::Site(time(rest)?),
             ["partial", at, unique] => Self::Partial(time(at)?, unique.to_owned()),
             [timeline, "head.json.age"] => Self::Head(timeline.parse().ok()?),
@@ -85,6 +94,10 @@ impl Name {
                 Self::Base(timeline.parse().ok()?, time(rest)?)
             }
             [timeline, "base", rest] => Self::Data(timeline.parse().ok()?, time(rest)?),
+            [timeline, "state", rest] => Self::State(
+                timeline.parse().ok()?,
+                rest.split('.').next()?.parse().ok()?,
+            ),
             [timeline, "log", after, rest] => {
                 let (after, last) = (after.parse().ok()?, rest.split('.').next()?.parse().ok()?);
                 Self::Log(
@@ -101,8 +114,10 @@ impl Name {
     pub fn timeline(&self) -> Option<u32> {
         match self {
             Self::Head(it) | Self::End(it) => Some(*it),
-            Self::Base(it, _) | Self::Data(it, _) | Self::Log(it, _) => Some(*it),
-            Self::Site(_) | Self::Jobs | Self::Partial(..) => None,
+            Self::Base(it, _) | Self::Data(it, _) | Self::Log(it, _) | Self::State(it, _) => {
+                Some(*it)
+            }
+            Self::Site(_) | Self::Jobs | Self::Owner | Self::Partial(..) => None,
         }
     }
 }
@@ -128,6 +143,9 @@ pub struct Head {
     pub complete_ms: i64,
     /// Why the timeline before it ended.
     pub reason: Option<String>,
+    /// The servers that were asked for the transaction after `last`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub asked: Vec<String>,
 }
 
 impl Head {
@@ -148,6 +166,33 @@ pub struct End {
     pub at_ms: i64,
     /// Why.
     pub reason: String,
+    /// Transactions were committed that no log has.
+    #[serde(default)]
+    pub is_loss: bool,
+}
+
+/// Which cluster may change the destination.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Owner {
+    /// The token that the cluster has too.
+    pub token: String,
+    /// That cluster is lost. The first other one takes its place.
+    pub is_lost: bool,
+}
+
+/// What restore tests have shown about the points from one base backup to the next.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Tested {
+    /// When the last test ended.
+    pub at_ms: i64,
+    /// The last transaction that was applied.
+    pub replayed: u64,
+    /// The last transaction at which the result equalled the live data.
+    pub proven: u64,
+    /// Why the points after `replayed` cannot be restored.
+    pub failure: Option<String>,
 }
 
 /// The description of a base backup.
@@ -210,6 +255,8 @@ pub struct Jobs {
     pub proven: Option<Test>,
     /// The last restore test, if it failed.
     pub failure: Option<Failure>,
+    /// By the time at which each base backup began.
+    pub tested: BTreeMap<i64, Tested>,
     /// When the housekeeping last succeeded.
     pub housekeeping_ms: Option<i64>,
 }

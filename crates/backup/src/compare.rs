@@ -1,7 +1,10 @@
-//! Checksums of all tables at one transaction.
+//! Checksums of all rows, definitions and accounts at one transaction.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+
+use quorate_mariadb::inventory::Inventory;
+use quorate_mariadb::statement::quoted;
 
 use crate::server::Server;
 use crate::{Error, Progress, Result};
@@ -9,80 +12,97 @@ use crate::{Error, Progress, Result};
 /// How long reading one table may take.
 const TABLE_LIMIT: Duration = Duration::from_secs(12 * 3600);
 
-/// Only InnoDB has snapshots. The server changes some of its own tables without logging that.
-const COLUMNS: &str = "SELECT table_schema, table_name, column_name FROM information_schema.columns \
-    WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND is_generated = 'NEVER' \
-    ORDER BY ordinal_position";
-const TABLES: &str = "SELECT table_schema, table_name FROM information_schema.tables \
-    WHERE engine = 'InnoDB' AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')";
-
-/// For each table, its columns, its number of rows and a sum over the rows.
-pub type Checksums = BTreeMap<String, (Vec<String>, Vec<String>)>;
-
-fn quoted(name: &str) -> String {
-    format!("`{}`", name.replace('`', "``"))
+/// The live data at one place in the binary log.
+pub struct Snapshot {
+    inventory: Inventory,
+    /// For each table, its number of rows and a sum over them.
+    pub rows: BTreeMap<String, Vec<String>>,
+    /// The file and the offset.
+    pub place: [String; 2],
 }
 
-fn tables(server: &mut Server) -> Result<BTreeMap<String, Vec<String>>> {
-    let table = |row: &[String]| Vec::from_iter(row.iter().take(2).map(|it| quoted(it))).join(".");
-    let wanted = Vec::from_iter(
-        server
-            .query_within(TABLES, TABLE_LIMIT)?
+fn sum(server: &mut Server, table: &str, progress: Progress<'_>) -> Result<Vec<String>> {
+    progress(&format!("reading {table}"));
+    let columns = server.query(&format!(
+        "SHOW COLUMNS FROM {table} WHERE Extra NOT LIKE '%GENERATED%'"
+    ))?;
+    let values = String::from_iter(
+        columns
             .iter()
-            .map(|row| table(row)),
+            .map(|it| format!(", IFNULL(CRC32({}), 'null')", quoted(&it[0]))),
     );
-    let mut tables = BTreeMap::<String, Vec<String>>::new();
-    for row in server.query_within(COLUMNS, TABLE_LIMIT)? {
-        tables
-            .entry(table(&row))
-            .or_default()
-            .extend(row.get(2).map(|it| quoted(it)));
-    }
-    Ok(wanted
-        .iter()
-        .filter_map(|name| tables.remove_entry(name))
-        .collect())
+    Ok(server
+        .0
+        .query(
+            &format!("SELECT COUNT(*), SUM(CRC32(CONCAT_WS(',', ''{values}))) FROM {table}"),
+            TABLE_LIMIT,
+        )?
+        .concat())
 }
 
-/// The checksums in one snapshot, and its place in the binary log if the server has one. Writes continue meanwhile.
-pub fn checksums(server: &mut Server, progress: Progress<'_>) -> Result<(Checksums, [String; 2])> {
-    server.query("SET time_zone = '+00:00', sql_mode = ''")?;
-    server.query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")?;
-    let before = tables(server)?;
-    server.query("START TRANSACTION WITH CONSISTENT SNAPSHOT")?;
-    let [_, file] = server.row("SHOW STATUS LIKE 'binlog_snapshot_file'")?;
-    let [_, offset] = server.row("SHOW STATUS LIKE 'binlog_snapshot_position'")?;
-    server.query("SAVEPOINT start")?;
-    if tables(server)? != before {
-        return Err(
-            Error::failed("the schema changed while the tables were listed").help("try again"),
-        );
+impl Snapshot {
+    /// Writes continue meanwhile. The second session reads what has no snapshot.
+    pub fn take(
+        server: &mut Server,
+        second: &mut Server,
+        is_galera: bool,
+        progress: Progress<'_>,
+    ) -> Result<Self> {
+        server.query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")?;
+        let inventory = Inventory::read(&mut server.0)?;
+        server.query("START TRANSACTION WITH CONSISTENT SNAPSHOT")?;
+        let [_, file] = server.row("SHOW STATUS LIKE 'binlog_snapshot_file'")?;
+        let [_, offset] = server.row("SHOW STATUS LIKE 'binlog_snapshot_position'")?;
+        server.query("SAVEPOINT start")?;
+        if Inventory::read(&mut second.0)? != inventory {
+            return Err(
+                Error::failed("definitions or accounts changed while they were read")
+                    .help("try again"),
+            );
+        }
+        let (place, mut rows) = ([file, offset], BTreeMap::new());
+        for table in inventory.tables.iter().filter(|it| it.engine == "INNODB") {
+            rows.insert(table.name.clone(), sum(server, &table.name, progress)?);
+            // It releases the table's lock, which would hold up a schema change.
+            server.query("ROLLBACK TO SAVEPOINT start")?;
+        }
+        // A commit would write the savepoint to the binary log.
+        server.query("ROLLBACK")?;
+        // Other engines have no snapshots, so they count only while nothing is written. Galera's are a problem of their own.
+        for table in inventory
+            .tables
+            .iter()
+            .filter(|it| !is_galera && ["MYISAM", "ARIA"].contains(&&*it.engine))
+        {
+            let sum = sum(server, &table.name, progress)?;
+            if server.row("SHOW MASTER STATUS")? != place {
+                break;
+            }
+            rows.insert(table.name.clone(), sum);
+        }
+        Ok(Self {
+            inventory,
+            rows,
+            place,
+        })
     }
-    let mut sums = Checksums::new();
-    for (table, columns) in before {
-        progress(&format!("reading {table}"));
-        let values = Vec::from_iter(
-            columns
-                .iter()
-                .map(|it| format!("IFNULL(CRC32({it}), 'null')")),
-        )
-        .join(", ");
-        let sum = format!("SELECT COUNT(*), SUM(CRC32(CONCAT_WS(',', {values}))) FROM {table}");
-        sums.insert(
-            table,
-            (columns, server.query_within(&sum, TABLE_LIMIT)?.concat()),
-        );
-        // It releases the table's lock, which would hold up a schema change.
-        server.query("ROLLBACK TO SAVEPOINT start")?;
-    }
-    // A commit would write the savepoint to the binary log.
-    server.query("ROLLBACK")?;
-    Ok((sums, [file, offset]))
-}
 
-/// The tables that differ, or that only one side has.
-pub fn differences<'a>(one: &'a Checksums, other: &'a Checksums) -> Vec<&'a str> {
-    let changed = one.keys().filter(|name| one.get(*name) != other.get(*name));
-    let added = other.keys().filter(|name| !one.contains_key(*name));
-    Vec::from_iter(changed.chain(added).map(String::as_str))
+    /// What a restored server has differently.
+    pub fn differences(&self, server: &mut Server, progress: Progress<'_>) -> Result<Vec<String>> {
+        let inventory = Inventory::read(&mut server.0)?;
+        let [live, restored] = [&self.inventory, &inventory]
+            .map(|it| BTreeSet::from_iter(it.groups.values().flatten()));
+        let mut all = Vec::from_iter(live.symmetric_difference(&restored).map(|it| it.0.clone()));
+        all.dedup();
+        for table in inventory
+            .tables
+            .iter()
+            .filter(|it| self.rows.contains_key(&it.name))
+        {
+            if sum(server, &table.name, progress)? != self.rows[&table.name] {
+                all.push(format!("the rows of {}", table.name));
+            }
+        }
+        Ok(all)
+    }
 }

@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use quorate_mariadb::statement::literal;
+
 use crate::config::Config;
-use crate::server::{Server, literal};
+use crate::server::Server;
 use crate::{Result, disk, log, plan};
 
 const CHECK_EVERY: Duration = Duration::from_secs(2);

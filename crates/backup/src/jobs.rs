@@ -4,12 +4,15 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use quorate_status::backup::memory::Memory;
 use quorate_status::backup::{Backup, Contents, Job, JobsReport};
 
 use crate::archive::Archive;
 use crate::catalog::{self, Catalog, Name};
+use crate::cluster::Cluster;
 use crate::config::Config;
-use crate::{Error, Result, base, log, now_ms, plan, site, tool, verify};
+use crate::server::Server;
+use crate::{Error, Result, base, log, now_ms, plan, settings, site, tool, verify};
 
 /// How often the destination is listed, and how often it is read although it lists the same, in its intervals.
 const LIST_INTERVALS: u32 = 4;
@@ -19,6 +22,8 @@ const FIRST_PAUSE: Duration = Duration::from_secs(5);
 const PAUSE_MAX: Duration = Duration::from_secs(3600);
 /// After a reboot or a standby, this service starts together with the broker whose definitions it exports.
 const NEIGHBOURS_START: Duration = Duration::from_secs(120);
+/// Writes that Galera does not replicate can go on all day, so they get at most this many base backups in one.
+const EXTRA_BACKUPS_MAX: usize = 4;
 const HOUSEKEEPING_EVERY_S: u32 = 86_400;
 const HOUSEKEEPING_LIMIT_S: u32 = 3600;
 
@@ -30,16 +35,21 @@ struct Failed {
 
 struct Runner<'a> {
     config: &'a Config,
+    cluster: &'a dyn Cluster,
     archive: Archive,
     began: Instant,
     failures: BTreeMap<Job, Failed>,
     contents: Option<Contents>,
     /// The site's files when they were last saved, or when the service started.
     site_version: Vec<u8>,
+    /// The server's position outside the archive's domain at the last backup, or when the service started.
+    local_position: Option<String>,
+    /// When backups were taken because that had changed.
+    extra_backups: Vec<Instant>,
 }
 
 /// Runs for ever. `report` gets the state after each round.
-pub fn run(config: &Config, report: &dyn Fn(&JobsReport)) -> Result {
+pub fn run(config: &Config, cluster: &dyn Cluster, report: &dyn Fn(&JobsReport)) -> Result {
     let mut runner = Runner {
         config,
         archive: Archive::open(&config.destination, &config.key_file)?,
@@ -47,10 +57,20 @@ pub fn run(config: &Config, report: &dyn Fn(&JobsReport)) -> Result {
         failures: BTreeMap::new(),
         contents: None,
         site_version: Vec::new(),
+        cluster,
+        local_position: None,
+        extra_backups: Vec::new(),
     };
+    if let Some(job) = cluster.memory().and_then(|it| it.running) {
+        runner.note(job, Err(Error::failed("it was interrupted")));
+    }
     let interval = runner.archive.store.interval();
     loop {
-        let catalog = runner.archive.catalog();
+        let catalog = runner
+            .archive
+            .check_owner(cluster)
+            .and_then(|_| runner.archive.catalog());
+        runner.remember(catalog.as_ref().ok(), None);
         runner.note(Job::Read, catalog.as_ref().map(drop).map_err(Error::clone));
         runner.contents = catalog.as_ref().ok().map(contents).or(runner.contents);
         report(&runner.report());
@@ -59,6 +79,7 @@ pub fn run(config: &Config, report: &dyn Fn(&JobsReport)) -> Result {
             continue;
         };
         if !runner.work(&catalog) {
+            report(&runner.report());
             runner.wait_for_change(&catalog, interval);
         }
     }
@@ -104,6 +125,43 @@ impl Runner<'_> {
         }
     }
 
+    fn remember(&self, catalog: Option<&Catalog>, running: Option<Job>) {
+        let Some(before) = self.cluster.memory() else {
+            return;
+        };
+        let (now, retention_ms) = (now_ms(), i64::from(self.config.schedule.retention_s) * 1000);
+        let after = Memory {
+            running,
+            ..catalog.map_or_else(
+                || before.clone(),
+                |it| plan::remember(&before, it, now - retention_ms, now),
+            )
+        };
+        if after != before {
+            self.cluster.remember(&Memory {
+                revision: before.revision + 1,
+                ..after
+            });
+        }
+    }
+
+    /// A change on this server that the archive cannot hold.
+    fn unarchived_change(&mut self, catalog: &Catalog) -> Option<&'static str> {
+        let (base, mut server) = (
+            plan::current_base(catalog)?,
+            Server::connect(&self.config.database.socket).ok()?,
+        );
+        if settings::read(&mut server).ok()? != base.options {
+            return Some("the server's settings have changed");
+        }
+        self.extra_backups
+            .retain(|it| it.elapsed().as_secs() < 86_400);
+        let position = server.local_position().ok()?;
+        (*self.local_position.get_or_insert_with(|| position.clone()) != position
+            && self.extra_backups.len() < EXTRA_BACKUPS_MAX)
+            .then_some("this server has a change that Galera does not replicate")
+    }
+
     fn note(&mut self, job: Job, result: Result) {
         let before = self.failures.remove(&job);
         if let Err(Error { message, .. }) = result {
@@ -120,7 +178,8 @@ impl Runner<'_> {
     fn work(&mut self, catalog: &Catalog) -> bool {
         let (config, schedule, now) = (self.config, self.config.schedule, now_ms());
         let expired = plan::expired(catalog, now - i64::from(schedule.retention_s) * 1000, now);
-        let reason = plan::backup_reason(catalog, schedule, now);
+        let reason =
+            plan::backup_reason(catalog, schedule, now).or(self.unarchived_change(catalog));
         let (base, site_version) = (plan::current_base(catalog), site::version(config));
         let saved_ms = catalog.site_files().pop();
         let has_site = !config.site.paths.is_empty() || !config.site.exports.is_empty();
@@ -154,6 +213,9 @@ impl Runner<'_> {
         else {
             return false;
         };
+        if matches!(job, Job::Backup | Job::Test) {
+            self.remember(None, Some(job));
+        }
         let result = match job {
             Job::Backup => self.backup(reason.unwrap_or_default()),
             Job::Site => self.save_site(site_version),
@@ -175,9 +237,17 @@ impl Runner<'_> {
         }
     }
 
-    fn backup(&self, reason: &str) -> Result {
+    fn backup(&mut self, reason: &str) -> Result {
         log(format!("Taking a base backup, because {reason}."));
+        let position = Server::connect(&self.config.database.socket)?.local_position()?;
         let base = base::take(self.config, &self.archive, &|_| {})?;
+        if self
+            .local_position
+            .replace(position.clone())
+            .is_some_and(|it| it != position)
+        {
+            self.extra_backups.push(Instant::now());
+        }
         log(format!(
             "Stored {} at {}.",
             base.data(),
@@ -193,7 +263,10 @@ impl Runner<'_> {
     }
 
     fn test(&self) -> Result {
-        let test = verify::restore_test(self.config, &self.archive, &|_| {})?;
+        let (test, failures) = verify::restore_test(self.config, &self.archive, &|_| {})?;
+        failures
+            .iter()
+            .for_each(|it| log(format!("The restore test failed {it}.")));
         log(format!(
             "A restore to {} took {} ms, and its {} tables equal the live ones.",
             test.gtid, test.restore_ms, test.tables
@@ -216,8 +289,8 @@ impl Runner<'_> {
         self.archive.put_json(&Name::Jobs, &jobs)
     }
 
-    /// Returns when the destination has other files than new logs, when a failed job may run again, or after some time.
-    fn wait_for_change(&self, catalog: &Catalog, interval: Duration) {
+    /// Returns when the destination has other files than new logs, when a job may be due, or after some time.
+    fn wait_for_change(&mut self, catalog: &Catalog, interval: Duration) {
         let outline = |files: &crate::store::Listing| {
             let names =
                 catalog::names(files).filter(|it| !matches!(it, Name::Log(..) | Name::Partial(..)));
@@ -236,6 +309,7 @@ impl Runner<'_> {
         loop {
             std::thread::sleep(interval * LIST_INTERVALS);
             if began.elapsed() >= limit
+                || self.unarchived_change(catalog).is_some()
                 || self
                     .archive
                     .list()

@@ -11,17 +11,23 @@ pub mod archiver;
 pub mod base;
 pub mod binlog;
 pub mod catalog;
+pub mod cluster;
 mod compare;
 pub mod config;
 mod disk;
 pub mod guard;
 pub mod jobs;
+mod outside;
+mod pause;
 pub mod plan;
+mod replay;
 pub mod restore;
 mod scratch;
 pub mod server;
+mod settings;
 pub mod site;
 mod source;
+mod state;
 pub mod store;
 mod tool;
 pub mod verify;
@@ -38,6 +44,8 @@ pub struct Error {
     pub message: String,
     /// What to do about it; may be empty.
     pub help: String,
+    /// The number of the transaction that cannot be applied, if that is the failure.
+    pub transaction: Option<u64>,
 }
 
 /// The kinds of [`Error`].
@@ -59,6 +67,7 @@ impl Error {
             kind,
             message: message.to_string(),
             help: String::new(),
+            transaction: None,
         }
     }
 
@@ -77,6 +86,12 @@ impl Error {
     pub fn help(self, help: impl Into<String>) -> Self {
         let help = help.into();
         Self { help, ..self }
+    }
+}
+
+impl From<quorate_mariadb::SqlError> for Error {
+    fn from(error: quorate_mariadb::SqlError) -> Self {
+        Self::failed(error)
     }
 }
 
@@ -114,6 +129,12 @@ pub fn size(bytes: u64) -> String {
         it if it >= 1e6 => format!("{:.1} MB", it / 1e6),
         it => format!("{:.0} kB", (it / 1e3).ceil()),
     }
+}
+
+/// 32 random hexadecimal digits.
+fn random_word() -> String {
+    let random = ring::rand::generate::<[u8; 16]>(&ring::rand::SystemRandom::new());
+    data_encoding::HEXLOWER.encode(&random.expect("the kernel has random numbers").expose())
 }
 
 /// Writes a line to a service's journal.

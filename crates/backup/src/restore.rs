@@ -1,25 +1,22 @@
 //! Builds a data directory from a base backup and the logs after it, and puts it in the place of a stopped server's.
 
-use std::io::{BufWriter, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 
 use crate::archive::Archive;
-use crate::binlog::{Gtid, MAGIC, Transaction};
-use crate::catalog::{Base, Catalog, Log, stamp};
+use crate::binlog::{Gtid, Transaction};
+use crate::catalog::{self, Base, Catalog, Log, Name, stamp};
 use crate::config::Config;
 use crate::plan::{self, Target};
-use crate::scratch::{self, Scratch, USER};
+use crate::scratch::{self, Purpose, Scratch, USER};
+use crate::state::State;
 use crate::tool::{self, Tool};
-use crate::{Error, ErrorKind, Progress, Result, cannot, disk, now_ms, size};
+use crate::{Error, Progress, Result, cannot, disk, now_ms, replay, settings, size};
 
 /// How many of the transactions after the target are named.
 const PREVIEW_COUNT: usize = 5;
 /// What a scratch server needs beside the data: its redo log and its temporary tablespace.
 const OVERHEAD_BYTES: u64 = 128 << 20;
-/// A replay checks the free space after this much.
-const CHECK_BYTES: u64 = 4 << 20;
 
 /// A target as a transaction.
 #[derive(Debug, Clone)]
@@ -34,6 +31,11 @@ pub struct Point {
     pub kept: Option<Transaction>,
     /// The first ones that are left out, as far as they can be read.
     pub following: Vec<Transaction>,
+    /// Transactions before the target that the operator leaves out.
+    pub skipped: Vec<Gtid>,
+    pub(crate) is_of_galera: bool,
+    /// The numbers of the copies of the accounts and settings on the way.
+    pub(crate) states: Vec<u64>,
 }
 
 impl Point {
@@ -71,7 +73,38 @@ impl Point {
             following.push(transaction);
             following.len() < PREVIEW_COUNT
         });
+        let mut states = Vec::from_iter(catalog::names(&catalog.files).filter_map(
+            |name| match name {
+                Name::State(timeline, number)
+                    if timeline == base.timeline && (base.last..=after).contains(&number) =>
+                {
+                    Some(number)
+                }
+                _ => None,
+            },
+        ));
+        // A copy is taken between two transactions, so it can be older than the base backup, or newer than the target.
+        let time = |number| {
+            archive
+                .get_json::<State>(&Name::State(base.timeline, number))
+                .map(|it| it.at_ms)
+        };
+        if states.first() == Some(&base.last) && time(base.last)? < base.began_ms {
+            states.remove(0);
+        }
+        if let Target::Time(wall_ms) = target
+            && states.last() == Some(&after)
+            && time(after)? >= wall_ms
+        {
+            states.pop();
+        }
         Ok(Self {
+            states,
+            skipped: Vec::new(),
+            is_of_galera: catalog.timelines[&base.timeline]
+                .head
+                .as_ref()
+                .is_some_and(|it| !it.origin.is_empty()),
             base,
             last: after,
             count,
@@ -166,7 +199,15 @@ impl Restored {
         if point.count > 0 {
             restored.replay(archive, point, progress)?.stop()?;
         }
-        let socket = Scratch::start(&restored.directory, &point.base, true)?.detach()?;
+        let mut scratch = Scratch::start(&restored.directory, &point.base, Purpose::Serve)?;
+        if point.count == 0 {
+            replay::run(archive, point, &mut scratch, progress)?;
+        }
+        if !scratch.admits_root() {
+            scratch.stop()?;
+            scratch = Scratch::start(&restored.directory, &point.base, Purpose::ServeAnyone)?;
+        }
+        let socket = scratch.detach()?;
         restored.is_kept = true;
         Ok(socket)
     }
@@ -179,10 +220,8 @@ impl Restored {
         progress: Progress<'_>,
     ) -> Result<Scratch> {
         progress("starting a scratch server");
-        let scratch = Scratch::start(&self.directory, &point.base, false)?;
-        if point.count > 0 {
-            apply_logs(archive, point, &self.directory, progress)?;
-        }
+        let mut scratch = Scratch::start(&self.directory, &point.base, Purpose::Replay)?;
+        replay::run(archive, point, &mut scratch, progress)?;
         Ok(scratch)
     }
 
@@ -212,17 +251,28 @@ impl Restored {
         let directory = &restored.directory;
         std::fs::set_permissions(directory, PermissionsExt::from_mode(0o700))
             .map_err(cannot("change", directory))?;
+        std::os::unix::fs::chown(directory, Some(0), None).map_err(cannot("change", directory))?;
         disk::require_room(directory, base.data_bytes + OVERHEAD_BYTES)?;
         extract(archive, base, directory, progress)?;
+        // They lead to the live server's files. The backup has each table beside its link.
+        for link in crate::outside::files(directory, "isl") {
+            std::fs::remove_file(&link).map_err(cannot("remove", &link))?;
+        }
         progress("preparing the base backup");
         let target = format!("--target-dir={}", directory.display());
         tool::output(&mut tool::command(&[
+            // The redo log names those files too. Without its capabilities, root cannot change what belongs to the database's user.
+            "setpriv",
+            "--bounding-set=-all,+dac_read_search",
+            "--inh-caps=-all",
             "mariadb-backup",
             "--no-defaults",
             "--prepare",
+            &settings::open_files_option(),
             &target,
             &format!("--tmpdir={}", directory.display()),
-        ]))?;
+        ]))
+        .map_err(|it| Error::failed(it.message.replacen("setpriv", "mariadb-backup", 1)))?;
         tool::output(tool::command(&["chown", "-R", &format!("{USER}:")]).arg(directory))?;
         Ok(restored)
     }
@@ -238,7 +288,12 @@ impl Restored {
         let directory = beside(&config.database.directory, ".restore");
         disk::remove_directory(&directory)?;
         let restored = Self::unpack(archive, point, &directory, progress)?;
-        restored.replay(archive, point, progress)?.stop()?;
+        let mut scratch = restored.replay(archive, point, progress)?;
+        // The point may be from before the account, or before its present password.
+        if let Some(account) = quorate_mariadb::account::Account::own() {
+            account.repair(&mut scratch.server.0)?;
+        }
+        scratch.stop()?;
         // On another file system, the files are copied when they are installed, and the present ones are copied here.
         let device = |path: &Path| {
             path.metadata()
@@ -261,14 +316,18 @@ impl Restored {
             let is_of_backup = ["backup-my.cnf", "xtrabackup_", "mariadb_backup_"]
                 .iter()
                 .any(|it| name.starts_with(it));
-            if is_of_backup || scratch::FILES.contains(&&*name) {
+            if is_of_backup || scratch::is_own_file(&name) {
                 std::fs::remove_file(path).map_err(cannot("remove", path))?;
             }
         }
         let flush = |path: &Path| tool::output(tool::command(&["sync", "-f"]).arg(path)).map(drop);
         let move_into = |paths: &[PathBuf], target: &Path| {
             for path in paths {
-                tool::output(tool::command(&["mv", "-t"]).arg(target).arg(path))?;
+                tool::output(
+                    tool::command(&["mv", "--backup=numbered", "-t"])
+                        .arg(target)
+                        .arg(path),
+                )?;
             }
             flush(target)
         };
@@ -283,11 +342,15 @@ impl Restored {
         }
         let (first, rest): (Vec<_>, Vec<_>) = entries(data)?.into_iter().partition(is_system);
         let aside = beside(data, &format!(".before-restore.{}", stamp(now_ms())));
-        let aside = (first.len() + rest.len() > 0).then_some(aside);
+        // An interrupted move continues, so the former data stays together.
+        let partial = beside(data, ".before-restore.partial");
+        let aside = (first.len() + rest.len() > 0 || partial.exists()).then_some(aside);
         if let Some(aside) = &aside {
-            create(aside, "700")?;
-            move_into(&first, aside)?;
-            move_into(&rest, aside)?;
+            create(&partial, "700")?;
+            move_into(&first, &partial)?;
+            move_into(&rest, &partial)?;
+            std::fs::rename(&partial, aside).map_err(cannot("rename", &partial))?;
+            flush(aside)?;
         }
         let (last, rest): (Vec<_>, Vec<_>) =
             entries(&self.directory)?.into_iter().partition(is_system);
@@ -315,83 +378,4 @@ fn extract(archive: &Archive, base: &Base, directory: &Path, progress: Progress<
         extract.finish()?;
         expand.finish().map(drop)
     })
-}
-
-/// Sends the transactions to the scratch server through `mariadb-binlog`, as one log.
-fn apply_logs(
-    archive: &Archive,
-    point: &Point,
-    directory: &Path,
-    progress: Progress<'_>,
-) -> Result {
-    let socket = format!("--socket={}", scratch::socket(directory)?.display());
-    let mut decode = Tool::filter(&["mariadb-binlog", "--no-defaults", "-"], Stdio::piped())?;
-    let client = [
-        "mariadb",
-        "--no-defaults",
-        "--user=root",
-        "--binary-mode",
-        "--max-allowed-packet=1G",
-        "--skip-reconnect",
-        &socket,
-    ];
-    let apply = Tool::spawn(tool::command(&client).stdin(decode.stdout()))?;
-    let mut input = BufWriter::with_capacity(1 << 16, decode.stdin());
-    let (mut known_format, mut unchecked, mut is_refused, mut count) = (Vec::new(), 0, false, 0);
-    let mut send = |_: &Transaction, format: &[u8], event: &[u8]| {
-        let mut write = |bytes: &[u8]| {
-            input
-                .write_all(bytes)
-                .inspect_err(|_| is_refused = true)
-                .map_err(Error::failed)
-        };
-        if known_format.is_empty() {
-            write(MAGIC)?;
-        }
-        if known_format != format {
-            known_format = format.to_vec();
-            write(format)?;
-        }
-        unchecked += event.len() as u64;
-        if unchecked >= CHECK_BYTES {
-            unchecked = 0;
-            disk::require_room(directory, 0)?;
-        }
-        write(event)
-    };
-    let range = Log {
-        after: point.base.last,
-        last: point.last,
-    };
-    let sent =
-        archive.read_transactions(point.base.timeline, range, &mut send, &mut |transaction| {
-            count += u64::from(transaction.gtid.number <= point.last);
-            if count % 100 == 1 {
-                progress(&format!(
-                    "replaying the logs: {count} of {} transactions",
-                    point.count
-                ));
-            }
-            true
-        });
-    if !is_refused {
-        sent.clone()?;
-    }
-    let flushed = input.flush().map_err(Error::failed);
-    drop(input);
-    apply
-        .finish()
-        .and_then(|_| decode.finish())
-        .map_err(|error| {
-            Error::new(
-                ErrorKind::Damaged,
-                format!("the logs do not apply to the base backup: {error}"),
-            )
-            .help("choose an earlier point, or another --base from `quorate database list`")
-        })?;
-    sent.and(flushed)?;
-    match count == point.count {
-        true => Ok(()),
-        false => Err(Error::damaged("the logs have changed during the restore")),
-    }
 }

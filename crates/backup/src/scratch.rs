@@ -1,20 +1,66 @@
-//! A server on restored files. It has no network, no replication and no scheduled events, and reads none of the host's option files.
+//! A server on restored files. It has no network and no scheduled events, keeps all tables in its directory, and reads none of the host's option files.
 
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Child;
 use std::time::Duration;
 
+use quorate_mariadb::Database;
+
 use crate::catalog::Base;
 use crate::server::Server;
-use crate::{Error, Result, cannot, tool};
+use crate::{Error, Result, cannot, settings, tool};
 
 /// The system user of the database.
 pub(crate) const USER: &str = "mysql";
-/// Its own files in the directory.
-pub(crate) const FILES: [&str; 3] = [SOCKET, LOG, "scratch.pid"];
 const SOCKET: &str = "scratch.sock";
 const LOG: &str = "scratch.log";
+const INIT: &str = "scratch.sql";
+/// It exists from the start until the first login. That session outlasts it, so nothing depends on the restored accounts.
+const ACCOUNT: &str = "quorate_scratch";
+/// The first relay log.
+pub(crate) const RELAY_LOG: &str = "scratch-relay.000001";
+const OPTIONS: [&str; 19] = [
+    "--skip-networking",
+    "--skip-slave-start",
+    "--event-scheduler=OFF",
+    "--max-allowed-packet=1G",
+    "--wait-timeout=31536000",
+    "--innodb-log-file-size=96M",
+    "--innodb-buffer-pool-size=256M",
+    // The files count only after a clean shutdown.
+    "--innodb-flush-log-at-trx-commit=0",
+    "--skip-innodb-doublewrite",
+    // A table's `DATA DIRECTORY` belongs to the live server.
+    "--skip-symbolic-links",
+    "--innodb-buffer-pool-filename=ib_buffer_pool",
+    // What the origin has accepted, perhaps through a session's setting, must not be refused.
+    "--innodb-strict-mode=OFF",
+    "--system-versioning-alter-history=KEEP",
+    "--strict-password-validation=OFF",
+    // A replica skips the events that have its own ID.
+    "--server-id=4294967294",
+    "--relay-log=scratch-relay",
+    "--relay-log-purge=OFF",
+    "--master-info-file=scratch-master.info",
+    "--relay-log-info-file=scratch-relay.info",
+];
+
+/// Whether a file in the directory is the scratch server's own.
+pub(crate) fn is_own_file(name: &str) -> bool {
+    name.trim_start_matches("multi-").starts_with("scratch")
+}
+
+/// What a server is started for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// It ends with the calling thread, also if this process is killed.
+    Replay,
+    /// It stays for the operator.
+    Serve,
+    /// The same without checking logins. Only root and the database's user can enter the directory.
+    ServeAnyone,
+}
 /// The server listens before it has recovered its tables, and answers afterwards.
 const START_LIMIT: Duration = Duration::from_secs(3600);
 /// The longest path of a socket.
@@ -23,7 +69,9 @@ const SOCKET_BYTES_MAX: usize = 107;
 /// A running server. Dropping it kills it.
 pub struct Scratch {
     child: Option<Child>,
-    directory: PathBuf,
+    pub(crate) directory: PathBuf,
+    /// The only session with all privileges.
+    pub(crate) server: Server,
 }
 
 /// The socket of the server in a directory.
@@ -45,22 +93,27 @@ impl Scratch {
         socket(&self.directory)
     }
 
-    /// Starts a server. One that is not lasting ends with the calling thread, also if this process is killed.
-    pub(crate) fn start(directory: &Path, base: &Base, is_lasting: bool) -> Result<Self> {
-        let signal = if is_lasting { "clear" } else { "KILL" };
+    pub(crate) fn start(directory: &Path, base: &Base, purpose: Purpose) -> Result<Self> {
+        let signal = if purpose == Purpose::Replay {
+            "KILL"
+        } else {
+            "clear"
+        };
         let program = Some("/usr/sbin/mariadbd").filter(|it| Path::new(it).exists());
         let mut command =
             tool::command(&["setpriv", "--reuid", USER, "--regid", USER, "--init-groups"]);
         command.args(["--pdeathsig", signal, program.unwrap_or("mariadbd")]);
-        let [socket, log, pid] = FILES;
+
         for (option, name) in [
             ("defaults-file", "backup-my.cnf"),
             ("datadir", ""),
             ("innodb-undo-directory", ""),
             // A server that starts removes the temporary tables in this directory, also those of another server.
             ("tmpdir", ""),
-            ("socket", socket),
-            ("pid-file", pid),
+            ("secure-file-priv", ""),
+            ("init-file", INIT),
+            ("socket", SOCKET),
+            ("pid-file", "scratch.pid"),
         ] {
             command.arg(format!("--{option}={}", directory.join(name).display()));
         }
@@ -69,17 +122,24 @@ impl Scratch {
                 .iter()
                 .map(|(name, value)| format!("--{name}={value}")),
         );
-        command.args([
-            "--skip-networking",
-            "--skip-slave-start",
-            "--event-scheduler=OFF",
-            "--max-allowed-packet=1G",
-            "--innodb-log-file-size=96M",
-            "--innodb-buffer-pool-size=256M",
-            // The files count only after a clean shutdown.
-            "--innodb-flush-log-at-trx-commit=0",
-        ]);
-        let log = directory.join(log);
+        command.args(OPTIONS).arg(settings::open_files_option());
+        let (password, init) = (crate::random_word(), directory.join(INIT));
+        let (grant, first) = match purpose {
+            Purpose::ServeAnyone => {
+                command.arg("--skip-grant-tables");
+                (String::new(), "DO 1".to_owned())
+            }
+            _ => (
+                format!(
+                    "GRANT ALL ON *.* TO {ACCOUNT}@localhost IDENTIFIED BY PASSWORD '{}' WITH GRANT OPTION;\n",
+                    quorate_mariadb::account::hash(&password)
+                ),
+                format!("DROP USER {ACCOUNT}@localhost"),
+            ),
+        };
+        std::fs::write(&init, grant).map_err(cannot("write", &init))?;
+        tool::output(tool::command(&["chown", USER]).arg(init))?;
+        let log = directory.join(LOG);
         let log = std::fs::File::create(&log).map_err(cannot("create", &log))?;
         let child = command
             .stderr(log)
@@ -89,12 +149,22 @@ impl Scratch {
         let mut scratch = Self {
             child: Some(child.map_err(cannot("run", Path::new("setpriv")))?),
             directory: directory.to_owned(),
+            server: Server(Database::new(
+                &socket(directory)?.to_string_lossy(),
+                ACCOUNT,
+                Some(password),
+            )?),
         };
         loop {
             let is_listening =
-                std::os::unix::net::UnixStream::connect(directory.join(socket)).is_ok();
+                std::os::unix::net::UnixStream::connect(directory.join(SOCKET)).is_ok();
             if is_listening {
-                return scratch.connect().map(|_| scratch);
+                scratch
+                    .server
+                    .0
+                    .query(&first, START_LIMIT)
+                    .map_err(|error| scratch.failure(&format!("start ({error})")))?;
+                return Ok(scratch);
             }
             if !matches!(scratch.child.as_mut().map(Child::try_wait), Some(Ok(None))) {
                 return Err(scratch.failure("start").help(format!(
@@ -112,8 +182,11 @@ impl Scratch {
         Error::failed(format!("the scratch server did not {verb}: {cause}"))
     }
 
-    pub(crate) fn connect(&self) -> Result<Server> {
-        Server::connect_within(&socket(&self.directory)?, START_LIMIT)
+    /// Whether `mariadb --socket` works without a password.
+    pub(crate) fn admits_root(&self) -> bool {
+        Database::new(&self.directory.join(SOCKET).to_string_lossy(), "root", None)
+            .and_then(|mut it| it.test_login(START_LIMIT))
+            .is_ok()
     }
 
     /// Shuts it down cleanly.

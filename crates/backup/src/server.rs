@@ -1,22 +1,19 @@
-//! Queries to a server on this host, as root through its socket.
+//! Queries to a server on this host.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use mysql_async::prelude::Queryable;
-use mysql_async::{Conn, OptsBuilder, Row};
+use quorate_mariadb::Database;
+use quorate_mariadb::statement::literal;
 
 use crate::binlog::Gtid;
 use crate::{Error, Result};
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(5);
-const QUERY_LIMIT: Duration = Duration::from_secs(40);
+pub(crate) const QUERY_LIMIT: Duration = Duration::from_secs(40);
 
 /// A connection. After an error, open a new one.
-pub struct Server {
-    connection: Option<Conn>,
-    runtime: tokio::runtime::Runtime,
-}
+pub struct Server(pub(crate) Database);
 
 /// How a server logs its transactions.
 #[derive(Debug, Clone)]
@@ -31,77 +28,18 @@ pub struct Logging {
     pub directory: PathBuf,
 }
 
-/// Text as an SQL string, whatever the session's mode.
-pub(crate) fn literal(text: &str) -> String {
-    format!(
-        "_utf8 x'{}'",
-        data_encoding::HEXLOWER.encode(text.as_bytes())
-    )
-}
-
 impl Server {
     /// Connects.
     pub fn connect(socket: &Path) -> Result<Self> {
-        Self::connect_within(socket, CONNECT_LIMIT)
-    }
-
-    pub(crate) fn connect_within(socket: &Path, limit: Duration) -> Result<Self> {
-        let mut runtime = tokio::runtime::Builder::new_current_thread();
-        let runtime = runtime.enable_all().build().map_err(Error::failed)?;
-        let options = OptsBuilder::default().user(Some("root"));
-        let options = options.socket(Some(socket.to_string_lossy()));
-        let options = options.init(vec!["SET wsrep_sync_wait = 0, max_statement_time = 0"]);
-        let connect = async { tokio::time::timeout(limit, Conn::new(options)).await };
-        let cause = match runtime.block_on(connect) {
-            Ok(Ok(connection)) => {
-                let connection = Some(connection);
-                return Ok(Self {
-                    connection,
-                    runtime,
-                });
-            }
-            Ok(Err(mysql_async::Error::Io(mysql_async::IoError::Io(error)))) => error.to_string(),
-            Ok(Err(error)) => error.to_string(),
-            Err(_) => "timed out".to_owned(),
-        };
-        let message = format!(
-            "cannot connect to the database at {}: {cause}",
-            socket.display()
-        );
-        Err(Error::failed(message).help("run this as root, on a host where the database runs"))
-    }
-
-    pub(crate) fn query_within(
-        &mut self,
-        statement: &str,
-        limit: Duration,
-    ) -> Result<Vec<Vec<String>>> {
-        let failed = |cause: &dyn std::fmt::Display| {
-            Error::failed(format!("a query to the database failed: {cause}"))
-        };
-        let mut connection = self
-            .connection
-            .take()
-            .ok_or_else(|| failed(&"not connected"))?;
-        let query =
-            async { tokio::time::timeout(limit, connection.query::<Row, _>(statement)).await };
-        let rows = self
-            .runtime
-            .block_on(query)
-            .map_err(|_| failed(&"timed out"))?;
-        self.connection = Some(connection);
-        let text = |value| mysql_async::from_value_opt(value).unwrap_or_default();
-        let texts = |row: Row| Vec::from_iter(row.unwrap().into_iter().map(text));
-        Ok(rows
-            .map_err(|error| failed(&error))?
-            .into_iter()
-            .map(texts)
-            .collect())
+        let mut database = Database::own(&socket.to_string_lossy())?;
+        database.query("DO 1", CONNECT_LIMIT).map_err(|error| Error::failed(format!("{}: {error}", socket.display()))
+.help("run this as root, on a host where the database runs; `quorate status` shows the database's problems"))?;
+        Ok(Self(database))
     }
 
     /// Returns the rows, with each value as text.
     pub fn query(&mut self, statement: &str) -> Result<Vec<Vec<String>>> {
-        self.query_within(statement, QUERY_LIMIT)
+        Ok(self.0.query(statement, QUERY_LIMIT)?)
     }
 
     /// The first columns of the first row.
@@ -157,6 +95,18 @@ impl Server {
         Ok(Gtid::number_in(&list, domain))
     }
 
+    /// A value that changes with each logged transaction that Galera does not replicate.
+    pub(crate) fn local_position(&mut self) -> Result<String> {
+        let (domain, [list]) = (
+            self.logging()?.domain,
+            self.row("SELECT @@gtid_binlog_pos")?,
+        );
+        Ok(list
+            .split(',')
+            .filter(|it| Gtid::number_in(it, domain) == 0)
+            .collect())
+    }
+
     /// The number of the last transaction before a place in the binary log.
     pub(crate) fn number_at(&mut self, file: &str, offset: &str, domain: u32) -> Result<u64> {
         let offset: u64 = offset.parse().map_err(Error::failed)?;
@@ -182,16 +132,5 @@ impl Server {
         let mut files = Vec::from_iter(closed.take_while(|(name, _)| *name != current));
         files.push((current, end.parse().map_err(Error::failed)?));
         Ok(files)
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        // Otherwise the server logs an aborted connection.
-        if let Some(connection) = self.connection.take() {
-            let limit = Duration::from_secs(1);
-            let _ = (self.runtime)
-                .block_on(async { tokio::time::timeout(limit, connection.disconnect()).await });
-        }
     }
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use crate::binlog::{Item, Reader, Transaction};
 use crate::catalog::Head;
-use crate::plan::{Continuity, Verdict};
+use crate::plan::{Cause, Continuity, Verdict};
 use crate::{Error, ErrorKind, Result, cannot};
 
 /// A log of the archive ends with the transaction that reaches this size.
@@ -40,7 +40,7 @@ pub enum Next {
     Batch(Batch),
     /// The archive has everything.
     Nothing,
-    Gap(String),
+    Gap(Cause, String),
 }
 
 /// A place in the server's logs.
@@ -93,7 +93,7 @@ impl Source {
                 (Next::Nothing, Some((name, _))) => (self.file, self.offset) = (name.clone(), 0),
                 (Next::Nothing, None) => {
                     return Ok(match self.continuity.judge_end() {
-                        Verdict::Gap(reason) => Next::Gap(reason),
+                        Verdict::Gap(cause, reason) => Next::Gap(cause, reason),
                         _ => Next::Nothing,
                     });
                 }
@@ -119,7 +119,7 @@ impl Source {
                 Ok(Some(item)) => (self.continuity.judge(&item), Some(item)),
                 Err(error) if error.kind != ErrorKind::Damaged => return Err(error),
                 Err(error) if !is_closed => (
-                    Verdict::Gap(format!("{} has {error}", path.display())),
+                    Verdict::Gap(Cause::Missing, format!("{} has {error}", path.display())),
                     None,
                 ),
                 // A crash can leave anything at the end of a file. The next one shows whether a transaction is missing.
@@ -130,11 +130,11 @@ impl Source {
             };
             match (verdict, item) {
                 // The transactions before the gap come first.
-                (Verdict::Gap(_), _) if last.is_some() => {
+                (Verdict::Gap(..), _) if last.is_some() => {
                     self.continuity = before;
                     break;
                 }
-                (Verdict::Gap(reason), _) => return Ok(Next::Gap(reason)),
+                (Verdict::Gap(cause, reason), _) => return Ok(Next::Gap(cause, reason)),
                 (Verdict::Take, Some(Item::Transaction(transaction))) => {
                     bytes += transaction.bytes.end - transaction.bytes.start;
                     match ranges
@@ -170,7 +170,7 @@ impl Source {
     ) -> Result<Option<String>> {
         let mut source = Self::new(directory, files, head)?;
         Ok(match source.next(files)? {
-            Next::Gap(reason) => Some(reason),
+            Next::Gap(_, reason) => Some(reason),
             _ => None,
         })
     }

@@ -36,14 +36,16 @@ pub fn output(command: &mut Command) -> Result<Vec<u8>> {
     Ok(bytes)
 }
 
-fn last_lines(input: impl Read) -> VecDeque<String> {
+fn last_lines(input: impl Read, is_kept: fn(&str) -> bool) -> VecDeque<String> {
     let (mut input, mut lines, mut line) = (BufReader::new(input), VecDeque::new(), Vec::new());
     while let Ok(1..) = (&mut input)
         .take(LINE_BYTES_MAX)
         .read_until(b'\n', &mut line)
     {
         lines.push_back(String::from_utf8_lossy(&line).trim_end().to_owned());
-        lines.drain(..lines.len().saturating_sub(LINES_MAX));
+        if lines.len() > LINES_MAX {
+            lines.remove(is_kept(&lines[0]).into());
+        }
         line.clear();
     }
     lines
@@ -66,13 +68,18 @@ pub fn cause(log: &str) -> String {
 impl Tool {
     /// The command must be dropped afterwards if it has another tool's pipe, which it keeps open.
     pub fn spawn(command: &mut Command) -> Result<Self> {
+        Self::spawn_keeping(command, |_| false)
+    }
+
+    /// The same, and the first line of standard error that `is_kept` stays before its last ones.
+    pub fn spawn_keeping(command: &mut Command, is_kept: fn(&str) -> bool) -> Result<Self> {
         let name = command.get_program().to_string_lossy().into_owned();
         let mut child = command.stderr(Stdio::piped()).spawn().map_err(|error| {
             Error::failed(format!("cannot run `{name}`: {error}"))
                 .help("install the program's package")
         })?;
         let errors = child.stderr.take();
-        let errors = errors.map(|it| std::thread::spawn(|| last_lines(it)));
+        let errors = errors.map(|it| std::thread::spawn(move || last_lines(it, is_kept)));
         Ok(Self {
             name,
             child,

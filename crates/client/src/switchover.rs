@@ -6,6 +6,7 @@ use quorate_core::api::admin::{LocalView, Request};
 use quorate_core::state::ClusterState;
 use quorate_galera::{Cluster, Kind, Member, Phase};
 use quorate_status::galera::roster::{Roster, standing};
+use quorate_status::services::Reports;
 
 use crate::connection::{self, Client};
 use crate::context::Context;
@@ -111,7 +112,7 @@ pub fn run(
     if Some(name) == cluster.writer.as_deref() {
         return Ok(format!("{name} is already the writer."));
     }
-    wait_until_clear(context, roster, name, wait, caller)?;
+    wait_until_clear(context, roster, name, wait, caller.1)?;
     let after = move_writer(context, roster, resource, name, caller.0)?;
     if let Some(flaw) = flaw(&cluster, &after, name) {
         let help = "`quorate status` shows the next step";
@@ -145,7 +146,7 @@ fn wait_until_clear(
     roster: &Roster,
     target: &str,
     wait: Duration,
-    (_, note): Caller<'_>,
+    note: &dyn Fn(&str),
 ) -> Result<()> {
     let (began, mut shown) = (Instant::now(), String::new());
     loop {
@@ -154,8 +155,13 @@ fn wait_until_clear(
         if !member.is_serving() {
             return Err(refused(format!("{target} is not synced")));
         }
+        let (state, local) = connection::fetch(context)?;
+        require_equal_accounts(roster, &state, &cluster, target)?;
         let is_ready = is_candidate && member.phase() == Phase::Synced;
-        let obstacle = match cluster.switchover_obstacle(target, &inspection) {
+        let obstacle = match cluster
+            .switchover_obstacle(target, &inspection)
+            .or_else(|| failed_probe(&Reports::of(&state, &local), &cluster, target))
+        {
             Some(obstacle) => obstacle,
             None if is_ready => return Ok(()),
             None => format!("{target} is not ready to be the writer yet"),
@@ -175,6 +181,111 @@ fn wait_until_clear(
     }
 }
 
+fn require_equal_accounts(
+    roster: &Roster,
+    state: &ClusterState,
+    cluster: &Cluster,
+    target: &str,
+) -> Result<()> {
+    let all = roster.contents(state, cluster);
+    let [own, writer] = [Some(target), cluster.writer.as_deref()]
+        .map(|name| all.iter().find(|it| Some(it.0) == name));
+    match own.zip(writer) {
+        Some(((_, own), (writer, other))) if own.has_other_accounts(other) => Err(Error::new(
+            ErrorCode::GaleraState,
+            format!(
+                "the writer was not moved: {target} has other accounts or privileges than {writer}"
+            ),
+            "run `quorate database repair` on the server whose accounts are right",
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Why the target would not serve a client that the writer serves.
+fn failed_probe(reports: &Reports<'_>, cluster: &Cluster, target: &str) -> Option<String> {
+    let finding = |host| {
+        reports
+            .from(host)?
+            .service(quorate_probe::settings::DATABASE)?
+            .instance
+            .as_ref()
+    };
+    let own = finding(target)?;
+    (!own.answers() && finding(cluster.writer.as_deref()?)?.answers())
+        .then(|| format!("a client's request fails on {target}: {}", own.error))
+}
+
+/// When and why the last start of a resource on a node has failed.
+fn failed_start(state: &ClusterState, resource: &str, node: &str) -> Option<(i64, String)> {
+    let operations = state
+        .nodes
+        .get(node)?
+        .resources
+        .get(resource)?
+        .operations
+        .values();
+    // A pending operation has a negative status.
+    let failed = operations.filter(|it| it.operation == "start" && it.rc != 0 && it.status >= 0);
+    failed
+        .map(|it| (it.changed_wall_ms, it.exit_reason.clone()))
+        .max()
+}
+
+/// Moves the role with one attempt, and leaves no preference behind.
+fn attempt(
+    context: &Context,
+    roster: &Roster,
+    resource: &str,
+    name: &str,
+    who: &str,
+) -> Result<()> {
+    let (earlier, failure) = (
+        failed_start(&connection::fetch(context)?.0, resource, name),
+        std::cell::OnceCell::new(),
+    );
+    Client::connect(context)?.ask(&request(resource, name, who))?;
+    let has_ended = |state: &ClusterState, local: &LocalView| {
+        if let Some((_, reason)) =
+            failed_start(state, resource, name).filter(|it| Some(it) != earlier.as_ref())
+        {
+            failure.get_or_init(|| reason);
+        } else if !cluster_of(roster, state, local)
+            .member(name)
+            .is_some_and(Member::is_serving)
+        {
+            failure.get_or_init(|| "its server is no longer synced".to_owned());
+        }
+        let is_busy = state
+            .holders
+            .values()
+            .flat_map(|it| it.values())
+            .any(|holder| holder.is_open);
+        failure.get().is_some()
+            || roster.writer(state).as_deref() == Some(name)
+                && !is_busy
+                && local.transition.is_none()
+    };
+    let ended = connection::wait_for(context, MOVE_LIMIT, &has_ended)?;
+    let cleared = Client::connect(context)?.ask(&Request::Clear {
+        resource: resource.to_owned(),
+        node: Some(name.into()),
+        who: who.to_owned(),
+    });
+    match failure
+        .into_inner()
+        .or(ended.is_none().then(|| "timed out".to_owned()))
+    {
+        None => cleared.map(drop),
+        Some(cause) => Err(Error::new(
+            ErrorCode::NotSettled,
+            format!("{name} has not become the writer: {cause}"),
+            format!("`quorate explain {resource}` shows more"),
+        )
+        .exit(Exit::Attention)),
+    }
+}
+
 fn move_writer(
     context: &Context,
     roster: &Roster,
@@ -182,27 +293,15 @@ fn move_writer(
     name: &str,
     who: &str,
 ) -> Result<Cluster> {
-    Client::connect(context)?.ask(&request(resource, name, who))?;
-    let is_done = |state: &ClusterState, local: &LocalView| {
-        let mut holders = state.holders.values().flat_map(|it| it.values());
-        let is_busy = holders.any(|holder| holder.is_open);
-        roster.writer(state).as_deref() == Some(name) && !is_busy && local.transition.is_none()
-    };
-    let done = connection::wait_for(context, MOVE_LIMIT, &is_done)?;
-    let cleared = Client::connect(context)?.ask(&Request::Clear {
-        resource: resource.to_owned(),
-        node: Some(name.into()),
-        who: who.to_owned(),
-    });
-    if done.is_none() {
-        return Err(Error::new(
-            ErrorCode::NotSettled,
-            format!("{name} has not become the writer"),
-            format!("`quorate explain {resource}` shows the reason"),
-        )
-        .exit(Exit::Attention));
+    let former = roster.writer(&connection::fetch(context)?.0);
+    if let Err(mut error) = attempt(context, roster, resource, name, who) {
+        if let Some(former) =
+            former.filter(|it| attempt(context, roster, resource, it, who).is_ok())
+        {
+            error.reason += &format!("; {former} is the writer again");
+        }
+        return Err(error);
     }
-    cleared?;
     Ok(inspect(context, roster, name)?.0)
 }
 

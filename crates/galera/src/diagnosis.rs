@@ -42,6 +42,8 @@ pub struct Sample {
     pub sessions: Vec<Session>,
     /// The request for an inspection that this sample answers.
     pub inspection: Option<String>,
+    /// Why a new login has failed in that inspection.
+    pub login_refusal: Option<String>,
 }
 
 /// Whether the value of a switch is on. From MariaDB 12, `read_only` has several words for that.
@@ -166,7 +168,11 @@ impl Diagnosis {
         let holders = lock_holders(sessions);
         self.lock_holders = Vec::from_iter(holders.iter().map(|it| (it.id, it.to_string())));
         if let Some(id) = sample.inspection.clone() {
-            let obstacle = switchover_obstacle(sessions);
+            let refusal = sample
+                .login_refusal
+                .clone()
+                .map(|it| ("a new login fails".to_owned(), it));
+            let obstacle = refusal.or_else(|| switchover_obstacle(sessions));
             self.inspection = Some(Inspection { id, obstacle });
         }
 

@@ -125,6 +125,14 @@ impl Health {
         self.symptoms.iter().find(|it| it.kind == kind)
     }
 
+    /// Whether the server's data can be read, although it may take no writes.
+    #[must_use]
+    pub fn is_readable(&self) -> bool {
+        [Kind::DiskFull, Kind::DiskFailing, Kind::DiskHung]
+            .into_iter()
+            .all(|it| self.find(it).is_none())
+    }
+
     /// The first reason why the server cannot take writes.
     #[must_use]
     pub fn impairment(&self) -> Option<&Symptom> {

@@ -5,6 +5,7 @@
 #![forbid(unsafe_code)]
 
 mod cluster;
+pub mod contents;
 mod diagnosis;
 mod election;
 mod health;

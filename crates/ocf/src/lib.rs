@@ -25,7 +25,7 @@ mod writer;
 
 use std::process::ExitCode;
 
-pub use sql::{Database, SqlError};
+pub use writer::role as writer_role;
 
 use call::{Agent, Call, Code, Failure};
 

@@ -49,7 +49,10 @@ pub const AGENT: Agent = Agent {
 
 fn database(call: &Call) -> Outcome<Database> {
     let password = Some(call.get("test_passwd")).filter(|it| !it.is_empty());
-    Database::new(&call.get("socket"), &call.get("test_user"), password)
+    Ok(match (call.get("test_user").as_str(), password) {
+        ("root", None) => Database::own(&call.get("socket")),
+        (user, password) => Database::new(&call.get("socket"), user, password),
+    }?)
 }
 
 fn create_if_missing(call: &Call) -> Outcome {

@@ -26,7 +26,7 @@ pub fn list(database: &mut Database, limit: Duration) -> Result<Vec<Session>, Sq
                 host: host.clone(),
                 seconds: seconds.parse().unwrap_or(0),
                 state: state.clone(),
-                statement: statement.clone(),
+                statement: quorate_mariadb::statement::redacted(statement),
                 locks: Vec::new(),
             })
         }

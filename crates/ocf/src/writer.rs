@@ -100,7 +100,15 @@ fn start(call: &Call) -> Outcome {
     catch_up(call, &mut database)?;
     write_file(&started_file(&call.resource), CHANGING)?;
     database.query("SET GLOBAL read_only = OFF", call.remaining())?;
+    move_events(&mut database, true);
     write_file(&started_file(&call.resource), "")
+}
+
+/// A failure must not hold up the role. On a site, `quorate watch` tries again.
+fn move_events(database: &mut Database, is_writer: bool) {
+    if let Err(error) = quorate_mariadb::events::follow(database, is_writer, READ_ONLY_LIMIT) {
+        eprintln!("The scheduled events have not moved: {error}");
+    }
 }
 
 /// Closes the sessions that came through the network. HAProxy cannot do that: after a reload its former process keeps its sessions,
@@ -121,6 +129,7 @@ fn demote(database: &mut Database) -> Result<Option<i64>, SqlError> {
     if !is_read_only {
         database.query(SET_READ_ONLY, READ_ONLY_LIMIT)?;
     }
+    move_events(database, false);
     let last = "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'";
     let status = database.pairs(last, STATEMENT_LIMIT)?;
     let seqno = status.values().next().and_then(|text| text.parse().ok());

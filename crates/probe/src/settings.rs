@@ -33,6 +33,8 @@ pub struct Settings {
     pub address: Option<Address>,
     /// This host's HAProxy.
     pub proxy: Option<Proxy>,
+    /// This host's database server.
+    pub database: Option<Database>,
     /// This host's broker.
     pub broker: Option<Broker>,
     /// The connection tracker, if this host has one.
@@ -54,6 +56,17 @@ pub struct Address {
     pub resource: String,
     /// This host can take it.
     pub is_candidate: bool,
+}
+
+/// A database server.
+#[derive(Serialize, Deserialize)]
+pub struct Database {
+    /// Its primitive.
+    pub resource: String,
+    /// Its socket.
+    pub socket: String,
+    /// The system users that must be able to log in, each with whether it needs all privileges.
+    pub users: Vec<(String, bool)>,
 }
 
 /// An HAProxy.

@@ -28,6 +28,17 @@ pub use services::security::RENEWAL_FILE;
 pub use services::security::firewall::{self, Port};
 pub use services::watch::settings as watch_settings;
 
+/// What a new site's database is restored to.
+#[derive(Debug, Clone, Default)]
+pub struct Restore {
+    /// The point.
+    pub to: String,
+    /// Backups that are only read, in the place of the site's destination.
+    pub from: Option<String>,
+    /// The GTIDs of transactions to leave out.
+    pub skipped: Vec<String>,
+}
+
 /// Why something could not be done.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {

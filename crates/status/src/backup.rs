@@ -1,5 +1,7 @@
 //! The state of the database's backups, for `status` and the metrics. Of several nodes' reports, the newest counts.
 
+pub mod memory;
+
 use std::collections::BTreeMap;
 
 use quorate_core::state::ClusterState;
@@ -174,7 +176,16 @@ impl Backups {
             Some(report)
         });
         let jobs = nodes().filter_map(|it| sections::JOBS.on(it));
-        is_configured.then(|| Self::new(archive.collect(), jobs.collect(), now_ms))
+        let mut backups =
+            is_configured.then(|| Self::new(archive.collect(), jobs.collect(), now_ms))?;
+        let losses = memory::Memory::of(state).losses;
+        backups.blocked.extend(losses.first().map(|first| Blocked {
+what: JOBS_RESOURCE.to_owned(),
+code: "backup-lost",
+why: match losses.len() - 1 { 0 => first.what.clone(), more => format!("{} (and {more} more)", first.what) },
+way_out: "put missing files back from a copy, or accept the loss: quorate database acknowledge".to_owned(),
+}));
+        Some(backups)
     }
 
     fn new(archive: Vec<ArchiveReport>, mut jobs: Vec<JobsReport>, now_ms: i64) -> Self {

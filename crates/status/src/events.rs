@@ -7,6 +7,8 @@ pub enum Event {
     AddressGivenUp,
     /// The firewall's rules were loaded again.
     FirewallRestored,
+    /// One of Quorate's database accounts was set up again.
+    AccountRepaired,
 }
 
 impl Event {
@@ -15,13 +17,19 @@ impl Event {
         match self {
             Self::AddressGivenUp => "address-given-up",
             Self::FirewallRestored => "firewall-restored",
+            Self::AccountRepaired => "account-repaired",
         }
     }
 }
 
 /// The code of a stored event. A later release may have written one that this release does not know.
 pub(crate) fn known_code(code: &str) -> &'static str {
-    let own = [Event::AddressGivenUp, Event::FirewallRestored].map(Event::code);
+    let own = [
+        Event::AddressGivenUp,
+        Event::FirewallRestored,
+        Event::AccountRepaired,
+    ]
+    .map(Event::code);
     let of_galera = crate::galera::notice::Notice::ALL.map(crate::galera::notice::Notice::code);
     own.into_iter()
         .chain(of_galera)

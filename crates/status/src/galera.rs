@@ -27,6 +27,9 @@ pub struct Galera {
     pub members: Vec<MemberLine>,
     /// The server that bootstraps now.
     pub bootstraps: Option<String>,
+    /// The first few tables without a primary key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub without_primary_key: Option<String>,
     /// What needs an operator.
     pub blocked: Vec<Blocked>,
     /// The same, with the node and the effect of each.
@@ -173,6 +176,11 @@ impl Galera {
         };
         let mut problems = cluster.problems(&roster.id);
         problems.extend(roster.invalid_timeouts().map(invalid_timeout));
+        let contents = roster.contents(state, cluster);
+        problems.extend(quorate_galera::contents::problems(
+            &contents,
+            cluster.writer.as_deref(),
+        ));
         let blocked = |problem: &Problem| Blocked {
             what: roster.id.clone(),
             code: problem.code,
@@ -182,6 +190,7 @@ impl Galera {
         Self {
             resource: roster.id.clone(),
             writer: roster.writer(state),
+            without_primary_key: contents.into_iter().find_map(|it| it.1.without_key),
             members: cluster.members().enumerate().map(line).collect(),
             uuid: Some(history.uuid.clone()).filter(|it| !it.is_empty()),
             bootstraps: match &election.outcome {
@@ -226,6 +235,12 @@ impl Galera {
                     state_name(member.state)
                 )
                 .trim_end()
+            );
+        }
+        if let Some(tables) = &self.without_primary_key {
+            let _ = writeln!(
+                text,
+                "  no primary key, so slow to replicate and restore: {tables}"
             );
         }
         text

@@ -35,6 +35,17 @@ pub const ARCHIVE: Section<ArchiveReport> = Section::json(Topic::BackupArchive);
 pub const JOBS: Section<JobsReport> = Section::json(Topic::BackupJobs);
 /// See [`Topic::Credentials`].
 pub const CREDENTIALS: Section<crate::credentials::Report> = Section::json(Topic::Credentials);
+/// See [`Topic::GaleraContents`].
+pub const CONTENTS: Section<quorate_galera::contents::Contents> =
+    Section::json(Topic::GaleraContents);
+/// See [`Topic::GaleraRecopy`]. The value is the server's term.
+pub const RECOPY: Section<u64> = Section::json(Topic::GaleraRecopy);
+/// See [`Topic::BackupMemory`].
+pub const MEMORY: Section<crate::backup::memory::Memory> = Section::json(Topic::BackupMemory);
+/// See [`Topic::BackupAcknowledged`].
+pub const ACKNOWLEDGED: Section<i64> = Section::json(Topic::BackupAcknowledged);
+/// See [`Topic::BackupOwner`].
+pub const OWNER: Section<String> = Section::text(Topic::BackupOwner);
 /// See [`Topic::Barrier`].
 pub const BARRIER: Section<String> = Section::text(Topic::Barrier);
 

@@ -12,6 +12,7 @@ extern crate quorate_client;
 mod board;
 mod broker;
 mod cluster;
+mod database;
 mod decide;
 mod host;
 mod probes;
@@ -68,6 +69,12 @@ pub fn run(settings: Settings, context: &Context) -> String {
         board.task("firewall", seconds(10), move || {
             Ok(host::firewall(board, own, &mut loaded))
         });
+    }
+    if let Some(own) = &settings.database {
+        match database::Keeper::new(board, own) {
+            Ok(mut keeper) => board.task("database", database::EVERY, move || keeper.check()),
+            Err(error) => return error.to_string(),
+        }
     }
     if let Some(own) = &settings.revocation {
         board.service("revocation", move || revocation::run(own));

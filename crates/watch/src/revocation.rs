@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_ocf::Database;
+use quorate_mariadb::Database;
 use quorate_probe::memcached;
 use quorate_probe::settings::Revocation;
 
@@ -17,8 +17,7 @@ const LIMIT: Duration = Duration::from_secs(5);
 
 /// Runs for ever. A cache or a server that does not answer is reported by its own probe.
 pub fn run(own: &Revocation) -> Result<(), String> {
-    let mut database =
-        Database::new(&own.socket, "root", None).map_err(|failure| failure.reason)?;
+    let mut database = Database::own(&own.socket).map_err(|error| error.to_string())?;
     let statement =
         format!("SET STATEMENT lock_wait_timeout = 1, max_statement_time = 2 FOR {VERSION}");
     let (mut flushed, mut logged) = (None, None);

@@ -3,7 +3,7 @@
 //! Consecutive transactions need not have consecutive numbers: with Galera, a schema change that fails uses one up. A running server
 //! logs all that it commits, so such a hole is accepted. After a start it is a gap, because the server may have lost or replaced logs.
 
-use crate::binlog::{Gtid, Item};
+use crate::binlog::{Gtid, Item, Transaction};
 use crate::catalog::Head;
 
 /// Each timeline begins at a multiple of this, so a GTID never has two meanings.
@@ -22,7 +22,35 @@ pub enum Verdict {
     /// It is the archive's next transaction.
     Take,
     /// The timeline cannot continue from this server, for this reason.
-    Gap(String),
+    Gap(Cause, String),
+}
+
+/// The kinds of gap.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cause {
+    /// This server's log lacks transactions. Another one may have them.
+    Missing,
+    /// This server has another history than the archive.
+    Diverged,
+    /// There was a change that the archive cannot hold.
+    Unlogged,
+}
+
+/// Later rows may depend on such a statement. The server itself truncates and optimizes tables.
+fn changes_definitions(transaction: &Transaction) -> bool {
+    let words = Vec::from_iter(quorate_mariadb::statement::words(&transaction.statement).take(4));
+    transaction.is_ddl
+        && !words.iter().any(|it| {
+            [
+                "TRUNCATE",
+                "OPTIMIZE",
+                "ANALYZE",
+                "REPAIR",
+                "FLUSH",
+                "TEMPORARY",
+            ]
+            .contains(&it.as_str())
+        })
 }
 
 /// Follows a server's log from a file that begins before the archive's end.
@@ -67,14 +95,16 @@ impl Continuity {
     pub fn judge(&mut self, item: &Item) -> Verdict {
         let last = self.last;
         let lacks = || {
-            Verdict::Gap(format!(
-                "the server's binary log lacks the transactions after {last}"
-            ))
+            Verdict::Gap(
+                Cause::Missing,
+                format!("the server's binary log lacks the transactions after {last}"),
+            )
         };
         let differs = || {
-            Verdict::Gap(format!(
-                "the server's history differs from the archive at {last}"
-            ))
+            Verdict::Gap(
+                Cause::Diverged,
+                format!("the server's history differs from the archive at {last}"),
+            )
         };
         let transaction = match item {
             Item::Transaction(transaction) => transaction,
@@ -89,17 +119,28 @@ impl Continuity {
                 return Verdict::Skip;
             }
             Item::Incident if self.is_located => {
-                return Verdict::Gap(format!("the server could not log a change after {last}"));
+                return Verdict::Gap(
+                    Cause::Unlogged,
+                    format!("the server could not log a change after {last}"),
+                );
             }
             Item::Incident => return Verdict::Skip,
         };
         let gtid = transaction.gtid;
         if gtid.domain != last.domain {
             return match self.ignores_other_domains || !self.is_located {
+                true if self.is_located && changes_definitions(transaction) => Verdict::Gap(
+                    Cause::Unlogged,
+                    format!(
+                        "a definition was changed on one server only after {last}: {}",
+                        transaction.statement
+                    ),
+                ),
                 true => Verdict::Skip,
-                false => Verdict::Gap(format!(
-                    "the transaction {gtid} is in another domain than {last}"
-                )),
+                false => Verdict::Gap(
+                    Cause::Unlogged,
+                    format!("the transaction {gtid} is in another domain than {last}"),
+                ),
             };
         }
         let has_started = std::mem::take(&mut self.has_started);
@@ -126,10 +167,13 @@ impl Continuity {
     pub fn judge_end(&self) -> Verdict {
         match self.is_located {
             true => Verdict::Skip,
-            false => Verdict::Gap(format!(
-                "the server does not have the archived transaction {}",
-                self.last
-            )),
+            false => Verdict::Gap(
+                Cause::Diverged,
+                format!(
+                    "the server does not have the archived transaction {}",
+                    self.last
+                ),
+            ),
         }
     }
 }

@@ -1,12 +1,16 @@
 //! The decisions, as functions of what is known and of the time.
 
 mod continuity;
+mod memory;
+mod proof;
 mod retention;
 mod target;
 #[cfg(test)]
 mod tests;
 
-pub use continuity::{Continuity, Verdict, first_number};
+pub use continuity::{Cause, Continuity, Verdict, first_number};
+pub use memory::remember;
+pub use proof::{Proof, State, Stretch, proofs, stretches};
 pub use retention::{expired, first_log_to_keep, reserve};
 pub use target::{Choice, Span, Target, choose, spans};
 

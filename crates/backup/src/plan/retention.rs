@@ -68,6 +68,9 @@ pub fn expired(catalog: &Catalog, cutoff_ms: i64, now_ms: i64) -> Vec<String> {
         let may_expire = newest.is_some() && !catalog::names(&catalog.files).any(is_unread);
         let first = kept.iter().map(|it| it.last).min().filter(|_| may_expire);
         let is_old = |log: &Log| first.is_some_and(|first| log.last < first);
+        names.extend(catalog::names(&catalog.files).filter(
+            |it| matches!(it, Name::State(own, last) if own == number && Some(*last) < first),
+        ));
         let logs = timeline.logs.iter().zip(covered(&timeline.logs));
         let logs = logs.filter(|(log, is_covered)| *is_covered || is_old(log));
         names.extend(logs.map(|(log, _)| Name::Log(*number, *log)));

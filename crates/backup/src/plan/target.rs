@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::{last_known, missing, reach};
+use super::{Stretch, last_known, missing, reach, stretches};
 use crate::binlog::{Gtid, Transaction};
 use crate::catalog::{Base, Catalog, Name, Timeline, stamp};
 use crate::{Error, ErrorKind, Result, utc};
@@ -57,7 +57,7 @@ pub struct Span {
     pub timeline: u32,
     /// The first time.
     pub from_ms: i64,
-    /// The last time; `None` if a missing file ends the span.
+    /// The last time; `None` if a missing file or a failed test ends the span.
     pub to_ms: Option<i64>,
     /// The first transaction.
     pub from_gtid: String,
@@ -70,25 +70,42 @@ fn first_time(base: &Base) -> i64 {
     (base.finished_ms + 999) / 1000 * 1000
 }
 
-/// All that can be restored, oldest first.
+/// All that can be restored, oldest first. Points that have failed a test are left out.
 pub fn spans(catalog: &Catalog) -> Vec<Span> {
-    let mut spans: Vec<Span> = Vec::new();
-    for base in catalog.bases() {
-        let timeline = &catalog.timelines[&base.timeline];
-        let last = reach(&timeline.logs, base.last);
-        let head = timeline.head.as_ref().filter(|head| last >= head.last);
-        let span = Span {
-            timeline: base.timeline,
-            from_ms: first_time(base),
-            to_ms: head.map(|head| head.complete_ms.max(first_time(base)) / 1000 * 1000),
-            from_gtid: base.gtid(base.last).to_string(),
-            to_gtid: base.gtid(last).to_string(),
+    let (mut spans, mut continues) = (Vec::<Span>::new(), false);
+    for Stretch {
+        base,
+        next,
+        last,
+        tested,
+    } in stretches(catalog)
+    {
+        let is_sound = tested.failure.is_none();
+        let last = if is_sound {
+            last
+        } else {
+            last.min(tested.replayed)
         };
-        if (spans.last())
-            .is_none_or(|it| (it.timeline, &it.to_gtid) != (span.timeline, &span.to_gtid))
-        {
-            spans.push(span);
+        let head = catalog.timelines[&base.timeline]
+            .head
+            .as_ref()
+            .filter(|head| is_sound && last >= head.last);
+        let (to_ms, to_gtid) = (
+            head.map(|head| head.complete_ms.max(first_time(base)) / 1000 * 1000),
+            base.gtid(last).to_string(),
+        );
+        match spans.last_mut().filter(|_| continues) {
+            _ if last < base.last => {}
+            Some(span) => (span.to_ms, span.to_gtid) = (to_ms, to_gtid),
+            None => spans.push(Span {
+                timeline: base.timeline,
+                from_ms: first_time(base),
+                to_ms,
+                from_gtid: base.gtid(base.last).to_string(),
+                to_gtid,
+            }),
         }
+        continues = is_sound && next.is_some_and(|it| it.last <= last);
     }
     spans
 }

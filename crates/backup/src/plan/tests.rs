@@ -215,6 +215,7 @@ fn jobs_follow_the_schedule_and_a_failed_test_gets_one_new_base() {
     assert!(is_test_due(&renewed, DAILY, 8 * HOUR + 2000));
 
     renewed.timelines.get_mut(&1).unwrap().end = Some(End {
+        is_loss: false,
         at_ms: 0,
         reason: String::new(),
     });
@@ -330,7 +331,7 @@ fn follow(log: &str) -> (Vec<u64>, bool) {
             match continuity.judge(&item) {
                 Verdict::Skip => {}
                 Verdict::Take => taken.push(number),
-                Verdict::Gap(_) => return (taken, true),
+                Verdict::Gap(..) => return (taken, true),
             }
         }
     }
@@ -365,5 +366,44 @@ fn the_archive_continues_only_from_a_server_with_the_same_history() {
         ("the numbers begin again", "|4 5 6 ^6 1", &[6], true),
     ] {
         assert_eq!(follow(log), (taken.to_vec(), has_gap), "{case}");
+    }
+}
+
+#[test]
+fn any_removed_file_is_a_loss_until_it_returns_or_is_acknowledged() {
+    use quorate_status::backup::memory::Memory;
+    let whole = catalog(&[(&[0, 3, 6, 9], &[1, 5]), (&[19, 22, 25], &[20])]);
+    let (now, known) = (30 * HOUR, super::remember(&Memory::default(), &whole, 0, 0));
+    for name in [
+        log_name(1, 3, 6),
+        log_name(2, 22, 25),
+        whole.bases().next().unwrap().data().to_string(),
+        Name::Head(1).to_string(),
+    ] {
+        let rest = without(&whole, &[name]);
+        let lost = super::remember(&super::remember(&known, &rest, 0, now), &rest, 0, now + 1);
+        assert_eq!(Vec::from_iter(lost.losses.iter().map(|it| it.at_ms)), [now]);
+        assert_eq!(super::remember(&lost, &whole, 0, now).losses, []);
+        assert_eq!(
+            super::remember(
+                &Memory {
+                    acknowledged_ms: now,
+                    ..lost
+                },
+                &rest,
+                0,
+                now + 2
+            )
+            .losses,
+            []
+        );
+    }
+    for cutoff in (0..30).map(|it| it * HOUR) {
+        let rest = without(&whole, &super::expired(&whole, cutoff, now));
+        assert_eq!(
+            super::remember(&known, &rest, cutoff, now).losses,
+            [],
+            "{cutoff}"
+        );
     }
 }

@@ -61,8 +61,5 @@ pub fn of(destination: &Destination) -> Result<Box<dyn Store>> {
 
 /// A name for a file until its commit. The retention removes one that a crash has left.
 fn partial_name() -> String {
-    let random = ring::rand::generate::<[u8; 8]>(&ring::rand::SystemRandom::new());
-    let random = random.map_or([0; 8], ring::rand::Random::expose);
-    let unique = data_encoding::HEXLOWER.encode(&random);
-    crate::catalog::Name::Partial(crate::now_ms(), unique).to_string()
+    crate::catalog::Name::Partial(crate::now_ms(), crate::random_word()).to_string()
 }

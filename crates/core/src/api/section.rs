@@ -42,6 +42,21 @@ pub enum Topic {
     /// Nothing. An agent writes it to learn the end of the log.
     #[n(11)]
     Barrier,
+    /// A server's definitions and accounts. This topic and the later ones are published only in protocol version 3.
+    #[n(12)]
+    GaleraContents,
+    /// A request to replace a server's data when it next joins.
+    #[n(13)]
+    GaleraRecopy,
+    /// What the backups could restore, and what they have lost.
+    #[n(14)]
+    BackupMemory,
+    /// The time up to which an operator has acknowledged those losses.
+    #[n(15)]
+    BackupAcknowledged,
+    /// The token by which the cluster owns its destination.
+    #[n(16)]
+    BackupOwner,
 }
 
 /// Names a section of a host.
@@ -61,7 +76,14 @@ impl SectionKey {
     pub fn is_durable(&self) -> bool {
         matches!(
             self.topic,
-            Topic::GaleraMember | Topic::GaleraWriter | Topic::BackupJobs | Topic::Credentials
+            Topic::GaleraMember
+                | Topic::GaleraWriter
+                | Topic::BackupJobs
+                | Topic::Credentials
+                | Topic::GaleraRecopy
+                | Topic::BackupMemory
+                | Topic::BackupAcknowledged
+                | Topic::BackupOwner
         )
     }
 
@@ -82,6 +104,11 @@ impl SectionKey {
             Topic::BackupJobs => "#backup-jobs".to_owned(),
             Topic::Credentials => "#credentials".to_owned(),
             Topic::Barrier => "agent-barrier".to_owned(),
+            Topic::GaleraContents => format!("#{id}-contents"),
+            Topic::GaleraRecopy => format!("#{id}-recopy"),
+            Topic::BackupMemory => "#backup-memory".to_owned(),
+            Topic::BackupAcknowledged => "#backup-acknowledged".to_owned(),
+            Topic::BackupOwner => "#backup-owner".to_owned(),
         }
     }
 }

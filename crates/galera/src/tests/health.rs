@@ -58,6 +58,7 @@ fn sample(role: Role, values: &[(&str, &str)], sessions: &[Session]) -> Sample {
     let all = [("wsrep_last_committed", "7"), ("read_only", read_only)];
     let pair = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
     Sample {
+        login_refusal: None,
         role,
         values: all.iter().chain(values).map(pair).collect(),
         sessions: sessions.to_vec(),

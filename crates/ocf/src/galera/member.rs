@@ -178,10 +178,14 @@ fn start(
             discards_files,
             donors,
         } => {
-            if let Some(reason) = reason_for_transfer(cluster, &supervisor.own.name) {
+            let repair = supervisor
+                .own
+                .needs_copy()
+                .then_some("`quorate database repair` has asked for it");
+            if let Some(reason) = repair.or(reason_for_transfer(cluster, &supervisor.own.name)) {
                 supervisor.announce_transfer(reason);
             }
-            if *discards_files {
+            if *discards_files || repair.is_some() {
                 files::discard(call)?;
                 keeps_files = false;
             }

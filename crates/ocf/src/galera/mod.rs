@@ -45,7 +45,7 @@ pub const AGENT: Agent = Agent {
             Parameter(
                 "client_file",
                 Some(""),
-                "An option file whose client group has an administrator's user and password. Without it, root connects through the socket.",
+                "An option file whose client group has an administrator's user and password. Without it, Quorate's own account connects, or else root through the socket.",
             ),
             Parameter(
                 "transfer_timeout",

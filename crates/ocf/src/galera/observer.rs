@@ -82,6 +82,12 @@ fn sample(
         role,
         values: values.map(|(name, it)| (name.to_lowercase(), it)).collect(),
         sessions,
+        login_refusal: sampling
+            .inspection
+            .as_ref()
+            .filter(|_| role != Role::Writer)
+            .and_then(|_| database.test_login(QUERY_LIMIT).err())
+            .map(|it| it.to_string()),
         inspection: sampling.inspection,
     })
 }

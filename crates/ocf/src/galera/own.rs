@@ -78,6 +78,11 @@ impl OwnRecord {
         }
     }
 
+    /// `quorate database repair` has asked for a full state transfer, and the server has not served since.
+    pub fn needs_copy(&self) -> bool {
+        sections::RECOPY.of(&self.roster.id).on(self.node()) == Some(self.record.term)
+    }
+
     /// Where a member listens.
     pub fn host_of(&self, member: &str) -> String {
         quorate_status::site::service_host(&self.snapshot.0, member)
@@ -111,10 +116,14 @@ impl OwnRecord {
         self.is_in_doubt = true;
         // In this order: a server may become the writer only after its term is recorded.
         self.commit(&sections::MEMBER.of(&self.roster.id).set(Some(&self.record)))?;
-        let name = self.roster.synced_attribute();
-        let synced = u8::from(self.record.phase.is_serving() && self.offers_to_write).to_string();
-        if self.node().and_then(|it| it.transient.get(&name)) != Some(&synced) {
-            self.catch_up(daemon::set(&self.name, &name, &synced, Lifetime::Reboot)?)?;
+        for (name, holds) in [
+            (self.roster.synced_attribute(), self.offers_to_write),
+            (self.roster.readable_attribute(), self.health.is_readable()),
+        ] {
+            let value = u8::from(self.record.phase.is_serving() && holds).to_string();
+            if self.node().and_then(|it| it.transient.get(&name)) != Some(&value) {
+                self.catch_up(daemon::set(&self.name, &name, &value, Lifetime::Reboot)?)?;
+            }
         }
         self.commit(&sections::HEALTH.of(&self.roster.id).set(Some(&self.health)))?;
         self.is_in_doubt = false;

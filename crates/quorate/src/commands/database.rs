@@ -1,6 +1,9 @@
-//! `quorate database backup|list|verify|restore`.
+//! `quorate database`.
 
+mod cluster;
+mod holds;
 mod list;
+mod repair;
 mod replace;
 mod restore;
 mod service;
@@ -16,7 +19,7 @@ use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use serde_json::json;
 
 use crate::cli::ticker::Ticker;
-pub use restore::portable_target;
+pub use restore::{parse_gtid, portable_target};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -36,7 +39,7 @@ enum Action {
     List(list::Args),
     /// Read and authenticate every file of the backups.
     Verify {
-        /// Also restore the present into a scratch directory, and compare it with the live data.
+        /// Also replay the untested logs in a scratch directory, and compare the result with the live data.
         #[arg(long, conflicts_with = "from")]
         restore: bool,
         #[command(flatten)]
@@ -44,6 +47,12 @@ enum Action {
     },
     /// Restore the database to a time or a transaction, in place or into a directory.
     Restore(restore::Args),
+    /// Accept the losses of restorable points that `status` reports.
+    Acknowledge,
+    /// Make this cluster the owner of its destination, in the place of another one.
+    Claim,
+    /// Give all Galera servers the data and accounts of this one, and convert tables that are not replicated.
+    Repair,
     /// Run one of the backup services in the foreground.
     #[command(hide = true)]
     Run {
@@ -53,9 +62,9 @@ enum Action {
 }
 
 /// Where to read backups, if not at the site's destination.
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 struct Source {
-    /// Read this copy of a destination. With --key-file, the host need not belong to a site.
+    /// Read this directory, or this remote of rclone as NAME:PATH. With --key-file, the host need not belong to a site.
     #[arg(long, value_name = "DIRECTORY")]
     from: Option<PathBuf>,
     /// A file with the value of `backup.key` from the secrets file.
@@ -65,10 +74,24 @@ struct Source {
 
 impl Source {
     fn open(&self, config: &Path) -> Result<Archive> {
-        let copy = self
-            .from
-            .clone()
-            .map(|path| Destination::Directory { path });
+        let copy = self.from.clone().map(|path| {
+            match path.to_str().filter(|it| {
+                it.split('/').next().is_some_and(|it| it.contains(':')) && !path.exists()
+            }) {
+                None => Destination::Directory { path },
+                Some(remote) => Destination::Rclone {
+                    remote: remote.to_owned(),
+                    // The site's settings describe only the remote of its own destination.
+                    config_file: match read_config(config).map(|it| it.destination) {
+                        Ok(Destination::Rclone {
+                            remote: own,
+                            config_file,
+                        }) if own.split(':').next() == remote.split(':').next() => config_file,
+                        _ => None,
+                    },
+                },
+            }
+        });
         let (destination, key_file) = match (copy, self.key_file.clone()) {
             (Some(destination), Some(key_file)) => (destination, key_file),
             (copy, key_file) => {
@@ -131,12 +154,18 @@ pub fn run(args: Args, context: &Context) -> Result {
             check(&source.open(&args.config)?, live.as_ref(), context)
         }
         Action::Restore(restore) => restore::run(&restore, &args.config, context),
+        Action::Acknowledge => cluster::acknowledge(context),
+        Action::Claim => cluster::claim(&Source::default().open(&args.config)?, context),
+        Action::Repair => repair::run(&args.config, context),
         Action::Run { service } => service::run(service, &args.config, context),
     }
 }
 
 fn backup(config: &Config, context: &Context) -> Result {
     let archive = Archive::open(&config.destination, &config.key_file).map_err(failed)?;
+    cluster::Daemon::new(context)
+        .require_owner(&archive)
+        .map_err(failed)?;
     let base = with_progress(|progress| base::take(config, &archive, progress))?;
     for failure in site::save(config, &archive).unwrap_or_else(|error| vec![error.message]) {
         eprintln!("warning: the site's files were not saved completely: {failure}");
@@ -172,12 +201,24 @@ fn check(archive: &Archive, live: Option<&Config>, context: &Context) -> Result 
     for problem in &problems {
         context.note(&format!("PROBLEM: {problem}"));
     }
-    let test = live
-        .map(|config| with_progress(|progress| verify::restore_test(config, archive, progress)));
-    let test = test.transpose()?;
+    let test = live.map(|config| {
+        with_progress(|progress| {
+            cluster::Daemon::new(context).require_owner(archive)?;
+            verify::restore_test(config, archive, progress)
+        })
+    });
+    let (test, failures) = test.transpose()?.unzip();
+    for failure in failures
+        .into_iter()
+        .flatten()
+        .map(|it| format!("the restore test failed {it}"))
+    {
+        context.note(&format!("PROBLEM: {failure}"));
+        problems.push(failure);
+    }
     if let Some(test) = &test {
         context.note(&format!(
-            "A restore to {} took {:.1} s. Its {} tables equal the live ones.",
+            "A restore to {} took {:.1} s. Its definitions, accounts and {} tables equal the live ones.",
             test.gtid,
             test.restore_ms as f64 / 1000.0,
             test.tables

@@ -35,6 +35,12 @@ pub struct Args {
     /// `--restore=POINT` up to a time or a GTID.
     #[arg(long, value_name = "POINT", num_args = 0..=1, require_equals = true, default_missing_value = "latest", value_parser = super::database::portable_target)]
     restore: Option<String>,
+    /// Read the backups from here, and change nothing in them: a directory on the first database server, or NAME:PATH of rclone.
+    #[arg(long, value_name = "SOURCE", requires = "restore")]
+    restore_from: Option<String>,
+    /// Leave these transactions out of the restore.
+    #[arg(long, value_name = "GTID", requires = "restore", value_delimiter = ',', value_parser = super::database::parse_gtid)]
+    skip: Vec<quorate_backup::binlog::Gtid>,
     /// Also update the hosts' packages within their release: after a backup, one drained host at a time, and while a client is watched.
     #[arg(long, conflicts_with_all = ["adopt", "restore"])]
     upgrade: bool,
@@ -69,7 +75,11 @@ pub fn run(args: Args, context: &Context) -> Result {
         adopts: args.adopt,
         imported,
         format: args.format,
-        restore: args.restore,
+        restore: args.restore.map(|to| quorate_site::Restore {
+            to,
+            from: args.restore_from,
+            skipped: args.skip.iter().map(ToString::to_string).collect(),
+        }),
         upgrades: args.upgrade,
         insists: args.force,
         by: format!(

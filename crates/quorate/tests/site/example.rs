@@ -14,6 +14,7 @@ const PLACEHOLDERS: &str = r#"
 "rabbitmq.cookie" = "ErlangCookie"
 "rabbitmq.password" = "BrokerPassword"
 "watch.password" = "ProbePassword"
+"database.admin" = "AdminPassword"
 "#;
 
 /// The text of each file below `root`, by its relative path.

@@ -15,7 +15,7 @@ const COPIES_MAX: usize = 50;
 const BYTES_MAX: usize = 60_000;
 const VALUE_BYTES_MAX: usize = 200;
 /// The beginning of the key of a secret.
-pub(super) const SECRET: &str = "secret.";
+pub(crate) const SECRET: &str = "secret.";
 
 /// The values of a site's files, by dotted key. Secrets and long values are digests.
 pub type Settings = BTreeMap<String, String>;

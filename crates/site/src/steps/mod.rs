@@ -102,7 +102,7 @@ pub struct Run<'a> {
     /// The WWIDs of shared disks that may be erased.
     pub erasable: &'a [String],
     /// The point to which a new site's database is restored.
-    pub restores: Option<&'a str>,
+    pub restores: Option<&'a crate::Restore>,
     operator: &'a dyn Operator,
     /// Use inputs that fail their verification.
     pub insists: bool,

@@ -31,7 +31,7 @@ impl Round<'_> {
         let changes = self.or_back_to_pacemaker(|| {
             let changes = self.stages()?;
             if self.job.options.adopts {
-                members::verify(run, self.lead())?;
+                members::verify(run, self.lead(), members::DATA_PROBLEMS)?;
             }
             Ok(changes)
         })?;

@@ -252,8 +252,17 @@ pub fn verify_served(run: &Run<'_>, lead: &str) -> Result<()> {
     )
 }
 
-/// Waits until nothing needs attention.
-pub fn verify(run: &Run<'_>, lead: &str) -> Result<()> {
+/// Problems with the database's content or its past. They last until an operator decides.
+pub const DATA_PROBLEMS: &[&str] = &[
+    "backup-lost",
+    "galera-accounts-differ",
+    "galera-schemas-differ",
+    "galera-not-replicated",
+    "galera-events-idle",
+];
+
+/// Waits until nothing needs attention. Problems with a `tolerated` code are only warnings.
+pub fn verify(run: &Run<'_>, lead: &str, tolerated: &[&str]) -> Result<()> {
     let step = Step::new(lead, "status")
         .log(cmd!["quorate", "status"])
         .hint("follow the advice of `quorate status`")
@@ -262,8 +271,25 @@ pub fn verify(run: &Run<'_>, lead: &str) -> Result<()> {
         if run.holds(lead, &cmd!["quorate", "status"])? {
             return Ok(());
         }
-        let first = &run.status(lead)?["blocked"][0];
-        let [what, why] = ["what", "why"].map(|key| first[key].as_str().unwrap_or_default());
-        require(false, format!("the cluster needs attention: {what}: {why}"))
+        let status = run.status(lead)?;
+        let text = |it: &serde_json::Value| {
+            ["what", "why"]
+                .map(|key| it[key].as_str().unwrap_or_default())
+                .join(": ")
+        };
+        let (lasting, others): (Vec<_>, Vec<_>) = items(&status["blocked"])
+            .iter()
+            .partition(|it| tolerated.iter().any(|code| it["code"] == *code));
+        require(
+            others.is_empty() && !lasting.is_empty() && status["has_quorum"] == true,
+            format!(
+                "the cluster needs attention: {}",
+                others.first().map(|it| text(it)).unwrap_or_default()
+            ),
+        )?;
+        lasting
+            .iter()
+            .for_each(|it| run.warn(&format!("{}; see `quorate status`", text(it))));
+        Ok(())
     })
 }

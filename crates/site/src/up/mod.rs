@@ -49,7 +49,7 @@ pub struct Options {
     /// The WWIDs of shared disks that may be erased.
     pub format: Vec<String>,
     /// Rebuild a lost site from its backups, up to this point.
-    pub restore: Option<String>,
+    pub restore: Option<crate::Restore>,
     /// Afterwards, update the packages on one host after the other.
     pub upgrades: bool,
     /// Apply files that undo later changes, or that fail their verification.
@@ -93,7 +93,7 @@ pub fn up(
     connected.scripts = site.distribution().scripts;
     let mut run = Run::new(&site, secrets, &connected, operator);
     (run.erasable, run.restores, run.insists) =
-        (&options.format, options.restore.as_deref(), options.insists);
+        (&options.format, options.restore.as_ref(), options.insists);
     run.seen = Arc::new(Observed {
         absent: unreachable.keys().cloned().collect(),
         ..Observed::default()
@@ -171,10 +171,10 @@ fn check_options(site: &Site, options: &Options) -> Result<()> {
             help,
         ));
     }
-    if options.restore.is_some() && (site.backup.is_none() || site.storage.is_some()) {
+    if options.restore.is_some() && site.backup.is_none() {
         return Err(Problem::input(
-            "--restore needs a site with controllers and [backup]",
-            "with [storage], run `quorate up` and then `quorate database restore` on the active server",
+            "--restore needs a site with [backup]",
+            "use the site file of the lost site",
         ));
     }
     if options.upgrades && !site.kind().has_services() {

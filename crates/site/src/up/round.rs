@@ -233,7 +233,7 @@ impl<'a> Round<'a> {
             && run.seen.resting.is_empty()
             && run.seen.stopped.is_empty();
         if is_whole {
-            members::verify(run, self.lead())
+            members::verify(run, self.lead(), members::DATA_PROBLEMS)
         } else {
             members::verify_served(run, self.lead())
         }

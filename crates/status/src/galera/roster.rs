@@ -211,6 +211,31 @@ impl Roster {
         format!("{}-synced", self.id)
     }
 
+    /// The name of the attribute of a server that has the cluster's data, whether or not it can be the writer.
+    pub fn readable_attribute(&self) -> String {
+        format!("{}-readable", self.id)
+    }
+
+    /// What the serving servers contain, as far as they report it.
+    pub fn contents<'c>(
+        &self,
+        state: &ClusterState,
+        cluster: &'c Cluster,
+    ) -> Vec<(&'c str, quorate_galera::contents::Contents)> {
+        let serving = cluster
+            .servers
+            .iter()
+            .filter(|it| cluster.has_quorum && it.is_serving());
+        serving
+            .filter_map(|it| {
+                let contents = sections::CONTENTS
+                    .of(&self.id)
+                    .on(state.nodes.get(it.name.as_str()))?;
+                (contents.term == it.record.term).then_some((it.name.as_str(), contents))
+            })
+            .collect()
+    }
+
     /// The load that a running server has reported.
     pub fn load(&self, state: &ClusterState, node: &str) -> Option<Load> {
         sections::LOAD.of(&self.id).on(state.nodes.get(node))

@@ -259,6 +259,9 @@ fn backups(picture: &Picture) -> Option<ServiceLine> {
         resource(picture, ARCHIVE_RESOURCE)?,
     );
     let (state, note) = match (backups.blocked.first(), backups.archive.complete_ms) {
+        (Some(problem), _) if problem.code == "backup-lost" => {
+            (Serving::Served, "earlier points are lost".to_owned())
+        }
         (Some(problem), _) => (Serving::NotServed, problem.why.clone()),
         (None, Some(at_ms)) => (
             Serving::Served,

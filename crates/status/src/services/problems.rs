@@ -173,7 +173,7 @@ fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport)
             )
         } else {
             format!(
-                "it may wait for {gone}; if that is gone for good, replace it in the site file and run `quorate up`"
+                "it may wait for {gone}; if that will not return, replace it in the site file and run `quorate up`"
             )
         };
         all.push(problem(

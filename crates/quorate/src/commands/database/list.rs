@@ -59,7 +59,8 @@ pub fn run(args: &Args, config: &Path, context: &Context) -> Result {
             "spans": plan::spans(&catalog),
             "bases": Vec::from_iter(catalog.bases().map(base_json)),
             "ended": Vec::from_iter(ended),
-            "last_test": catalog.jobs.proven,
+            "tested": plan::proofs(&catalog),
+        "last_test": catalog.jobs.proven,
             "problems": problems,
         });
         println!("{list}");
@@ -79,10 +80,29 @@ fn text(catalog: &Catalog) -> String {
     for (number, timeline) in &catalog.timelines {
         lines.push(format!("Timeline {number}"));
         for span in spans.iter().filter(|it| it.timeline == *number) {
-            let to = span.to_ms.map_or("a missing file".to_owned(), utc);
+            let to = span
+                .to_ms
+                .map_or("a missing file or a failure".to_owned(), utc);
             let (from, first, last) = (utc(span.from_ms), &span.from_gtid, &span.to_gtid);
             lines.push(format!(
                 "  restorable   {from} to {to}  ({first} to {last})"
+            ));
+        }
+        for proof in plan::proofs(catalog)
+            .iter()
+            .filter(|it| it.timeline == *number)
+        {
+            let (state, reason) = (
+                format!("{:?}", proof.state).to_lowercase(),
+                proof
+                    .reason
+                    .as_ref()
+                    .map(|it| format!(": {it}"))
+                    .unwrap_or_default(),
+            );
+            lines.push(format!(
+                "  {state:11}  {} to {}{reason}",
+                proof.from_gtid, proof.to_gtid
             ));
         }
         if timeline.bases.is_empty() {

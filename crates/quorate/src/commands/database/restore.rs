@@ -4,17 +4,19 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use quorate_backup::archive::Archive;
+use quorate_backup::binlog::Gtid;
 use quorate_backup::catalog::{Catalog, stamp};
 use quorate_backup::config::Config;
 use quorate_backup::plan::{self, Target};
 use quorate_backup::restore::{Point, Restored};
 use quorate_backup::server::Server;
-use quorate_backup::{site, utc};
+use quorate_backup::{archiver, site, utc};
 use quorate_client::clock;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use serde_json::json;
 
+use super::cluster::Daemon;
 use super::list::{transaction_json, transaction_line};
 use super::replace::Database;
 use super::{Source, failed, read_config, with_progress};
@@ -32,6 +34,9 @@ pub struct Args {
     /// Begin with this base backup from `quorate database list`, not with the newest one before the point.
     #[arg(long, value_name = "ID")]
     base: Option<String>,
+    /// Leave out these transactions, such as one that cannot be applied.
+    #[arg(long, value_name = "GTID", value_delimiter = ',', value_parser = parse_gtid)]
+    skip: Vec<Gtid>,
     /// For `quorate up --restore`: fill the data directory of a host outside a cluster, and unpack the site's files here.
     #[arg(long, hide = true, value_name = "DIRECTORY", conflicts_with = "into")]
     new_site: Option<PathBuf>,
@@ -41,6 +46,11 @@ pub struct Args {
 
 fn parse_target(text: &str) -> std::result::Result<Target, String> {
     Target::parse(text, &clock::zone())
+}
+
+pub fn parse_gtid(text: &str) -> std::result::Result<Gtid, &'static str> {
+    text.parse()
+        .map_err(|()| "expected a GTID such as 0-1-1000000042")
 }
 
 /// The point in a form that means the same in every time zone.
@@ -58,10 +68,38 @@ pub fn run(args: &Args, config: &Path, context: &Context) -> Result {
         eprintln!("warning: {damage}");
     }
     let target = args.to.unwrap_or(Target::Latest);
-    let point = with_progress(|progress| {
+    let mut point = with_progress(|progress| {
         Point::find(&archive, &catalog, target, args.base.as_deref(), progress)
     })?;
+    let replayed = point.base.last + 1..=point.last;
+    if let Some(gtid) = args
+        .skip
+        .iter()
+        .find(|it| **it != point.base.gtid(it.number) || !replayed.contains(&it.number))
+    {
+        let reason = format!(
+            "{gtid} is not between the base backup at {} and {}",
+            point.base.gtid(point.base.last),
+            point.gtid()
+        );
+        return Err(Error::new(
+            ErrorCode::NoBackup,
+            reason,
+            "correct --skip, or choose an earlier --base",
+        ));
+    }
+    point.skipped.clone_from(&args.skip);
+    if let Some(failure) = catalog
+        .jobs
+        .tested
+        .get(&point.base.began_ms)
+        .filter(|it| it.replayed < point.last)
+        .and_then(|it| it.failure.as_ref())
+    {
+        eprintln!("warning: a restore test through this point has failed: {failure}");
+    }
     let mut result = json!({
+    "skipped": Vec::from_iter(args.skip.iter().map(Gtid::to_string)),
         "gtid": point.gtid().to_string(),
         "base": stamp(point.base.began_ms),
         "replayed": point.count,
@@ -78,7 +116,26 @@ pub fn run(args: &Args, config: &Path, context: &Context) -> Result {
             point.gtid()
         ));
     } else if let Some(files) = &args.new_site {
+        let takes_over = args.source.from.is_none();
+        if takes_over && with_progress(|_| archive.is_in_use(&catalog))? {
+            return Err(Error::new(
+                ErrorCode::StillRunning,
+                "a running site still writes to this destination",
+                "to rehearse, give the new site a destination of its own, and pass this one as --restore-from",
+            ));
+        }
         fill_new_site(&read_config(config)?, &archive, &catalog, &point, files)?;
+        if let Some((timeline, _)) = catalog.current().filter(|_| takes_over) {
+            archive
+                .disown()
+                .and_then(|()| {
+                    archive.end_timeline(
+                        timeline,
+                        &format!("the site was rebuilt at {}", point.gtid()),
+                    )
+                })
+                .map_err(failed)?;
+        }
     } else {
         result["kept_in"] = json!(in_place(
             &read_config(config)?,
@@ -106,6 +163,7 @@ fn describe(point: &Point) -> String {
         "Restoring to {gtid}: the base backup {id} and {} after it.",
         transactions(*count)
     );
+    text.extend(point.skipped.iter().map(|it| format!("\nSkipping {it}.")));
     if let Some(kept) = &point.kept {
         text += &format!(
             "\nThe last transaction that is kept:\n  {}",
@@ -174,9 +232,19 @@ fn in_place(
     let (restored, _lock) =
         with_progress(|progress| Restored::build_beside(config, archive, point, progress))?;
     let aside = database.replace(|| {
-        let aside = restored.install(data).map_err(failed)?;
-        end_timeline(config, &format!("the database was restored to {gtid}"));
-        Ok(aside)
+        if let Err(error) =
+            own_archive(config, context).and_then(|it| archiver::finish(config, &it))
+        {
+            eprintln!(
+                "warning: the last transactions may be only in the data that is kept aside: {error}"
+            );
+        }
+        end_timeline(
+            config,
+            context,
+            &format!("the database was restored to {gtid}"),
+        );
+        restored.install(data).map_err(failed)
     })?;
     context.note(&format!("The database is restored to {gtid}, and serves clients. The cluster now takes a new base backup."));
     if let Some(aside) = &aside {
@@ -189,14 +257,21 @@ fn in_place(
     Ok(aside)
 }
 
-/// The archiver would find out by itself, but not why.
-fn end_timeline(config: &Config, reason: &str) {
-    let ended = Archive::open(&config.destination, &config.key_file).and_then(|archive| {
+fn own_archive(config: &Config, context: &Context) -> quorate_backup::Result<Archive> {
+    let archive = Archive::open(&config.destination, &config.key_file)?;
+    Daemon::new(context)
+        .require_owner(&archive)
+        .map(|()| archive)
+}
+
+/// The cluster then takes a new base backup.
+pub fn end_timeline(config: &Config, context: &Context, reason: &str) {
+    let ended = own_archive(config, context).and_then(|archive| {
         let current = archive.catalog()?.current().map(|(number, _)| number);
         current.map_or(Ok(()), |number| archive.end_timeline(number, reason))
     });
     if let Err(error) = ended {
-        eprintln!("warning: cannot record the restore at the destination: {error}");
+        eprintln!("warning: cannot end the timeline at the destination: {error}");
     }
 }
 
@@ -231,6 +306,6 @@ fn fill_new_site(
     restored
         .install(&config.database.directory)
         .map_err(failed)?;
-    end_timeline(config, &format!("the site was rebuilt at {}", point.gtid()));
+
     Ok(())
 }

@@ -12,6 +12,7 @@ use quorate_status::backup::{ArchiveReport, JobsReport};
 use quorate_status::sections::{ARCHIVE, JOBS, Update};
 use serde_json::json;
 
+use super::cluster::Daemon;
 use super::{failed, read_config};
 
 /// How often the archive's progress is written to the cluster's log. Other changes are written at once.
@@ -47,16 +48,20 @@ pub fn run(service: Service, path: &Path, context: &Context) -> Result {
         Service::Guard => guard::run(&read_config(path)?),
         Service::Archive => {
             let send = publisher();
-            archiver::run(&read_config(path)?, &|it: &ArchiveReport| {
-                send(
-                    ARCHIVE.set(Some(it)),
-                    json!([it.timeline, it.error]).to_string(),
-                );
-            })
+            archiver::run(
+                &read_config(path)?,
+                &Daemon::new(context),
+                &|it: &ArchiveReport| {
+                    send(
+                        ARCHIVE.set(Some(it)),
+                        json!([it.timeline, it.error]).to_string(),
+                    );
+                },
+            )
         }
         Service::Jobs => {
             let send = publisher();
-            jobs::run(&read_config(path)?, &|it| {
+            jobs::run(&read_config(path)?, &Daemon::new(context), &|it| {
                 let dated = JobsReport {
                     at_ms: now_ms(),
                     ..it.clone()

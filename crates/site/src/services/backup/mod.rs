@@ -10,6 +10,7 @@ use serde_json::json;
 use quorate_probe::settings as probes;
 
 pub use settings::Settings;
+pub use steps::{is_rebuilding, restore_script};
 
 use super::mariadb::{self, ERROR_LOG};
 use super::{Endpoint, Reach, Service, galera, keystone, security};

@@ -5,11 +5,11 @@ use super::{
     Settings,
 };
 use crate::file::Kind;
-use crate::host::{cmd, sh};
-use crate::services::{galera, keystone, rabbitmq};
+use crate::host::{Script, cmd, sh};
+use crate::services::{galera, keystone, rabbitmq, shared_disk};
 use crate::steps::restart::Unit;
 use crate::steps::{Change, Run, Step, insist, items, mark, require};
-use crate::{Problem, Result};
+use crate::{Problem, Restore, Result};
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
@@ -24,7 +24,46 @@ fn saved_files(settings: &Settings) -> String {
 }
 
 fn has_database(run: &Run<'_>) -> Result<bool> {
-    Ok(run.marked(&run.controllers(), galera::PREPARED)?.is_some())
+    let name = match run.site.kind() {
+        Kind::SharedDisk(_) => shared_disk::OWNS_DATA,
+        _ => galera::PREPARED,
+    };
+    Ok(run.marked(&servers(run), name)?.is_some())
+}
+
+fn servers<'a>(run: &Run<'a>) -> Vec<&'a str> {
+    run.names(|role| !role.is_witness())
+}
+
+/// Fills the data directory of a host that is in no cluster yet, if this run restores.
+pub fn restore_script(run: &Run<'_>) -> Option<Script> {
+    let (restore, files) = (run.restores?, saved_files(run.site.backup.as_ref()?));
+    let options = Vec::from_iter(
+        restore
+            .from
+            .iter()
+            .map(|it| format!("--from={it}"))
+            .chain(restore.skipped.iter().map(|it| format!("--skip={it}"))),
+    );
+    Some(
+        cmd![
+            "quorate",
+            "database",
+            "restore",
+            "--to",
+            restore.to,
+            options,
+            "--new-site",
+            files
+        ]
+        .quietly()
+        .then(mark(REBUILDING)),
+    )
+}
+
+/// Whether `up --restore` has filled this host's data directory, and has not finished yet.
+pub fn is_rebuilding(run: &Run<'_>, host: &str) -> Result<bool> {
+    run.is_marked(host, REBUILDING)
 }
 
 /// A deleted line in the secrets file gets a new value, with which the existing backups could not be read.
@@ -42,11 +81,11 @@ pub fn inspect(run: &Run<'_>) -> Result<()> {
             ),
         )
     })?;
-    let is_own_rebuild = || Ok::<_, Problem>(run.marked(&run.controllers(), REBUILDING)?.is_some());
+    let is_own_rebuild = || Ok::<_, Problem>(run.marked(&servers(run), REBUILDING)?.is_some());
     insist(
         run.restores.is_none() || !has_database(run)? || is_own_rebuild()?,
         "--restore is for new hosts, and this site has a database",
-        "run `quorate up` without it; `quorate database restore` on a controller restores a running site",
+        "run `quorate up` without it; `quorate database restore` on a server restores a running site",
     )
 }
 
@@ -73,12 +112,12 @@ pub fn host_services(run: &Run<'_>, settings: Option<&Settings>) -> Result<()> {
     run.each(&run.all_hosts(), on_host).map(drop)
 }
 
-/// Before Galera's first start: restores the database, or makes sure that nothing waits to be restored.
+/// Before the first start: restores the database, or makes sure that nothing waits to be restored.
 pub fn prepare_new_site(run: &Run<'_>, settings: &Settings) -> Result<()> {
-    if !matches!(run.site.kind(), Kind::Galera) || has_database(run)? {
+    if has_database(run)? {
         return Ok(());
     }
-    let host = run.controllers()[0];
+    let host = servers(run)[0];
     let step = Step::new(host, "backup destination").hint("check [backup] in the site file");
     let list = || {
         run.json(
@@ -89,28 +128,29 @@ pub fn prepare_new_site(run: &Run<'_>, settings: &Settings) -> Result<()> {
         )
     };
     run.wait(&step.patience_s(10), || list().map(drop))?;
-    let Some(target) = run.restores else {
-        // An empty site would back itself up there, and the lost site's backups would expire.
-        return insist(
-            run.is_plan || run.is_marked(host, RESTORED)? || items(&list()?["bases"]).is_empty(),
+    if run.restores.is_none_or(|it| it.from.is_some()) && !run.is_plan {
+        // The new site would back itself up there, and the other site's backups would expire.
+        let has_data = match run.site.kind() {
+            Kind::SharedDisk(storage) => shared_disk::has_database(run, storage)?,
+            _ => run.is_marked(host, RESTORED)?,
+        };
+        insist(
+            has_data || items(&list()?["bases"]).is_empty(),
             format!(
                 "{} has backups, and the hosts have no database",
                 settings.destination
             ),
-            "pass --restore to rebuild the site from them, or choose another destination for a new site",
-        );
+            "pass --restore alone to rebuild the site from them, or choose another destination for a new site",
+        )?;
+    }
+    // Shared disks are filled when they have their file system.
+    let (Some(Restore { to: target, .. }), Some(restore), Kind::Galera) =
+        (run.restores, restore_script(run), run.site.kind())
+    else {
+        return Ok(());
     };
     let files = saved_files(settings);
-    let restore = cmd![
-        "quorate",
-        "database",
-        "restore",
-        "--to",
-        target,
-        "--new-site",
-        files
-    ];
-    let script = (restore.quietly())
+    let script = restore
         .then(sh!(
             install_saved_keys,
             files,
@@ -118,7 +158,6 @@ pub fn prepare_new_site(run: &Run<'_>, settings: &Settings) -> Result<()> {
             KEYSTONE_KEYS
         ))
         .then(mark(galera::BOOTSTRAPPING))
-        .then(mark(REBUILDING))
         .then(mark(RESTORED));
     let step = Step::new(host, "restore")
         .hint("`quorate database list` on this host shows what can be restored");
@@ -132,7 +171,7 @@ pub fn prepare_new_site(run: &Run<'_>, settings: &Settings) -> Result<()> {
 
 /// Gives the brokers their saved definitions. Users and permissions that exist have just been set from the secrets file, and stay.
 pub fn finish_rebuild(run: &Run<'_>, settings: &Settings) -> Result<()> {
-    let Some(host) = run.marked(&run.controllers(), REBUILDING)? else {
+    let Some(host) = run.marked(&servers(run), REBUILDING)? else {
         return Ok(());
     };
     let exports = format!("{}/exports", saved_files(settings));
@@ -244,7 +283,8 @@ mod tests {
                 .on("c1: holds is_marked database", "yes")
                 .on("c1: holds is_marked backup.rebuilding", is_rebuilding);
             let mut run = hosts.run(&inputs);
-            run.restores = Some("latest");
+            let restore = Restore::default();
+            run.restores = Some(&restore);
             assert_eq!(inspect(&run).is_ok(), is_rebuilding == "yes");
             prepare_new_site(&run, inputs.0.backup.as_ref().unwrap()).unwrap();
             assert!(hosts.calls("database restore").is_empty());

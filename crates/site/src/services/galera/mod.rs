@@ -156,7 +156,7 @@ impl Service for Galera {
         [&BETWEEN_MEMBERS[..], &[CHECK, sql]].concat()
     }
 
-    fn files(&self, site: &Site, _: &Secrets, host: &str) -> Vec<File> {
+    fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
         if site.hosts[host].role != Role::Controller {
             return Vec::new();
         }
@@ -190,6 +190,7 @@ impl Service for Galera {
             }
             .restarting(server_unit())
             .readable_by("mysql"),
+            mariadb::account_file(secrets),
             File::new("/etc/galera-python-clustercheck/my.cnf", &client)
                 .restarting(Unit::systemd(CHECK_UNIT)),
             File::drop_in(
@@ -212,6 +213,16 @@ impl Service for Galera {
                 "clustercheck",
                 CHECK_UNIT,
                 Some(watch::plain(own, CHECK.port, request)),
+            ));
+            let donor =
+                (options(site)["wsrep_sst_auth"] == "mysql:").then(|| ("mysql".to_owned(), true));
+            all.database = Some(mariadb::watched(
+                site,
+                RESOURCE,
+                donor
+                    .into_iter()
+                    .chain([(CHECK_USER.to_owned(), false)])
+                    .collect(),
             ));
             all.disks.push(DATA_DIRECTORY.into());
         }

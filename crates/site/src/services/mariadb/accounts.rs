@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_mariadb::account::hash;
 use quorate_probe::ACCOUNT;
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, digest};
 
 use super::{CHECK_USER, ROOT_SECRET, log, secret_of, sql};
 use crate::Result;
@@ -22,10 +22,12 @@ pub enum Passwords {
     OnlyCurrent,
 }
 
-/// The form in which MariaDB stores a password. Only this is sent to the server.
-fn hash(password: &str) -> String {
-    let twice = digest(&SHA1, digest(&SHA1, password.as_bytes()).as_ref());
-    format!("*{}", data_encoding::HEXUPPER.encode(twice.as_ref()))
+/// Root's login is the operator's. It is set on a new site, and when its secret changes.
+pub fn sets_root(run: &Run<'_>) -> bool {
+    run.seen
+        .difference
+        .as_ref()
+        .is_none_or(|it| it.contains_key(&format!("{}{ROOT_SECRET}", crate::plan::record::SECRET)))
 }
 
 pub fn create_check_account() -> String {
@@ -91,7 +93,10 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
     let native = |hash: &String| format!("mysql_native_password USING '{hash}'");
     let mut missing = Vec::new();
     let root = hash(run.secrets.get(ROOT_SECRET));
-    if hashes("'root'@'localhost'") != BTreeSet::from([root.clone()]) {
+    if sets_root(run)
+        && accounts.contains_key("'root'@'localhost'")
+        && hashes("'root'@'localhost'") != BTreeSet::from([root.clone()])
+    {
         let statement = format!(
             "ALTER USER 'root'@'localhost' IDENTIFIED VIA unix_socket OR {}",
             native(&root)
@@ -128,7 +133,12 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
             wanted.extend(hashes(former));
         }
         if present != wanted {
-            let verb = if exists { "ALTER" } else { "CREATE" };
+            // After a dump has replaced the tables, the server still has the account in its memory.
+            let verb = if exists {
+                "ALTER".to_owned()
+            } else {
+                format!("DROP USER IF EXISTS {account}; CREATE")
+            };
             let methods = Vec::from_iter(wanted.iter().map(native)).join(" OR ");
             missing.push((
                 format!("set {service}'s password"),
@@ -169,7 +179,7 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
             || !has(["probe", &account, ACCOUNT])
         {
             let method = native(&password);
-            for_probes.push(format!("CREATE OR REPLACE USER {account} IDENTIFIED VIA {method} WITH MAX_USER_CONNECTIONS 20; GRANT SELECT, INSERT ON {ACCOUNT}.probe TO {account}"));
+            for_probes.push(format!("DROP USER IF EXISTS {account}; CREATE USER {account} IDENTIFIED VIA {method} WITH MAX_USER_CONNECTIONS 20; GRANT SELECT, INSERT ON {ACCOUNT}.probe TO {account}"));
         }
     }
     missing.extend(
@@ -256,7 +266,7 @@ mod tests {
         let [first, second] = &sql(Passwords::AlsoOld)[..] else {
             panic!("{:?}", sql(Passwords::AlsoOld))
         };
-        assert!(first.starts_with("CREATE USER 'nova'@'10.0.0.1'") && second.contains(&old));
+        assert!(first.contains("CREATE USER 'nova'@'10.0.0.1'") && second.contains(&old));
         let last = sql(Passwords::RemoveOld).pop().unwrap();
         assert_eq!(last, "ALTER USER 'nova'@'%' ACCOUNT LOCK");
     }

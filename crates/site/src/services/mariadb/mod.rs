@@ -4,6 +4,7 @@ pub mod accounts;
 
 use std::collections::BTreeMap;
 
+use quorate_mariadb::account;
 use quorate_probe::{ACCOUNT, settings as probes};
 
 use super::security::{self, Certificate};
@@ -28,6 +29,9 @@ pub const CHECK_USER: &str = "clustercheck";
 
 /// The name of the secret with root's password.
 pub const ROOT_SECRET: &str = "mariadb.root";
+
+/// The name of the secret behind the password of Quorate's own account.
+const OWN_SECRET: &str = "database.admin";
 
 /// Options that the agent or the steps rely on.
 const RESERVED: [&str; 14] = [
@@ -88,6 +92,23 @@ pub fn installation(site: &Site) -> Installation {
 /// The site's option file.
 pub fn option_file(site: &Site, text: &str) -> File {
     File::new(installation(site).own_option_file, text).verified_by(sh!(verify_server_options))
+}
+
+/// With it, `quorate watch` creates the account.
+pub fn account_file(secrets: &crate::secrets::Secrets) -> File {
+    File::secret(
+        account::FILE,
+        &account::option_file(secrets.get(OWN_SECRET)),
+    )
+}
+
+/// The server as `quorate watch` looks after it.
+pub fn watched(site: &Site, resource: &str, users: Vec<(String, bool)>) -> probes::Database {
+    probes::Database {
+        resource: resource.to_owned(),
+        socket: installation(site).socket.to_owned(),
+        users,
+    }
 }
 
 pub fn normalized(option: &str) -> String {
@@ -166,7 +187,12 @@ pub fn secret_of(service: &str) -> String {
 
 pub fn secrets(site: &Site) -> Vec<String> {
     let accounts = site.services.keys().map(|name| secret_of(name));
-    Vec::from_iter([ROOT_SECRET.to_owned()].into_iter().chain(accounts))
+    Vec::from_iter(
+        [ROOT_SECRET, OWN_SECRET]
+            .map(str::to_owned)
+            .into_iter()
+            .chain(accounts),
+    )
 }
 
 /// Checks `[mariadb]`, and the services' accounts and databases.
@@ -220,27 +246,27 @@ pub fn is_running() -> Script {
 
 /// The end of the server's log.
 pub fn log() -> Script {
-    cmd!["tail", "-n", "15", ERROR_LOG]
+    sh!(end_of_server_log, ERROR_LOG)
 }
 
 /// Brings the system tables of a host's running server up to its version. The other servers do that themselves.
 pub fn upgrade_tables(run: &Run<'_>, host: &str) -> Result<()> {
     let socket = format!("--socket={}", installation(run.site).socket);
-    let upgrade = cmd![
-        "mariadb-upgrade",
-        "--no-defaults",
+    let upgrade = sh!(
+        as_administrator,
+        account::FILE,
         socket,
-        "--user=root",
+        "mariadb-upgrade",
         "--skip-write-binlog"
-    ];
+    );
     let step = Step::new(host, "system tables").log(log());
     run.once(&step, || run.execute(host, &upgrade.quietly()))
 }
 
-/// Runs statements as root, and returns the rows with tabs between their columns.
+/// Runs statements as an administrator, and returns the rows with tabs between their columns.
 pub fn sql(run: &Run<'_>, host: &str, statements: &str) -> Result<String> {
     let socket = format!("--socket={}", installation(run.site).socket);
-    let options = ["--user=root", "--batch", "--skip-column-names"];
-    let client = cmd!["mariadb", "--no-defaults", socket, options];
+    let options = ["--batch", "--skip-column-names"];
+    let client = sh!(as_administrator, account::FILE, socket, "mariadb", options);
     run.sh(host, &client.with_input(statements))
 }

@@ -11,3 +11,18 @@ verify_server_options() {
     [ $code = 0 ] || printf '%s\n' "$errors" | grep -vF -e '[Warning]' -e '[Note]'
     return $code
 }
+
+# as_administrator FILE SOCKET_OPTION PROGRAM...: with Quorate's account. Before that exists, as root with root's own option files, or without any.
+as_administrator() {
+    local file="$1" socket="$2" program="$3" login
+    shift 3
+    for login in "--defaults-file=$file" --user=root --no-defaults; do
+        ! mariadb "$login" "$socket" -e 'DO 1' </dev/null >/dev/null 2>&1 || break
+    done
+    "$program" "$login" "$socket" "$@"
+}
+
+# The log quotes statements that have failed, with their passwords.
+end_of_server_log() {
+    tail -n 15 "$1" | sed -E 's/(query:|sql:|identified ).*/\1 .../I'
+}

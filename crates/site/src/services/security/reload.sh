@@ -4,7 +4,9 @@ set -eu
 
 # reload_database SOCKET: this covers Galera's replication too. With TLS, the client would refuse a certificate that is not valid.
 reload_database() {
-    if pidof mariadbd mysqld >/dev/null; then mariadb --no-defaults --socket="$1" --user=root --skip-ssl -e 'FLUSH LOCAL SSL'; fi
+    pidof mariadbd mysqld >/dev/null || return 0
+    mariadb --defaults-file=/etc/quorate/database.cnf --socket="$1" -e 'FLUSH LOCAL SSL' ||
+        mariadb --no-defaults --socket="$1" --user=root --skip-ssl -e 'FLUSH LOCAL SSL'
 }
 
 # reload_arbitrator RESOURCE HOST: garbd must restart, and its vote is spare only while all servers are synced.

@@ -8,7 +8,9 @@ mod volume;
 
 use quorate_probe::settings as probes;
 
+pub use server::OWNS_DATA;
 pub use settings::Storage;
+pub use volume::has_database;
 
 use super::mariadb::{self, ERROR_LOG};
 use super::watchdog::{self, SBD_UNIT};
@@ -83,7 +85,7 @@ impl Service for SharedDisk<'_> {
     }
 
     /// LVM's file is not among them, because it contains the host's own filter.
-    fn files(&self, site: &Site, _: &Secrets, host: &str) -> Vec<File> {
+    fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
         let storage = self.0;
         let options = template!(Options, "server.cnf", {
             "data": storage.data_directory(),
@@ -96,6 +98,7 @@ impl Service for SharedDisk<'_> {
             "sbd": storage.sbd,
         });
         let mut files = vec![
+            mariadb::account_file(secrets),
             mariadb::option_file(site, &options).restarting(server::database_unit()),
             File::new("/etc/multipath/conf.d/quorate.conf", &multipath)
                 .restarting(Unit::systemd(MULTIPATH_UNIT)),
@@ -116,6 +119,7 @@ impl Service for SharedDisk<'_> {
 
     fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
         let (ip, is_candidate) = (site.virtual_address(), self.is_on(site.hosts[host].role));
+        all.database = is_candidate.then(|| mariadb::watched(site, DATABASE, Vec::new()));
         all.address = Some(probes::Address {
             ip,
             resource: "db-address".to_owned(),

@@ -12,7 +12,7 @@ use crate::steps::{Change, Run, Step, insist, mark};
 const SCRIPTS: &str = include_str!("server.sh");
 
 /// The mark of a server whose `mysql` account owns the shared data.
-const OWNS_DATA: &str = "shared-disk";
+pub const OWNS_DATA: &str = "shared-disk";
 
 pub fn database_unit() -> Unit {
     Unit::new(DATABASE, sh!(runs_shared_database))
@@ -57,6 +57,9 @@ pub fn record_id(run: &Run<'_>) -> Result<()> {
 }
 
 pub fn test_log_in(run: &Run<'_>, host: &str) -> Result<()> {
+    if run.is_plan || !mariadb::accounts::sets_root(run) {
+        return Ok(());
+    }
     let socket = mariadb::installation(run.site).socket;
     let log_in = sh!(log_in_as_root, socket, run.secrets.get(ROOT_SECRET));
     run.wait(&Step::new(host, "test: log in as root"), || {

@@ -46,18 +46,18 @@ confining_profiles() {
     [ -d /sys/kernel/security/apparmor ] || return 0
     for name in mariadbd usr.sbin.mariadbd usr.sbin.mysqld; do
         if grep -qs '^[[:space:]]*[^#[:space:]]' /etc/apparmor.d/$name && [ ! -e /etc/apparmor.d/disable/$name ]; then
-            grep -qsF -e "$2.new/** rw" -e "$1/** rw" /etc/apparmor.d/$name /etc/apparmor.d/local/$name || echo $name
+            grep -qsF -e "$2.restore/** rw" -e "$1/** rw" /etc/apparmor.d/$name /etc/apparmor.d/local/$name || echo $name
         fi
     done
 }
 
-# The first database is built beside the data directory.
+# The first database and a restored one are built beside the data directory.
 extend_profiles() {
     local name
     for name in $(confining_profiles "$@"); do
         grep -q "include.*<local/$name>" "/etc/apparmor.d/$name" || { echo "/etc/apparmor.d/$name does not include <local/$name>"; exit 1; }
         mkdir -p /etc/apparmor.d/local
-        printf '%s\n' '' "$2/ rw," "$2/** rwkl," "$2.new/ rw," "$2.new/** rwkl," >>"/etc/apparmor.d/local/$name"
+        printf '%s\n' '' "$2/ rw," "$2/** rwkl," "$2.new/ rw," "$2.new/** rwkl," "$2.restore/ rw," "$2.restore/** rwkl," >>"/etc/apparmor.d/local/$name"
         apparmor_parser -r "/etc/apparmor.d/$name"
     done
 }

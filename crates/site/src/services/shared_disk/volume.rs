@@ -6,6 +6,7 @@
 use super::VOLUME_GROUP;
 use super::settings::Storage;
 use crate::host::{Script, cmd, sh};
+use crate::services::backup;
 use crate::steps::{Change, Run, Step, insist, require};
 use crate::{Problem, Result};
 
@@ -67,6 +68,12 @@ fn inventory(run: &Run<'_>, storage: &Storage, host: &str) -> Result<(u64, u64, 
         "lower it, or add a disk to `disks`",
     )?;
     Ok((bytes / extent_bytes, wanted, words[3..].concat()))
+}
+
+/// Whether the disks have this site's database, as they do when only the servers are new.
+pub fn has_database(run: &Run<'_>, storage: &Storage) -> Result<bool> {
+    let found = inventory(run, storage, owner(run, storage)?);
+    Ok(found.is_ok_and(|(extents, _, tags)| extents > 0 && !tags.contains(NEEDS_DATABASE)))
 }
 
 pub fn prepare(run: &Run<'_>, storage: &Storage) -> Result<()> {
@@ -135,11 +142,28 @@ pub fn prepare(run: &Run<'_>, storage: &Storage) -> Result<()> {
         sh!(make_file_system, device).quietly(),
     )?;
     let (directory, data) = (&storage.directory, storage.data_directory());
+    insist(
+        run.is_plan
+            || run.restores.is_none()
+            || !has_database(run, storage)?
+            || backup::is_rebuilding(run, host)?,
+        "--restore is for empty disks, and the shared disks have a database",
+        "run `quorate up` without it; `quorate database restore` on the active server restores a running site",
+    )?;
+    let summary = run.restores.map_or("create them".to_owned(), |it| {
+        format!("restore them to {}", it.to)
+    });
     tagged(
         &step("database files"),
         NEEDS_DATABASE,
-        "create them",
-        sh!(create_first_database, volume, device, directory, data),
+        &summary,
+        sh!(mount_volume, device, directory)
+            .then(
+                backup::restore_script(run)
+                    .unwrap_or_else(|| sh!(create_first_database, directory, data)),
+            )
+            .then(cmd!["umount", directory])
+            .then(cmd!["lvchange", "-an", volume]),
     )?;
     test(run, storage)
 }

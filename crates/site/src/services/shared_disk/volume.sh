@@ -38,14 +38,17 @@ make_file_system() {
     mkfs.ext4 -q -F "$1" && e2fsck -fn "$1"
 }
 
-# create_first_database VOLUME DEVICE MOUNT_POINT DATA
-create_first_database() {
-    local device="$2" directory="$3" data="$4"
+mount_volume() {
+    local device="$1" directory="$2"
     mountpoint -q "$directory" || mount "$device" "$directory"
     if [ "$(findmnt -n -o MAJ:MIN "$directory" | tr -d ' ')" != "$(lsblk -dno MAJ:MIN "$device" | tr -d ' ')" ]; then
         echo "something else is mounted on $directory"
         exit 1
     fi
+}
+
+create_first_database() {
+    local directory="$1" data="$2"
     if [ ! -d "$data" ]; then
         rm -rf "$data.new"
         install -d -o mysql -g mysql "$data.new"
@@ -53,6 +56,4 @@ create_first_database() {
         sync -f "$directory"
         mv "$data.new" "$data"
     fi
-    umount "$directory"
-    lvchange -an "$1"
 }

@@ -217,7 +217,7 @@ fn one(run: &Run<'_>, host: &str) -> Result<()> {
 fn update(run: &Run<'_>, lead: &str, host: &str, watch: &client::Watch<'_>) -> Result<()> {
     // Only a whole site can spare a host.
     if !run.is_marked(host, UNFINISHED)? {
-        members::verify(run, lead)?;
+        members::verify(run, lead, &[])?;
     }
     members::spare(run, lead, host)?;
     run.execute(host, &mark(UNFINISHED))?;
@@ -238,7 +238,7 @@ fn update(run: &Run<'_>, lead: &str, host: &str, watch: &client::Watch<'_>) -> R
     watch.check()?;
     run.execute(lead, &cmd!["quorate", "online", host])?;
     each_service(run, |service| service.returned(run, lead, host))?;
-    members::verify(run, lead)
+    members::verify(run, lead, &[])
 }
 
 #[cfg(test)]

@@ -1,0 +1,164 @@
+//! What Galera does not keep equal by itself: accounts, definitions, tables of other engines, and scheduled events.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::Problem;
+
+const NAMED_MAX: usize = 5;
+
+/// One server's report. It is JSON: add fields only with a default, and rename nothing.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Contents {
+    /// The server's term. An earlier one may describe other data.
+    pub term: u64,
+    /// Its version. Another one prints definitions differently.
+    pub version: String,
+    /// A checksum of the accounts. It is absent for some seconds after a change, which may still be on its way to the others.
+    pub accounts: Option<u64>,
+    /// The same for the definitions, by database.
+    pub schemas: Option<BTreeMap<String, u64>>,
+    /// Tables whose rows are not replicated.
+    pub unreplicated: Option<String>,
+    /// Those of them that have rows here.
+    pub with_own_rows: Option<String>,
+    /// Tables without a primary key.
+    pub without_key: Option<String>,
+    /// Events that the writer does not run, because it is not known whether they are enabled.
+    pub idle_events: Option<String>,
+}
+
+/// The first few names, and how many more there are. `None` if there is none.
+pub fn some_of(names: impl IntoIterator<Item = impl Into<String>>) -> Option<String> {
+    let mut names = names.into_iter();
+    let first = Vec::from_iter(
+        names
+            .by_ref()
+            .take(NAMED_MAX)
+            .map(|it| it.into().replace(char::is_control, " ")),
+    )
+    .join(", ");
+    match names.count() {
+        0 => Some(first).filter(|it| !it.is_empty()),
+        more => Some(format!("{first} and {more} more")),
+    }
+}
+
+impl Contents {
+    /// Whether the two servers are known to have different accounts.
+    #[must_use]
+    pub fn has_other_accounts(&self, other: &Self) -> bool {
+        self.version == other.version
+            && self
+                .accounts
+                .zip(other.accounts)
+                .is_some_and(|it| it.0 != it.1)
+    }
+
+    fn other_schemas(&self, other: &Self) -> Option<String> {
+        let (own, theirs) = self
+            .schemas
+            .as_ref()
+            .zip(other.schemas.as_ref())
+            .filter(|_| self.version == other.version)?;
+        some_of(
+            BTreeSet::from_iter(own.keys().chain(theirs.keys()))
+                .into_iter()
+                .filter(|it| own.get(*it) != theirs.get(*it)),
+        )
+    }
+}
+
+/// Why another server could not take over with all that clients have now.
+#[must_use]
+pub fn problems(all: &[(&str, Contents)], writer: Option<&str>) -> Vec<Problem> {
+    let Some((first, own)) = all.iter().find(|it| Some(it.0) == writer).or(all.first()) else {
+        return Vec::new();
+    };
+    let mut problems = Vec::new();
+    let mut add = |code, node: &str, why, fix| {
+        problems.push(Problem {
+            code,
+            node: Some(node.to_owned()),
+            stops_writes: false,
+            why,
+            fix,
+        });
+    };
+    for (name, other) in all {
+        let repair = || {
+            format!("to give all servers the data of {first}, run there: quorate database repair")
+        };
+        if own.has_other_accounts(other) {
+            add(
+                "galera-accounts-differ",
+                name,
+                format!(
+                    "{name} has other accounts or privileges than {first}, so it may refuse clients after a failover"
+                ),
+                repair(),
+            );
+        }
+        if let Some(databases) = own.other_schemas(other) {
+            add(
+                "galera-schemas-differ",
+                name,
+                format!("{name} has other definitions than {first} in {databases}"),
+                repair(),
+            );
+        }
+    }
+    if let Some(tables) = &own.unreplicated {
+        let source = all
+            .iter()
+            .find(|it| it.1.with_own_rows.is_some() && own.with_own_rows.is_none())
+            .map_or(*first, |it| it.0);
+        add(
+            "galera-not-replicated",
+            source,
+            format!(
+                "Galera does not replicate the rows of {tables}, so a failover or a restore loses them"
+            ),
+            format!("to convert the tables to InnoDB, run on {source}: quorate database repair"),
+        );
+    }
+    if let Some(events) = &own.idle_events {
+        add(
+            "galera-events-idle",
+            first,
+            format!(
+                "scheduled events do not run, because it is not known whether they are enabled: {events}"
+            ),
+            format!("run `ALTER EVENT` with ENABLE or DISABLE for each on {first}"),
+        );
+    }
+    problems
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_settled_servers_of_one_version_are_compared() {
+        let server = |sum: Option<u64>, version: &str| Contents {
+            version: version.into(),
+            accounts: sum,
+            schemas: sum.map(|it| [(format!("d{it}"), 1)].into()),
+            ..Contents::default()
+        };
+        let found = |other| problems(&[("a", other), ("b", server(Some(1), "10"))], Some("b"));
+        for other in [
+            server(Some(1), "10"),
+            server(None, "10"),
+            server(Some(2), "11"),
+        ] {
+            assert_eq!(found(other), []);
+        }
+        let [accounts, schemas] = found(server(Some(2), "10")).try_into().unwrap();
+        assert_eq!(accounts.code, "galera-accounts-differ");
+        assert_eq!(schemas.why, "a has other definitions than b in d1, d2");
+    }
+}

@@ -1,0 +1,202 @@
+//! Blocking queries through the server's socket.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use mysql_async::prelude::Queryable;
+use mysql_async::{Conn, OptsBuilder, Row, Value};
+
+use crate::{Result, account};
+
+/// Global settings that must not apply to Quorate's sessions.
+const SESSION: &str = "SET wsrep_sync_wait = 0, autocommit = 1, sql_mode = '', max_statement_time = 0, sql_safe_updates = 0, sql_select_limit = 18446744073709551615";
+
+/// Why a statement failed.
+#[derive(Debug, thiserror::Error)]
+pub enum SqlError {
+    /// The server works, and has refused the login or the statement.
+    #[error("the database server refused a request: {0}")]
+    Refused(String),
+    /// The connection has failed, or the time is over.
+    #[error("the database server does not answer: {0}")]
+    NoAnswer(String),
+    /// Its socket is missing, or has no listener.
+    #[error("cannot connect to the database server: {0}")]
+    Closed(String),
+}
+
+/// A connection that is opened when it is needed.
+pub struct Database {
+    options: OptsBuilder,
+    /// Quorate's own account is tried before that of `options`.
+    is_own: bool,
+    connection: Option<Conn>,
+    runtime: tokio::runtime::Runtime,
+}
+
+async fn connect(options: OptsBuilder, is_own: bool) -> mysql_async::Result<Conn> {
+    let Some(password) = is_own.then(account::password).flatten() else {
+        return Conn::new(options).await;
+    };
+    match Conn::new(
+        options
+            .clone()
+            .user(Some(account::NAME))
+            .pass(Some(password)),
+    )
+    .await
+    {
+        Err(refusal @ mysql_async::Error::Server(_)) => Conn::new(options).await.or(Err(refusal)),
+        other => other,
+    }
+}
+
+fn text(value: Value) -> String {
+    match value {
+        Value::Bytes(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+        _ => String::new(),
+    }
+}
+
+impl Database {
+    /// Does not connect yet.
+    pub fn new(socket: &str, user: &str, password: Option<String>) -> Result<Self> {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build();
+        Ok(Self {
+            options: OptsBuilder::default()
+                .socket(Some(socket))
+                .user(Some(user))
+                .pass(password)
+                .init(vec![SESSION]),
+            is_own: false,
+            connection: None,
+            runtime: runtime.map_err(|error| SqlError::Closed(error.to_string()))?,
+        })
+    }
+
+    /// With Quorate's account. Where that is not set up or is refused, as root without a password.
+    pub fn own(socket: &str) -> Result<Self> {
+        let mut database = Self::new(socket, "root", None)?;
+        database.is_own = true;
+        Ok(database)
+    }
+
+    /// Logs in once more, and keeps the present connection.
+    pub fn test_login(&mut self, limit: Duration) -> Result {
+        let kept = self.connection.take();
+        let answer = self.query("DO 1", limit);
+        self.close();
+        self.connection = kept;
+        answer.map(drop)
+    }
+
+    /// Without this, the server logs an aborted connection.
+    fn close(&mut self) {
+        if let Some(connection) = self.connection.take() {
+            let _ = self.runtime.block_on(async {
+                tokio::time::timeout(Duration::from_secs(1), connection.disconnect()).await
+            });
+        }
+    }
+
+    /// Returns the rows, with each value as text.
+    pub fn query(&mut self, statement: &str, limit: Duration) -> Result<Vec<Vec<String>>> {
+        let texts = |row: Row| row.unwrap().into_iter().map(text).collect();
+        Ok(self.ask(statement, limit)?.into_iter().map(texts).collect())
+    }
+
+    /// The same for a statement with `N` columns.
+    pub fn rows<const N: usize>(
+        &mut self,
+        statement: &str,
+        limit: Duration,
+    ) -> Result<Vec<[String; N]>> {
+        Ok(self
+            .query(statement, limit)?
+            .into_iter()
+            .filter_map(|it| it.try_into().ok())
+            .collect())
+    }
+
+    /// Runs statements that are neither replicated nor logged. They may change the session's mode.
+    pub(crate) fn locally(&mut self, statements: &[String], limit: Duration) -> Result {
+        self.query("SET wsrep_on = 0, sql_log_bin = 0", limit)?;
+        let done = statements
+            .iter()
+            .try_for_each(|it| self.query(it, limit).map(drop));
+        self.query(
+            "SET wsrep_on = @@global.wsrep_on, sql_log_bin = 1, sql_mode = ''",
+            limit,
+        )
+        .and(done)
+    }
+
+    /// The first row, by the names of its columns.
+    pub fn record(&mut self, statement: &str, limit: Duration) -> Result<BTreeMap<String, String>> {
+        let named = |row: Row| {
+            row.columns()
+                .iter()
+                .map(|it| it.name_str().into_owned())
+                .zip(row.unwrap().into_iter().map(text))
+                .collect()
+        };
+        Ok(self
+            .ask(statement, limit)?
+            .into_iter()
+            .next()
+            .map(named)
+            .unwrap_or_default())
+    }
+
+    fn ask(&mut self, statement: &str, limit: Duration) -> Result<Vec<Row>> {
+        let kept = self.connection.take();
+        let (options, is_own) = (self.options.clone(), self.is_own);
+        let ask = async {
+            let mut connection = match kept {
+                Some(connection) => connection,
+                None => connect(options, is_own).await?,
+            };
+            let rows: mysql_async::Result<Vec<Row>> = connection.query(statement).await;
+            Ok((connection, rows))
+        };
+        let answer = self
+            .runtime
+            .block_on(async { tokio::time::timeout(limit, ask).await });
+        let classify = |error| match error {
+            mysql_async::Error::Server(error) => SqlError::Refused(error.message),
+            mysql_async::Error::Io(mysql_async::IoError::Io(error)) => {
+                SqlError::NoAnswer(error.to_string())
+            }
+            other => SqlError::NoAnswer(other.to_string()),
+        };
+        let (connection, rows) = answer
+            .map_err(|_| SqlError::NoAnswer("timed out".to_owned()))?
+            .map_err(|error| match classify(error) {
+                SqlError::NoAnswer(reason) => SqlError::Closed(reason),
+                refused => refused,
+            })?;
+        let rows = rows.map_err(classify);
+        if !matches!(rows, Err(SqlError::NoAnswer(_))) {
+            self.connection = Some(connection);
+        }
+        rows
+    }
+
+    /// Returns the first two columns as names and values.
+    pub fn pairs(&mut self, statement: &str, limit: Duration) -> Result<BTreeMap<String, String>> {
+        let pair = |row: Vec<String>| Some((row.first()?.clone(), row.get(1)?.clone()));
+        Ok(self
+            .query(statement, limit)?
+            .into_iter()
+            .filter_map(pair)
+            .collect())
+    }
+}
+
+impl Drop for Database {
+    fn drop(&mut self) {
+        self.close();
+    }
+}
