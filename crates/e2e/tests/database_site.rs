@@ -68,15 +68,29 @@ fn a_database_site_is_changed_rebooted_updated_and_rebuilt_from_its_backups() {
         .for_each(|it| it.power_off().unwrap());
     let new_lab = Lab::up(&Site::hosts("test-rebuilt")).unwrap();
     let rebuilt = Site::open(&new_lab, &program).unwrap();
-    let backups = [tiebreaker, &new_lab.hosts()[2]].map(|it| it.path(DESTINATION).unwrap());
-    run(command(["cp", "-rT"]).args(backups)).unwrap();
+    let backups = [tiebreaker, &new_lab.hosts()[0]].map(|it| it.path(DESTINATION).unwrap());
+    run(command(["cp", "-rT"]).args(&backups)).unwrap();
     for file in ["site.toml", "site.secrets.toml"] {
         std::fs::copy(workstation.path(file), rebuilt.workstation.path(file)).unwrap();
     }
-    rebuilt.workstation.changes(&["--restore"]).unwrap();
+    rebuilt
+        .workstation
+        .changes(&["--restore", "--restore-from", DESTINATION])
+        .unwrap();
+    // As in a rehearsal, the source is only read.
+    run(command(["diff", "-r", "--exclude=partial-*"]).args(backups)).unwrap();
     assert_eq!(as_shop(&rebuilt, "SELECT n FROM t"), "7\n");
     assert_eq!(
         rebuilt.workstation.changes(&[]).unwrap(),
         Vec::<Value>::new()
     );
+}
+
+#[test]
+fn on_shared_disks_a_site_is_restored_in_place_and_rebuilt() {
+    let program = common::program().expect("`cargo xtask e2e` builds it");
+    match quorate_e2e::scenario::restore_shared_disks("test-disk-backups", &program) {
+        Err(error) if error.is_about_the_machine() => quorate_testing::skip(error),
+        other => other.unwrap(),
+    }
 }

@@ -1,5 +1,7 @@
 //! `quorate database` and its services against a real MariaDB server. `cargo xtask demo --backup` covers Galera and the cluster.
 
+mod administrator;
+
 use std::path::Path;
 use std::time::Duration;
 
@@ -326,12 +328,46 @@ fn a_gap_and_a_failed_test_are_each_ended_by_a_new_base_backup() {
 mod slow {
     use super::*;
 
+    #[test]
+    fn backups_of_version_1_0_are_restored_tested_and_continued() {
+        let released = quorate_e2e::releases::Release::THIRD.program(env!("CARGO_TARGET_TMPDIR"));
+        let Some((released, mut server)) = released.zip(server("released")) else {
+            return;
+        };
+        server.use_program(&released);
+        server.start_archive().unwrap();
+        backup(&server);
+        assert!(server.json(&["verify", "--restore"]).unwrap()["test"].is_object());
+        server
+            .sql("CREATE TABLE d.old (n INT); DROP TABLE d.old, d.mistyped")
+            .unwrap_err();
+        write(&server);
+        let refusal = server.json(&["restore", "--into", "restored"]).unwrap();
+        assert!(refusal.to_string().contains("do not apply"), "{refusal}");
+        server.kill("archive");
+
+        server.use_program(Path::new(env!("CARGO_BIN_EXE_quorate")));
+        assert_eq!(restored(&server, &[]), server.sql(CHECKSUM).unwrap());
+        server.start_service("archive").unwrap();
+        write(&server);
+        backup(&server);
+        assert_eq!(
+            server.json(&["verify", "--restore"]).unwrap()["problems"],
+            json!([])
+        );
+        assert_eq!(server.json(&["list"]).unwrap()["ended"], json!([]));
+        server.use_program(&released);
+        assert_eq!(restored(&server, &[]), server.sql(CHECKSUM).unwrap());
+    }
+
     /// `rclone serve s3` needs version 1.65, which is newer than Debian 12's. The client is the installed one.
     #[test]
     fn backups_go_to_s3_through_rclone_and_survive_its_outage() {
-        let Some(s3) =
-            std::env::var_os("QUORATE_S3_RCLONE").filter(|_| Path::new("/usr/bin/rclone").exists())
-        else {
+        let Some(s3) = Some(std::env::var_os("QUORATE_S3_RCLONE").map_or_else(
+            || quorate_testing::cargo::target().join("rclone/bin/rclone"),
+            Into::into,
+        ))
+        .filter(|it| it.exists() && Path::new("/usr/bin/rclone").exists()) else {
             return skip(
                 "it needs the package rclone, and the path of rclone 1.65 or later in QUORATE_S3_RCLONE",
             );

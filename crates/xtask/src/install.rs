@@ -25,6 +25,7 @@ pub const TESTS: &[&str] = &[
     "libfaketime",
     "libxml2-utils",
     "nftables",
+    "rsync",
     "sbd",
     "mariadb-backup",
     "mariadb-server",
@@ -98,6 +99,18 @@ pub fn python_environment(name: &str, packages: &[&str], program: &str) -> Resul
 pub fn ensure_virtual_machines() {
     if let Err(problem) = ensure(VM) {
         eprintln!("WARNING: the tests in virtual machines will be skipped: {problem}");
+    }
+}
+
+/// Installs an rclone that can serve S3, which Debian's cannot.
+pub fn ensure_s3_server() {
+    let directory = target().join("rclone");
+    let mut install = Command::new("micromamba");
+    install
+        .args(["create", "-qy", "-c", "conda-forge", "rclone", "-p"])
+        .arg(&directory);
+    if !directory.join("bin/rclone").exists() && !install.status().is_ok_and(|it| it.success()) {
+        eprintln!("WARNING: the test of S3 needs micromamba, or rclone 1.65 in QUORATE_S3_RCLONE");
     }
 }
 

@@ -26,12 +26,23 @@ const RESTORE_BY_HAND: &str = "mkdir restored; age -d -i key by-hand.age | zstd 
         --socket=\"$PWD/scratch.sock\" --pid-file=\"$PWD/scratch.pid\" >/dev/null 2>&1 &
     until mariadb --no-defaults -S scratch.sock -e 'DO 1' 2>/dev/null; do sleep 0.02; done";
 
+/// With the same relaxed flushing as Quorate's scratch server. A merged log covers those that begin within it.
+const REPLAY_BY_HAND: &str = r#"mariadb --no-defaults -S scratch.sock -e 'SET GLOBAL innodb_flush_log_at_trx_commit = 0'; reached=0
+    for name in $(ls ../destination | grep -e -log- | sort -t- -k3,3 -k4,4r); do
+        IFS=-. read -r _ _ _ last _ <<<"$name"; (( 10#$last > reached )) || continue
+        age -d -i ../key -o $name.log ../destination/$name; reached=$((10#$last))
+    done
+    mariadb-binlog --no-defaults --start-position=0-1-1000000000 *.age.log | mariadb --no-defaults --binary-mode -S scratch.sock"#;
+
 /// A backup through the directory's service, and a restore with `--into`.
 #[derive(Debug, Args)]
 pub struct Backup {
     /// The sizes of the database.
     #[arg(long, value_delimiter = ',', default_value = "0.5,5")]
     gigabytes: Vec<f64>,
+    /// The numbers of transactions to replay.
+    #[arg(long, value_delimiter = ',', default_value = "10000,100000")]
+    transactions: Vec<u64>,
     /// How often each is measured, in turns. The median counts.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
     runs: u8,
@@ -52,7 +63,40 @@ impl Backup {
             .program
             .clone()
             .map_or_else(|| build(Profile::Release), Ok)?;
+        self.transactions
+            .iter()
+            .try_for_each(|it| self.measure_replay(&program, *it))
+            .map_err(describe)?;
         self.measure_all(&program).map_err(describe)
+    }
+
+    fn measure_replay(&self, program: &Path, count: u64) -> Result<(), LabError> {
+        let mut server = Standalone::start("bench-replay", program)?;
+        server.sql("SET GLOBAL sync_binlog = 0, innodb_flush_log_at_trx_commit = 0; CREATE DATABASE b; CREATE TABLE b.t (n BIGINT PRIMARY KEY, v TEXT)")?;
+        server.start_archive()?;
+        timed(&server, &["backup"])?;
+        server.shell(&format!("seq {count} | sed 's/.*/INSERT INTO b.t VALUES (&, SHA2(&, 512));/' | mariadb --no-defaults -S run/socket; cp destination/*.xb.* by-hand.age"))?;
+        server.wait_restorable()?;
+        let check = || match server.sql_at("restored/scratch.sock", "SELECT COUNT(*) FROM b.t")?
+            == count.to_string()
+        {
+            true => server.discard("restored"),
+            false => Err(failure("the restored table lacks rows")),
+        };
+        let mut runs = Vec::new();
+        for _ in 0..self.runs {
+            let [own_s, memory_mb] = timed(&server, &["restore", "--into", "restored"])?;
+            check()?;
+            let began = Instant::now();
+            server.shell(&format!("{RESTORE_BY_HAND}\n{REPLAY_BY_HAND}"))?;
+            runs.push([own_s, began.elapsed().as_secs_f64(), memory_mb]);
+            check()?;
+        }
+        println!(
+            "{}",
+            json!({"transactions": count, "restore": figures(&runs, 0)})
+        );
+        Ok(())
     }
 
     fn measure_all(&self, program: &Path) -> Result<(), LabError> {
@@ -140,15 +184,18 @@ fn one_run(server: &Standalone, rows: u64) -> Result<[f64; 6], LabError> {
 }
 
 fn summary(gigabytes: f64, runs: &[[f64; 6]]) -> Value {
+    json!({"gigabytes": gigabytes, "backup": figures(runs, 0), "restore": figures(runs, 3)})
+}
+
+/// The medians of three columns: Quorate's seconds, those by hand, and Quorate's memory.
+fn figures<const N: usize>(runs: &[[f64; N]], first: usize) -> Value {
     let median = |index: usize| {
         let mut values = Vec::from_iter(runs.iter().map(|run| run[index]));
         values.sort_by(f64::total_cmp);
         values[values.len() / 2]
     };
     let round = |value: f64| (value * 100.0).round() / 100.0;
-    let figures = |first| {
-        let [own, by_hand, memory] = [first, first + 1, first + 2].map(median);
-        json!({"seconds": round(own), "by_hand_s": round(by_hand), "ratio": round(own / by_hand), "memory_mb": round(memory)})
-    };
-    json!({"gigabytes": gigabytes, "backup": figures(0), "restore": figures(3)})
+
+    let [own, by_hand, memory] = [first, first + 1, first + 2].map(median);
+    json!({"seconds": round(own), "by_hand_s": round(by_hand), "ratio": round(own / by_hand), "memory_mb": round(memory)})
 }

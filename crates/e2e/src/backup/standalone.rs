@@ -77,6 +77,16 @@ impl Standalone {
         )
     }
 
+    /// Runs later commands and services with another program.
+    pub fn use_program(&mut self, program: &Path) {
+        program.clone_into(&mut self.program);
+    }
+
+    /// Runs a script as [`super::Administrator`] needs it.
+    pub fn administer(&self, script: &str) -> Result<String, LabError> {
+        self.shell(&format!("socket=$PWD/run/socket; database() {{ '{}' --json --socket none database --config backup.toml \"$@\"; }}\n{script}", self.program.display()))
+    }
+
     /// A file in its directory.
     #[must_use]
     pub fn path(&self, name: &str) -> PathBuf {

@@ -156,7 +156,20 @@ impl<'l> Judge<'l> {
                 is_well,
             )
         });
-        all.extend(repaired.err().map(|error| error.to_string()));
+        let problems = || {
+            hosts
+                .iter()
+                .find_map(|it| {
+                    it.shell("timeout 5 quorate status | sed '/^Cluster/,$d'")
+                        .ok()
+                })
+                .unwrap_or_default()
+        };
+        all.extend(
+            repaired
+                .err()
+                .map(|error| format!("{error}: {}", problems())),
+        );
         for client in ["rows", "messages"] {
             let Some(acknowledged) = lock(&self.notes)
                 .logs

@@ -7,6 +7,7 @@ pub mod rabbitmq;
 mod storage;
 
 pub(crate) use self::storage::StoragePlan;
+pub use self::storage::backups::restore_shared_disks;
 
 #[cfg(test)]
 mod tests {

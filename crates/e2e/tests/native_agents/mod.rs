@@ -151,6 +151,10 @@ mod slow {
             String::from_utf8_lossy(&output.stderr).contains("--no-such-option"),
             "{output:?}"
         );
+        host.shell("quorate --yes start cl-galera || [ $? = 6 ]")
+            .unwrap();
+        until(host, "the start", is_whole);
+        judge(&lab).approve(lab.name());
     }
 
     #[test]

@@ -6,7 +6,7 @@ use quorate_lab::{Link, VIRTUAL_ADDRESS};
 
 use super::{Scene, invocation, on_site, signal, until};
 
-const FAKETIME: &str = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
+pub(super) const FAKETIME: &str = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
 
 #[test]
 fn a_database_site_keeps_serving_and_remembers_its_outages() {

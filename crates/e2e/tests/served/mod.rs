@@ -1,14 +1,18 @@
 //! Faults of running sites, under the outside judge.
 
 mod address;
+mod backups;
 mod capture;
+mod database;
 mod hangs;
 mod hardware;
 mod leases;
 mod life;
 mod plans;
+mod restores;
 mod services;
 mod upgrade;
+mod waits;
 
 use std::time::{Duration, Instant};
 

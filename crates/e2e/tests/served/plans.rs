@@ -37,12 +37,12 @@ fn hosts_are_taken_as_they_are() {
 }
 
 impl Scene<'_> {
-    fn edit(&self, file: &str, old: &str, new: &str) {
+    pub(super) fn edit(&self, file: &str, old: &str, new: &str) {
         self.workstation().edit(file, old, new).unwrap();
     }
 
     #[track_caller]
-    fn up(&self, options: &[&str], code: i32, expected: &str) {
+    pub(super) fn up(&self, options: &[&str], code: i32, expected: &str) {
         let output = self.workstation().up(options).output().unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         eprintln!("$ quorate up {}\n{text}", options.join(" "));
@@ -55,7 +55,7 @@ impl Scene<'_> {
 
     /// Tries an edit, which must change no host, and undoes it.
     #[track_caller]
-    fn refuses(
+    pub(super) fn refuses(
         &self,
         (file, old, new): (&str, &str, &str),
         options: &[&str],

@@ -2,6 +2,7 @@
 
 mod adoption;
 mod audit;
+pub(super) mod backups;
 mod by_hand;
 mod drills;
 mod plan;

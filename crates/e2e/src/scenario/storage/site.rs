@@ -120,7 +120,7 @@ impl<'a> Site<'a> {
         self.up(&[])
     }
 
-    fn up(&self, options: &[&str]) -> Result<(), LabError> {
+    pub fn up(&self, options: &[&str]) -> Result<(), LabError> {
         let mut up = self.workstation.up(&["--yes"]);
         let status = up
             .args(options)

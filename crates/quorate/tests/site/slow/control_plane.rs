@@ -268,8 +268,14 @@ c.queue_declare('kept', durable=True, arguments={{'x-queue-type': 'quorum'}}); c
     assert_eq!(count.trim(), rows.to_string());
     let list = "rabbitmqctl -q --formatter json list_queues -p openstack name messages members";
     let queues: Value = serde_json::from_str(&newest.shell(list).unwrap()).unwrap();
+    let kept = queues
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|it| it["name"] == "kept")
+        .unwrap();
     let members = BTreeSet::from_iter(
-        queues[0]["members"]
+        kept["members"]
             .as_array()
             .unwrap()
             .iter()
@@ -279,7 +285,7 @@ c.queue_declare('kept', durable=True, arguments={{'x-queue-type': 'quorum'}}); c
         members,
         ["rabbit@c1", "rabbit@c3", "rabbit@c4", "rabbit@t1"].into()
     );
-    assert_eq!(queues[0]["messages"], 1);
+    assert_eq!(kept["messages"], 1);
     let keys = |host: &Host| {
         host.shell("quorate renew >/dev/null; sort -u /etc/keystone/fernet-keys/*")
             .unwrap()

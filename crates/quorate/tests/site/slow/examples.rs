@@ -205,8 +205,9 @@ fn the_examples_for_a_site_work() {
         lab: &lab,
         workstation: Some(&workstation),
     };
+    recorder.record("site-example");
+    let judge = super::judge(&lab);
     for page in [
-        "site-example",
         "galera",
         "rabbitmq",
         "security",
@@ -218,4 +219,5 @@ fn the_examples_for_a_site_work() {
     ] {
         recorder.record(page);
     }
+    judge.approve(lab.name());
 }

@@ -36,4 +36,13 @@ fn the_printed_commands_build_openstack_on_debian_13() {
             .unwrap()
             .success()
     );
+    let built = quorate_lab::Lab::attach(lab.dir().parent().unwrap(), lab.name()).unwrap();
+    let workstation = quorate_e2e::Workstation::open(&built, PROGRAM.as_ref()).unwrap();
+    for file in ["site.toml", "site.secrets.toml"] {
+        std::fs::copy(lab.dir().join(file), workstation.path(file)).unwrap();
+    }
+    // The judge's clients are outside the site.
+    workstation.admit_clients().unwrap();
+    workstation.build().unwrap();
+    super::judge(&built).approve(lab.name());
 }

@@ -43,4 +43,36 @@ fn a_site_of_the_second_release_keeps_its_data_and_its_site_file() {
         host.run(["quorate", "status"]).unwrap();
     }
     judge.approve(lab.name());
+    drop(judge);
+    move_to_tls(&after);
+    super::judge(&lab).approve("with TLS");
+}
+
+/// With the operator's certificate for the APIs, which is then not replaced by one that clients would refuse.
+fn move_to_tls(workstation: &Workstation) {
+    let issue = |usage: &str| {
+        let script = format!(
+            "openssl req -x509 -newkey rsa:2048 -nodes -days 90 -subj /CN=cloud.test -addext subjectAltName=DNS:cloud.test \
+            -addext basicConstraints=CA:FALSE -addext extendedKeyUsage={usage} -config /dev/null -keyout api.key -out api.pem"
+        );
+        quorate_lab::run::run(&mut workstation.command(["sh", "-c", &script])).unwrap();
+    };
+    let table = "\n[security]\ntls = true\nclient_networks = []\napi_name = 'cloud.test'\napi_certificate = 'api.pem'\napi_key = 'api.key'\n";
+    workstation
+        .write(
+            "site.toml",
+            &(workstation.read("site.toml").unwrap() + table),
+        )
+        .unwrap();
+    workstation.admit_clients().unwrap();
+    issue("serverAuth");
+    up(workstation, &["--yes"]);
+    workstation.render_clients().unwrap();
+    issue("clientAuth");
+    let refusal = workstation.up(&["--yes"]).output().unwrap();
+    assert!(
+        refusal.status.code() == Some(3)
+            && String::from_utf8_lossy(&refusal.stderr).contains("would not work"),
+        "{refusal:?}"
+    );
 }
