@@ -124,7 +124,8 @@ fn variable(run: &Run<'_>, host: &str, name: &str) -> Result<String> {
 /// Waits until every server is synced, and the arbitrator is a member.
 pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
     let controllers = run.serving(run.controllers());
-    run.each(&controllers, |host| {
+    let wait = |host: &str, may_donate: bool| {
+        let is_donor = std::cell::Cell::new(false);
         let step = step(host, "database ready").patience_s(180);
         run.wait(
             &step.longer_while(
@@ -134,10 +135,20 @@ pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
             ),
             || {
                 let state = variable(run, host, "wsrep_local_state_comment")?;
-                require(state == "Synced", format!("the server's state is {state}"))
+                is_donor.set(may_donate && state.starts_with("Donor"));
+                require(
+                    state == "Synced" || is_donor.get(),
+                    format!("the server's state is {state}"),
+                )
             },
         )
-    })?;
+        .map(|()| is_donor.get())
+    };
+    // Only the joiner's files show that a transfer moves, so its donor is waited for afterwards.
+    let donors = run.each(&controllers, |host| wait(host, true))?;
+    for (host, _) in controllers.iter().zip(donors).filter(|it| it.1) {
+        wait(host, false)?;
+    }
     // With all servers synced, the one that is missing is the arbitrator.
     let members = run.serving(run.site.galera_hosts());
     let suspect = run
