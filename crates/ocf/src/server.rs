@@ -281,8 +281,9 @@ pub fn log_since(log: &Path, start: u64, bytes_max: u64) -> String {
 pub fn exit_reason(status: ExitStatus, log: &Path, start: u64) -> String {
     let text = log_since(log, start, LOG_TAIL_BYTES);
     let error = text.lines().find_map(|line| line.split_once("[ERROR]"));
+    // A failed statement follows `Query:`, with its passwords.
     let detail = error
-        .map(|(_, text)| format!(":{text}"))
+        .map(|(_, text)| format!(":{}", text.split(" Query:").next().unwrap_or(text)))
         .unwrap_or_default();
     format!(
         "the server exited ({status}){detail}; see {}",
