@@ -88,8 +88,7 @@ fn a_database_site_is_changed_rebooted_updated_and_rebuilt_from_its_backups() {
 
 #[test]
 fn on_shared_disks_a_site_is_restored_in_place_and_rebuilt() {
-    let program = common::program().expect("`cargo xtask e2e` builds it");
-    match quorate_e2e::scenario::restore_shared_disks("test-disk-backups", &program) {
+    match quorate_e2e::scenario::restore_shared_disks("test-disk-backups") {
         Err(error) if error.is_about_the_machine() => quorate_testing::skip(error),
         other => other.unwrap(),
     }

@@ -416,7 +416,7 @@ mod slow {
         write(&server);
         assert_eq!(restored(&server, &[]), server.sql(CHECKSUM).unwrap());
 
-        server.shell("echo left | rclone --config rclone.conf rcat s3:bucket/site/partial-20000101T000000.000Z-0").unwrap();
+        server.shell("echo left | env -u AWS_CA_BUNDLE rclone --config rclone.conf rcat s3:bucket/site/partial-20000101T000000.000Z-0").unwrap();
         server.start_service("jobs").unwrap();
         server
             .wait("the leftover is removed", || {

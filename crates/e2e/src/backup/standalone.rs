@@ -184,7 +184,11 @@ impl Standalone {
             "--config",
             "backup.toml",
         ]);
-        command.args(arguments).current_dir(&self.root);
+        // With this variable, Debian's rclone cannot use S3 even without TLS.
+        command
+            .args(arguments)
+            .current_dir(&self.root)
+            .env_remove("AWS_CA_BUNDLE");
         command
     }
 

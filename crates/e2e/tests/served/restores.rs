@@ -126,7 +126,7 @@ fn with_a_remote_an_undo_has_the_last_write() {
     ])
     .unwrap();
     drop(first);
-    let last = host.shell("mariadb-binlog /var/lib/mysql.before-restore.*/binlog.0* | grep -ao 'GTID 0-1-[0-9]*' | tail -n 1").unwrap();
+    let last = host.shell("mariadb-binlog /var/lib/mysql.before-restore.*/binlog.0????? | grep -ao 'GTID 0-1-[0-9]*' | tail -n 1").unwrap();
     assert_ne!(last[5..].trim(), base.trim());
     restored(host, last[5..].trim(), "DO 1");
 }

@@ -1,7 +1,5 @@
 //! The backups of a database on shared disks.
 
-use std::path::Path;
-
 use quorate_lab::{Host, Lab, LabError};
 
 use super::site::Site;
@@ -30,8 +28,10 @@ fn require_rows(lab: &Lab, wanted: &str) -> Result<(), LabError> {
 }
 
 /// Restores a site in place. Then rebuilds it on new machines and empty disks, at the point that the first restore has discarded.
-pub fn restore_shared_disks(name: &str, program: &Path) -> Result<(), LabError> {
-    let options = StoragePlan { has_witness: true }.lab(name, program);
+pub fn restore_shared_disks(name: &str) -> Result<(), LabError> {
+    let plan = StoragePlan { has_witness: true };
+    let program = &crate::program::build(plan.profile()).map_err(failure)?;
+    let options = plan.lab(name, program);
     let (files, backups, last) = {
         let lab = Lab::up(&options)?;
         let site = Site::write(&lab, program)?;
