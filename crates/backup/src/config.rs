@@ -40,7 +40,7 @@ pub struct Config {
 pub struct Database {
     /// Its resource in the cluster.
     pub resource: String,
-    /// Its socket, through which root connects without a password.
+    /// Its socket.
     pub socket: PathBuf,
     /// Its data directory.
     pub directory: PathBuf,
