@@ -9,7 +9,8 @@ use std::io::{self, Read};
 use std::ops::Range;
 use std::str::FromStr;
 
-pub(crate) use event::{Content, as_utf8, with_statement};
+pub use event::{Content, as_whole_statement, end_offset, table_id};
+pub(crate) use event::{as_utf8, with_statement};
 
 use crate::{Error, Result};
 

@@ -13,7 +13,7 @@ use crate::{Error, Progress, Result};
 const TABLE_LIMIT: Duration = Duration::from_secs(12 * 3600);
 
 /// The live data at one place in the binary log.
-pub struct Snapshot {
+pub(crate) struct Snapshot {
     inventory: Inventory,
     /// For each table, its number of rows and a sum over them.
     pub rows: BTreeMap<String, Vec<String>>,
@@ -21,22 +21,28 @@ pub struct Snapshot {
     pub place: [String; 2],
 }
 
-fn sum(server: &mut Server, table: &str, progress: Progress<'_>) -> Result<Vec<String>> {
-    progress(&format!("reading {table}"));
-    let columns = server.query(&format!(
-        "SHOW COLUMNS FROM {table} WHERE Extra NOT LIKE '%GENERATED%'"
-    ))?;
+/// The query for a table's number of rows and a sum over them, up to the table's name.
+pub fn checksum_query(database: &mut quorate_mariadb::Database, table: &str) -> Result<String> {
+    let columns = database.query(
+        &format!("SHOW COLUMNS FROM {table} WHERE Extra NOT LIKE '%GENERATED%'"),
+        crate::server::QUERY_LIMIT,
+    )?;
     let values = String::from_iter(
         columns
             .iter()
             .map(|it| format!(", IFNULL(CRC32({}), 'null')", quoted(&it[0]))),
     );
+    Ok(format!(
+        "SELECT COUNT(*), SUM(CRC32(CONCAT_WS(',', ''{values}))) FROM"
+    ))
+}
+
+fn sum(server: &mut Server, table: &str, progress: Progress<'_>) -> Result<Vec<String>> {
+    progress(&format!("reading {table}"));
+    let query = checksum_query(&mut server.0, table)?;
     Ok(server
         .0
-        .query(
-            &format!("SELECT COUNT(*), SUM(CRC32(CONCAT_WS(',', ''{values}))) FROM {table}"),
-            TABLE_LIMIT,
-        )?
+        .query(&format!("{query} {table}"), TABLE_LIMIT)?
         .concat())
 }
 

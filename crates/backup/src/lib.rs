@@ -12,9 +12,9 @@ pub mod base;
 pub mod binlog;
 pub mod catalog;
 pub mod cluster;
-mod compare;
+pub mod compare;
 pub mod config;
-mod disk;
+pub mod disk;
 pub mod guard;
 pub mod jobs;
 mod outside;
@@ -29,7 +29,7 @@ pub mod site;
 mod source;
 mod state;
 pub mod store;
-mod tool;
+pub mod tool;
 pub mod verify;
 
 use std::fmt::{self, Display};
@@ -132,7 +132,7 @@ pub fn size(bytes: u64) -> String {
 }
 
 /// 32 random hexadecimal digits.
-fn random_word() -> String {
+pub fn random_word() -> String {
     let random = ring::rand::generate::<[u8; 16]>(&ring::rand::SystemRandom::new());
     data_encoding::HEXLOWER.encode(&random.expect("the kernel has random numbers").expose())
 }

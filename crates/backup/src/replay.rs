@@ -166,7 +166,9 @@ impl Replay<'_> {
         if self.is_skipping {
             return Ok(());
         }
-        if let Content::Statement { text, has_failed } = &content
+        if let Content::Statement {
+            text, has_failed, ..
+        } = &content
             && let Some(text) = substitute(text, *has_failed)
         {
             return self.write(&binlog::with_statement(format, event, &text));

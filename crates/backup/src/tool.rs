@@ -11,6 +11,7 @@ use crate::{Error, Result};
 const LINES_MAX: usize = 60;
 const LINE_BYTES_MAX: u64 = 1000;
 
+/// A running child. Dropping it kills the child.
 pub struct Tool {
     name: String,
     child: Child,
@@ -92,10 +93,11 @@ impl Tool {
         Self::spawn(command(words).stdin(input).stdout(Stdio::piped()))
     }
 
-    pub fn stdin(&mut self) -> ChildStdin {
+    pub(crate) fn stdin(&mut self) -> ChildStdin {
         self.child.stdin.take().expect("the input is a pipe")
     }
 
+    /// Its output, which must be a pipe.
     pub fn stdout(&mut self) -> ChildStdout {
         let pipe = self.child.stdout.take().expect("the output is a pipe");
         // Fewer context switches. The default size works too.

@@ -1,4 +1,4 @@
-//! Blocking queries through the server's socket.
+//! Blocking queries.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Conn, OptsBuilder, Row, Value};
 
-use crate::{Result, account};
+use crate::{Login, Result, account};
 
 /// Global settings that must not apply to Quorate's sessions.
 const SESSION: &str = "SET wsrep_sync_wait = 0, autocommit = 1, sql_mode = '', max_statement_time = 0, sql_safe_updates = 0, sql_select_limit = 18446744073709551615";
@@ -23,6 +23,26 @@ pub enum SqlError {
     /// Its socket is missing, or has no listener.
     #[error("cannot connect to the database server: {0}")]
     Closed(String),
+}
+
+impl SqlError {
+    /// The server's own words, if it has answered.
+    #[must_use]
+    pub fn cause(self) -> String {
+        match self {
+            Self::Refused(message) => message,
+            other => other.to_string(),
+        }
+    }
+}
+
+/// What a statement has done.
+#[derive(Default)]
+pub struct Effect {
+    /// How many rows it has changed.
+    pub rows: u64,
+    /// How many warnings it has caused.
+    pub warnings: u16,
 }
 
 /// A connection that is opened when it is needed.
@@ -76,6 +96,34 @@ impl Database {
         })
     }
 
+    /// Connects to a server on another host.
+    pub fn remote(login: &Login, limit: Duration) -> Result<Self> {
+        let mut database = Self::new("", "", None)?;
+        database.options = login.options(true);
+        let without_tls = mysql_async::DriverError::NoClientSslFlagFromServer.to_string();
+        match database.query("DO 1", limit) {
+            Err(error) if login.trusted.is_none() && error.to_string().contains(&without_tls) => {
+                database.options = login.options(false);
+                database.query("DO 1", limit)?
+            }
+            answer => answer?,
+        };
+        Ok(database)
+    }
+
+    /// Runs a statement in any character set.
+    pub fn execute(&mut self, statement: &[u8], limit: Duration) -> Result<Effect> {
+        self.ask(statement, limit)?;
+        Ok(self
+            .connection
+            .as_ref()
+            .map(|it| Effect {
+                rows: it.affected_rows(),
+                warnings: it.get_warnings(),
+            })
+            .unwrap_or_default())
+    }
+
     /// With Quorate's account. Where that is not set up or is refused, as root without a password.
     pub fn own(socket: &str) -> Result<Self> {
         let mut database = Self::new(socket, "root", None)?;
@@ -104,7 +152,11 @@ impl Database {
     /// Returns the rows, with each value as text.
     pub fn query(&mut self, statement: &str, limit: Duration) -> Result<Vec<Vec<String>>> {
         let texts = |row: Row| row.unwrap().into_iter().map(text).collect();
-        Ok(self.ask(statement, limit)?.into_iter().map(texts).collect())
+        Ok(self
+            .ask(statement.as_bytes(), limit)?
+            .into_iter()
+            .map(texts)
+            .collect())
     }
 
     /// The same for a statement with `N` columns.
@@ -135,6 +187,19 @@ impl Database {
 
     /// The first row, by the names of its columns.
     pub fn record(&mut self, statement: &str, limit: Duration) -> Result<BTreeMap<String, String>> {
+        Ok(self
+            .records(statement, limit)?
+            .into_iter()
+            .next()
+            .unwrap_or_default())
+    }
+
+    /// The same for all rows.
+    pub fn records(
+        &mut self,
+        statement: &str,
+        limit: Duration,
+    ) -> Result<Vec<BTreeMap<String, String>>> {
         let named = |row: Row| {
             row.columns()
                 .iter()
@@ -143,14 +208,13 @@ impl Database {
                 .collect()
         };
         Ok(self
-            .ask(statement, limit)?
+            .ask(statement.as_bytes(), limit)?
             .into_iter()
-            .next()
             .map(named)
-            .unwrap_or_default())
+            .collect())
     }
 
-    fn ask(&mut self, statement: &str, limit: Duration) -> Result<Vec<Row>> {
+    fn ask(&mut self, statement: &[u8], limit: Duration) -> Result<Vec<Row>> {
         let kept = self.connection.take();
         let (options, is_own) = (self.options.clone(), self.is_own);
         let ask = async {

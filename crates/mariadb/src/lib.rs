@@ -1,14 +1,17 @@
-//! The MariaDB server on this host, for the agents, the backups and `quorate watch`.
+//! Access to MariaDB for the agents, backups, imports and `quorate watch`.
 
 #![forbid(unsafe_code)]
 
 pub mod account;
 mod connection;
 pub mod events;
+pub mod imports;
 pub mod inventory;
+mod login;
 pub mod statement;
 
-pub use connection::{Database, SqlError};
+pub use connection::{Database, Effect, SqlError};
+pub use login::Login;
 
 /// The result of a request to the server.
 pub type Result<T = ()> = std::result::Result<T, SqlError>;

@@ -26,7 +26,7 @@ fn is_in_word(character: char) -> bool {
 }
 
 /// Words, strings, quoted names, comments and single characters. The content of an executable comment counts as code.
-fn tokens(mut text: &str) -> impl Iterator<Item = &str> {
+pub fn tokens(mut text: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
         let through = |end: &str| text[1..].find(end).map(|at| 1 + at + end.len());
         let length = match text.chars().next()? {

@@ -17,6 +17,7 @@ pub mod explanation;
 pub mod failed;
 pub mod galera;
 pub mod history;
+pub mod import;
 pub mod incidents;
 pub mod inputs;
 pub mod instances;

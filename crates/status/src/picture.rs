@@ -84,6 +84,9 @@ pub struct Picture {
     /// The certificates and token keys of a site's services.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub credentials: Option<Credentials>,
+    /// An import of databases that has not ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub import: Option<crate::import::Import>,
     /// Servers that run an older program than the one installed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub outdated: Vec<crate::outdated::Outdated>,
@@ -304,6 +307,7 @@ impl Picture {
         let mut picture = Self {
             services: Vec::new(),
             reported: Vec::new(),
+            import: crate::import::Import::of(state, &nodes),
             cluster: state.cluster.clone(),
             at_ms: local.wall_ms,
             seen_from: local.name.clone(),
@@ -339,6 +343,12 @@ impl Picture {
         picture.services = services::lines(state, &reports, &picture);
         picture.replicas = services::replicas(state, &reports);
         picture.reported = services::problems(state, &reports, &picture);
+        picture.reported.extend(
+            picture
+                .import
+                .as_ref()
+                .and_then(crate::import::Import::problem),
+        );
         picture.blocked.extend(picture.reported.clone());
         picture
     }

@@ -46,6 +46,8 @@ pub const MEMORY: Section<crate::backup::memory::Memory> = Section::json(Topic::
 pub const ACKNOWLEDGED: Section<i64> = Section::json(Topic::BackupAcknowledged);
 /// See [`Topic::BackupOwner`].
 pub const OWNER: Section<String> = Section::text(Topic::BackupOwner);
+/// See [`Topic::Import`].
+pub const IMPORT: Section<crate::import::Import> = Section::json(Topic::Import);
 /// See [`Topic::Barrier`].
 pub const BARRIER: Section<String> = Section::text(Topic::Barrier);
 

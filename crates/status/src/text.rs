@@ -16,6 +16,7 @@ pub fn status(picture: &Picture, zone: &TimeZone) -> String {
     if !picture.services.is_empty() {
         out += &crate::services::summary(&picture.services);
     }
+    out.extend(picture.import.as_ref().map(crate::import::Import::summary));
     blocked(&mut out, picture);
     head(&mut out, picture, zone);
     nodes(&mut out, picture);

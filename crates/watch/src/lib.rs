@@ -15,6 +15,7 @@ mod cluster;
 mod database;
 mod decide;
 mod host;
+mod import;
 mod probes;
 mod proxy;
 pub mod renewal;
@@ -71,6 +72,7 @@ pub fn run(settings: Settings, context: &Context) -> String {
         });
     }
     if let Some(own) = &settings.database {
+        board.service("import", move || import::run(board, &own.socket));
         match database::Keeper::new(board, own) {
             Ok(mut keeper) => board.task("database", database::EVERY, move || keeper.check()),
             Err(error) => return error.to_string(),

@@ -1,15 +1,33 @@
 //! Single events, as a replay reads and corrects them.
 
-use super::{GTID, HEADER_BYTES, QUERY, STANDALONE, TABLE_MAP, number, query_text};
+use super::{
+    ANNOTATE_ROWS, GTID, HEADER_BYTES, QUERY, STANDALONE, TABLE_MAP, XID, number, query_text,
+};
 
 /// What a replay must know about an event.
-pub(crate) enum Content {
+pub enum Content {
     /// It begins a transaction.
-    Begin { is_compound: bool },
+    Begin {
+        /// It is more than one statement.
+        is_compound: bool,
+    },
     /// It sets a variable for the next statement.
     Variable,
-    /// A statement, with one character for each byte. `has_failed`: it had an effect, and then an error.
-    Statement { text: String, has_failed: bool },
+    /// A statement.
+    Statement {
+        /// It has one character for each byte.
+        text: String,
+        /// The session's database.
+        database: String,
+        /// It had an effect, and then an error.
+        has_failed: bool,
+    },
+    /// Changed rows of one table.
+    Rows,
+    /// The statement that has caused the following rows.
+    Annotation,
+    /// It ends a transaction.
+    Commit,
     /// The rows that follow belong to this database and table, and have this many columns.
     Table([String; 2], u64),
     /// Anything else.
@@ -56,6 +74,27 @@ pub(crate) fn as_utf8(format: &[u8], event: &[u8]) -> Vec<u8> {
     new
 }
 
+/// The number by which [`Content::Rows`] refers to its [`Content::Table`].
+pub fn table_id(event: &[u8]) -> u64 {
+    number(event, HEADER_BYTES, 6)
+}
+
+/// Where the first or last event of a transaction ends in its file.
+pub fn end_offset(event: &[u8]) -> u64 {
+    number(event, 13, 4)
+}
+
+/// An event with rows, marked as the last one of its statement.
+pub fn as_whole_statement(format: &[u8], event: &[u8]) -> Vec<u8> {
+    let end = HEADER_BYTES + body(format, event).len();
+    let mut new = event[..end].to_vec();
+    if let Some(flags) = new.get_mut(HEADER_BYTES + 6) {
+        *flags |= 1;
+    }
+    new.extend_from_slice(&crc32fast::hash(&new).to_le_bytes()[..event.len() - end]);
+    new
+}
+
 impl Content {
     /// For an event that a [`super::Reader`] has checked.
     pub fn of(format: &[u8], event: &[u8]) -> Self {
@@ -64,9 +103,19 @@ impl Content {
             GTID => Self::Begin {
                 is_compound: number(body, 12, 1) as u8 & STANDALONE == 0,
             },
+            23..=25 | 30..=32 => Self::Rows,
+            ANNOTATE_ROWS => Self::Annotation,
+            XID => Self::Commit,
             5 | 13 | 14 => Self::Variable,
             QUERY => Self::Statement {
                 text: query_text(body).iter().copied().map(char::from).collect(),
+                database: String::from_utf8_lossy(&Vec::from_iter(
+                    body.iter()
+                        .copied()
+                        .skip(13 + number(body, 11, 2) as usize)
+                        .take(number(body, 8, 1) as usize),
+                ))
+                .into_owned(),
                 has_failed: number(body, 9, 2) != 0,
             },
             TABLE_MAP => {

@@ -57,6 +57,9 @@ pub enum Topic {
     /// The token by which the cluster owns its destination.
     #[n(16)]
     BackupOwner,
+    /// An import of databases that has not ended.
+    #[n(17)]
+    Import,
 }
 
 /// Names a section of a host.
@@ -108,6 +111,7 @@ impl SectionKey {
             Topic::GaleraRecopy => format!("#{id}-recopy"),
             Topic::BackupMemory => "#backup-memory".to_owned(),
             Topic::BackupAcknowledged => "#backup-acknowledged".to_owned(),
+            Topic::Import => "#import".to_owned(),
             Topic::BackupOwner => "#backup-owner".to_owned(),
         }
     }

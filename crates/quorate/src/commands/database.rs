@@ -2,6 +2,7 @@
 
 mod cluster;
 mod holds;
+mod import;
 mod list;
 mod repair;
 mod replace;
@@ -53,6 +54,10 @@ enum Action {
     Claim,
     /// Give all Galera servers the data and accounts of this one, and convert tables that are not replicated.
     Repair,
+    /// Copy databases and their accounts from a server or a dump into this site.
+    Import(import::Args),
+    /// Make the source of an import with --follow read-only, and let this site take its writes.
+    Cutover,
     /// Run one of the backup services in the foreground.
     #[command(hide = true)]
     Run {
@@ -156,12 +161,22 @@ pub fn run(args: Args, context: &Context) -> Result {
         Action::Restore(restore) => restore::run(&restore, &args.config, context),
         Action::Acknowledge => cluster::acknowledge(context),
         Action::Claim => cluster::claim(&Source::default().open(&args.config)?, context),
+        Action::Import(import) => import::run(import, &args.config, context),
+        Action::Cutover => import::cut_over(&args.config, context),
         Action::Repair => repair::run(&args.config, context),
         Action::Run { service } => service::run(service, &args.config, context),
     }
 }
 
 fn backup(config: &Config, context: &Context) -> Result {
+    let base = take_base(config, context)?;
+    if context.json {
+        println!("{base}");
+    }
+    Ok(Exit::Done)
+}
+
+fn take_base(config: &Config, context: &Context) -> Result<serde_json::Value> {
     let archive = Archive::open(&config.destination, &config.key_file).map_err(failed)?;
     cluster::Daemon::new(context)
         .require_owner(&archive)
@@ -170,18 +185,14 @@ fn backup(config: &Config, context: &Context) -> Result {
     for failure in site::save(config, &archive).unwrap_or_else(|error| vec![error.message]) {
         eprintln!("warning: the site's files were not saved completely: {failure}");
     }
-    if context.json {
-        println!("{}", list::base_json(&base));
-        return Ok(Exit::Done);
-    }
-    println!(
+    context.note(&format!(
         "Stored the base backup {} at {}: {} in {:.1} s.",
         stamp(base.began_ms),
         base.gtid(base.last),
         size(base.file.bytes),
         (base.finished_ms - base.began_ms) as f64 / 1000.0
-    );
-    Ok(Exit::Done)
+    ));
+    Ok(list::base_json(&base))
 }
 
 fn check(archive: &Archive, live: Option<&Config>, context: &Context) -> Result {

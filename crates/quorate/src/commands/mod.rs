@@ -134,7 +134,7 @@ verbs! {
     Fence => fence;
     /// Show a Galera cluster's state, switch its writer, or force a bootstrap.
     Galera => galera;
-    /// Back up the database, check its backups, or restore it to a point in time.
+    /// Back up the database, restore it to a point in time, or import databases.
     Database => database;
     /// Grant, revoke or list the tickets that resources depend on.
     Ticket => ticket;

@@ -1,0 +1,254 @@
+//! The state of an import, in a replicated table. Each change names the value that it replaces, so only one of two hosts succeeds.
+
+use data_encoding::HEXLOWER;
+use quorate_mariadb::imports::{CLOSED, TABLE};
+use quorate_mariadb::{Database, Login, SqlError, account};
+use quorate_status::import::Phase;
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
+use serde::{Deserialize, Serialize};
+
+use crate::accounts::{self, Accounts, Identity, Rules};
+use crate::finding::Kind;
+use crate::target::end_sessions;
+use crate::{Error, Names, Result, SHORT, load, run_all};
+
+const RECORD: &str = "record";
+pub const POSITION: &str = "position";
+
+/// It is JSON: add fields only with a default, and rename nothing.
+#[derive(Serialize, Deserialize)]
+pub struct Record {
+    /// A random word for each import.
+    pub id: String,
+    pub source: String,
+    pub phase: Phase,
+    /// The server that is followed, with its password encrypted, and its identity.
+    pub followed: Option<(Login, String)>,
+    pub rules: Rules,
+    pub created: Vec<Identity>,
+    pub logins: Vec<Identity>,
+    /// Statements that remove the copy. All statements here are safe to repeat.
+    pub removal: Vec<String>,
+    /// Statements that give the site's own accounts their privileges back.
+    pub regrants: Vec<String>,
+    /// Statements that enable the scheduled events.
+    pub events: Vec<String>,
+    /// For each host and port of the source, the statements that make it writable again.
+    pub thaw: Vec<(String, u16, Vec<String>)>,
+    /// The text in the table.
+    #[serde(skip)]
+    pub stored: String,
+}
+
+fn bytes(text: &str) -> String {
+    format!("x'{}'", HEXLOWER.encode(text.as_bytes()))
+}
+
+pub fn get(database: &mut Database, name: &str) -> Result<Option<String>> {
+    match database.query(
+        &format!("SELECT value FROM {TABLE} WHERE name = '{name}'"),
+        SHORT,
+    ) {
+        Err(SqlError::Refused(message)) if message.contains(TABLE) => Ok(None),
+        rows => Ok(rows?.concat().pop()),
+    }
+}
+
+/// Returns the new text.
+pub fn replace(
+    database: &mut Database,
+    name: &str,
+    old: &str,
+    new: &impl Serialize,
+) -> Result<String> {
+    let new = serde_json::to_string(new).map_err(Error::failed)?;
+    let update = format!(
+        "UPDATE {TABLE} SET value = {}, revision = revision + 1 WHERE name = '{name}' AND value = {}",
+        bytes(&new),
+        bytes(old)
+    );
+    match database.execute(update.as_bytes(), SHORT)?.rows {
+        1 => Ok(new),
+        _ => Err(Error::failed("another server has taken the import over")
+            .help("`quorate status` shows its state")),
+    }
+}
+
+/// The site's accounts.
+pub fn present(database: &mut Database) -> Result<Vec<Identity>> {
+    Ok(database
+        .rows("SELECT User, Host FROM mysql.global_priv", SHORT)?
+        .into_iter()
+        .map(|[user, host]| Identity { user, host })
+        .collect())
+}
+
+impl Record {
+    pub fn read(database: &mut Database) -> Result<Option<Self>> {
+        let parse = |stored: String| {
+            serde_json::from_str(&stored)
+                .map(|it| Self { stored, ..it })
+                .map_err(Error::failed)
+        };
+        get(database, RECORD)?.map(parse).transpose()
+    }
+
+    /// The same with all that other servers have committed. It fails on a server that is cut off.
+    pub fn latest(database: &mut Database) -> Result<Option<Self>> {
+        database.query("SET wsrep_sync_wait = 1", SHORT)?;
+        let record = Self::read(database);
+        database.query("SET wsrep_sync_wait = 0", SHORT)?;
+        record
+    }
+
+    /// Fails if there is another one.
+    pub fn create(&mut self, database: &mut Database) -> Result {
+        self.stored = serde_json::to_string(self).map_err(Error::failed)?;
+        run_all(
+            database,
+            &[
+                format!(
+                    "CREATE TABLE IF NOT EXISTS {TABLE} (name VARBINARY(20) PRIMARY KEY, value LONGBLOB NOT NULL, revision BIGINT NOT NULL DEFAULT 0) ENGINE = InnoDB"
+                ),
+                format!(
+                    "INSERT INTO {TABLE} (name, value) VALUES ('{RECORD}', {}), ('{POSITION}', ''), ('{CLOSED}', {})",
+                    bytes(&self.stored),
+                    bytes(&self.rules.databases.join("/"))
+                ),
+            ],
+        )
+    }
+
+    pub fn save(&mut self, database: &mut Database, phase: Phase) -> Result {
+        self.phase = phase;
+        self.stored = replace(database, RECORD, &self.stored, self)?;
+        Ok(())
+    }
+
+    /// A followed database keeps its name.
+    pub fn names(&self) -> Names {
+        self.rules
+            .databases
+            .iter()
+            .map(|it| (it.clone(), it.clone()))
+            .collect()
+    }
+
+    /// The table's rows reach the binary log. Each import has its own key, which encrypts once.
+    fn key(&self) -> Result<(LessSafeKey, Nonce)> {
+        let secret = ring::hmac::Key::new(
+            ring::hmac::HMAC_SHA256,
+            account::password().unwrap_or_default().as_bytes(),
+        );
+        let key = UnboundKey::new(
+            &CHACHA20_POLY1305,
+            ring::hmac::sign(&secret, self.id.as_bytes()).as_ref(),
+        )
+        .map_err(Error::failed)?;
+        Ok((LessSafeKey::new(key), Nonce::assume_unique_for_key([0; 12])))
+    }
+
+    pub fn follow(&mut self, login: &Login, identity: String) -> Result {
+        let ((key, nonce), mut text) = (self.key()?, login.password.clone().into_bytes());
+        key.seal_in_place_append_tag(nonce, Aad::empty(), &mut text)
+            .map_err(Error::failed)?;
+        self.followed = Some((
+            Login {
+                password: HEXLOWER.encode(&text),
+                ..login.clone()
+            },
+            identity,
+        ));
+        Ok(())
+    }
+
+    pub fn login(&self) -> Result<Login> {
+        let ((key, nonce), (login, _)) = (
+            self.key()?,
+            self.followed
+                .as_ref()
+                .ok_or_else(|| Error::failed("the import follows no server"))?,
+        );
+        let mut text = HEXLOWER
+            .decode(login.password.as_bytes())
+            .map_err(Error::failed)?;
+        let password = key.open_in_place(nonce, Aad::empty(), &mut text).map_err(|_| Error::failed("cannot decrypt the source's password, because the secret `database.admin` has changed"))?;
+        Ok(Login {
+            password: String::from_utf8_lossy(password).into_owned(),
+            ..login.clone()
+        })
+    }
+
+    /// Replaces the accounts that this import has created. They stay locked. Returns the clients' accounts at the source.
+    pub fn create_accounts(
+        &mut self,
+        database: &mut Database,
+        source: &Accounts,
+    ) -> Result<Vec<Identity>> {
+        self.save(database, self.phase)?;
+        run_all(
+            database,
+            &Vec::from_iter(self.created.iter().map(Identity::removal)),
+        )?;
+        let plan = self.rules.plan(source, &present(database)?);
+        if let Some(obstacle) = plan.findings.iter().find(|it| it.kind == Kind::Obstacle) {
+            return Err(
+                Error::failed(&obstacle.what).help("change or drop the account at the source")
+            );
+        }
+        (self.created, self.logins) = (plan.created, plan.logins);
+        self.save(database, self.phase)?;
+        run_all(database, &plan.creations)?;
+        for grant in plan.grants {
+            match database.query(&grant, SHORT) {
+                // A grant outlasts its table or column.
+                Err(SqlError::Refused(message))
+                    if ["doesn't exist", "does not exist", "Unknown column"]
+                        .iter()
+                        .any(|it| message.contains(it)) => {}
+                result => drop(result?),
+            }
+        }
+        Ok(plan.clients)
+    }
+
+    /// Decides that the site has the databases, and admits their clients.
+    pub fn open(&mut self, database: &mut Database) -> Result {
+        self.save(database, Phase::Opening)?;
+        self.end(
+            database,
+            &[
+                Vec::from_iter(accounts::locking(&self.logins, "UNLOCK")),
+                self.regrants.clone(),
+                self.events.clone(),
+            ]
+            .concat(),
+        )
+    }
+
+    /// Removes all that the import has created.
+    pub fn cancel(&mut self, database: &mut Database) -> Result {
+        self.save(database, Phase::Cancelling)?;
+        end_sessions(database, &format!("user = '{}'", load::ACCOUNT), SHORT)?;
+        self.end(
+            database,
+            &[
+                self.removal.clone(),
+                self.created.iter().map(Identity::removal).collect(),
+                self.regrants.clone(),
+            ]
+            .concat(),
+        )
+    }
+
+    fn end(&self, database: &mut Database, statements: &[String]) -> Result {
+        run_all(database, statements)?;
+        run_all(
+            database,
+            &[
+                format!("DROP USER IF EXISTS {}", load::ACCOUNT),
+                format!("DELETE FROM {TABLE}"),
+            ],
+        )
+    }
+}
