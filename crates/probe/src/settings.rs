@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 pub const FILE: &str = "/etc/quorate/watch.toml";
 /// The name of the database's service.
 pub const DATABASE: &str = "database";
+/// HAProxy's section for reads of the database.
+pub const READ_SECTION: &str = "galera-read";
 /// The name of HAProxy's service.
 pub const PROXY: &str = "proxy";
 

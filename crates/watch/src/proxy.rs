@@ -8,8 +8,10 @@ use std::time::Duration;
 use quorate_core::api::service::{Condition, ConditionKind, Verdict};
 use quorate_model::services::statistics::{self, Row};
 use quorate_node::clock;
-use quorate_probe::settings::{PROXY, Proxy, Service};
+use quorate_probe::settings::{PROXY, Proxy, READ_SECTION, Service};
 use quorate_probe::{Failure, haproxy};
+
+use quorate_status::galera::roster::Roster;
 
 use crate::board::{Board, Place, condition};
 use crate::decide::Lasting;
@@ -92,6 +94,12 @@ fn answer(board: &Board, mut stream: &TcpStream) -> io::Result<()> {
     let is_spared = || {
         let (section, host) = line.trim().split_once(' ')?;
         let (view, name) = (board.view()?, &service_of(board, section)?.name);
+        if section == READ_SECTION {
+            let roster = Roster::named(&view.state, &service_of(board, section)?.resource)?;
+            if roster.writer(&view.state).as_deref() == Some(host) {
+                return Some(true);
+            }
+        }
         let reports = view.reports();
         let verdict = reports
             .from(host)?

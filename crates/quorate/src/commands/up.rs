@@ -44,6 +44,9 @@ pub struct Args {
     /// Also update the hosts' packages within their release: after a backup, one drained host at a time, and while a client is watched.
     #[arg(long, conflicts_with_all = ["adopt", "restore"])]
     upgrade: bool,
+    /// Install the services, but neither create their tables nor start them, so that `quorate database import` can fill their databases.
+    #[arg(long, conflicts_with_all = ["adopt", "restore", "upgrade"])]
+    before_import: bool,
     /// Apply the files although they undo a later change, or a new setting fails its verification.
     #[arg(long)]
     force: bool,
@@ -82,10 +85,14 @@ pub fn run(args: Args, context: &Context) -> Result {
         }),
         upgrades: args.upgrade,
         insists: args.force,
+        awaits_import: args.before_import,
         by: format!(
             "{}:{}",
             quorate_client::connection::who(),
-            args.site.canonicalize().unwrap_or(args.site).display()
+            args.site
+                .canonicalize()
+                .unwrap_or(args.site.clone())
+                .display()
         ),
         program,
     };
@@ -124,6 +131,13 @@ pub fn run(args: Args, context: &Context) -> Result {
     match args.plan {
         true => println!("{count} to make. Nothing was changed."),
         false => println!("{count} in {seconds:.0} s. The site is up."),
+    }
+    let next = match args.before_import {
+true => Some("Run `quorate database import` on the database's writer, and then `quorate up` without --before-import.".to_owned()),
+false => quorate_site::client::instructions(&files.site, &args.site.to_string_lossy()),
+};
+    if let Some(text) = next.filter(|_| !args.plan) {
+        println!("{text}");
     }
     Ok(Exit::Done)
 }

@@ -21,10 +21,13 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
     let trusted = security::trusted_file(&security::authorities::trusted(secrets));
     let trusted = site.security.as_ref().map(|_| trusted);
     let mut files = Vec::from_iter(trusted.iter().map(|it| File::verbatim("ca.pem", &it.text)));
+    let users = mariadb::access::declared(site)
+        .into_keys()
+        .filter(|it| !site.is_control_plane() || !site.services.contains_key(*it));
+    files.extend(
+        users.map(|name| private(&format!("{name}.cnf"), &option_file(site, secrets, name))),
+    );
     if !site.is_control_plane() {
-        let options =
-            |name: &String| private(&format!("{name}.cnf"), &option_file(site, secrets, name));
-        files.extend(site.services.keys().map(options));
         return Ok(files);
     }
     let messaging = rabbitmq::client_settings(site, secrets);
@@ -65,6 +68,50 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
     let in_containers = messaging.replace(security::TRUSTED_FILE, KOLLA_TRUSTED);
     files.push(private("kolla/config/global.conf", &in_containers));
     Ok(files)
+}
+
+/// How to connect, without any password. `path` is the site file's.
+pub fn instructions(site: &Site, path: &str) -> Option<String> {
+    let address = crate::file::in_url(site.address.filter(|_| site.kind().has_services())?);
+    let reads = String::from_iter(
+        site.galera
+            .read_port
+            .map(|it| format!(", or port {it} for reads")),
+    );
+    let mut lines = vec![format!(
+        "Database: {address}:{}{reads}{}",
+        mariadb::PORT,
+        if site.tls().is_offered() {
+            ", with TLS"
+        } else {
+            ""
+        }
+    )];
+    let (render, users) = (
+        format!(
+            "quorate render {} client --client",
+            quorate_shell::word(path)
+        ),
+        mariadb::access::declared(site),
+    );
+    if site.is_control_plane() {
+        lines.extend(site.runs(keystone::NAME).then(|| {
+            format!(
+                "Identity: {}; on a controller, run `. /etc/quorate/admin-openrc`",
+                keystone::api(site).public_url(site)
+            )
+        }));
+        lines.push(format!("Settings for other hosts: {render}"));
+    } else if let Some(first) = site.services.keys().next() {
+        lines.push(format!(
+            "Accounts: {}",
+            Vec::from_iter(users.into_keys()).join(", ")
+        ));
+        lines.push(format!(
+            "To connect: {render} && cd client && mariadb --defaults-file={first}.cnf"
+        ));
+    }
+    Some(lines.join("\n"))
 }
 
 /// The options with which MariaDB's clients log in to a service's account.

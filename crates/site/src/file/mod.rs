@@ -32,6 +32,8 @@ pub struct Site {
     pub(crate) origin: (String, String),
     /// The virtual address of the database and the APIs.
     pub address: Option<IpAddr>,
+    /// The region of OpenStack's endpoints.
+    pub(crate) region: Option<String>,
     /// Heartbeat networks, for hosts that do not list their own addresses.
     #[serde(default)]
     pub heartbeat_networks: Vec<Network>,

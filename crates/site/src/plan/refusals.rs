@@ -32,7 +32,12 @@ fn may_differ(key: &str, before: Option<&String>) -> bool {
         | ["security", "client_networks"]
         | ["services"]
         | ["services", _]
-        | ["services", _, "databases" | "workers" | "settings", ..] => true,
+        | [
+            "services",
+            _,
+            "databases" | "read_write" | "read_only" | "workers" | "settings",
+            ..,
+        ] => true,
         ["hosts", ..] => [".ssh", ".bmc"].iter().any(|it| key.ends_with(it)),
         _ => key.starts_with(SECRET) && before.is_none(),
     }

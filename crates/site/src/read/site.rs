@@ -201,12 +201,15 @@ impl Site {
                 )
             })
         };
-        refuse(&[], |key| ["rabbitmq", "storage"].contains(&key))?;
+        refuse(&[], |key| ["rabbitmq", "region", "storage"].contains(&key))?;
         refuse(&["security"], |key| {
             key.starts_with("api_") || key == "token_key_rotation"
         })?;
-        (self.services.keys())
-            .try_for_each(|name| refuse(&["services", name], |key| key != "databases"))
+        (self.services.keys()).try_for_each(|name| {
+            refuse(&["services", name], |key| {
+                !["databases", "read_write", "read_only"].contains(&key)
+            })
+        })
     }
 
     fn validate_galera(&self, source: &Source<'_>) -> Result<()> {

@@ -58,6 +58,12 @@ pub enum Balancing {
         check_port: u16,
         connections_max: u64,
     },
+    /// Clients go to the other synced servers, or to the writer if there is none.
+    Readers {
+        own_port: u16,
+        check_port: u16,
+        connections_max: u64,
+    },
     /// Connections go in turn to the brokers.
     Brokers,
     /// Requests go in turn to the controllers that answer `GET health` at `own_port`.
@@ -105,10 +111,13 @@ impl Endpoint {
                 all.extend(tls_port.map(|_| own(own_port, Audience::Host)));
                 all
             }
+            Reach::Moving | Reach::Balanced(_, Balancing::Readers { .. }) => {
+                vec![shared(Audience::Clients)]
+            }
             Reach::Balanced(..) => {
                 vec![shared(Audience::Clients), own(self.port, Audience::Servers)]
             }
-            Reach::Moving => vec![shared(Audience::Clients)],
+
             Reach::Local => vec![own(self.port, Audience::Host)],
             Reach::Controllers => vec![own(self.port, Audience::Servers)],
             Reach::Hosts => vec![own(self.port, Audience::Hosts)],

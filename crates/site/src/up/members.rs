@@ -255,6 +255,7 @@ pub fn verify_served(run: &Run<'_>, lead: &str) -> Result<()> {
 /// Problems with the database's content or its past. They last until an operator decides.
 pub const DATA_PROBLEMS: &[&str] = &[
     "backup-lost",
+    "import-stopped",
     "galera-accounts-differ",
     "galera-schemas-differ",
     "galera-not-replicated",

@@ -54,6 +54,8 @@ pub struct Options {
     pub upgrades: bool,
     /// Apply files that undo later changes, or that fail their verification.
     pub insists: bool,
+    /// Install the services, and leave their databases empty.
+    pub awaits_import: bool,
     /// The user, the machine and the path of the site file.
     pub by: String,
     /// The executable to copy to hosts that do not have Quorate.
@@ -89,7 +91,10 @@ pub fn up(
         destinations: Mutex::new(destinations.collect()),
         scripts: "",
     };
-    let (site, unreachable) = reach(&Run::new(site, secrets, &connected, operator))?;
+    let (mut site, unreachable) = reach(&Run::new(site, secrets, &connected, operator))?;
+    for service in site.services.values_mut().filter(|_| options.awaits_import) {
+        service.awaits_import = std::mem::take(&mut service.run);
+    }
     connected.scripts = site.distribution().scripts;
     let mut run = Run::new(&site, secrets, &connected, operator);
     (run.erasable, run.restores, run.insists) =

@@ -10,6 +10,15 @@ use serde::Deserialize;
 #[serde(deny_unknown_fields)]
 pub struct Settings {
     pub databases: Option<Vec<String>>,
+    /// More accounts, which may change the rows of its databases.
+    #[serde(default)]
+    pub read_write: Vec<String>,
+    /// More accounts, which may read them.
+    #[serde(default)]
+    pub read_only: Vec<String>,
+    /// This run installs it, and leaves its databases empty for an import.
+    #[serde(skip)]
+    pub awaits_import: bool,
     /// Whether `up` also installs and runs it.
     #[serde(default)]
     pub run: bool,

@@ -101,6 +101,18 @@ impl Service for Galera {
 
     fn validate(&self, site: &Site, source: &Source<'_>) -> Result<()> {
         mariadb::validate(site, source)?;
+        let uses = |port: std::num::NonZeroU16| {
+            super::endpoints(site)
+                .iter()
+                .filter(|it| it.port == port.get())
+                .count()
+        };
+        source.require(
+            site.galera.read_port.is_none_or(|it| uses(it) == 1),
+            &["galera", "read_port"],
+            "the site already uses this port",
+            "choose another one, such as 3307",
+        )?;
         provider::validate(site, source)
     }
 
@@ -153,7 +165,19 @@ impl Service for Galera {
             "MariaDB",
             Reach::Balanced(RESOURCE.into(), balancing),
         );
-        [&BETWEEN_MEMBERS[..], &[CHECK, sql]].concat()
+        let readers = Balancing::Readers {
+            own_port: mariadb::PORT,
+            check_port: CHECK.port,
+            connections_max: (limit / 2).max(1),
+        };
+        let reads = site.galera.read_port.map(|it| {
+            Endpoint::new(
+                it.get(),
+                "MariaDB, for reads",
+                Reach::Balanced(probes::READ_SECTION.into(), readers),
+            )
+        });
+        [&BETWEEN_MEMBERS[..], &[CHECK, sql], reads.as_slice()].concat()
     }
 
     fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
@@ -203,6 +227,19 @@ impl Service for Galera {
     fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
         let own = (site.hosts[host].role == Role::Controller).then(|| site.address_of(host));
         all.services.push(mariadb::probed(site, RESOURCE, own));
+        all.services
+            .extend(site.galera.read_port.map(|port| probes::Service {
+                name: "database reads".to_owned(),
+                needs: vec![probes::DATABASE.to_owned()],
+                sections: vec![probes::READ_SECTION.to_owned()],
+                at_address: Some(watch::secured(
+                    site,
+                    site.virtual_address(),
+                    port.get(),
+                    probes::Request::SqlRead,
+                )),
+                ..mariadb::probed(site, RESOURCE, own)
+            }));
         if let Some(own) = own {
             // Its status is about the database, which has a probe of its own.
             let request = probes::Request::Http {

@@ -3,7 +3,7 @@
 # The databases in a data directory, apart from MariaDB's own.
 own_databases() {
     [ ! -d "$1" ] || find "$1/" -mindepth 1 -maxdepth 1 -type d ! -name mysql ! -name sys \
-        ! -name performance_schema ! -name lost+found ! -name '.*' -printf '%f '
+        ! -name performance_schema ! -name lost+found ! -name '[.#]*' -printf '%f '
 }
 
 # install_system_tables DATA LOG: they are built elsewhere, so a partial set is never taken for a database.
@@ -47,4 +47,18 @@ bootstrap_galera() {
     wait $server
     grep -q '^safe_to_bootstrap: 1' "$state"
     sync -f "$1"
+}
+
+# saved_position DATA: the state UUID and the last transaction, which is -1 unless the server has stopped cleanly.
+saved_position() {
+    read_if_present "$1/grastate.dat" | awk '$1 == "uuid:" || $1 == "seqno:" { printf "%s ", $2 }'
+}
+
+# recover_position DATA: after a crash, saves the position that InnoDB has.
+recover_position() {
+    local found
+    grep -qs '^seqno: *-1' "$1/grastate.dat" || return 0
+    check_before_bootstrap "$1"
+    found=$(mariadbd --user=mysql --skip-log-error --skip-networking --wsrep-recover 2>&1 | sed -n 's/.*Recovered position: *\([0-9a-f-]*:[0-9][0-9]*\).*/\1/p')
+    [ -z "$found" ] || sed -i "s/^uuid:.*/uuid:    ${found%:*}/; s/^seqno:.*/seqno:   ${found#*:}/" "$1/grastate.dat"
 }

@@ -1,11 +1,11 @@
 //! Galera's steps: data directories, the first bootstrap, waits and restarts.
 
 use super::{BETWEEN_MEMBERS, DATA_DIRECTORY, RESOURCE, WRITER, server_unit};
-use crate::Result;
 use crate::host::{Script, cmd, sh};
 use crate::services::mariadb::{self, ERROR_LOG, sql};
 use crate::services::{Endpoint, haproxy};
 use crate::steps::{Change, Run, Step, mark, require};
+use crate::{Problem, Result};
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
@@ -40,15 +40,45 @@ fn own_databases(run: &Run<'_>, host: &str) -> Result<String> {
     Ok(run.sh(host, &script)?.trim().to_owned())
 }
 
+/// The controller whose data includes that of all others.
+fn newest<'h>(run: &Run<'_>, controllers: &[&'h str]) -> Result<&'h str> {
+    let contents = run.each(controllers, |host| own_databases(run, host))?;
+    let hosts = Vec::from_iter(
+        controllers
+            .iter()
+            .zip(contents)
+            .filter(|it| !it.1.is_empty())
+            .map(|it| *it.0),
+    );
+    if hosts.len() < 2 {
+        return Ok(hosts.first().unwrap_or(&controllers[0]));
+    }
+    let script = Script::from_iter((!run.is_plan).then(|| sh!(recover_position, DATA_DIRECTORY)))
+        .then(sh!(saved_position, DATA_DIRECTORY));
+    let texts = run.each(&hosts, |host| run.sh(host, &script))?;
+    let positions = Option::<Vec<_>>::from_iter(texts.iter().map(|it| {
+        let (uuid, seqno) = it.trim().split_once(' ')?;
+        Some((uuid, seqno.parse::<u64>().ok()?))
+    }));
+    require(
+        !run.is_plan || !texts.iter().any(|it| it.contains(" -1")),
+        "the servers' positions must be recovered first",
+    )?;
+    let comparable = positions.filter(|all| all.iter().all(|it| it.0 == all[0].0));
+    comparable.and_then(|all| hosts.iter().zip(all).rev().max_by_key(|it| it.1.1)).map(|it| *it.0).ok_or_else(|| Problem::failed(
+format!("{} have databases without a common Galera history, so it is not known which are the newest", hosts.join(" and ")),
+format!("move the content of {DATA_DIRECTORY} away on all but the right host"),
+))
+}
+
 /// Bootstraps from one controller, once. The others get a directory that a state transfer can replace.
 pub fn prepare_data(run: &Run<'_>) -> Result<()> {
     let controllers = run.controllers();
     let mut source = run.marked(&controllers, PREPARED)?;
     if source.is_none() {
-        let contents = run.each(&controllers, |host| own_databases(run, host))?;
-        let with_data = contents.iter().position(|databases| !databases.is_empty());
-        let host = run.marked(&controllers, BOOTSTRAPPING)?;
-        let host = host.unwrap_or(controllers[with_data.unwrap_or(0)]);
+        let host = run
+            .marked(&controllers, BOOTSTRAPPING)?
+            .map_or_else(|| newest(run, &controllers), Ok)?;
         bootstrap(run, host)?;
         source = Some(host);
     }
@@ -216,6 +246,33 @@ mod tests {
         let problem = prepare_data(&hosts.run(&inputs)).unwrap_err();
         assert_eq!(problem.kind, ProblemKind::NotConfirmed);
         assert!(hosts.calls("install_system_tables").is_empty());
+    }
+
+    #[test]
+    fn of_several_controllers_with_data_only_the_newest_is_the_source() {
+        for (first, source) in [
+            ("u 9 ", Some("c2")),
+            ("u 11 ", Some("c1")),
+            ("u -1 ", None),
+            ("other 9 ", None),
+            ("", None),
+        ] {
+            let hosts = Scripted::default()
+                .on("own_databases", "shop ")
+                .on("c1: saved_position", first)
+                .on("c2: saved_position", "u 10 ")
+                .after("bootstrap_galera")
+                .on("holds is_marked database", "yes");
+            let result = prepare_data(&hosts.run(&inputs(&example())));
+            let started = ["c1", "c2"]
+                .into_iter()
+                .find(|it| !hosts.calls(&format!("{it}: bootstrap_galera")).is_empty());
+            assert_eq!(
+                (started, result.is_ok()),
+                (source, source.is_some()),
+                "{first}"
+            );
+        }
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use quorate_probe::ACCOUNT;
 use serde_json::{Value, json};
 
-use super::{ADMIN, NAME, REGION, SCRIPTS, SERVICE_PROJECT, api, secret_of};
+use super::{ADMIN, NAME, SCRIPTS, SERVICE_PROJECT, api, region, secret_of};
 use crate::host::{Script, cmd, locked, sh};
 use crate::services::openstack::Api;
 use crate::services::{memcached, security, watch};
@@ -175,7 +175,7 @@ fn ensure_login(
 /// `keystone-manage bootstrap` creates the administrator, or resets its password. If it were given URLs, it would overwrite the endpoints.
 pub fn administrator(run: &Run<'_>, lead: &str) -> Result<()> {
     let password = run.secrets.get(&secret_of(ADMIN));
-    let script = sh!(bootstrap_keystone, ADMIN, REGION, password);
+    let script = sh!(bootstrap_keystone, ADMIN, region(run.site), password);
     ensure_login(run, lead, ADMIN, || run.execute(lead, &script))
 }
 
@@ -304,7 +304,7 @@ fn endpoints(run: &Run<'_>, lead: &str, name: &str, own: &Api, kind: &str) -> Re
             let id = session.find_or_create("service", &of_type, &service)?;
             for interface in missing(&session)? {
                 let address = url_for(run, own, interface);
-                let endpoint = json!({"service_id": id, "interface": interface, "region_id": REGION, "url": address});
+                let endpoint = json!({"service_id": id, "interface": interface, "region_id": region(run.site), "url": address});
                 session.send("POST", "endpoints", Some(json!({ "endpoint": endpoint })))?;
             }
             flush_caches(run)
@@ -312,7 +312,7 @@ fn endpoints(run: &Run<'_>, lead: &str, name: &str, own: &Api, kind: &str) -> Re
     )
 }
 
-fn url_for(run: &Run<'_>, api: &Api, interface: &str) -> String {
+pub fn url_for(run: &Run<'_>, api: &Api, interface: &str) -> String {
     match interface {
         "public" => api.public_url(run.site),
         _ => api.url(run.site),

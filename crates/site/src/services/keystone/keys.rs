@@ -1,10 +1,12 @@
 //! Keystone's token and credential keys. A token from one controller is valid on the others only if they have its key.
 
+use quorate_mariadb::imports::KEYSTONE_KEYS as IMPORTED;
+
 use super::{NAME, SCRIPTS};
 use crate::Result;
 use crate::file::{Site, setting_text};
 use crate::host::{cmd, sh};
-use crate::services::security;
+use crate::services::{galera, security};
 use crate::steps::{Change, Run, Step, mark};
 
 /// The mark of a controller that has the site's token and credential keys.
@@ -38,12 +40,24 @@ fn are_alike(run: &Run<'_>, hosts: [&str; 2]) -> Result<bool> {
 
 pub fn prepare(run: &Run<'_>, lead: &str) -> Result<()> {
     let mut controllers = run.controllers();
-    let source = run.marked(&controllers, KEYS)?.unwrap_or(lead);
+    // Existing data needs the keys that came with it.
+    let signs = [
+        cmd!["is_marked", KEYS],
+        cmd!["test", "-d", IMPORTED],
+        cmd!["is_marked", galera::BOOTSTRAPPING],
+    ];
+    let source = signs
+        .iter()
+        .find_map(|it| run.first_where(&controllers, it).transpose())
+        .unwrap_or(Ok(lead))?;
     run.ensure_that(
         &Step::new(source, "keystone keys"),
         &cmd!["is_marked", KEYS],
-        "create them",
-        &sh!(create_keystone_keys).then(mark(KEYS)),
+        "create them, or take the existing ones",
+        &sh!(take_imported_keys, IMPORTED)
+            .then(sh!(create_keystone_keys))
+            .then(mark(KEYS))
+            .then(cmd!["rm", "-rf", IMPORTED]),
     )?;
     let summary = format!("copy them from {source}");
     let copy = |host: &str| {

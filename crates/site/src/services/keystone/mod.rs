@@ -1,12 +1,14 @@
 //! Keystone, and what the other services need from it.
 
+mod existing;
 mod identity;
 mod keys;
 
+pub use existing::endpoint_updates;
 pub use identity::move_endpoints;
 pub use keys::{KEY_DIRECTORIES, KEYS, TOKEN_KEYS, key_retention_s};
 
-use super::openstack::{Api, Component};
+use super::openstack::{Api, Component, Tables};
 use super::security;
 use crate::Result;
 use crate::file::Site;
@@ -17,15 +19,18 @@ use crate::template::template;
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
-/// The region of the endpoints in the catalog.
-const REGION: &str = "RegionOne";
 pub const ADMIN: &str = "admin";
 const SERVICE_PROJECT: &str = "service";
 
 pub const NAME: &str = "keystone";
 
+/// The region of the endpoints in the catalog.
+fn region(site: &Site) -> &str {
+    site.region.as_deref().unwrap_or("RegionOne")
+}
+
 /// Its API, which its declaration lists first.
-fn api(site: &Site) -> &Api {
+pub fn api(site: &Site) -> &Api {
     &site.services[NAME].apis[0]
 }
 
@@ -53,13 +58,21 @@ impl Component for Keystone {
     fn files(&self, site: &Site, secrets: &Secrets) -> Vec<File> {
         let text = template!(Shell, "admin-openrc", {
             "url": api(site).url(site),
-            "region": REGION,
+            "region": region(site),
             "user": ADMIN,
             "trusted": security::trusted_path(site),
             "has_api_name": site.security.iter().any(|it| it.api_name.is_some()),
             "password": secrets.get(&secret_of(ADMIN)),
         });
         vec![File::new("/etc/quorate/admin-openrc", &text).with_mode(0o600)]
+    }
+
+    fn adoption(&self, run: &Run<'_>, lead: &str, tables: &Tables) -> Result<String> {
+        if tables.has("keystone.endpoint") {
+            existing::adoption(run, lead)
+        } else {
+            Ok(String::new())
+        }
     }
 
     fn prepare(&self, run: &Run<'_>, lead: &str) -> Result<()> {
@@ -89,7 +102,7 @@ pub fn register(run: &Run<'_>, lead: &str, name: &str) -> Result<()> {
 fn account(site: &Site, secrets: &Secrets, user: &str) -> String {
     template!(Oslo, "account.conf", {
         "url": api(site).url(site),
-        "region": REGION,
+        "region": region(site),
         "project": SERVICE_PROJECT,
         "user": user,
         "trusted": security::trusted_path(site),

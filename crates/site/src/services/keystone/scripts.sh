@@ -31,3 +31,15 @@ bootstrap_keystone() {
     export OS_BOOTSTRAP_PASSWORD="$3"
     keystone_manage bootstrap --bootstrap-username "$1" --bootstrap-project-name "$1" --bootstrap-region-id "$2"
 }
+
+# take_imported_keys DIRECTORY: does nothing without it.
+take_imported_keys() {
+    local name
+    [ -d "$1" ] || return 0
+    for name in fernet-keys credential-keys; do
+        set_aside "/etc/keystone/$name"
+        install -d -o keystone -g keystone -m 700 "/etc/keystone/$name"
+        install -o keystone -g keystone -m 600 -t "/etc/keystone/$name" "$1/$name"/[0-9]*
+    done
+    sync -f /etc/keystone
+}

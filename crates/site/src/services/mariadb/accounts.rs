@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_mariadb::account::hash;
 use quorate_probe::ACCOUNT;
 
+use super::access::{self, Access};
 use super::{CHECK_USER, ROOT_SECRET, log, secret_of, sql};
 use crate::Result;
 use crate::file::{Kind, Site};
@@ -36,12 +37,22 @@ pub fn create_check_account() -> String {
 
 const INVENTORY: &str = "SELECT 'database', schema_name, '' FROM information_schema.schemata;
 SELECT 'account', CONCAT(QUOTE(User), '@', QUOTE(Host)), Priv FROM mysql.global_priv;
-SELECT 'grant', CONCAT(User, '@', Host), Db FROM mysql.db WHERE Select_priv = 'Y' AND Alter_priv = 'Y';
+SELECT IF(Alter_priv = 'Y', 'owner', IF(Insert_priv = 'Y', 'read-write', 'read-only')), CONCAT(User, '@', Host), Db FROM mysql.db WHERE Select_priv = 'Y';
 SELECT 'table', table_schema, table_name FROM information_schema.tables WHERE table_schema = 'quorate_probe';
 SELECT 'probe', CONCAT(QUOTE(User), '@', QUOTE(Host)), Db FROM mysql.tables_priv WHERE Table_name = 'probe';";
 
+fn inventory(run: &Run<'_>, lead: &str) -> Result<String> {
+    let mut text = sql(run, lead, INVENTORY)?;
+    text.extend(
+        super::closed_databases(run, lead)?
+            .iter()
+            .map(|it| format!("\nclosed\t{it}\t")),
+    );
+    Ok(text)
+}
+
 pub fn ensure(run: &Run<'_>, lead: &str, passwords: Passwords) -> Result<()> {
-    let missing = || Ok(statements(run, &sql(run, lead, INVENTORY)?, passwords));
+    let missing = || Ok(statements(run, &inventory(run, lead)?, passwords));
     let is_second_pass = passwords == Passwords::RemoveOld;
     let name = match is_second_pass {
         false => "databases and accounts",
@@ -50,7 +61,7 @@ pub fn ensure(run: &Run<'_>, lead: &str, passwords: Passwords) -> Result<()> {
     let check = || {
         let mut missing: Vec<(String, String)> = missing()?;
         if run.is_plan && is_second_pass {
-            let earlier = statements(run, &sql(run, lead, INVENTORY)?, Passwords::AlsoOld);
+            let earlier = statements(run, &inventory(run, lead)?, Passwords::AlsoOld);
             missing.retain(|statement| !earlier.contains(statement));
         }
         let mut seen = BTreeSet::new();
@@ -112,7 +123,14 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
     if matches!(run.site.kind(), Kind::Galera) && !accounts.contains_key(check.as_str()) {
         missing.push((format!("add {CHECK_USER}"), create_check_account()));
     }
-    let (services, sources) = (run.site.services.keys(), sources(run.site));
+    let declared = access::declared(run.site);
+    let databases = Vec::from_iter(
+        run.site
+            .services
+            .keys()
+            .flat_map(|it| run.site.databases_of(it)),
+    );
+    let (services, sources) = (declared.keys(), sources(run.site));
     for (service, source) in services
         .clone()
         .flat_map(|it| sources.iter().map(move |from| (it, from)))
@@ -151,21 +169,30 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
                 format!("ALTER USER {account} ACCOUNT UNLOCK"),
             ));
         }
-        for database in run.site.databases_of(service) {
+        for database in databases.iter().filter(|it| !has(["closed", it, ""])) {
             // In a grant, `_` is a wildcard. The client's batch output doubles the backslash.
             let pattern = database.replace('_', r"\_");
-            if !has(["database", database, ""])
-                || !has([
-                    "grant",
-                    &format!("{service}@{source}"),
-                    &pattern.replace('\\', r"\\"),
-                ])
+            let place = [format!("{service}@{source}"), pattern.replace('\\', r"\\")];
+            let held = [Access::ReadOnly, Access::ReadWrite, Access::Owner]
+                .into_iter()
+                .find(|it| exists && has([it.name(), &place[0], &place[1]]));
+            let wanted = declared[service].get(database).copied();
+            // What an administrator has granted to a service's own account stays.
+            if held > wanted && !run.site.services.contains_key(*service) {
+                missing.push((
+                    format!("reduce {service}'s access to {database}"),
+                    format!("REVOKE ALL PRIVILEGES ON `{pattern}`.* FROM {account}"),
+                ));
+            }
+            if let Some(access) =
+                wanted.filter(|_| held != wanted || !has(["database", database, ""]))
             {
-                let statement = format!(
-                    "CREATE DATABASE IF NOT EXISTS `{database}` CHARACTER SET {}; GRANT ALL PRIVILEGES ON `{pattern}`.* TO {account}",
-                    super::character_set(run.site)
-                );
-                missing.push((format!("add database {database}"), statement));
+                let what = if access == Access::Owner {
+                    format!("add database {database}")
+                } else {
+                    format!("give {service} {} access to {database}", access.name())
+                };
+                missing.push((what, format!("CREATE DATABASE IF NOT EXISTS `{database}` CHARACTER SET {}; GRANT {} ON `{pattern}`.* TO {account}", super::character_set(run.site), access.privileges())));
             }
         }
     }

@@ -1,5 +1,6 @@
 //! What Galera and the database on shared disks have in common: paths, server options, databases and accounts.
 
+pub mod access;
 pub mod accounts;
 
 use std::collections::BTreeMap;
@@ -186,7 +187,7 @@ pub fn secret_of(service: &str) -> String {
 }
 
 pub fn secrets(site: &Site) -> Vec<String> {
-    let accounts = site.services.keys().map(|name| secret_of(name));
+    let accounts = access::declared(site).into_keys().map(secret_of);
     Vec::from_iter(
         [ROOT_SECRET, OWN_SECRET]
             .map(str::to_owned)
@@ -225,6 +226,27 @@ pub fn validate(site: &Site, source: &Source<'_>) -> Result<()> {
             &format!("`{name}` is the name of an internal database account"),
             "choose another name for the service",
         )?;
+        let (settings, mut seen) = (
+            &site.services[name],
+            vec!["root", "mysql", CHECK_USER, ACCOUNT, account::NAME],
+        );
+        for (key, users) in [
+            ("read_write", &settings.read_write),
+            ("read_only", &settings.read_only),
+        ] {
+            for user in users {
+                source.check_name(&at(key), user, "_")?;
+                source.require(
+                    !seen.contains(&user.as_str()) && !site.services.contains_key(user),
+                    &at(key),
+                    &format!(
+                        "`{user}` is listed twice, or is the account of a service or of Quorate"
+                    ),
+                    "choose another name",
+                )?;
+                seen.push(user);
+            }
+        }
         for database in site.databases_of(name) {
             source.check_name(&at("databases"), database, "_")?;
             source.require(
@@ -261,6 +283,39 @@ pub fn upgrade_tables(run: &Run<'_>, host: &str) -> Result<()> {
     );
     let step = Step::new(host, "system tables").log(log());
     run.once(&step, || run.execute(host, &upgrade.quietly()))
+}
+
+/// Saves databases in a new file whose path begins with `prefix`.
+pub fn dump(run: &Run<'_>, host: &str, databases: &[&str], prefix: &str) -> Result<()> {
+    let socket = format!("--socket={}", installation(run.site).socket);
+    run.execute(
+        host,
+        &sh!(
+            dump_databases,
+            prefix,
+            account::FILE,
+            socket,
+            databases.to_vec()
+        ),
+    )
+}
+
+/// The databases that an import keeps closed to clients.
+pub fn closed_databases(run: &Run<'_>, host: &str) -> Result<Vec<String>> {
+    use quorate_mariadb::imports::{CLOSED, TABLE};
+    match sql(
+        run,
+        host,
+        &format!("SELECT value FROM {TABLE} WHERE name = '{CLOSED}'"),
+    ) {
+        // The table does not exist.
+        Err(problem) if problem.message.contains("ERROR 1146") => Ok(Vec::new()),
+        names => Ok(names?
+            .trim()
+            .split_terminator('/')
+            .map(str::to_owned)
+            .collect()),
+    }
 }
 
 /// Runs statements as an administrator, and returns the rows with tabs between their columns.

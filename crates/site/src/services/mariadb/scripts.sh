@@ -26,3 +26,13 @@ as_administrator() {
 end_of_server_log() {
     tail -n 15 "$1" | sed -E 's/(query:|sql:|identified ).*/\1 .../I'
 }
+
+# dump_databases PREFIX FILE SOCKET_OPTION DATABASE...: only a complete dump gets its name.
+dump_databases() {
+    local prefix="$1" file="$2" socket="$3"
+    shift 3
+    install -d -m 700 "$(dirname "$prefix")"
+    as_administrator "$file" "$socket" mariadb-dump --single-transaction --routines --events --hex-blob --result-file="$prefix.new" --databases "$@"
+    sync "$prefix.new"
+    mv "$prefix.new" "$prefix-$(date -u +%Y%m%dT%H%M%SZ).sql"
+}

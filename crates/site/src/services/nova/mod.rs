@@ -1,6 +1,8 @@
 //! Nova's API, conductor and scheduler.
 
-use super::openstack::Component;
+mod cells;
+
+use super::openstack::{Component, Tables};
 use super::security;
 use crate::Result;
 use crate::file::Site;
@@ -40,11 +42,20 @@ impl Component for Nova {
     }
 
     fn setup(&self, site: &Site) -> Script {
-        // Nova would fill an IPv6 address in without its brackets.
-        let host = site
-            .is_ipv6()
-            .then(|| crate::file::in_url(site.virtual_address()));
-        sh!(create_nova_tables, host.as_deref().unwrap_or("{hostname}"))
+        sh!(
+            create_nova_tables,
+            cells::url(site, "nova_cell0"),
+            cells::url(site, NAME),
+            cells::TRANSPORT
+        )
+    }
+
+    fn adoption(&self, run: &Run<'_>, lead: &str, tables: &Tables) -> Result<String> {
+        cells::adoption(run, lead, tables)
+    }
+
+    fn before_upgrade(&self, run: &Run<'_>, host: &str) -> Result<()> {
+        cells::require_own(run, host)
     }
 
     fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {

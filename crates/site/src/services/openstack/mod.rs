@@ -1,11 +1,13 @@
 //! The site file's `[services]`. Each gets a settings file; one that declares its units can also be installed and run.
 
+mod existing;
 pub mod files;
 mod settings;
 mod steps;
 
 use quorate_probe::settings as probes;
 
+pub use existing::Tables;
 pub use settings::{Api, Settings, complete};
 
 use super::watch;
@@ -50,6 +52,16 @@ pub trait Component: Sync {
     /// What runs before the commands of its `setup`. It must be safe to repeat.
     fn setup(&self, site: &Site) -> Script {
         Script::default()
+    }
+
+    /// The SQL that makes another cloud's tables the site's. It fails if they cannot be.
+    fn adoption(&self, run: &Run<'_>, lead: &str, tables: &Tables) -> Result<String> {
+        Ok(String::new())
+    }
+
+    /// Fails if the commands of its `upgrade` must not run.
+    fn before_upgrade(&self, run: &Run<'_>, host: &str) -> Result<()> {
+        Ok(())
     }
 
     /// As [`Service::starts_with`].
@@ -129,16 +141,23 @@ impl Service for OpenStack<'_> {
 
     fn packages<'a>(&self, site: &'a Site, _: Role) -> Vec<&'a str> {
         let own = site.services[self.name].packages.iter().map(String::as_str);
-        Vec::from_iter(own.chain(["curl"]).filter(|_| self.settings.run))
+        Vec::from_iter(own.chain(["curl"]).filter(|_| self.settings.is_installed()))
     }
 
     /// oslo.config stops at a file that it cannot read, so the group must exist before the package does.
     fn groups(&self) -> Vec<&str> {
-        Vec::from_iter((self.settings.openstack && !self.settings.run).then_some(self.name))
+        Vec::from_iter(
+            (self.settings.openstack && !self.settings.is_installed()).then_some(self.name),
+        )
     }
 
     fn units(&self, _: &Site, _: Role) -> Vec<String> {
-        self.own_units().into_iter().map(str::to_owned).collect()
+        self.settings
+            .all_units()
+            .into_iter()
+            .filter(|_| self.settings.is_installed())
+            .map(str::to_owned)
+            .collect()
     }
 
     fn endpoints(&self, site: &Site) -> Vec<Endpoint> {
@@ -162,7 +181,11 @@ impl Service for OpenStack<'_> {
 
     fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
         let units = self.own_units().into_iter();
-        let mut all = Vec::from_iter(units.clone().flat_map(|it| self.unit_files(site, host, it)));
+        let mut all = Vec::from_iter(
+            self.units(site, Role::Controller)
+                .iter()
+                .flat_map(|it| self.unit_files(site, host, it)),
+        );
         all.extend((self.component.iter()).flat_map(|it| it.files(site, secrets)));
         if self.settings.openstack {
             let file = files::settings_file(self.name, &self.settings_text(site, secrets, host));
@@ -249,7 +272,8 @@ impl Service for OpenStack<'_> {
         self.settings.run.then_some(self.name)
     }
 
-    fn inspect(&self, run: &Run<'_>, _: &str) -> Result<()> {
+    fn inspect(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        steps::inspect_tables(run, lead, self)?;
         let store = self.settings.store.as_ref().filter(|_| self.settings.run);
         store.map_or(Ok(()), |store| steps::inspect_store(run, self, store))
     }

@@ -44,6 +44,10 @@ impl Api {
 }
 
 impl Settings {
+    pub fn is_installed(&self) -> bool {
+        self.run || self.awaits_import
+    }
+
     pub fn workers(&self) -> u16 {
         self.workers.map_or(2, Into::into)
     }
@@ -108,6 +112,9 @@ pub fn complete(site: &mut Site) {
 pub fn validate(site: &Site, source: &Source<'_>, name: &str) -> Result<()> {
     let settings = &site.services[name];
     let at = |key| ["services", name, key];
+    site.region
+        .iter()
+        .try_for_each(|it| source.check_name(&["region"], it, "-_."))?;
     for (section, options) in &settings.settings {
         let at = ["services", name, "settings", section];
         source.check_name(&at, section, "-_.:")?;

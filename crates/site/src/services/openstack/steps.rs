@@ -1,6 +1,6 @@
 //! Starts a service: its store, its tables, its resources, and its restarts behind HAProxy.
 
-use super::OpenStack;
+use super::{OpenStack, existing};
 use crate::Result;
 use crate::file::in_url;
 use crate::host::{Script, cmd, sh};
@@ -68,7 +68,33 @@ pub fn upgrade_tables(run: &Run<'_>, service: &OpenStack<'_>, host: &str) -> Res
         return Ok(());
     }
     let step = Step::new(host, format!("{} tables", service.name));
-    run.once(&step, || run.execute(host, &script))
+    run.once(&step, || {
+        service
+            .component
+            .map_or(Ok(()), |it| it.before_upgrade(run, host))?;
+        run.execute(host, &script)
+    })
+}
+
+pub fn inspect_tables(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
+    if service.settings.awaits_import {
+        let is_new = configuration::recorded(run, service.name)?.is_empty();
+        return insist(
+            is_new,
+            format!(
+                "--before-import would stop {}, which this site already runs",
+                service.name
+            ),
+            "use it on new hosts",
+        );
+    }
+    // A problem without advice is a database that does not run yet.
+    match (service.settings.run && !run.seen.members.is_empty())
+        .then(|| existing::examine(run, lead, service))
+    {
+        Some(Err(problem)) if !problem.help.is_empty() => Err(problem),
+        _ => Ok(()),
+    }
 }
 
 pub fn set_up(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
@@ -78,24 +104,34 @@ pub fn set_up(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> 
     if script == Script::default() {
         return Ok(());
     }
-    let tables = format!("{name}.tables");
+    let tables = existing::done_mark(name);
     // Every controller has the mark, so that it outlasts the replacement of one.
     let marks = || run.each(&run.controllers(), |host| run.is_marked(host, &tables));
     let check = || {
-        marks().map(|it| {
-            Change::unless(
-                !it.contains(&false),
-                if it.contains(&true) {
-                    "record them on all controllers"
-                } else {
-                    "create them"
-                },
-            )
-        })
+        let marks = marks()?;
+        if marks.contains(&true) {
+            return Ok(Change::unless(
+                !marks.contains(&false),
+                "record them on all controllers",
+            ));
+        }
+        Ok(Some(
+            existing::examine(run, lead, service)?.map_or(Change::to("create them"), |it| {
+                Change::to("save the existing ones, and take them over").asking(it.question)
+            }),
+        ))
     };
     run.ensure(&Step::new(lead, format!("{name} tables")), check, || {
         if !marks()?.contains(&true) {
-            run.execute(lead, &script.then(mark(&tables)))?;
+            if let Some(adoption) = existing::examine(run, lead, service)? {
+                adoption.apply(run, lead, name)?;
+            }
+            run.execute(
+                lead,
+                &mark(&existing::begun_mark(name))
+                    .then(script)
+                    .then(mark(&tables)),
+            )?;
         }
         run.execute_on(&run.controllers(), &mark(&tables))
     })
