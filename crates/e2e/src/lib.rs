@@ -17,6 +17,7 @@ pub mod driver;
 mod fault;
 pub mod galera;
 mod judge;
+pub mod moving;
 mod program;
 pub mod publisher;
 pub mod rabbitmq;

@@ -1,6 +1,7 @@
 //! `quorate database` and its services against a real MariaDB server. `cargo xtask demo --backup` covers Galera and the cluster.
 
 mod administrator;
+mod import;
 
 use std::path::Path;
 use std::time::Duration;

@@ -102,15 +102,27 @@ pub fn ensure_virtual_machines() {
     }
 }
 
+/// Whether a program is in its directory below `target`, after installing these packages if it was not.
+fn from_conda_forge(name: &str, program: &str, packages: &[&str]) -> bool {
+    let (directory, mut install) = (target().join(name), Command::new("micromamba"));
+    install
+        .args(["create", "-qy", "-c", "conda-forge", "-p"])
+        .arg(&directory)
+        .args(packages);
+    directory.join("bin").join(program).exists() || install.status().is_ok_and(|it| it.success())
+}
+
 /// Installs an rclone that can serve S3, which Debian's cannot.
 pub fn ensure_s3_server() {
-    let directory = target().join("rclone");
-    let mut install = Command::new("micromamba");
-    install
-        .args(["create", "-qy", "-c", "conda-forge", "rclone", "-p"])
-        .arg(&directory);
-    if !directory.join("bin/rclone").exists() && !install.status().is_ok_and(|it| it.success()) {
+    if !from_conda_forge("rclone", "rclone", &["rclone"]) {
         eprintln!("WARNING: the test of S3 needs micromamba, or rclone 1.65 in QUORATE_S3_RCLONE");
+    }
+}
+
+/// Installs MySQL, which Debian does not have.
+pub fn ensure_mysql() {
+    if !from_conda_forge("mysql", "mysqld", &["mysql-server=8.0", "mysql-client=8.0"]) {
+        eprintln!("WARNING: the import from MySQL needs micromamba, or MySQL 8.0 in QUORATE_MYSQL");
     }
 }
 

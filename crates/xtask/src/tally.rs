@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_testing::{Data, SKIPPED};
 
 /// Words of the reasons for which a test may be skipped in a strict run.
-const EXPECTED: [&str; 2] = [
+const EXPECTED: [&str; 3] = [
     // An update of the distribution is no fault of a change; `cargo xtask agent-tools` writes the page again.
     "other packages than the page's",
-    // Debian 12 has no S3 server.
+    // Debian 12 has no MySQL and no S3 server.
+    "QUORATE_MYSQL",
     "QUORATE_S3_RCLONE",
 ];
 

@@ -3,9 +3,11 @@
 mod address;
 mod backups;
 mod capture;
+mod cloud;
 mod database;
 mod hangs;
 mod hardware;
+mod import;
 mod leases;
 mod life;
 mod plans;

@@ -36,6 +36,23 @@ fn hosts_are_taken_as_they_are() {
     });
 }
 
+#[track_caller]
+pub(super) fn up(
+    workstation: &quorate_e2e::Workstation,
+    options: &[&str],
+    code: i32,
+    expected: &str,
+) {
+    let output = workstation.up(options).output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    eprintln!("$ quorate up {}\n{text}", options.join(" "));
+    assert!(
+        output.status.code() == Some(code) && text.contains(expected),
+        "{}: {expected}",
+        output.status
+    );
+}
+
 impl Scene<'_> {
     pub(super) fn edit(&self, file: &str, old: &str, new: &str) {
         self.workstation().edit(file, old, new).unwrap();
@@ -43,14 +60,7 @@ impl Scene<'_> {
 
     #[track_caller]
     pub(super) fn up(&self, options: &[&str], code: i32, expected: &str) {
-        let output = self.workstation().up(options).output().unwrap();
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        eprintln!("$ quorate up {}\n{text}", options.join(" "));
-        assert!(
-            output.status.code() == Some(code) && text.contains(expected),
-            "{}: {expected}",
-            output.status
-        );
+        up(&self.workstation(), options, code, expected);
     }
 
     /// Tries an edit, which must change no host, and undoes it.

@@ -12,8 +12,17 @@ const PROGRAM: &str = "from nova.cmd.compute import main; main()";
 
 /// Starts it with the settings of `quorate render --client`. Its log is `compute.log`.
 pub fn start(workstation: &Workstation) -> Result<Process, LabError> {
+    start_with(workstation, &site_settings(workstation)?)
+}
+
+/// What `quorate render --client` writes for it.
+pub fn site_settings(workstation: &Workstation) -> Result<String, LabError> {
     workstation.render_clients()?;
-    let settings = workstation.read("client/compute/etc/nova/nova.conf.d/50-quorate.conf")?;
+    workstation.read("client/compute/etc/nova/nova.conf.d/50-quorate.conf")
+}
+
+/// Starts it with other settings.
+pub fn start_with(workstation: &Workstation, settings: &str) -> Result<Process, LabError> {
     let (state, log) = (workstation.path("compute"), workstation.path("compute.log"));
     fs::create_dir_all(&state).io("cannot create", &state)?;
     let own = format!(
@@ -21,7 +30,7 @@ pub fn start(workstation: &Workstation) -> Result<Process, LabError> {
          [oslo_concurrency]\nlock_path = {0}\n[vnc]\nenabled = false\n",
         state.display()
     );
-    workstation.write("compute.conf", &(own + &workstation.with_own_ca(&settings)))?;
+    workstation.write("compute.conf", &(own + &workstation.with_own_ca(settings)))?;
     let mut command = workstation.python("nova-compute")?;
     command.args(["-c", PROGRAM, "--config-file", "compute.conf"]);
     let log = File::create(&log).io("cannot create", &log)?;

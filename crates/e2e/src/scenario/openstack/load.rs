@@ -62,7 +62,7 @@ pub struct Seen {
 
 /// A process that ends when this is dropped.
 #[derive(Debug)]
-pub(super) struct Process(pub Child);
+pub struct Process(pub Child);
 
 impl Drop for Process {
     fn drop(&mut self) {

@@ -1,10 +1,12 @@
 //! An OpenStack control plane that `quorate up` has built, under real clients.
 
 mod closed;
-mod compute;
+pub mod compute;
 mod load;
 mod plan;
 mod site;
+
+pub use site::add_services;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -45,7 +45,7 @@ impl OpenStackPlan {
 }
 
 /// Adds what a cloud needs beside the blueprint's services.
-fn add_services(workstation: &Workstation) -> Result<(), LabError> {
+pub fn add_services(workstation: &Workstation) -> Result<(), LabError> {
     let glance = format!("[services.glance]\nstore = {SHARED_DIRECTORY:?}\nrun = true");
     let text = workstation.read("site.toml")?;
     let more = match text.contains("\"debian-12\"") {
