@@ -324,6 +324,8 @@ fn sizes_are_measured_beside_a_pipe() {
                 scene.roles()[0],
             );
             old.fill(megabytes).unwrap();
+            // The tiebreaker's disk has no room for the backups of two copies.
+            scene.tiebreaker().shell("set -e; cd /var/backups/quorate; systemctl stop quorate-backup-store; mount -t tmpfs -o size=8G none $PWD; cp -a . $PWD; systemctl start quorate-backup-store").unwrap();
             let clients = Clients::start(scene.lab, LAB_ADDRESS);
             let timed = |line: &str| -> (Duration, String) {
                 scene.judge.approve("before a copy");
