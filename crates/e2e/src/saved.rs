@@ -101,7 +101,11 @@ pub(crate) fn restore(
 
 /// Waits until `status` reports no problem, all nodes are online, all resources and both database servers run, and a restore is proven.
 pub fn wait_healthy(lab: &Lab) -> Result<(), LabError> {
-    let host = &lab.hosts()[lab.hosts().len() - 1];
+    let host = lab
+        .hosts()
+        .iter()
+        .rfind(|it| it.init().is_some())
+        .unwrap_or(&lab.hosts()[0]);
     let is_healthy = || {
         let text = host.run(["quorate", "--json", "status"]).ok()?;
         let status: Value = serde_json::from_str(&text).ok()?;

@@ -20,11 +20,11 @@ const TABLE: &str =
     "CREATE TABLE IF NOT EXISTS judge (n BIGINT UNSIGNED PRIMARY KEY) ENGINE = InnoDB";
 const PAUSE: Duration = Duration::from_millis(250);
 
-/// The account of the lab's clients, or else a service's.
+/// The account of the lab's clients, or else a service's. Nova's housekeeping fails on a foreign table, so Nova is last.
 fn account(workstation: &Workstation) -> Result<(&'static str, String), String> {
     // The secrets file can outlast a service.
     let site = workstation.read("site.toml").unwrap_or_default();
-    let mut accounts = ["demo", "nova", "keystone"]
+    let mut accounts = ["demo", "keystone", "nova"]
         .into_iter()
         .filter(|it| site.contains(&format!("\n[services.{it}]")))
         .filter_map(|it| Some((it, workstation.secret(&format!("mariadb.{it}")).ok()?)));
