@@ -48,9 +48,6 @@ if STEP == "grant":
 elif STEP == "remove":
     assert send("DELETE", f"{KEYSTONE}/{VALUES[0]}", log_in("admin")[0]).status == 204
 elif STEP == "accepts":
-    # The grant's own flushes must be over, so that the caches keep this answer.
-    time.sleep(4)
     expect(200)
 else:
-    time.sleep(1)
     expect(401)

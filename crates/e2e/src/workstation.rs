@@ -280,6 +280,14 @@ impl Workstation {
             "bmc-password",
         ]))?;
         self.admit_clients()?;
+        // The hosts share one machine. An earlier release's blueprint has no [sizes].
+        self.write(
+            "site.toml",
+            &self
+                .read("site.toml")?
+                .replace("[sizes]", "[sizes]\ncores = 2\nmemory_gb = 1\ndisk_gb = 4")
+                .replace("# max_connections", "max_connections"),
+        )?;
         // `render` asks no host, and assumes the newest release.
         let name = self.distribution.as_ref().map(|it| it.name.clone());
         let name = name.unwrap_or_else(quorate_lab::own_distribution);

@@ -28,6 +28,8 @@ pub struct Contents {
     pub without_key: Option<String>,
     /// Events that the writer does not run, because it is not known whether they are enabled.
     pub idle_events: Option<String>,
+    /// How many minutes of recent writes its gcache holds.
+    pub gcache_minutes: Option<u64>,
 }
 
 /// The first few names, and how many more there are. `None` if there is none.

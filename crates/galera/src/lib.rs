@@ -8,6 +8,7 @@ mod cluster;
 pub mod contents;
 mod diagnosis;
 mod election;
+pub mod gcache;
 mod health;
 mod position;
 mod problems;

@@ -1,7 +1,6 @@
 //! Memcached's text protocol.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -36,12 +35,4 @@ pub(crate) async fn round_trip(target: &Target) -> Result {
         answer.contains(&value) || answer == "STORED\r\nEND\r\n",
         &answer,
     )
-}
-
-/// Empties the cache.
-pub fn flush(address: SocketAddr) -> Result {
-    crate::within(Duration::from_secs(2), async {
-        let answer = ask(address, "flush_all").await?;
-        expect(answer == "OK\r\n", &answer)
-    })
 }

@@ -43,8 +43,6 @@ pub struct Settings {
     pub tracker: Option<Tracker>,
     /// This host's firewall.
     pub firewall: Option<Firewall>,
-    /// The cache that must follow Keystone's tables.
-    pub revocation: Option<Revocation>,
     /// Each after those that it needs.
     pub services: Vec<Service>,
 }
@@ -111,15 +109,6 @@ pub struct Firewall {
     pub table: String,
     /// The unit that loads it.
     pub unit: String,
-}
-
-/// Where Keystone's tables and its cache are.
-#[derive(Serialize, Deserialize)]
-pub struct Revocation {
-    /// The database's socket.
-    pub socket: String,
-    /// Memcached.
-    pub cache: SocketAddr,
 }
 
 /// A service.

@@ -120,9 +120,11 @@ impl Blueprint {
 pub(crate) mod tests {
     use super::*;
 
-    /// Two controllers and a tiebreaker.
+    /// Two controllers and a tiebreaker, with one server option.
     pub fn example() -> String {
-        blueprint(["c1", "c2", "t1"]).openstack()
+        blueprint(["c1", "c2", "t1"])
+            .openstack()
+            .replace("# max_connections", "max_connections")
     }
 
     /// The same with another of the [`PRESETS`].
@@ -145,7 +147,7 @@ pub(crate) mod tests {
     #[test]
     fn blueprints() {
         insta::assert_snapshot!("mariadb", database_example());
-        insta::assert_snapshot!("openstack", example());
+        insta::assert_snapshot!("openstack", fenced_by(PRESETS[0].name));
         insta::assert_snapshot!("shared-disk-mysql", shared_disk_example());
     }
 

@@ -30,6 +30,9 @@ pub struct Galera {
     /// The first few tables without a primary key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub without_primary_key: Option<String>,
+    /// For how long a server can be away without needing a full copy, at the recent write rate.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub gcache_minutes: Option<u64>,
     /// What needs an operator.
     pub blocked: Vec<Blocked>,
     /// The same, with the node and the effect of each.
@@ -190,6 +193,7 @@ impl Galera {
         Self {
             resource: roster.id.clone(),
             writer: roster.writer(state),
+            gcache_minutes: contents.iter().filter_map(|it| it.1.gcache_minutes).min(),
             without_primary_key: contents.into_iter().find_map(|it| it.1.without_key),
             members: cluster.members().enumerate().map(line).collect(),
             uuid: Some(history.uuid.clone()).filter(|it| !it.is_empty()),
@@ -237,6 +241,10 @@ impl Galera {
                 .trim_end()
             );
         }
+        text.extend(self.gcache_minutes.map(|minutes| {
+let reach = if minutes < quorate_galera::gcache::MINUTES_MAX { format!("{minutes} min") } else { "over a day".to_owned() };
+format!("  the gcache covers {reach} of writes; a server that is away for longer needs a full copy\n")
+}));
         if let Some(tables) = &self.without_primary_key {
             let _ = writeln!(
                 text,

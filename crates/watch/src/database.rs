@@ -31,6 +31,7 @@ const READ_EVERY: Duration = Duration::from_secs(60);
 const REFUSALS_MAX: u32 = 15;
 /// More databases share one checksum, which keeps the report small.
 const SCHEMAS_MAX: usize = 100;
+const SAMPLE_EVERY: Duration = Duration::from_secs(30);
 
 pub struct Keeper {
     board: &'static Board,
@@ -45,6 +46,8 @@ pub struct Keeper {
     contents: Contents,
     /// When the contents were read, and how long that took.
     read: (Instant, Duration),
+    /// With the time of the next sample.
+    writes: (quorate_galera::gcache::Writes, Instant),
 }
 
 impl Keeper {
@@ -60,6 +63,7 @@ impl Keeper {
             refusals: 0,
             contents: Contents::default(),
             read: (now, Duration::ZERO),
+            writes: (Default::default(), now),
         })
     }
 
@@ -112,7 +116,8 @@ impl Keeper {
             true => self
                 .keep_accounts()
                 .and_then(|()| self.keep_events(role()))
-                .and_then(|()| self.read_if_due()),
+                .and_then(|()| self.read_if_due())
+                .and_then(|()| self.sample_writes()),
             false => Ok(()),
         };
         if !is_current || done.is_err() {
@@ -126,6 +131,27 @@ impl Keeper {
             );
         }
         done
+    }
+
+    fn sample_writes(&mut self) -> Result {
+        if Instant::now() >= self.writes.1 {
+            self.writes.1 = Instant::now() + SAMPLE_EVERY;
+            let (status, options) = (
+                self.database.pairs("SHOW GLOBAL STATUS", LIMIT)?,
+                self.database
+                    .query("SELECT @@wsrep_provider_options", LIMIT)?
+                    .concat()
+                    .concat(),
+            );
+            let [uptime_s, sent, received] =
+                ["Uptime", "wsrep_replicated_bytes", "wsrep_received_bytes"]
+                    .map(|name| status.get(name).and_then(|it| it.parse().ok()).unwrap_or(0));
+            self.contents.gcache_minutes =
+                self.writes
+                    .0
+                    .reach_minutes(uptime_s, sent + received, &options);
+        }
+        Ok(())
     }
 
     fn withdraw(&mut self) {

@@ -20,7 +20,7 @@ mod probes;
 mod proxy;
 pub mod renewal;
 mod reporter;
-mod revocation;
+
 mod tracker;
 
 use std::time::Duration;
@@ -77,9 +77,6 @@ pub fn run(settings: Settings, context: &Context) -> String {
             Ok(mut keeper) => board.task("database", database::EVERY, move || keeper.check()),
             Err(error) => return error.to_string(),
         }
-    }
-    if let Some(own) = &settings.revocation {
-        board.service("revocation", move || revocation::run(own));
     }
     if let Some(path) = &settings.renewal {
         board.task("renewal", seconds(60), move || {

@@ -21,6 +21,9 @@ const EVERY: Duration = Duration::from_millis(500);
 /// HAProxy's check and a host's probe may disagree for this long.
 const DISAGREEMENT_MS: u64 = 20_000;
 
+/// A queue that lasts this long is more than a burst.
+const QUEUE_MS: u64 = 5_000;
+
 fn service_of<'b>(board: &'b Board, section: &str) -> Option<&'b Service> {
     board
         .settings
@@ -38,16 +41,19 @@ pub fn probe(board: &'static Board, proxy: &Proxy) {
         Series::new(board, service, Place::Instance),
         BTreeMap::new(),
     );
+    let mut queues = BTreeMap::new();
     loop {
         let mut rows = Vec::new();
         series.attempt(limit, || {
-            // Only the servers.
-            let answer = haproxy::ask(&proxy.socket, "show stat -1 4 -1", limit)?;
+            // The servers and their sums.
+            let answer = haproxy::ask(&proxy.socket, "show stat -1 6 -1", limit)?;
             rows = statistics::rows(&answer)
                 .ok_or_else(|| Failure::Fails(format!("unexpected answer {answer:?}")))?;
             Ok(())
         });
-        let conditions = held_down(board, &rows, &mut down);
+        let mut conditions = overloaded(proxy, &rows, &mut queues);
+        rows.retain(Row::is_server);
+        conditions.extend(held_down(board, &rows, &mut down));
         let mut notes = board.notes();
         notes.reaches_writer = rows
             .iter()
@@ -56,6 +62,30 @@ pub fn probe(board: &'static Board, proxy: &Proxy) {
         drop(notes);
         std::thread::sleep(EVERY);
     }
+}
+
+fn overloaded(
+    proxy: &Proxy,
+    rows: &[Row],
+    queues: &mut BTreeMap<String, Lasting>,
+) -> Vec<Condition> {
+    let full = rows.iter().filter(|it| {
+        !it.is_server()
+            && queues.entry(it.section.clone()).or_default().reaches(
+                it.queued > 0,
+                clock::mono().0,
+                QUEUE_MS,
+            )
+    });
+    let limit = |section: &str| {
+        if [&*proxy.writer_section, READ_SECTION].contains(&section) {
+            "max_connections"
+        } else {
+            "workers"
+        }
+    };
+    full.map(|it| condition(ConditionKind::Overloaded, &it.section, limit(&it.section)))
+        .collect()
 }
 
 /// The servers that fail HAProxy's check, although they answer on their own hosts.

@@ -46,6 +46,8 @@ pub fn lints(tally: &mut Tally) {
         "crates/e2e/assets/openstack_client.py",
         "crates/e2e/assets/redfish.py",
         "crates/e2e/assets/revoke.py",
+        "crates/e2e/assets/strain.py",
+        "crates/site/src/services/keystone/templates/quorate_keystone.py",
         "contrib/salt/_states/quorate.py",
     ]);
     tally.count(step("Python types", mypy));

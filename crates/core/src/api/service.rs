@@ -218,6 +218,9 @@ pub enum ConditionKind {
     /// The connection tracker hears nothing from the holder of the virtual address.
     #[n(7)]
     TrackerDeaf,
+    /// Clients keep waiting in the host's proxy, because all servers are at their limit.
+    #[n(8)]
+    Overloaded,
 }
 
 /// A measurement.

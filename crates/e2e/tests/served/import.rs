@@ -458,7 +458,7 @@ fn in_place_the_newest_server_is_the_source() {
                 .unwrap();
         }
         scene.judged("a new site on the old data", |scene| {
-            scene.up(&["--yes"], 0, "The site is up")
+            scene.up(&["--yes"], 0, "The site is up");
         });
         assert_eq!(sql(stale, "SELECT n FROM demo.late"), "7");
     });

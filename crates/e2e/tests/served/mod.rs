@@ -10,6 +10,7 @@ mod hardware;
 mod import;
 mod leases;
 mod life;
+mod load;
 mod plans;
 mod restores;
 mod services;

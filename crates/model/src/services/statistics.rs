@@ -11,6 +11,8 @@ pub struct Row {
     pub state: String,
     /// Its open sessions.
     pub sessions: u64,
+    /// The sessions that wait for a server.
+    pub queued: u64,
     /// The result of its last check, such as `L4CON`.
     pub check_code: String,
     /// The same in words.
@@ -35,18 +37,20 @@ pub fn rows(answer: &str) -> Option<Vec<Row>> {
         "svname",
         "status",
         "scur",
+        "qcur",
         "check_status",
         "check_desc",
     ];
     let columns = names.map(|name| header.split(',').position(|it| it == name));
     let row = |line: &str| {
-        let [section, name, state, sessions, check_code, check] =
+        let [section, name, state, sessions, queued, check_code, check] =
             columns.map(|it| line.split(',').nth(it?));
         Some(Row {
             section: section?.to_owned(),
             name: name?.to_owned(),
             state: state?.split([' ', '(']).next()?.to_owned(),
             sessions: sessions?.parse().unwrap_or(0),
+            queued: queued.and_then(|it| it.parse().ok()).unwrap_or(0),
             // A check that is under way is marked with `* `.
             check_code: check_code
                 .unwrap_or_default()

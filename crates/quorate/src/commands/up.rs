@@ -231,6 +231,11 @@ impl Operator for Terminal<'_> {
         }
     }
 
+    fn inform(&self, text: &str) {
+        let _turn = self.begin_line();
+        self.context.note(&format!("\n{text}"));
+    }
+
     fn warn(&self, text: &str) {
         let _turn = self.begin_line();
         match self.context.json {

@@ -58,6 +58,7 @@ pub struct Site {
     #[serde(default)]
     pub(crate) address_resource: address::Settings,
     pub(crate) fencing: Option<fencing::Settings>,
+    pub(crate) sizes: Option<tables::sizes::Capacity>,
     pub(crate) storage: Option<Storage>,
     pub(crate) backup: Option<backup::Settings>,
     /// How the services are protected.

@@ -25,7 +25,8 @@ pub fn interrupts(key: &str, seen: &Observed) -> bool {
 fn may_differ(key: &str, before: Option<&String>) -> bool {
     match Vec::from_iter(key.splitn(4, '.'))[..] {
         [
-            "mariadb" | "galera" | "watch" | "fencing" | "boot_timeout_s" | "configuration",
+            "mariadb" | "sizes" | "galera" | "watch" | "fencing" | "boot_timeout_s"
+            | "configuration",
             ..,
         ]
         | ["backup", "schedule" | "test_schedule" | "retention"]

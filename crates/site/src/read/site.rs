@@ -147,6 +147,12 @@ impl Site {
             "give the seconds by which the slowest host boots later than the others; other sites set the property `dc-deadtime`",
         )?;
         source.require(
+            self.sizes.is_none() || kind.has_services(),
+            &["sizes"],
+            "the site has no database, so nothing is sized",
+            "remove the [sizes] table",
+        )?;
+        source.require(
             !self.sbd || matches!(kind, Kind::Cluster),
             &["sbd"],
             "`sbd = true` is for an imported site",

@@ -74,6 +74,8 @@ pub enum Balancing {
         health: String,
         /// Paths to which a POST may be sent twice.
         repeatable: Vec<String>,
+        /// How many requests a server works on at once, if that is known. HAProxy queues the others.
+        requests_max: Option<u16>,
     },
 }
 

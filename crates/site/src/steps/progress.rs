@@ -57,6 +57,9 @@ pub enum Progress {
 
 /// Shows progress to the operator, and asks for confirmation.
 pub trait Operator: Sync {
+    /// Shows a part of the plan that is not a change.
+    fn inform(&self, _text: &str) {}
+
     /// Shows the state of a step.
     fn show(&self, progress: Progress, change: &Change);
     /// Shows something that does not stop the run.

@@ -10,6 +10,7 @@ mod members;
 mod observe;
 mod preflight;
 mod round;
+mod sizes;
 mod upgrade;
 
 use std::collections::BTreeMap;
@@ -96,13 +97,25 @@ pub fn up(
         service.awaits_import = std::mem::take(&mut service.run);
     }
     connected.scripts = site.distribution().scripts;
-    let mut run = Run::new(&site, secrets, &connected, operator);
-    (run.erasable, run.restores, run.insists) =
-        (&options.format, options.restore.as_ref(), options.insists);
-    run.seen = Arc::new(Observed {
+    let seen = Arc::new(Observed {
         absent: unreachable.keys().cloned().collect(),
         ..Observed::default()
     });
+    let mut run = Run::new(&site, secrets, &connected, operator);
+    run.seen = seen.clone();
+    let measured = site
+        .kind()
+        .has_services()
+        .then(|| sizes::measure(&run))
+        .transpose()?;
+    site.sizes = site
+        .sizes
+        .zip(measured)
+        .map(|(stated, measured)| stated.or(measured));
+    let mut run = Run::new(&site, secrets, &connected, operator);
+    (run.erasable, run.restores, run.insists) =
+        (&options.format, options.restore.as_ref(), options.insists);
+    run.seen = seen;
     let lock = |host| {
         Lock::take(&connected, host, &options.by, || {
             run.waiting(
@@ -140,6 +153,9 @@ pub fn up(
         planned
             .iter()
             .for_each(|it| operator.show(Progress::Planned, it));
+        if let Some(measured) = measured {
+            operator.inform(&sizes::table(&site, measured));
+        }
         return Ok(planned);
     }
     run.agreed = Arc::new(ask(planned, operator)?);
@@ -152,6 +168,7 @@ pub fn up(
         round = Round::plan(&job, &run)?;
     }
     changes.extend(round.act()?);
+    measured.map(|it| sizes::store(&run, it)).transpose()?;
     round.finish()?;
     if options.upgrades {
         upgrade::all(&run)?;

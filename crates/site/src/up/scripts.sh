@@ -122,3 +122,13 @@ retire_host() {
         is_unit_off $unit || systemctl -q disable --now --no-block $unit
     done
 }
+
+# print_capacity DIRECTORY: the cores, and the GB of memory and of the directory's file system. A container's limit of memory counts.
+print_capacity() {
+    local directory="$1"
+    while [ ! -d "$directory" ]; do directory=$(dirname "$directory"); done
+    nproc
+    awk -v limit="$(read_if_present /sys/fs/cgroup/memory.max)" '$1 == "MemTotal:" {
+        bytes = $2 * 1024; if (limit + 0 > 0 && limit + 0 < bytes) bytes = limit; printf "%.0f\n", bytes / 2 ^ 30 }' /proc/meminfo
+    df -BG --output=size "$directory" | tr -dc 0-9
+}

@@ -7,5 +7,6 @@ pub mod galera;
 pub mod rabbitmq;
 pub mod security;
 pub mod service;
+pub mod sizes;
 pub mod storage;
 pub mod watch;

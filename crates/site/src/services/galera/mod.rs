@@ -9,7 +9,7 @@ use serde_json::json;
 
 use quorate_probe::settings as probes;
 
-pub use provider::OPTION as PROVIDER_OPTIONS;
+pub use provider::{OPTION as PROVIDER_OPTIONS, stated_gcache};
 pub use steps::{BOOTSTRAPPING, PREPARED};
 
 use super::mariadb::accounts::{self, Passwords};

@@ -2,6 +2,7 @@
 
 use super::{ARBITRATOR_CERTIFICATE, REPLICATION};
 use crate::Result;
+use crate::file::tables::sizes::GCACHE;
 use crate::file::{Role, Site, Source, in_url};
 use crate::services::mariadb;
 use crate::services::security::{self, Tls};
@@ -60,12 +61,22 @@ fn fixed(site: &Site, host: &str) -> Vec<String> {
     all
 }
 
+pub fn stated_gcache(site: &Site) -> Option<String> {
+    own(site)
+        .iter()
+        .find_map(|it| Some(it.strip_prefix(GCACHE)?.strip_prefix('=')?.to_owned()))
+}
+
 /// All options of a member.
 pub fn options(site: &Site, host: &str) -> String {
     let is_server = site.hosts[host].role == Role::Controller;
     let applies = |pair: &String| is_server || SHARED.iter().any(|group| pair.starts_with(group));
     let mut all = fixed(site, host);
-    all.extend(own(site).into_iter().filter(applies));
+    let gcache = site
+        .size(GCACHE)
+        .filter(|_| stated_gcache(site).is_none())
+        .map(|it| format!("{GCACHE}={it}"));
+    all.extend(own(site).into_iter().chain(gcache).filter(applies));
     all.join(";")
 }
 

@@ -29,7 +29,7 @@ impl Component for Glance {
     fn settings(&self, site: &Site, _: &Secrets, host: &str) -> String {
         template!(Oslo, "glance.conf", {
             "address": site.address_of(host),
-            "workers": site.services[NAME].workers(),
+            "workers": site.services[NAME].workers(site),
             "store": site.services[NAME].store,
         })
     }

@@ -148,11 +148,6 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Each Keystone caches users and the catalog, and does not notice a change that was made through another.
-fn flush_caches(run: &Run<'_>) -> Result<()> {
-    memcached::flush(run)
-}
-
 /// Runs `change` unless the user can log in with its password.
 fn ensure_login(
     run: &Run<'_>,
@@ -168,7 +163,7 @@ fn ensure_login(
                 "create it or set its password",
             ))
         },
-        || change().and_then(|()| flush_caches(run)),
+        change,
     )
 }
 
@@ -176,7 +171,11 @@ fn ensure_login(
 pub fn administrator(run: &Run<'_>, lead: &str) -> Result<()> {
     let password = run.secrets.get(&secret_of(ADMIN));
     let script = sh!(bootstrap_keystone, ADMIN, region(run.site), password);
-    ensure_login(run, lead, ADMIN, || run.execute(lead, &script))
+    // Only changes through the API reach the caches by themselves.
+    ensure_login(run, lead, ADMIN, || {
+        run.execute(lead, &script)
+            .and_then(|()| memcached::flush(run))
+    })
 }
 
 /// The probes' user has no role. Rules for people's passwords must not lock it out.
@@ -264,7 +263,7 @@ pub fn service_user(run: &Run<'_>, lead: &str, user: &str) -> Result<()> {
             if let Some((project, id)) = project.zip(session.find("user", &named(user))?) {
                 grant_roles(&session, &project, &id)?;
             }
-            flush_caches(run)
+            Ok(())
         },
     )
 }
@@ -307,7 +306,7 @@ fn endpoints(run: &Run<'_>, lead: &str, name: &str, own: &Api, kind: &str) -> Re
                 let endpoint = json!({"service_id": id, "interface": interface, "region_id": region(run.site), "url": address});
                 session.send("POST", "endpoints", Some(json!({ "endpoint": endpoint })))?;
             }
-            flush_caches(run)
+            Ok(())
         },
     )
 }
@@ -357,7 +356,7 @@ pub fn move_endpoints(run: &Run<'_>, lead: &str, before: &Script) -> Result<()> 
                 let body = json!({"endpoint": {"url": url}});
                 session.send("PATCH", &format!("endpoints/{id}"), Some(body))?;
             }
-            flush_caches(run)
+            Ok(())
         },
     )
 }

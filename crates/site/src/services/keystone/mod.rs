@@ -15,10 +15,13 @@ use crate::file::Site;
 use crate::secrets::Secrets;
 use crate::steps::Run;
 use crate::steps::files::File;
+use crate::steps::restart::Unit;
 use crate::template::template;
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
+/// Where the module is that keeps its caches current.
+pub const WRAPPER_DIRECTORY: &str = "/etc/keystone/quorate";
 pub const ADMIN: &str = "admin";
 const SERVICE_PROJECT: &str = "service";
 
@@ -54,7 +57,7 @@ impl Component for Keystone {
         include_str!("templates/service.toml.j2")
     }
 
-    /// The variables for the `openstack` command.
+    /// The variables for the `openstack` command, and the wrapper of its API.
     fn files(&self, site: &Site, secrets: &Secrets) -> Vec<File> {
         let text = template!(Shell, "admin-openrc", {
             "url": api(site).url(site),
@@ -64,7 +67,14 @@ impl Component for Keystone {
             "has_api_name": site.security.iter().any(|it| it.api_name.is_some()),
             "password": secrets.get(&secret_of(ADMIN)),
         });
-        vec![File::new("/etc/quorate/admin-openrc", &text).with_mode(0o600)]
+        vec![
+            File::new("/etc/quorate/admin-openrc", &text).with_mode(0o600),
+            File::verbatim(
+                format!("{WRAPPER_DIRECTORY}/quorate_keystone.py"),
+                include_str!("templates/quorate_keystone.py"),
+            )
+            .restarting(Unit::systemd(unit(site))),
+        ]
     }
 
     fn adoption(&self, run: &Run<'_>, lead: &str, tables: &Tables) -> Result<String> {

@@ -12,6 +12,7 @@ use super::security::{self, Certificate};
 use super::watch;
 use crate::Result;
 use crate::distribution::Family;
+use crate::file::tables::sizes::Size;
 use crate::file::{Site, Source, setting_text};
 use crate::host::{Script, cmd, sh};
 use crate::steps::files::File;
@@ -145,7 +146,12 @@ pub fn options(site: &Site, defaults: &[(&str, &str)]) -> BTreeMap<String, Strin
     let own = site.mariadb.iter().rev();
     let own = own.map(|(name, value)| (normalized(name), setting_text(value).unwrap_or_default()));
     let mut options = BTreeMap::new();
-    options.extend(defaults.chain(own));
+    let sizes = site
+        .derived_sizes()
+        .into_iter()
+        .filter(Size::is_server_option)
+        .map(|it| (it.name.to_owned(), it.value));
+    options.extend(defaults.chain(sizes).chain(own));
     options
 }
 

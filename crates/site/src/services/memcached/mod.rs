@@ -3,7 +3,7 @@
 use quorate_probe::settings as probes;
 
 use super::watch;
-use super::{Endpoint, Reach, Service, keystone, mariadb, unit_clone};
+use super::{Endpoint, Reach, Service, unit_clone};
 use crate::Result;
 use crate::distribution::Family;
 use crate::file::{Role, Site};
@@ -39,14 +39,19 @@ impl Service for Memcached {
 
     fn files(&self, site: &Site, _: &Secrets, host: &str) -> Vec<File> {
         let address = (site.security.is_none() && !site.is_ipv6()).then(|| site.address_of(host));
+        let megabytes = site
+            .sizes
+            .and_then(|it| Some(it.memcached_mb?.to_string()))
+            .or(site.size(crate::file::tables::sizes::MEMCACHED))
+            .unwrap_or("64".to_owned());
         let file = match site.distribution().family {
             Family::Debian => File::new(
                 "/etc/memcached.conf",
-                &template!(Words, "memcached.conf", {"address": address, "port": CACHE.port}),
+                &template!(Words, "memcached.conf", {"address": address, "port": CACHE.port, "megabytes": megabytes}),
             ),
             Family::Suse => File::new(
                 "/etc/sysconfig/memcached",
-                &template!(Words, "sysconfig", {"address": address, "port": CACHE.port}),
+                &template!(Words, "sysconfig", {"address": address, "port": CACHE.port, "megabytes": megabytes}),
             ),
         };
         vec![file.restarting(Unit::systemd(UNIT))]
@@ -61,11 +66,6 @@ impl Service for Memcached {
             CACHE.port,
             probes::Request::Cache,
         );
-        all.revocation =
-            (site.security.is_some() && site.runs(keystone::NAME)).then(|| probes::Revocation {
-                socket: mariadb::installation(site).socket.to_owned(),
-                cache: target.address,
-            });
         all.services
             .push(watch::unit_service(UNIT, UNIT, Some(target)));
     }

@@ -35,7 +35,7 @@ impl Component for Nova {
 
     fn settings(&self, site: &Site, _: &Secrets, host: &str) -> String {
         template!(Oslo, "nova.conf", {
-            "workers": site.services[NAME].workers(),
+            "workers": site.services[NAME].workers(site),
             "host": host,
             "address": site.address_of(host),
         }) + &trust(site)

@@ -50,6 +50,7 @@ impl OpenStack<'_> {
             + &databases(site, secrets, self.name)
             + &template!(Oslo, "caches.conf", {
                 "port": memcached::CACHE.port,
+                "revokes_at_once": site.security.is_some() && site.runs(keystone::NAME),
                 "has_tls": site.tls().is_offered(),
             });
         if self.keystone_user() == Some(self.name) {
@@ -80,8 +81,8 @@ impl OpenStack<'_> {
         let is_debian = site.distribution().family == Family::Debian;
         let wsgi = api.and_then(|api| {
             let script = api.wsgi.as_ref()?;
-            let workers = self.settings.workers();
-            Some(json!({"script": script, "address": in_url(address), "port": api.own_port(), "workers": workers}))
+            let workers = self.settings.workers(site);
+            Some(json!({"script": script, "address": in_url(address), "port": api.own_port(), "workers": workers, "wrapper": (self.name == keystone::NAME).then_some(keystone::WRAPPER_DIRECTORY)}))
         });
         let text = template!(Systemd, "unit.service", {
             "unit": unit,

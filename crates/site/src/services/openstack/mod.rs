@@ -172,6 +172,7 @@ impl Service for OpenStack<'_> {
                     tls_port: api.tls_port(site),
                     health: api.health.clone(),
                     repeatable: api.repeatable.clone(),
+                    requests_max: api.wsgi.as_ref().map(|_| self.settings.workers(site)),
                 },
             ),
         };
@@ -327,6 +328,16 @@ impl Service for OpenStack<'_> {
     fn complete(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         steps::wait_for_units(run, lead, self)?;
         if self.keystone_user() == Some(keystone::ADMIN) {
+            // A Keystone of an earlier version may have written while the others restarted.
+            if !run.is_plan
+                && run
+                    .seen
+                    .due
+                    .iter()
+                    .any(|it| it.0 == keystone::unit(run.site))
+            {
+                super::memcached::flush(run)?;
+            }
             keystone::register_itself(run, lead)
         } else {
             Ok(())

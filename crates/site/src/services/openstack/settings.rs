@@ -48,8 +48,10 @@ impl Settings {
         self.run || self.awaits_import
     }
 
-    pub fn workers(&self) -> u16 {
-        self.workers.map_or(2, Into::into)
+    pub fn workers(&self, site: &Site) -> u16 {
+        self.workers
+            .or_else(|| site.size(crate::file::tables::sizes::WORKERS)?.parse().ok())
+            .map_or(2, Into::into)
     }
 
     /// All its units, those of the APIs first.
