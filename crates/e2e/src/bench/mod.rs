@@ -5,11 +5,13 @@ mod footprint;
 mod galera;
 mod hardware;
 mod latency;
+mod load;
 mod members;
 mod policy;
 mod quiet;
 mod resources;
 mod results;
+mod sysbench;
 mod tls;
 mod up;
 
@@ -54,6 +56,8 @@ enum What {
     Backup(crate::backup::bench::Backup),
     /// The database's transaction rate with and without TLS.
     Tls(tls::Tls),
+    /// The cost of the address, failovers under load, and many clients that reconnect.
+    Load(load::Load),
     /// The time of `quorate up`, beside that of version 1.0.0.
     Up,
 }
@@ -133,6 +137,7 @@ impl Bench {
             What::Policy(policy) => policy.measure(),
             What::Backup(backup) => backup.measure(),
             What::Tls(tls) => tls.measure(),
+            What::Load(load) => load.measure(),
             What::Up => up::measure(),
         };
         match done {

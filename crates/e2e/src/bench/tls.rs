@@ -7,8 +7,8 @@ use quorate_lab::run::run;
 use quorate_lab::{Lab, LabError, VIRTUAL_ADDRESS};
 use serde_json::json;
 
-use super::median;
-use crate::galera::{self, Services, Site};
+use super::{median, sysbench};
+use crate::galera::{Services, Site};
 use crate::packages;
 use crate::program::{Profile, build};
 use crate::wait::{describe, failure};
@@ -51,8 +51,7 @@ impl Tls {
         for _ in 0..self.runs {
             for ((site, has_tls), rates) in sites.iter().zip(&mut rates) {
                 let text = self.sysbench(site, *has_tls, "run")?;
-                let rate =
-                    rate(&text).ok_or_else(|| failure(format!("unexpected output: {text}")))?;
+                let rate = sysbench::rate(&text)?;
                 eprintln!(
                     "{}: {rate:.0} transactions a second",
                     if *has_tls { "TLS" } else { "plain" }
@@ -72,21 +71,14 @@ impl Tls {
         eprintln!("building {}", lab.name());
         let site = Site::open(lab, program)?;
         site.write(Services::Database, 3000)?;
-        let (workstation, first) = (&site.workstation, &lab.hosts()[0]);
+
         if !has_tls {
-            workstation.edit("site.toml", "tls = true", "tls = false")?;
+            site.workstation
+                .edit("site.toml", "tls = true", "tls = false")?;
         }
         site.up()?;
         if has_tls {
-            // sysbench insists on a client certificate, and reads these three names.
-            for (name, file) in [
-                ("cacert", "ca"),
-                ("client-cert", "proxy"),
-                ("client-key", "proxy"),
-            ] {
-                let text = first.run(["cat", &format!("/etc/ssl/quorate/{file}.pem")])?;
-                workstation.write(&format!("{name}.pem"), &text)?;
-            }
+            sysbench::provide_certificates(&site)?;
         }
         let encrypted = || {
             let count = [
@@ -108,24 +100,13 @@ impl Tls {
     }
 
     fn sysbench(&self, site: &Site<'_>, has_tls: bool, verb: &str) -> Result<String, LabError> {
-        let target = galera::target(site.lab);
-        let mut command = site.workstation.command(["sysbench", "oltp_read_write"]);
-        command.args(["--tables=4", "--table-size=25000", "--rand-type=uniform"]);
-        run(command.args([
-            &format!("--mysql-host={VIRTUAL_ADDRESS}"),
-            &format!("--mysql-user={}", target.user),
-            &format!("--mysql-password={}", target.password),
-            &format!("--mysql-db={}", target.database),
-            &format!("--mysql-ssl={}", if has_tls { "on" } else { "off" }),
-            &format!("--threads={}", self.threads),
-            &format!("--time={}", self.seconds),
-            verb,
-        ]))
+        run(site
+            .workstation
+            .command(sysbench::words(
+                (VIRTUAL_ADDRESS, 3306),
+                has_tls,
+                self.threads,
+            ))
+            .args([&format!("--time={}", self.seconds), verb]))
     }
-}
-
-/// From a line such as `transactions: 4000 (199.8 per sec.)`.
-fn rate(output: &str) -> Option<f64> {
-    let line = output.split_once("transactions:")?.1;
-    line.split_once('(')?.1.split_once(' ')?.0.parse().ok()
 }

@@ -19,8 +19,8 @@ pub const CONTROLLERS: [&str; 2] = ["controller01", "controller02"];
 pub const TIEBREAKER: &str = "tiebreaker";
 
 /// The clients' account and database.
-const USER: &str = "demo";
-const PASSWORD: &str = "demo";
+pub(crate) const USER: &str = "demo";
+pub(crate) const PASSWORD: &str = "demo";
 
 /// The table that the client writes to.
 const CLIENT_SCHEMA: &str = "CREATE TABLE IF NOT EXISTS demo.rows_written (n BIGINT UNSIGNED PRIMARY KEY, \
