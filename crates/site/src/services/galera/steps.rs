@@ -185,13 +185,18 @@ pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
         .serving(run.site.tiebreakers())
         .pop()
         .unwrap_or(controllers[0]);
-    run.wait(&step(suspect, "database members").patience_s(120), || {
-        let found = variable(run, controllers[0], "wsrep_cluster_size")?;
-        require(
-            found.parse().is_ok_and(|it: usize| it >= members.len()),
-            format!("Galera has {found} members, not {}", members.len()),
-        )
-    })
+    run.wait(
+        &step(suspect, "database members")
+            .log(cmd!["quorate", "status"])
+            .patience_s(120),
+        || {
+            let found = variable(run, controllers[0], "wsrep_cluster_size")?;
+            require(
+                found.parse().is_ok_and(|it: usize| it >= members.len()),
+                format!("Galera has {found} members, not {}", members.len()),
+            )
+        },
+    )
 }
 
 /// Waits until every HAProxy sends clients to a server.

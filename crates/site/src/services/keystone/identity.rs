@@ -171,7 +171,7 @@ fn ensure_login(
 pub fn administrator(run: &Run<'_>, lead: &str) -> Result<()> {
     let password = run.secrets.get(&secret_of(ADMIN));
     let script = sh!(bootstrap_keystone, ADMIN, region(run.site), password);
-    // Only changes through the API reach the caches by themselves.
+    // On SUSE, this tool's changes do not reach the caches.
     ensure_login(run, lead, ADMIN, || {
         run.execute(lead, &script)
             .and_then(|()| memcached::flush(run))

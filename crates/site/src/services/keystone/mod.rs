@@ -11,6 +11,7 @@ pub use keys::{KEY_DIRECTORIES, KEYS, TOKEN_KEYS, key_retention_s};
 use super::openstack::{Api, Component, Tables};
 use super::security;
 use crate::Result;
+use crate::distribution::Family;
 use crate::file::Site;
 use crate::secrets::Secrets;
 use crate::steps::Run;
@@ -20,12 +21,18 @@ use crate::template::template;
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
-/// Where the module is that keeps its caches current.
-pub const WRAPPER_DIRECTORY: &str = "/etc/keystone/quorate";
 pub const ADMIN: &str = "admin";
 const SERVICE_PROJECT: &str = "service";
 
 pub const NAME: &str = "keystone";
+
+/// Where the module is that keeps its caches current. SUSE's path for modules depends on Python's version.
+pub fn wrapper_directory(site: &Site) -> &'static str {
+    match site.distribution().family {
+        Family::Debian => "/usr/lib/python3/dist-packages",
+        Family::Suse => "/etc/keystone/quorate",
+    }
+}
 
 /// The region of the endpoints in the catalog.
 fn region(site: &Site) -> &str {
@@ -57,6 +64,14 @@ impl Component for Keystone {
         include_str!("templates/service.toml.j2")
     }
 
+    /// With this, `keystone-manage` loads the wrapper too.
+    fn settings(&self, site: &Site, _: &Secrets, _: &str) -> String {
+        String::from_iter(
+            (site.distribution().family == Family::Debian)
+                .then_some("\n[cache]\nproxies = quorate_keystone.Versioned\n"),
+        )
+    }
+
     /// The variables for the `openstack` command, and the wrapper of its API.
     fn files(&self, site: &Site, secrets: &Secrets) -> Vec<File> {
         let text = template!(Shell, "admin-openrc", {
@@ -70,7 +85,7 @@ impl Component for Keystone {
         vec![
             File::new("/etc/quorate/admin-openrc", &text).with_mode(0o600),
             File::verbatim(
-                format!("{WRAPPER_DIRECTORY}/quorate_keystone.py"),
+                format!("{}/quorate_keystone.py", wrapper_directory(site)),
                 include_str!("templates/quorate_keystone.py"),
             )
             .restarting(Unit::systemd(unit(site))),

@@ -82,7 +82,7 @@ impl OpenStack<'_> {
         let wsgi = api.and_then(|api| {
             let script = api.wsgi.as_ref()?;
             let workers = self.settings.workers(site);
-            Some(json!({"script": script, "address": in_url(address), "port": api.own_port(), "workers": workers, "wrapper": (self.name == keystone::NAME).then_some(keystone::WRAPPER_DIRECTORY)}))
+            Some(json!({"script": script, "address": in_url(address), "port": api.own_port(), "workers": workers, "wrapper": (self.name == keystone::NAME).then(|| keystone::wrapper_directory(site))}))
         });
         let text = template!(Systemd, "unit.service", {
             "unit": unit,

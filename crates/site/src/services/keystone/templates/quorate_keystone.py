@@ -60,7 +60,9 @@ def before_commit(connection: Any) -> None:
     # As the transaction's last lock, this row cannot cause a deadlock.
     if connection.info.pop("has_written", False):
         with connection.connection.cursor() as cursor:
-            cursor.execute("INSERT INTO quorate_generation VALUES (1, %s) ON DUPLICATE KEY UPDATE value = VALUES(value)", [secrets.token_hex(16)])
+            # Until the API has created the table, it has cached nothing.
+            if cursor.execute("SHOW TABLES LIKE 'quorate_generation'"):
+                cursor.execute("INSERT INTO quorate_generation VALUES (1, %s) ON DUPLICATE KEY UPDATE value = VALUES(value)", [secrets.token_hex(16)])
 
 
 def read_generation() -> str | None:
@@ -85,6 +87,8 @@ def application(environ: dict[str, Any], start_response: Any) -> Any:
 
 sqlalchemy.event.listen(sqlalchemy.engine.Engine, "after_cursor_execute", note_write)
 sqlalchemy.event.listen(sqlalchemy.engine.Engine, "commit", before_commit)
-os.environ["OS_CACHE__PROXIES"] = f"{__name__}.Versioned"
-wrapped = os.environ["QUORATE_WSGI"]
-keystone = pkgutil.resolve_name(wrapped) if ":" in wrapped else runpy.run_path(wrapped)["application"]
+# `keystone-manage` loads this module as a cache proxy, and needs only the listeners.
+if "QUORATE_WSGI" in os.environ:
+    os.environ["OS_CACHE__PROXIES"] = f"{__name__}.Versioned"
+    wrapped = os.environ["QUORATE_WSGI"]
+    keystone = pkgutil.resolve_name(wrapped) if ":" in wrapped else runpy.run_path(wrapped)["application"]
