@@ -37,7 +37,7 @@ impl Target {
         Ok(["0", "OFF"].contains(&&*value(&mut self.database, "SELECT @@global.read_only")?))
     }
 
-    /// Whoever works on an import holds the lock of this file.
+    /// A process locks this file while it works on an import.
     pub(crate) fn lock_file(&self) -> Result<File> {
         let directory = Path::new(&self.socket).parent().unwrap_or(Path::new("/"));
         File::open(directory).map_err(cannot("open", directory))
