@@ -18,11 +18,13 @@ pub fn missing_keys(directory: Option<&Path>, databases: &[String]) -> Option<Fi
     let what = match directory {
         Some(directory) => format!(
             "{} is missing",
-            KEY_DIRECTORIES
-                .iter()
-                .map(|it| directory.join(it).join("0"))
-                .find(|it| !it.is_file())?
-                .display()
+            [
+                directory.join(KEY_DIRECTORIES[0]).join("0"),
+                directory.join(KEY_DIRECTORIES[1])
+            ]
+            .iter()
+            .find(|it| !it.exists())?
+            .display()
         ),
         None if databases.iter().any(|it| it == "keystone")
             && Path::new("/usr/bin/keystone-manage").exists() =>
@@ -33,7 +35,7 @@ pub fn missing_keys(directory: Option<&Path>, databases: &[String]) -> Option<Fi
     };
     Some(Kind::Obstacle.of(
         what,
-        "copy the old controller's /etc/keystone to this host, and name the copy with --keystone",
+        "copy the old controller's /etc/keystone to this host, and name the copy with --keystone; if the cloud has no credential keys, as with Kolla, create credential-keys as an empty directory",
     ))
 }
 

@@ -13,6 +13,8 @@ const TOKEN_CLIENT: [&str; 2] = ["dogpile.cache==1.5.0", "pymemcache==4.0.0"];
 /// The agents and programs that the default tests run without a lab.
 pub const TESTS: &[&str] = &[
     "age",
+    "bzip2",
+    "xz-utils",
     "cluster-glue",
     "curl",
     "dbus",

@@ -43,7 +43,7 @@ fn a_dump_of_all_databases_brings_accounts_and_harms_nothing() {
         "mariadb-dump --no-defaults -S {}/socket --all-databases",
         old.directory.display()
     );
-    site.shell(&format!("{dump} --routines --events >all.sql; {dump} | zstd >bare.zst; gzip -k all.sql; head -c -9 all.sql.gz >cut.gz; head -n -20 all.sql >cut.sql
+    site.shell(&format!("{dump} --routines --events >all.sql; {dump} | zstd >bare.zst; gzip -k all.sql; xz -k all.sql; bzip2 -k all.sql; head -c -9 all.sql.gz >cut.gz; head -n -20 all.sql >cut.sql
         {{ cat all.sql; echo 'USE shop; DELETE FROM d.t;'; }} >other.sql")).unwrap();
     let before = site.sql(CONTENTS).unwrap();
     for (options, expected) in [
@@ -52,6 +52,8 @@ fn a_dump_of_all_databases_brings_accounts_and_harms_nothing() {
         ("bare.zst", "--routines"),
         ("all.sql --database shpo", "no database `shpo`"),
         ("all.sql", "not confirmed"),
+        ("all.sql.xz", "not confirmed"),
+        ("all.sql.bz2", "not confirmed"),
         ("other.sql --yes", "nothing was imported"),
     ] {
         run(&site, &format!("import {options}"), &[expected]);

@@ -39,7 +39,7 @@ take_imported_keys() {
     for name in fernet-keys credential-keys; do
         set_aside "/etc/keystone/$name"
         install -d -o keystone -g keystone -m 700 "/etc/keystone/$name"
-        install -o keystone -g keystone -m 600 -t "/etc/keystone/$name" "$1/$name"/[0-9]*
+        find "$1/$name" -maxdepth 1 -name '[0-9]*' -exec install -o keystone -g keystone -m 600 -t "/etc/keystone/$name" {} +
     done
     sync -f /etc/keystone
 }
