@@ -122,6 +122,8 @@ pub struct Findings {
     pub symptoms: Vec<(Symptom, u64)>,
     /// For how long the server has committed nothing.
     pub no_commit_ms: u64,
+    /// It has changed rows in the last seconds.
+    pub is_applying: bool,
     /// The answer to the last inspection.
     pub inspection: Option<Inspection>,
     /// The clients whose locks may be in the way, each with its description.
@@ -137,11 +139,16 @@ impl Findings {
     }
 }
 
+/// A server that has changed no row for this long is not working on a large transaction.
+const APPLYING_MS: u64 = 5_000;
+
 /// The memory of one run of a server. Times are milliseconds from any fixed moment.
 #[derive(Debug, Clone, Default)]
 pub struct Diagnosis {
     /// The last transaction, and when it was first seen.
     committed: Option<(i64, u64)>,
+    /// The count of changed rows, and when it was first seen.
+    rows: (i64, u64),
     /// When a write was last seen waiting since then.
     waited_at_ms: Option<u64>,
     /// What the last sample showed, each with its beginning.
@@ -159,6 +166,13 @@ impl Diagnosis {
         let commits = self.committed.map_or(0, |(before, _)| seqno - before);
         if self.committed.is_none() || commits != 0 {
             (self.committed, self.waited_at_ms) = (Some((seqno, now_ms)), None);
+        }
+        let rows = ["handler_write", "handler_update", "handler_delete"]
+            .iter()
+            .filter_map(|it| sample.number(it))
+            .sum();
+        if rows != self.rows.0 {
+            self.rows = (rows, now_ms);
         }
         let sessions = &sample.sessions;
         let has_queue = sample.number("wsrep_local_recv_queue") > Some(0);
@@ -252,6 +266,7 @@ impl Diagnosis {
         Findings {
             symptoms,
             no_commit_ms,
+            is_applying: now_ms - self.rows.1 < APPLYING_MS,
             inspection: self.inspection.clone(),
             lock_holders: self.lock_holders.clone(),
         }

@@ -290,8 +290,11 @@ impl Cluster {
         let is_felt = (self.others(name)).any(|it| it.health.find(Kind::Throttled).is_some());
         let silent_ms = findings.lasted_ms(Kind::Silent).filter(|_| is_felt);
         let held_ms = findings.lasted_ms(Kind::FlowControl).or(silent_ms)?;
-        let overdue_ms =
-            (held_ms.min(findings.no_commit_ms)).checked_sub(limits.flow_control_ms)?;
+        // A large transaction ends by itself, and a restart would have to apply it again. But all writes wait for it.
+        let limit_ms = limits
+            .flow_control_ms
+            .saturating_mul(if findings.is_applying { 8 } else { 1 });
+        let overdue_ms = (held_ms.min(findings.no_commit_ms)).checked_sub(limit_ms)?;
         // The writer gives up its role first.
         if self.writer.as_deref() == Some(name) || !self.has_replacement(name) {
             None

@@ -429,3 +429,23 @@ fn a_report_of_a_later_version_can_be_read() {
         Some(Inspection { obstacle: None, .. })
     ));
 }
+
+#[test]
+fn a_server_that_applies_a_large_transaction_gets_more_time() {
+    let applying = |seconds| {
+        after(seconds, &Disk::default(), |second| {
+            sample(
+                Role::Reader,
+                &[
+                    ("wsrep_flow_control_requested", "true"),
+                    ("handler_delete", &second.to_string()),
+                ],
+                &[],
+            )
+        })
+    };
+    assert_eq!(
+        [100, 125].map(|it| step(&site(), "b", applying(it))),
+        [Step::Continue, Step::TakeOut]
+    );
+}
