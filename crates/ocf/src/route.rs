@@ -178,6 +178,8 @@ fn close(call: &Call, writer: &str) -> Outcome {
             let limit = deadline.saturating_duration_since(Instant::now());
             std::thread::sleep(match server.as_mut().map(|it| close_unused(it, limit)) {
                 Some(Ok(1..)) => TRANSACTIONS_CACHED,
+                // HAProxy may still wait for clients that have lost the address.
+                Some(Ok(0)) => break,
                 _ if has_sessions().map_err(failure(call))? => POLL_EVERY,
                 _ => break,
             });

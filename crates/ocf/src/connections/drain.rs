@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::{Connection, list, output, reset};
 
 /// The kernel does not report that a connection has ended.
-const POLL_EVERY: Duration = Duration::from_millis(15);
+pub(super) const POLL_EVERY: Duration = Duration::from_millis(15);
 /// How long a service's rule outlasts the drain, if nothing removes it.
 const STOP_LIMIT: Duration = Duration::from_secs(120);
 
@@ -28,25 +28,29 @@ pub(super) struct Ports {
     pub table: String,
 }
 
+pub(super) fn list_of(items: &[impl ToString]) -> String {
+    Vec::from_iter(items.iter().map(ToString::to_string)).join(", ")
+}
+
 impl Ports {
     /// The name of the address's family in nftables.
-    fn family(&self) -> &'static str {
+    pub fn family(&self) -> &'static str {
         if self.address.is_ipv4() { "ip" } else { "ip6" }
     }
 
     /// The family and the name of the table.
-    fn table(&self) -> String {
+    pub fn table(&self) -> String {
         format!("{} {}", self.family(), self.table.replace(':', "_"))
     }
 
     /// Creating the table first makes its deletion succeed.
-    fn removal(&self) -> String {
+    pub fn removal(&self) -> String {
         format!("table {0}; delete table {0}; ", self.table())
     }
 
     /// The rule expires, so a drain that is killed cannot close a port for ever.
     fn rule(&self, answer: Answer, except: &[IpAddr], lifetime: Duration) -> String {
-        let ports = Vec::from_iter(self.ports.iter().map(u16::to_string)).join(", ");
+        let ports = list_of(&self.ports);
         let ip = self.family();
         let except = String::from_iter(except.iter().map(|it| format!("{ip} saddr != {it} ")));
         let verdict = match answer {

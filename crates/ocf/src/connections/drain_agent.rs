@@ -5,12 +5,16 @@ use std::str::FromStr;
 use std::time::{Duration, Instant};
 
 use super::drain::{Answer, Ports};
+use super::sessions::Sessions;
 use crate::call::{
     Agent, Call, Code, Failure, Outcome, Parameter, remove_file, run_file, write_file,
 };
 
 /// How long new connections are held back after the drain, while the address leaves.
 const MOVE_LIMIT: Duration = Duration::from_secs(5);
+
+/// How long transactions get to end.
+const SESSIONS_LIMIT: Duration = Duration::from_secs(2);
 
 pub const AGENT: Agent = Agent {
     name: "address-drain",
@@ -28,12 +32,22 @@ pub const AGENT: Agent = Agent {
             "Addresses of hosts that make requests in order to answer others. They are held back last.",
         ),
         Parameter(
+            "last_ports",
+            Some(""),
+            "Those of `ports` that the requests at the others need, such as Keystone's.",
+        ),
+        Parameter(
+            "session_ports",
+            Some(""),
+            "Database ports. The pooled sessions of `servers` are halted between two transactions.",
+        ),
+        Parameter(
             "drain",
             Some("3s"),
             "How long requests get to finish. New connections wait meanwhile.",
         ),
     ]],
-    reloadable: &["ports", "servers", "drain"],
+    reloadable: &["ports", "servers", "last_ports", "session_ports", "drain"],
     timeout_s: 20,
     act: |call, action| match action {
         "start" => Some(start(call)),
@@ -50,6 +64,8 @@ pub const AGENT: Agent = Agent {
 struct Settings {
     address: IpAddr,
     ports: Vec<u16>,
+    last_ports: Vec<u16>,
+    session_ports: Vec<u16>,
     servers: Vec<IpAddr>,
     patience: Duration,
 }
@@ -69,35 +85,63 @@ impl Settings {
         Ok(Self {
             address: parsed("ip", &call.get("ip"))?,
             ports: words(call, "ports")?,
+            last_ports: words(call, "last_ports")?,
+            session_ports: words(call, "session_ports")?,
             servers: words(call, "servers")?,
             patience: call.duration("drain")?,
         })
     }
 
-    fn ports(&self) -> Ports {
-        Ports {
+    /// In the order in which they are closed to `servers`.
+    fn ports(&self) -> [Ports; 3] {
+        let (last, first) = self
+            .ports
+            .iter()
+            .partition(|it| self.last_ports.contains(it));
+        [
+            ("", first),
+            ("_last", last),
+            ("_sessions", self.session_ports.clone()),
+        ]
+        .map(|(suffix, ports)| Ports {
             address: self.address,
-            ports: self.ports.clone(),
-            table: format!("quorate_drain_{}", self.address),
+            ports,
+            table: format!("quorate_drain_{}{suffix}", self.address),
+        })
+    }
+
+    fn drain(&self, patience: Duration) -> std::io::Result<()> {
+        let ([first, last, sessions], lifetime) =
+            (self.ports(), patience + SESSIONS_LIMIT + MOVE_LIMIT);
+        let sessions = (!sessions.ports.is_empty() && !self.servers.is_empty())
+            .then(|| Sessions::observe(sessions, &self.servers, lifetime));
+        let (groups, deadline) = (
+            Vec::from_iter([first, last].into_iter().filter(|it| !it.ports.is_empty())),
+            Instant::now() + patience,
+        );
+        groups
+            .iter()
+            .try_for_each(|it| it.close(Answer::Silence, &self.servers, lifetime))?;
+        for ports in &groups {
+            ports.wait(&self.servers, deadline)?;
+            ports.close(Answer::Silence, &[], lifetime)?;
+            ports.wait(&[], deadline)?;
         }
+        sessions.map_or(Ok(()), |it| it?.halt(SESSIONS_LIMIT))
     }
 }
 
 fn start(call: &Call) -> Outcome {
-    let opened = Settings::of(call)?.ports().open();
+    let opened = Settings::of(call)?.ports().iter().try_for_each(Ports::open);
     opened.map_err(|error| Failure::new(Code::NotInstalled, error.to_string()))?;
     write_file(&run_file(&call.resource, "started"), "")
 }
 
 fn drain(call: &Call) -> Outcome {
     let settings = Settings::of(call)?;
-    let patience = settings.patience.min(call.remaining() / 2);
-    let (ports, deadline) = (settings.ports(), Instant::now() + patience);
-    for except in [&settings.servers[..], &[]] {
-        let closed = ports.close(Answer::Silence, except, patience + MOVE_LIMIT);
-        (closed.and_then(|()| ports.wait(except, deadline))).map_err(Failure::error)?;
-    }
-    Ok(())
+    settings
+        .drain(settings.patience.min(call.remaining() / 2))
+        .map_err(Failure::error)
 }
 
 /// The address leaves because this host cannot serve it, so its connections would not finish.

@@ -4,6 +4,7 @@
 
 pub mod drain;
 pub(crate) mod drain_agent;
+mod sessions;
 mod table;
 pub mod tracker;
 mod wire;

@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::{Duration, Instant};
 
+use rustix::net::sockopt;
 use socket2::{Domain, Protocol, SockFilter, SockRef, Socket, Type};
 
 use super::table::{REPEAT_MS, Table};
@@ -27,8 +28,8 @@ const POLL_EVERY: Duration = Duration::from_millis(25);
 const PROBE_PAUSES_MS: [u64; 5] = [0, 510, 510, 1_000, 3_000];
 /// How long a former holder keeps its connections if no other host takes the address.
 const HANDOVER: Duration = Duration::from_secs(2);
-/// Room for the announcements of all connections at once.
-const RECEIVE_BUFFER: usize = 4 << 20;
+/// Room for the announcements or the probes of all connections at once.
+const BUFFER: usize = 32 << 20;
 
 /// What to track.
 #[derive(Debug)]
@@ -60,7 +61,7 @@ struct Tracker {
 /// Runs until an error occurs. It needs the capabilities `CAP_NET_RAW` and `CAP_NET_ADMIN`.
 pub fn run(settings: Settings) -> io::Result<Infallible> {
     let socket = UdpSocket::bind(settings.listen)?;
-    SockRef::from(&socket).set_recv_buffer_size(RECEIVE_BUFFER)?;
+    enlarge_buffers(&SockRef::from(&socket))?;
     let tracker: &Tracker = Box::leak(Box::new(Tracker {
         settings,
         socket,
@@ -82,6 +83,14 @@ pub fn run(settings: Settings) -> io::Result<Infallible> {
         std::thread::spawn(move || sender.send(job(tracker)));
     }
     errors.recv().map_err(io::Error::other)?
+}
+
+/// Without force, the kernel caps a buffer at `wmem_max` or `rmem_max`. In a user namespace it allows no force.
+fn enlarge_buffers(socket: &Socket) -> io::Result<()> {
+    sockopt::set_socket_send_buffer_size_force(socket, BUFFER)
+        .or_else(|_| socket.set_send_buffer_size(BUFFER))?;
+    sockopt::set_socket_recv_buffer_size_force(socket, BUFFER)
+        .or_else(|_| socket.set_recv_buffer_size(BUFFER))
 }
 
 fn raw_socket(address: IpAddr) -> io::Result<Socket> {
@@ -118,6 +127,7 @@ fn requests_to(address: IpAddr) -> io::Result<UdpSocket> {
         SockFilter::new(RETURN, 0, 0, 64),
         SockFilter::new(RETURN, 0, 0, 0),
     ]);
+    enlarge_buffers(&socket)?;
     socket.attach_filter(&filter)?;
     Ok(socket.into())
 }
@@ -128,17 +138,29 @@ fn holds(address: IpAddr) -> bool {
     socket.is_ok_and(|socket| socket.connect((address, PORT)).is_ok())
 }
 
-/// Makes the clients of these connections send a packet to the address.
-fn probe(address: IpAddr, connections: &[Connection]) -> io::Result<()> {
+/// Makes the clients of these connections send a packet to the address. Those that it cannot send to come first in the next round.
+fn probe(address: IpAddr, connections: &mut Vec<Connection>) -> io::Result<()> {
     let socket = raw_socket(address)?;
     socket.bind(&SocketAddr::new(address, 0).into())?;
     // Packets for a client that is down wait for ARP, and must not hold up the others.
     socket.set_nonblocking(true)?;
-    socket.set_send_buffer_size(RECEIVE_BUFFER)?;
-    for connection in connections {
-        let client = SocketAddr::new(connection.client.ip(), 0);
-        let _ = socket.send_to(&wire::probe(address, *connection), &client.into());
+    enlarge_buffers(&socket)?;
+    let (sent, failed): (Vec<Connection>, Vec<_>) = connections.iter().partition(|it| {
+        socket
+            .send_to(
+                &wire::probe(address, **it),
+                &SocketAddr::new(it.client.ip(), 0).into(),
+            )
+            .is_ok()
+    });
+    if !failed.is_empty() {
+        eprintln!(
+            "Cannot send {} of {} probes.",
+            failed.len(),
+            connections.len()
+        );
     }
+    *connections = [failed, sent].concat();
     Ok(())
 }
 
@@ -241,7 +263,7 @@ impl Tracker {
     }
 
     fn end_inherited(&self) {
-        let (address, inherited) = (self.settings.address, self.heard().table.take());
+        let (address, mut inherited) = (self.settings.address, self.heard().table.take());
         eprintln!(
             "This host has {address}. Ending up to {} connections of its former holder.",
             inherited.len()
@@ -249,7 +271,7 @@ impl Tracker {
         std::thread::spawn(move || {
             for pause_ms in PROBE_PAUSES_MS {
                 std::thread::sleep(Duration::from_millis(pause_ms));
-                if let Err(error) = probe(address, &inherited) {
+                if let Err(error) = probe(address, &mut inherited) {
                     return eprintln!("Cannot send from {address}: {error}");
                 }
             }
