@@ -14,6 +14,7 @@ mod broker;
 mod cluster;
 mod database;
 mod decide;
+mod files;
 mod host;
 mod import;
 mod probes;
@@ -38,6 +39,9 @@ pub fn run(settings: Settings, context: &Context) -> String {
     board.spawn("cluster", move || cluster::follow(board));
     probes::start(board);
     board.task("disks", seconds(30), move || Ok(host::disks(board)));
+    board.task("files", seconds(5), || {
+        Ok(files::changed(files::RECORDS.as_ref()))
+    });
     if let Some(address) = &settings.address {
         let mut link = host::Link::new(address.ip);
         board.task("link", reporter::TICK, move || link.check());

@@ -8,7 +8,7 @@ use std::time::Duration;
 use quorate_core::api::service::{Condition, ConditionKind, Verdict};
 use quorate_model::services::statistics::{self, Row};
 use quorate_node::clock;
-use quorate_probe::settings::{PROXY, Proxy, READ_SECTION, Service};
+use quorate_probe::settings::{PROXY, Proxy, READ_SECTION, Request, Service};
 use quorate_probe::{Failure, haproxy};
 
 use quorate_status::galera::roster::Roster;
@@ -121,27 +121,49 @@ fn answer(board: &Board, mut stream: &TcpStream) -> io::Result<()> {
     stream.set_read_timeout(Some(EVERY))?;
     let mut line = String::new();
     BufReader::new(stream.take(512)).read_line(&mut line)?;
-    let is_spared = || {
+    let percent = || {
         let (section, host) = line.trim().split_once(' ')?;
         let (view, name) = (board.view()?, &service_of(board, section)?.name);
         if section == READ_SECTION {
             let roster = Roster::named(&view.state, &service_of(board, section)?.resource)?;
             if roster.writer(&view.state).as_deref() == Some(host) {
-                return Some(true);
+                return Some(0);
             }
         }
         let reports = view.reports();
-        let verdict = reports
-            .from(host)?
-            .service(name)?
-            .instance
-            .as_ref()?
-            .verdict;
-        Some(verdict == Verdict::Fails && !reports.answering(name).is_empty())
+        let (answering, instance) = (
+            reports.answering(name),
+            &reports.from(host)?.service(name)?.instance,
+        );
+        if instance
+            .as_ref()
+            .is_some_and(|it| it.verdict == Verdict::Fails)
+            && !answering.is_empty()
+        {
+            return Some(0);
+        }
+        // A host that still loads other services answers slowly. With a weight of 1 it takes over at once if the others stop.
+        let is_starting = |host: &str| {
+            let is_started =
+                |resource: &str| view.state.holders_of(resource).any(|it| it.0.0 == host);
+            reports
+                .from(host)
+                .into_iter()
+                .flat_map(|it| &it.services)
+                .any(|it| {
+                    it.is_hosted
+                        && is_started(&it.resource)
+                        && it
+                            .instance
+                            .as_ref()
+                            .is_none_or(|it| it.verdict == Verdict::Starting)
+                })
+        };
+        let is_api = matches!(
+            service_of(board, section)?.at_address.as_ref()?.request,
+            Request::Token | Request::Http { .. }
+        );
+        (is_api && is_starting(host) && answering.iter().any(|it| !is_starting(it))).then_some(1)
     };
-    stream.write_all(if is_spared() == Some(true) {
-        b"0%\n"
-    } else {
-        b"100%\n"
-    })
+    stream.write_all(format!("{}%\n", percent().unwrap_or(100)).as_bytes())
 }

@@ -221,6 +221,9 @@ pub enum ConditionKind {
     /// Clients keep waiting in the host's proxy, because all servers are at their limit.
     #[n(8)]
     Overloaded,
+    /// A file that `quorate up` has written is changed or missing.
+    #[n(9)]
+    FileChanged,
 }
 
 /// A measurement.

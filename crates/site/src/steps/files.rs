@@ -208,7 +208,7 @@ pub fn put_back(run: &Run<'_>, host: &str, mut files: Vec<File>) -> Result<Vec<F
 
 /// The present versions have proved to work.
 pub fn forget_previous() -> Script {
-    cmd!["rm", "-rf", format!("{STATE}/previous")]
+    cmd!["rm", "-rf", format!("{STATE}/previous")].then(sh!(forget_foreign_files))
 }
 
 /// The first arguments of the script file's functions: the path, the name of its record, owner, group and mode.
@@ -253,7 +253,9 @@ fn describe(outdated: &[Outdated<'_>]) -> Option<Change> {
         many => format!("write {} files", many.len()),
     };
     let difference = |Outdated { file, content, .. }: &Outdated<'_>| match content {
-        Some(content) if *content == file.text => format!("{}: owner or mode differs\n", file.path),
+        Some(content) if *content == file.text => {
+            format!("{}: its owner, mode or record differs\n", file.path)
+        }
         _ if file.is_secret => format!("{}: a secret, not shown\n", file.path),
         content => diff(&file.path, content.as_deref().unwrap_or(""), &file.text),
     };

@@ -15,7 +15,7 @@ examine_file() {
         sum=$(sha256sum <"$path")
         [ ! -s "$record" ] || read -r known <"$record" || true
         if [ "$known" = "${sum%% *}" ] || grep -qxs "${sum%% *}" "$record" || "$@" || is_pristine "$path"; then printf 'known '; else printf 'edited '; fi
-        if [ "$(stat -L -c '%U:%G %a' "$path")" = "$wanted" ]; then printf 'same '; else printf 'other '; fi
+        if [ -s "$record" ] && [ "$(stat -L -c '%U:%G %a' "$path")" = "$wanted" ]; then printf 'same '; else printf 'other '; fi
         base64 -w0 "$path"
     fi
     echo
@@ -57,4 +57,12 @@ put_file_back() {
     sync "$1.quorate-new"
     mv "$1.quorate-new" "$1"
     echo "$1"
+}
+
+# All of the site's files have just been written. One that differs from its record is no longer among them.
+forget_foreign_files() {
+    local record
+    for record in "$STATE"/files/*; do
+        sha256sum "$(echo "${record##*/}" | sed 's,%2F,/,g; s,%40,@,g')" 2>/dev/null | grep -qsFf "$record" || rm -f "$record"
+    done
 }

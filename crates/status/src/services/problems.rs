@@ -69,7 +69,7 @@ pub(crate) fn problems(
                 "report-missing",
                 &what,
                 why,
-                format!("run `systemctl status quorate-watch` on {name}"),
+                format!("run `systemctl restart quorate-watch` on {name}; `journalctl -u quorate-watch` has the cause"),
             ));
         }
     }
@@ -200,6 +200,7 @@ fn of_condition(
         ConditionKind::BrokerTakenOut => ("broker-taken-out", "its broker is stopped after an alarm, so that the others accept messages; it will be tried again".to_owned(), format!("free memory or disk space on {host}; to try it now: quorate clear {subject}")),
         ConditionKind::BackEndDown => ("backend-down", format!("its HAProxy sends no clients to {subject}, which answers on its own host: {detail}"), "check the network and the certificates between the two hosts".to_owned()),
         ConditionKind::Overloaded => ("service-overloaded", format!("{subject} has more clients than it can take, so its HAProxy queues them, and refuses those that wait too long"), format!("reduce the load, or raise `{detail}` in the site file")),
+        ConditionKind::FileChanged => ("file-changed", format!("{subject} was {detail} after the site's set-up, so a service may not start again"), "put what you need into the site file, and run `quorate up`".to_owned()),
         ConditionKind::FirewallOpen => ("firewall-open", format!("the site's firewall is not in effect: {detail}"), "run `quorate up`".to_owned()),
         ConditionKind::DiskFull => ("disk-nearly-full", format!("the file system of {subject} has {detail}"), format!("free space on {host}")),
         ConditionKind::TrackerDeaf => ("tracker-hears-nothing", format!("its connection tracker hears nothing from {subject}, so clients would wait for their own timeouts after a failover"), format!("open UDP port 5409 from {subject} to {host}")),
