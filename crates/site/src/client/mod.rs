@@ -2,7 +2,7 @@
 
 use crate::file::Site;
 use crate::secrets::Secrets;
-use crate::services::openstack::files::{databases, settings_file, unit_defaults};
+use crate::services::openstack::files::{databases, settings_file, tls_workaround, unit_defaults};
 use crate::services::{keystone, mariadb, nova, rabbitmq, security};
 use crate::steps::files::File;
 use crate::template::template;
@@ -40,10 +40,12 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
     }
     // A compute host gets no access to a database.
     if site.runs(nova::NAME) {
-        let text =
-            messaging.clone() + &keystone::logins(site, secrets, nova::NAME) + &nova::trust(site);
-        let defaults = unit_defaults(nova::NAME, "nova-compute");
-        for file in [settings_file(nova::NAME, &text), defaults]
+        let text = messaging.clone()
+            + &keystone::logins(site, secrets, nova::NAME)
+            + &nova::calls(site)
+            + &template!(Oslo, "compute.conf", {"replicates_replies": rabbitmq::replicates_replies(site)});
+        let defaults = unit_defaults(nova::NAME, "nova-compute", &[]);
+        for file in [settings_file(nova::NAME, &text), defaults, tls_workaround()]
             .into_iter()
             .chain(trusted)
         {

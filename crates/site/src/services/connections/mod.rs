@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use quorate_probe::settings as probes;
 
-use super::{Balancing, Endpoint, Reach, Service, galera, unit_clone};
+use super::{Balancing, Endpoint, Reach, Service, galera, keystone, mariadb, unit_clone};
 use crate::file::{Role, Site};
 use crate::plan::Replication;
 use crate::secrets::Secrets;
@@ -69,6 +69,8 @@ impl Service for Connections {
                 "ports": Vec::from_iter(apis.iter().map(|it| it.port)),
                 "servers": controllers(site),
                 "galera": galera::RESOURCE,
+                "database": mariadb::PORT,
+                "keystone": site.runs(keystone::NAME).then(|| keystone::api(site).port),
             })
     }
 

@@ -35,7 +35,7 @@ pub fn wrapper_directory(site: &Site) -> &'static str {
 }
 
 /// The region of the endpoints in the catalog.
-fn region(site: &Site) -> &str {
+pub fn region(site: &Site) -> &str {
     site.region.as_deref().unwrap_or("RegionOne")
 }
 
@@ -137,11 +137,11 @@ fn account(site: &Site, secrets: &Secrets, user: &str) -> String {
 
 /// The sections of a service's settings by which it logs in to call other services.
 pub fn logins(site: &Site, secrets: &Secrets, name: &str) -> String {
-    template!(Oslo, "logins.conf", {"sections": site.services[name].logins, "account": account(site, secrets, name)})
+    template!(Oslo, "logins.conf", {"name": name, "sections": site.services[name].logins, "account": account(site, secrets, name)})
 }
 
 /// A service's settings for `[keystone_authtoken]`.
 pub fn token_validation(site: &Site, secrets: &Secrets, user: &str) -> String {
-    template!(Oslo, "authtoken.conf", {"url": api(site).public_url(site)})
+    template!(Oslo, "authtoken.conf", {"url": api(site).public_url(site), "kind": site.services[user].apis.iter().find_map(|it| it.catalog_type.as_ref())})
         + &account(site, secrets, user)
 }

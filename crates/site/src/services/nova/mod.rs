@@ -38,7 +38,7 @@ impl Component for Nova {
             "workers": site.services[NAME].workers(site),
             "host": host,
             "address": site.address_of(host),
-        }) + &trust(site)
+        }) + &calls(site)
     }
 
     fn setup(&self, site: &Site) -> Script {
@@ -76,7 +76,7 @@ impl Component for Nova {
     }
 }
 
-/// The site's CA for the APIs that Nova calls with a user's token.
-pub fn trust(site: &Site) -> String {
-    template!(Oslo, "trust.conf", {"trusted": security::trusted_path(site)})
+/// How Nova finds and trusts the APIs that it calls with a user's token.
+pub fn calls(site: &Site) -> String {
+    template!(Oslo, "calls.conf", {"region": super::keystone::region(site), "trusted": security::trusted_path(site)})
 }

@@ -15,6 +15,40 @@ use crate::template::template;
 /// How long an API's requests get to finish before it stops.
 const DRAIN_S: u32 = 20;
 
+const STOP_SCRIPT: &str = "/etc/quorate/stop-daemon";
+
+/// The first directory in which the units look for Python's modules.
+const PYTHON_PATH: &str = "/usr/local/lib/quorate";
+
+pub fn tls_workaround() -> File {
+    File::verbatim(
+        format!("{PYTHON_PATH}/sitecustomize.py"),
+        include_str!("templates/sitecustomize.py"),
+    )
+}
+
+/// What the units of all OpenStack services use.
+pub fn shared(site: &Site) -> [File; 3] {
+    [
+        tls_workaround(),
+        File::verbatim(STOP_SCRIPT, include_str!("stop-daemon.sh")),
+        File::verbatim(
+            format!("{}/quorate_api.py", keystone::wrapper_directory(site)),
+            include_str!("templates/quorate_api.py"),
+        ),
+    ]
+}
+
+/// A path that needs a token. It need not exist.
+fn warm_path(api: &super::Api) -> String {
+    let version = api
+        .catalog_path
+        .split('/')
+        .nth(1)
+        .filter(|it| it.chars().all(|c| c.is_ascii_alphanumeric() || c == '.'));
+    format!("/{}/limits", version.unwrap_or("v2.0"))
+}
+
 /// The directory of a service's settings files.
 fn directory(name: &str) -> String {
     format!("/etc/{name}/{name}.conf.d")
@@ -25,9 +59,9 @@ pub fn settings_file(name: &str, text: &str) -> File {
     File::new(format!("{}/50-quorate.conf", directory(name)), text).readable_by(name)
 }
 
-/// The file that makes one of Debian's units read the settings file last.
-pub fn unit_defaults(name: &str, unit: &str) -> File {
-    let text = template!(Shell, "unit-defaults", {"directory": directory(name)});
+/// The file that makes one of Debian's units read the settings file last, and wait for the `awaited` URLs.
+pub fn unit_defaults(name: &str, unit: &str, awaited: &[String]) -> File {
+    let text = template!(Shell, "unit-defaults", {"directory": directory(name), "awaited": awaited, "python_path": PYTHON_PATH});
     File::new(format!("/etc/default/{unit}"), &text)
 }
 
@@ -82,7 +116,7 @@ impl OpenStack<'_> {
         let wsgi = api.and_then(|api| {
             let script = api.wsgi.as_ref()?;
             let workers = self.settings.workers(site);
-            Some(json!({"script": script, "address": in_url(address), "port": api.own_port(), "workers": workers, "wrapper": (self.name == keystone::NAME).then(|| keystone::wrapper_directory(site))}))
+            Some(json!({"script": script, "address": in_url(address), "port": api.own_port(), "workers": workers, "modules": keystone::wrapper_directory(site), "warm": warm_path(api)}))
         });
         let text = template!(Systemd, "unit.service", {
             "unit": unit,
@@ -93,6 +127,10 @@ impl OpenStack<'_> {
             "names_queues": rabbitmq::replicates_replies(site),
             "drain": drain,
             "stop_s": DRAIN_S + 10,
+            "python_path": PYTHON_PATH,
+            "stop_script": STOP_SCRIPT,
+            "reload_script": security::RELOAD_FILE,
+            "broker_port": rabbitmq::port(site),
             "store": self.settings.store,
             "trusted": site.tls().is_offered().then_some(security::TRUSTED_FILE),
         });
@@ -100,8 +138,13 @@ impl OpenStack<'_> {
         if wsgi.is_some() {
             return vec![File::unit(own, &text)];
         }
+        // Without these APIs, Nova's daemons would load and exit again and again.
+        let needed = [keystone::NAME, "placement"]
+            .into_iter()
+            .filter(|it| self.settings.is_built_in(unit) && site.runs(it));
+        let awaited = Vec::from_iter(needed.map(|it| site.services[it].apis[0].url(site)));
         let defaults = (self.settings.openstack && is_debian)
-            .then(|| unit_defaults(self.name, unit).restarting(own.clone()));
+            .then(|| unit_defaults(self.name, unit, &awaited).restarting(own.clone()));
         Vec::from_iter([File::drop_in(own, &text)].into_iter().chain(defaults))
     }
 }

@@ -188,6 +188,9 @@ impl Service for OpenStack<'_> {
                 .flat_map(|it| self.unit_files(site, host, it)),
         );
         all.extend((self.component.iter()).flat_map(|it| it.files(site, secrets)));
+        if self.name == keystone::NAME && self.settings.is_installed() {
+            all.extend(files::shared(site));
+        }
         if self.settings.openstack {
             let file = files::settings_file(self.name, &self.settings_text(site, secrets, host));
             all.push(units.map(Unit::systemd).fold(file, File::restarting));

@@ -39,7 +39,7 @@ pub const PUBLIC_SECRET: &str = "tls.public-api";
 /// Keystone's token keys are derived from it.
 const SEED_SECRET: &str = "keystone.token-keys";
 
-const RELOAD_FILE: &str = "/etc/quorate/reload-certificate";
+pub const RELOAD_FILE: &str = "/etc/quorate/reload-certificate";
 const RULES_FILE: &str = "/etc/quorate/firewall.nft";
 const FIREWALL_UNIT: &str = "quorate-firewall";
 const RENEWAL_UNIT: &str = "quorate-renew";

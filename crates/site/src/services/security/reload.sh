@@ -33,9 +33,19 @@ reload_broker() {
     done
 }
 
+# The site's CAs and the system's. Only HTTPS clients use this file.
+bundle_authorities() {
+    cd /etc/ssl/quorate
+    cat ca.pem >"https.$$"
+    cat ../certs/ca-certificates.crt ../ca-bundle.pem >>"https.$$" 2>/dev/null || true
+    chmod 644 "https.$$"
+    mv "https.$$" https.pem
+}
+
 # reload_proxy SOCKET: returns when a new worker answers. HAProxy 2.6 can crash if its CAs are replaced through the socket.
 reload_proxy() {
     local tries=100 former
+    bundle_authorities
     systemctl -q is-active haproxy || return 0
     former=$(proxy_worker "$1")
     systemctl reload haproxy
