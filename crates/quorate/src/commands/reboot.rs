@@ -22,6 +22,12 @@ const POLL_EVERY: Duration = Duration::from_millis(500);
 /// The meta attribute with the URL at which a started resource answers once it is ready.
 const HEALTH_URL: &str = "health-url";
 
+/// A server's reboot can take this long.
+const REBOOT_MINUTES: u64 = 15;
+/// Fails while a queue would lose its majority without the host's broker.
+const BROKER_IS_SPARE: &str =
+    "! command -v rabbitmq-queues || rabbitmq-queues -q check_if_node_is_quorum_critical";
+
 /// Success, or the reason why not.
 type Done = std::result::Result<(), String>;
 
@@ -84,6 +90,14 @@ pub fn run(args: Args, context: &Context) -> Result {
         reboot.via.try_out(&node.0)?;
     }
     let names = Vec::from_iter(nodes.iter().map(|node| node.0.as_str()));
+    let reach = Picture::new(&current.state, &current.local)
+        .galera
+        .iter()
+        .filter_map(|it| it.gcache_minutes)
+        .min();
+    if let Some(minutes @ ..REBOOT_MINUTES) = reach {
+        context.note(&format!("The gcache covers {minutes} min of writes. A server that is away for longer needs a full copy."));
+    }
     context.confirm(&format!(
         "{} will be drained and rebooted.",
         names.join(", then ")
@@ -193,6 +207,18 @@ fn health_urls(state: &ClusterState, picture: &Picture, node: &NodeName) -> Vec<
 
 impl Reboot<'_> {
     fn one(&self, node: &NodeName) -> Result<()> {
+        self.wait(
+            node,
+            "is still needed by a queue",
+            &|current, _| match current
+                .state
+                .holders_of("rabbitmq-server")
+                .any(|it| it.0 == node)
+            {
+                true => self.run_on(node, BROKER_IS_SPARE.to_owned()),
+                false => Ok(()),
+            },
+        )?;
         let current = Current::fetch(self.context)?;
         refuse_if_needed(&current, node)?;
         let boot = |state: &ClusterState| state.nodes.get(node).map(|it| it.incarnation.boot);
