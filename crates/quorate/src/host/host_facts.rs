@@ -36,12 +36,18 @@ pub fn keep_told(socket: PathBuf, settings: PathBuf, devices: Receiver<DeviceEve
         let mut reporter = Reporter::new(settings);
         let mut started = Vec::new();
         loop {
+            let enabled = enabled_at();
             let pause = if tell(&context, &mut reporter, &std::mem::take(&mut started)).is_some() {
                 LOOK
             } else {
                 RETRY
             };
-            let event = devices.recv_timeout(pause);
+            let mut waits = (0..pause.as_secs())
+                .take_while(|_| enabled_at() == enabled)
+                .map(|_| devices.recv_timeout(Duration::from_secs(1)));
+            let event = waits
+                .find(|it| !matches!(it, Err(RecvTimeoutError::Timeout)))
+                .unwrap_or(Err(RecvTimeoutError::Timeout));
             if matches!(event, Err(RecvTimeoutError::Disconnected)) {
                 return;
             }
@@ -56,6 +62,14 @@ pub fn keep_told(socket: PathBuf, settings: PathBuf, devices: Receiver<DeviceEve
     let _ = std::thread::Builder::new()
         .name("host-facts".into())
         .spawn(tell_all);
+}
+
+/// When a unit was last enabled or disabled. `apply` on another node refuses a unit that is still reported as enabled.
+fn enabled_at() -> Option<std::time::SystemTime> {
+    std::fs::metadata("/etc/systemd/system/multi-user.target.wants")
+        .ok()?
+        .modified()
+        .ok()
 }
 
 /// Tells what the cluster does not know yet; nothing where it could not.
