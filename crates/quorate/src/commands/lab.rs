@@ -1,15 +1,17 @@
 //! `quorate lab`: hosts on this machine to rehearse on.
 
-mod openstack;
+mod database;
+mod site;
 
 use std::io::IsTerminal;
+use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 
 use clap::Subcommand;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_lab::vm::{DATA_DISK, SBD_DISK};
-use quorate_lab::{BmcMode, Lab, LabError, LabOptions, Link, Saved, example};
+use quorate_lab::{BmcMode, IoContext, Lab, LabError, LabOptions, Link, Saved, example};
 use quorate_site::blueprint::openstack_packages;
 
 /// Arguments.
@@ -41,6 +43,14 @@ enum Verb {
         /// Boot a bare distribution instead of this machine's root. `quorate up` then installs the packages, from a local mirror.
         #[arg(long, conflicts_with = "vm", value_parser = quorate_lab::DISTRIBUTIONS)]
         distribution: Option<String>,
+    },
+    /// Create the lab with a MariaDB site on three Debian 13 hosts, replacing any earlier lab of that name.
+    Database,
+    /// Serve the cluster's web page on this machine, until the lab's last host goes down.
+    Web {
+        /// The address and port to listen on.
+        #[arg(long, default_value = "127.0.0.1:5408", value_name = "ADDRESS:PORT")]
+        listen: String,
     },
     /// Remove the lab and all its data.
     Down,
@@ -164,8 +174,23 @@ pub fn run(args: Args, context: &Context) -> Result {
                     second.name()
                 ));
             }
-            context.note(&openstack::instructions(&lab, distribution.is_some()));
+            context.note(&site::instructions(&lab, distribution.is_some()));
             Ok(exit)
+        }
+        Verb::Database => {
+            let options = LabOptions {
+                state,
+                install: own_program(),
+                ephemeral: false,
+                distribution: Some(quorate_lab::DISTRIBUTIONS[0].to_owned()),
+                ..LabOptions::new(&name, &database::HOSTS)
+            };
+            context.say(
+                &Lab::up(&options)
+                    .and_then(|it| database::build(&it))
+                    .map_err(failed)?,
+            );
+            Ok(Exit::Done)
         }
         Verb::Restore { saved } => {
             let saved = Saved::open(saved.as_ref().unwrap_or(&name)).map_err(failed)?;
@@ -193,9 +218,10 @@ pub fn run(args: Args, context: &Context) -> Result {
 
 fn on_lab(lab: &Lab, verb: Verb, context: &Context) -> Result {
     let done = match verb {
-        Verb::Up { .. } | Verb::Restore { .. } | Verb::Down => {
+        Verb::Up { .. } | Verb::Restore { .. } | Verb::Database | Verb::Down => {
             unreachable!("handled before the lab is looked up")
         }
+        Verb::Web { listen } => serve_page(lab, &listen),
         Verb::Status => return status(lab, context),
         Verb::Save { saved } => save(lab, saved.as_deref().unwrap_or(lab.name())),
         Verb::Exec { host, command } => {
@@ -268,6 +294,21 @@ fn on_lab(lab: &Lab, verb: Verb, context: &Context) -> Result {
     .map_err(failed)?;
     context.say(&done);
     Ok(Exit::Done)
+}
+
+/// It returns only if it fails.
+fn serve_page(lab: &Lab, listen: &str) -> std::result::Result<String, LabError> {
+    let host = lab
+        .hosts()
+        .iter()
+        .rfind(|it| it.is_alive())
+        .unwrap_or(&lab.hosts()[0]);
+    let error = std::process::Command::new("/proc/self/exe")
+        .arg0("quorate")
+        .args(["web", "--listen", listen, "--socket"])
+        .arg(host.socket("/run/quorate/socket")?)
+        .exec();
+    Err(error).io("cannot run", "quorate web")
 }
 
 fn save(lab: &Lab, name: &str) -> std::result::Result<String, LabError> {

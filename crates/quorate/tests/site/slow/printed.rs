@@ -46,3 +46,42 @@ fn the_printed_commands_build_openstack_on_debian_13() {
     workstation.build().unwrap();
     super::judge(&built).approve(lab.name());
 }
+
+#[test]
+fn one_command_builds_a_database_site_to_play_with() {
+    let Some(lab) = lab("test-play", &["n1"]) else {
+        return;
+    };
+    let output = Command::new(PROGRAM)
+        .args(["lab", "--name", lab.name(), "database"])
+        .stderr(std::process::Stdio::inherit())
+        .output()
+        .unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
+    eprintln!("{text}");
+    let [connect, page, unplug, status, plug, up, _] =
+        Vec::from_iter(text.lines().filter(|it| it.starts_with("  ")))[..]
+    else {
+        panic!()
+    };
+    let address = std::net::TcpListener::bind("127.0.0.1:0")
+        .unwrap()
+        .local_addr()
+        .unwrap();
+    let script = format!(
+        "{connect} -e 'CREATE TABLE t (n INT PRIMARY KEY) SELECT 7 AS n'
+        {page} --listen {address} & trap \"kill $!\" EXIT
+        {unplug}
+        until {connect} --connect-timeout 2 -Ne 'SELECT n FROM t' | grep -x 7; do sleep 1; done
+        until curl -sf --noproxy '*' http://{address}/metrics | grep db2; do sleep 1; done
+        {status} | grep db1; {plug}
+        until {status}; do sleep 5; done; {up}"
+    );
+    assert!(
+        Command::new("timeout")
+            .args(["300", "bash", "-exc", &script])
+            .status()
+            .unwrap()
+            .success()
+    );
+}
