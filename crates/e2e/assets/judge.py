@@ -3,6 +3,7 @@
 judge.py ADDRESS messages   publishes numbered messages, and prints each number that is confirmed
 judge.py ADDRESS drain      consumes them, and prints their numbers
 judge.py ADDRESS tokens     prints a number for each token that is issued and validated
+    judge.py ADDRESS nova       prints a number whenever Nova's API, a conductor and a scheduler answer
 
 It runs in the directory with the site's files. Errors are lines that are not numbers.
 """
@@ -22,6 +23,8 @@ from typing import Any, Callable
 import pika
 
 ADDRESS = sys.argv[1]
+ADMIN: dict[str, Any] = {"name": "admin", "domain": {"id": "default"}}
+TOKENS = "5000/v3/auth/tokens"
 QUEUE = "judge"
 LIMIT_S = 10
 SECRETS: dict[str, str] = {}
@@ -70,17 +73,39 @@ def drain() -> None:
     opened.connection.close()
 
 
-def token(number: int) -> None:
-    def call(headers: dict[str, str], body: bytes | None) -> str:
-        host = f"[{ADDRESS}]" if ":" in ADDRESS else ADDRESS
-        url = f"{'https' if tls() else 'http'}://{host}:5000/v3/auth/tokens"
-        with urllib.request.urlopen(urllib.request.Request(url, body, headers), context=tls()) as answer:
-            return str(answer.headers["X-Subject-Token"])
+def fetch(place: str, headers: dict[str, str], body: bytes | None = None) -> str:
+    host = f"[{ADDRESS}]" if ":" in ADDRESS else ADDRESS
+    with urllib.request.urlopen(urllib.request.Request(f"{'https' if tls() else 'http'}://{host}:{place}", body, headers), context=tls()) as answer:
+        return str(answer.headers["X-Subject-Token"])
 
-    user = {"name": "admin", "domain": {"id": "default"}, "password": secret("keystone.admin")}
-    login = {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}}}
-    issued = call({"Content-Type": "application/json"}, json.dumps(login).encode())
-    call({"X-Auth-Token": issued, "X-Subject-Token": issued}, None)
+
+def log_in(**scope: Any) -> str:
+    identity = {"methods": ["password"], "password": {"user": {**ADMIN, "password": secret("keystone.admin")}}}
+    return fetch(TOKENS, {"Content-Type": "application/json"}, json.dumps({"auth": {"identity": identity, **scope}}).encode())
+
+
+def token(number: int) -> None:
+    issued = log_in()
+    fetch(TOKENS, {"X-Auth-Token": issued, "X-Subject-Token": issued})
+    print(number)
+
+
+def nova(number: int) -> None:
+    SECRETS["token"] = SECRETS.get("token") or log_in(scope={"project": ADMIN})
+    fetch("8774/v2.1/flavors", {"X-Auth-Token": SECRETS["token"]})
+    opened, replies = channel(), "judge-replies"
+    with opened.connection:
+        # Earlier releases of oslo.messaging reply through an exchange.
+        opened.queue_declare(replies, durable=True, arguments={"x-queue-type": "quorum"})
+        opened.exchange_declare(replies)
+        opened.queue_bind(replies, replies)
+        answers = opened.consume(replies, auto_ack=True, inactivity_timeout=3)
+        for topic in ("conductor", "scheduler"):
+            call = {"method": "ping", "namespace": "baseapi", "args": {"arg": 0}, "_msg_id": f"{topic}{number}", "_reply_q": replies}
+            envelope = json.dumps({"oslo.version": "2.0", "oslo.message": json.dumps(call)})
+            opened.basic_publish("nova", topic, envelope, pika.BasicProperties(content_type="application/json", expiration="3000"))
+            if not next(body for _, _, body in answers if body is None or f"{topic}{number}".encode() in body):
+                raise TimeoutError(f"no {topic} answers")
     print(number)
 
 
@@ -113,4 +138,4 @@ if sys.argv[2] == "drain":
 elif sys.argv[2] == "messages":
     repeat(publish, 1)
 else:
-    repeat(token, 2)
+    repeat(nova if sys.argv[2] == "nova" else token, 2)

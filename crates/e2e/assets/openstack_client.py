@@ -116,6 +116,13 @@ def conductor() -> Attempt:
     return lambda: client.call({}, "ping", arg="demo")
 
 
+def daemons() -> Attempt:
+    """Calls a conductor and a scheduler, and gives up after a second."""
+    target = oslo_messaging.Target(exchange="nova", namespace="baseapi", version="1.0")
+    client = oslo_messaging.RPCClient(oslo_messaging.get_rpc_transport(cfg.CONF), target, timeout=1)
+    return lambda: [client.prepare(topic=topic).call({}, "ping", arg="demo") for topic in ("conductor", "scheduler")]
+
+
 def queries() -> Attempt:
     """A query is nearly always in flight. The timeout only ends a wait that would otherwise last two hours."""
     password, tls = os.environ["DATABASE_PASSWORD"], {"ca": TRUSTED} if TRUSTED else None
@@ -237,6 +244,8 @@ CLIENTS: dict[str, tuple[int, float, Callable[[], Attempt]]] = {
     "queries": (1, 0.001, queries),
     "messages": (1, 0.25, lambda: Publisher().publish),
     "servers": (1, 5.0, servers),
+    "builds": (3, 1.0, servers),
+    "daemons": (1, 0.5, daemons),
 }
 
 

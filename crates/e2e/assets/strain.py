@@ -144,5 +144,13 @@ def crowd() -> dict[str, float]:
     return {"connections": count, "returned": len(times), "failed_attempts": len(failures), "seconds": max(it[1] for it in times) - min(it[0] for it in times)}
 
 
+def queues() -> int:
+    """Declares quorum queues."""
+    broker = import_module("amqp").Connection(f"{ADDRESS}:5671", "openstack", SECRETS["rabbitmq.password"], virtual_host="openstack", ssl={"ca_certs": "ca.pem"})
+    broker.connect()
+    channel = broker.channel()
+    return len([channel.queue_declare(f"q{it}", durable=True, auto_delete=False, arguments={"x-queue-type": "quorum"}) for it in range(int(VALUES[0]))])
+
+
 resource.setrlimit(resource.RLIMIT_NOFILE, (16384, 16384))
 print(json.dumps(globals()[VERB]()))

@@ -1,4 +1,4 @@
-//! Builds the `quorate` that goes onto the hosts.
+//! Builds the `quorate` that goes onto the hosts, unless `QUORATE_LAB_PROGRAM` names one.
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -18,7 +18,8 @@ pub enum Profile {
 
 /// Builds the program that goes onto the hosts.
 pub fn build(profile: Profile) -> Result<PathBuf, String> {
-    build_with(profile, &[])
+    std::env::var_os("QUORATE_LAB_PROGRAM")
+        .map_or_else(|| build_with(profile, &[]), |it| Ok(it.into()))
 }
 
 fn build_with(profile: Profile, more: &[&str]) -> Result<PathBuf, String> {

@@ -30,6 +30,14 @@ impl Release {
         level: 2,
     };
 
+    /// The release whose [`Self::program`] this is.
+    #[must_use]
+    pub fn of(program: &Path) -> Option<Self> {
+        [Self::FIRST, Self::SECOND, Self::THIRD]
+            .into_iter()
+            .find(|it| program.iter().any(|part| part == it.commit))
+    }
+
     /// Builds its program once, below `directory`. `None` if this checkout lacks the commit.
     #[must_use]
     pub fn program(self, directory: &str) -> Option<PathBuf> {

@@ -71,7 +71,10 @@ pub(crate) fn restore(
     let digest = run(command(["sh", "-c", DIGEST, "sh"])
         .args(SOURCES)
         .current_dir(workspace()))?;
-    let tag = format!("{detection_ms} {digest}");
+    // A released program builds a site of its own, which never changes.
+    let release = crate::releases::Release::of(program).map(|it| it.commit);
+    let tag = format!("{detection_ms} {}", release.unwrap_or(&digest));
+    let name = release.map_or(name.to_owned(), |it| format!("{name}-{it:.4}"));
     let name = format!(
         "{name}-{}",
         options.distribution.as_deref().unwrap_or("own")
@@ -106,12 +109,24 @@ pub fn wait_healthy(lab: &Lab) -> Result<(), LabError> {
         .iter()
         .rfind(|it| it.init().is_some())
         .unwrap_or(&lab.hosts()[0]);
-    let is_healthy = || {
-        let text = host.run(["quorate", "--json", "status"]).ok()?;
-        let status: Value = serde_json::from_str(&text).ok()?;
+    let patience = Duration::from_secs(420);
+    until("the site is healthy", patience, 1000, || {
+        Ok(host
+            .run(["quorate", "--json", "status"])
+            .is_ok_and(|it| is_healthy(&serde_json::from_str(&it).unwrap_or_default())))
+    })
+    .map_err(|error| {
+        let status = host.shell("quorate status 2>&1; true").unwrap_or_default();
+        failure(format!("{error}:\n{status}"))
+    })
+}
+
+pub(crate) fn is_healthy(status: &Value) -> bool {
+    let is_so = || {
         let members = status["galera"][0]["members"].as_array()?.iter();
         Some(
-            members.filter(|it| it["state"] == "synced").count() >= 2
+            status["blocked"].as_array()?.is_empty()
+                && members.filter(|it| it["state"] == "synced").count() >= 2
                 && status["nodes"]
                     .as_array()?
                     .iter()
@@ -122,15 +137,8 @@ pub fn wait_healthy(lab: &Lab) -> Result<(), LabError> {
                     .flatten()
                     .all(|it| it["state"] == "served" && it["spare_hosts"] != 0)
                 && !status["backups"]["last_test"].is_null()
-                && crate::cluster::unfinished(&status).is_none(),
+                && crate::cluster::unfinished(status).is_none(),
         )
     };
-    let patience = Duration::from_secs(420);
-    until("the site is healthy", patience, 1000, || {
-        Ok(is_healthy() == Some(true))
-    })
-    .map_err(|error| {
-        let status = host.shell("quorate status 2>&1; true").unwrap_or_default();
-        failure(format!("{error}:\n{status}"))
-    })
+    is_so() == Some(true)
 }

@@ -4,6 +4,7 @@
 //! All but the last is seen from outside the manager.
 
 mod deck;
+mod site;
 mod table;
 
 use std::cell::Cell;
@@ -15,17 +16,13 @@ use clap::Args;
 use quorate_lab::{Lab, LabError, down_on_interrupt, state_dir};
 use serde_json::json;
 
-use crate::agents::Agents;
 use crate::cluster::NEXT_VERSION;
 use crate::dice::Dice;
 use crate::driver::{self, Context, Event, FaultResult, Plan, Step};
 use crate::fault::{self, Fault};
-use crate::galera::Setup;
-use crate::galera::stock::{self, Sst};
 use crate::packages;
 use crate::program::{Profile, build, build_both};
 use crate::rabbitmq::{self, Agent};
-use crate::scenario::galera::GaleraPlan;
 use crate::scenario::mysql::{self, MysqlPlan};
 use crate::scenario::rabbitmq::RabbitmqPlan;
 use crate::wait::{causes, describe};
@@ -51,17 +48,17 @@ pub struct Soak {
     /// Two servers without a witness.
     #[arg(long)]
     two_node: bool,
-    /// Galera on two controllers with a tiebreaker, behind HAProxy, and that demo's faults.
-    #[arg(long, conflicts_with = "two_node")]
-    galera: bool,
-    /// Whose agents run Galera. `quorate up` sets up Quorate's own.
-    #[arg(long, value_enum, default_value_t = Agents::Native)]
-    agents: Agents,
-    /// With the stock agents, whole state transfers by mariabackup in place of rsync. `quorate up` always uses it.
-    #[arg(long, requires = "galera")]
-    mariabackup: bool,
+    /// Draw faults and an operator's actions on this saved site, under the outside judge.
+    #[arg(long, value_enum, conflicts_with_all = ["two_node", "only"])]
+    site: Option<site::Kind>,
+    /// Repeat the events in this file instead.
+    #[arg(long, value_name = "FILE", requires = "site")]
+    replay: Option<PathBuf>,
+    /// Find the fewest of those events that lead to a violation.
+    #[arg(long, requires = "replay")]
+    shorten: bool,
     /// RabbitMQ on three controllers, and that demo's faults; what a partition or the loss of all costs is counted only.
-    #[arg(long, conflicts_with_all = ["two_node", "galera"])]
+    #[arg(long, conflicts_with_all = ["two_node", "site"])]
     rabbitmq: bool,
     /// The brokers under `ocf:heartbeat:rabbitmq-cluster` in place of `rabbitmq-server-ha`.
     #[arg(long, requires = "rabbitmq")]
@@ -118,20 +115,38 @@ impl Soak {
             .duration_since(UNIX_EPOCH)
             .unwrap_or_default();
         let seed = self.seed.unwrap_or(clock.as_secs() % 1_000_000);
-        match self.soak(seed) {
-            Ok(outcome) => {
-                self.conclude(seed, &outcome);
-                if outcome.is_good() {
-                    ExitCode::SUCCESS
-                } else {
-                    ExitCode::FAILURE
-                }
-            }
+        let is_good = match self.site {
+            Some(kind) => self.on_site(kind, seed),
+            None => self
+                .soak(seed)
+                .inspect(|it| self.conclude(seed, it))
+                .map(|it| it.is_good()),
+        };
+        match is_good {
+            Ok(is_good) => ExitCode::from(u8::from(!is_good)),
             Err(error) => {
                 eprintln!("error: {error}");
                 ExitCode::FAILURE
             }
         }
+    }
+
+    fn on_site(&self, kind: site::Kind, seed: u64) -> Result<bool, String> {
+        packages::check_machine()?;
+        packages::ensure(&[packages::LAB, packages::SITE].concat())?;
+        let program = &self
+            .program
+            .clone()
+            .map_or_else(|| build(Profile::Dev), Ok)?;
+        down_on_interrupt(state_dir(), self.name.clone());
+        site::Run {
+            options: self,
+            kind,
+            program,
+            seed,
+        }
+        .run()
+        .map_err(describe)
     }
 
     fn say(&self, text: &str) {
@@ -143,18 +158,7 @@ impl Soak {
     }
 
     fn plan(&self) -> Box<dyn Plan> {
-        if self.galera {
-            Box::new(GaleraPlan(match self.agents {
-                Agents::Native => Setup::Site,
-                Agents::Stock => Setup::Stock(stock::Options {
-                    sst: match self.mariabackup {
-                        true => Sst::Mariabackup,
-                        false => Sst::Rsync,
-                    },
-                    ..stock::Options::default()
-                }),
-            }))
-        } else if self.rabbitmq {
+        if self.rabbitmq {
             Box::new(RabbitmqPlan(rabbitmq::Setup {
                 agent: match self.cluster_agent {
                     true => Agent::Cluster,
@@ -179,7 +183,7 @@ impl Soak {
         has_next: bool,
     ) -> Result<Box<dyn Iterator<Item = Step>>, String> {
         let (dice, mut kinds) = (Dice::new(seed), plan.faults());
-        if self.galera || self.rabbitmq {
+        if self.rabbitmq {
             return Ok(Box::new(deck::any(
                 dice,
                 fault::chosen(&self.only, &kinds)?,
@@ -195,12 +199,12 @@ impl Soak {
     fn soak(&self, seed: u64) -> Result<Outcome, String> {
         let plan = self.plan();
         plan.install(false)?;
-        if !self.galera && !self.rabbitmq {
+        if !self.rabbitmq {
             packages::ensure(&["libfaketime"])?;
         }
         let (program, next) = match &self.program {
             Some(program) => (program.clone(), self.next_program.clone()),
-            None if self.galera || self.rabbitmq => (build(Profile::Dev)?, None),
+            None if self.rabbitmq => (build(Profile::Dev)?, None),
             None => build_both(Profile::Dev).map(|(this, next)| (this, Some(next)))?,
         };
         self.say(&format!(

@@ -93,3 +93,11 @@ fn on_shared_disks_a_site_is_restored_in_place_and_rebuilt() {
         other => other.unwrap(),
     }
 }
+
+#[test]
+fn onto_shared_disks_a_database_is_imported() {
+    match quorate_e2e::scenario::import_onto_shared_disks("test-disk-import") {
+        Err(error) if error.is_about_the_machine() => quorate_testing::skip(error),
+        other => other.unwrap(),
+    }
+}

@@ -105,6 +105,13 @@ impl Administrator<'_> {
         Ok(point)
     }
 
+    /// Only the statements of a seed, without a backup or a restore.
+    pub fn change_things(&self, seed: u64) -> Result<(), LabError> {
+        let rng = &mut Rng::new(seed);
+        self.session(&self.expand(rng, START).replace("; ", "//\n"))?;
+        self.work(rng, 40, 160)
+    }
+
     /// Plays one seed on a server that has a backup, and returns how many transactions its restore has replayed.
     pub fn play(&self, seed: u64) -> Result<u64, LabError> {
         let (rng, shell) = (&mut Rng::new(seed), self.shell);

@@ -14,6 +14,7 @@ use crate::client::Client;
 use crate::galera::{self, PASSWORD, Services, Site, USER};
 use crate::program::{Profile, build};
 use crate::saved::wait_healthy;
+use crate::scenario::openstack::bench as cloud;
 use crate::wait::{describe, failure};
 use crate::{Workstation, packages};
 
@@ -28,6 +29,8 @@ const FAILED_CHECKS: &str = "echo 'show stat -1 4 -1' | socat - /run/haproxy-adm
 enum Part {
     Database,
     Connections,
+    Planned,
+    ColdStart,
 }
 
 /// A site under load.
@@ -42,10 +45,13 @@ pub struct Load {
     /// Put this program onto the hosts instead of building a release.
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
+    /// Also measure the cold start of a site that this program builds.
+    #[arg(long, value_name = "FILE")]
+    beside: Option<PathBuf>,
 }
 
 /// Makes the holder of the address the writer. Returns it, and the other server.
-fn gather(lab: &Lab) -> Result<[&Host; 2], LabError> {
+pub(crate) fn gather(lab: &Lab) -> Result<[&Host; 2], LabError> {
     wait_healthy(lab)?;
     let mut both = [&lab.hosts()[0], &lab.hosts()[1]];
     both.sort_by_key(|it| !it.has_address(VIRTUAL_ADDRESS));
@@ -62,11 +68,23 @@ impl Load {
             .program
             .clone()
             .map_or_else(|| build(Profile::Release), Ok)?;
-        if self.only != Some(Part::Connections) {
+        let runs = |part| self.only.is_none_or(|it| it == part);
+        if runs(Part::Database) {
             self.database(&program).map_err(describe)?;
         }
-        if self.only != Some(Part::Database) {
+        if runs(Part::Connections) {
             connections(&program).map_err(describe)?;
+        }
+        if runs(Part::Planned) {
+            cloud::planned_work(&program).map_err(describe)?;
+        }
+        if runs(Part::ColdStart) {
+            for program in [&program].into_iter().chain(&self.beside) {
+                println!(
+                    "{}",
+                    json!({"program": program, "cold_start_s": cloud::cold_start(program, self.runs).map_err(describe)?})
+                );
+            }
         }
         Ok(())
     }
@@ -193,6 +211,16 @@ fn outage(site: &Site<'_>, is_cord: bool, rate: Option<f64>) -> Result<f64, LabE
         .map_or(0.0, |it| it.length().as_secs_f64()))
 }
 
+/// By host, the memory of its larger units.
+pub(crate) fn memory(lab: &Lab) -> Value {
+    const UNITS: &str = r#"ps -eo pid=,unit:50= | while read -r id unit; do echo ${unit%.*} $(grep -s ^Pss_Anon /proc/$id/smaps_rollup); done |
+awk '{ mib[$1] += $3 / 1024 } END { for (it in mib) if (mib[it] > 20) printf "%s %d, ", it, mib[it] }'"#;
+    lab.hosts()
+        .iter()
+        .map(|it| (it.name(), it.shell(UNITS).ok()))
+        .collect()
+}
+
 fn connections(program: &Path) -> Result<(), LabError> {
     let lab = Site::restore(
         &Site::hosts("bench-load"),
@@ -200,6 +228,18 @@ fn connections(program: &Path) -> Result<(), LabError> {
         Services::Keystone,
         3000,
     )?;
+    let strain = |verb, count: u32| {
+        let mut python = Workstation::open(&lab, program)?.python(verb)?;
+        python.args([
+            "-uc",
+            include_str!("../../assets/strain.py"),
+            VIRTUAL_ADDRESS,
+            verb,
+            &count.to_string(),
+        ]);
+        Ok::<_, LabError>(python)
+    };
+    println!("{}", json!({"idle_mib": memory(&lab)}));
     for count in [500, 5000] {
         let [_, other] = gather(&lab)?;
         let failed_checks = || {
@@ -208,14 +248,7 @@ fn connections(program: &Path) -> Result<(), LabError> {
                 .map(|it| Ok(it.shell(FAILED_CHECKS)?.trim().parse().unwrap_or(0)))
                 .sum::<Result<u64, LabError>>()
         };
-        let mut python = Workstation::open(&lab, program)?.python("crowd")?;
-        python.args([
-            "-uc",
-            include_str!("../../assets/strain.py"),
-            VIRTUAL_ADDRESS,
-            "crowd",
-            &count.to_string(),
-        ]);
+        let mut python = strain("crowd", count)?;
         let mut child = python
             .stdout(Stdio::piped())
             .spawn()
@@ -224,7 +257,7 @@ fn connections(program: &Path) -> Result<(), LabError> {
             .lines()
             .map_while(Result::ok);
         lines.next();
-        let before = failed_checks()?;
+        let (before, used) = (failed_checks()?, memory(&lab));
         other.shell(&format!(
             "quorate move address {} || [ $? = 6 ]",
             other.name()
@@ -232,8 +265,23 @@ fn connections(program: &Path) -> Result<(), LabError> {
         let mut result: Value = serde_json::from_str(&lines.next().unwrap_or_default())
             .map_err(|_| failure("the clients have failed"))?;
         result["failed_checks"] = (failed_checks()? - before).into();
+        result["mib"] = used;
         println!("{result}");
         child.wait().io("cannot wait for", "strain.py")?;
     }
+    // Those of 100 compute hosts.
+    run(&mut strain("queues", 1500)?)?;
+    let (used, judge) = (memory(&lab), crate::Judge::start(&lab, program)?);
+    for host in lab.hosts() {
+        host.shell(&format!(
+            "quorate --yes restart rabbitmq-server --node {} || [ $? = 6 ]",
+            host.name()
+        ))?;
+        wait_healthy(&lab)?;
+    }
+    println!(
+        "{}",
+        json!({"queues": 1500, "mib": used, "mib_after_restarts": memory(&lab), "longest_gap_s": judge.take_gaps()["messages"].as_secs_f64(), "breaches": judge.breaches()})
+    );
     Ok(())
 }

@@ -5,7 +5,7 @@ mod footprint;
 mod galera;
 mod hardware;
 mod latency;
-mod load;
+pub(crate) mod load;
 mod members;
 mod policy;
 mod quiet;

@@ -1,6 +1,6 @@
 //! `cargo xtask demo`: a database that survives its machine, broken in ten ways.
 
-mod report;
+pub(crate) mod report;
 mod web;
 
 use std::path::PathBuf;

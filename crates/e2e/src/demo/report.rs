@@ -52,10 +52,10 @@ const DETECTED: &str = "#e8a33d";
 const FENCED: &str = "#c8553d";
 const STARTED: &str = "#4a7fb5";
 const SERVING: &str = "#8b6bb0";
-const SERVED: &str = "#5a9e6f";
+pub const SERVED: &str = "#5a9e6f";
 const AWAY: &str = "#c9ced6";
 
-const STYLE: &str = "body{font:16px/1.45 system-ui,sans-serif;max-width:860px;margin:2em auto;padding:0 1em;color:#1c2430;\
+pub const STYLE: &str = "body{font:16px/1.45 system-ui,sans-serif;max-width:860px;margin:2em auto;padding:0 1em;color:#1c2430;\
 background:#fff}h1{font-size:1.5em}h2{font-size:1.05em;margin:1.6em 0 .2em}svg{width:100%;height:auto;display:block}\
 p{margin:.2em 0;color:#4a5566}.sum{font-size:1.1em;color:#1c2430}.bad{color:#b3261e;font-weight:600}.key i{display:inline-block;\
 width:.9em;height:.9em;border-radius:2px;margin:0 .3em 0 .8em;vertical-align:-.1em}text{fill:#667}\

@@ -26,6 +26,9 @@ const RHYTHM: Duration = Duration::from_secs(4);
 struct Log {
     served_at: Instant,
     longest_gap: Duration,
+    /// Its gaps that were longer than its own pauses.
+    outages: Vec<[Instant; 2]>,
+    lost: usize,
     error: String,
     acknowledged: BTreeSet<u64>,
 }
@@ -53,6 +56,9 @@ fn note(shared: &Shared, client: &str, result: Result<u64, String>) -> Option<()
     match result {
         Ok(number) => {
             log.longest_gap = log.longest_gap.max(log.served_at.elapsed());
+            if log.served_at.elapsed() > if client == "rows" { RHYTHM / 4 } else { RHYTHM } {
+                log.outages.push([log.served_at, Instant::now()]);
+            }
             log.served_at = Instant::now();
             log.acknowledged.insert(number);
         }
@@ -88,14 +94,7 @@ impl<'l> Judge<'l> {
             ("tokens", "keystone.admin"),
         ] {
             if !judge.workstation.secret(secret)?.is_empty() {
-                let log = Log {
-                    served_at: Instant::now(),
-                    longest_gap: Duration::ZERO,
-                    error: String::new(),
-                    acknowledged: BTreeSet::new(),
-                };
-                lock(&judge.notes).logs.insert(client, log);
-                judge.start_client(client)?;
+                judge.add_client(client)?;
             }
         }
         judge.wait_served(REPAIR_MAX)?;
@@ -105,6 +104,55 @@ impl<'l> Judge<'l> {
             std::thread::spawn(move || follow_status(&host, &shared));
         }
         Ok(judge)
+    }
+
+    fn add_client(&mut self, client: &'static str) -> Result<(), LabError> {
+        let log = Log {
+            served_at: Instant::now(),
+            longest_gap: Duration::ZERO,
+            outages: Vec::new(),
+            lost: 0,
+            error: String::new(),
+            acknowledged: BTreeSet::new(),
+        };
+        lock(&self.notes).logs.insert(client, log);
+        self.start_client(client)
+    }
+
+    /// If the site has Nova, adds a client of its API, its conductors and its schedulers.
+    pub fn with_calls(mut self) -> Result<Self, LabError> {
+        if !self.workstation.secret("keystone.nova")?.is_empty() {
+            self.add_client("nova")?;
+            self.wait_served(REPAIR_MAX)?;
+            self.take_gaps();
+        }
+        Ok(self)
+    }
+
+    /// How many acknowledged writes were found missing.
+    #[must_use]
+    pub fn lost(&self) -> usize {
+        lock(&self.notes).logs.values().map(|it| it.lost).sum()
+    }
+
+    /// When each client's outages began and ended, in seconds from then.
+    #[must_use]
+    pub fn outages_since(&self, since: Instant) -> BTreeMap<&'static str, Vec<[f64; 2]>> {
+        let of = |log: &Log| {
+            let present =
+                (log.served_at.elapsed() > RHYTHM).then(|| [log.served_at, Instant::now()]);
+            log.outages
+                .iter()
+                .chain(&present)
+                .filter(|it| it[1] > since)
+                .map(|it| it.map(|at| at.duration_since(since).as_secs_f64()))
+                .collect()
+        };
+        lock(&self.notes)
+            .logs
+            .iter()
+            .map(|(client, it)| (*client, of(it)))
+            .collect()
     }
 
     /// Waits until each client has been served after this call.
@@ -170,6 +218,14 @@ impl<'l> Judge<'l> {
                 .err()
                 .map(|error| format!("{error}: {}", problems())),
         );
+        all.extend(self.losses_and_silences());
+        all
+    }
+
+    /// The breaches of the first two rules.
+    #[must_use]
+    pub fn losses_and_silences(&self) -> Vec<String> {
+        let mut all = Vec::new();
         for client in ["rows", "messages"] {
             let Some(acknowledged) = lock(&self.notes)
                 .logs
@@ -183,10 +239,16 @@ impl<'l> Judge<'l> {
                 .map(|stored| acknowledged.difference(&stored).count())
             {
                 Ok(0) => {}
-                Ok(lost) => all.push(format!(
-                    "{lost} of {} acknowledged {client} are lost",
-                    acknowledged.len()
-                )),
+                Ok(lost) => {
+                    lock(&self.notes)
+                        .logs
+                        .entry(client)
+                        .and_modify(|it| it.lost = lost);
+                    all.push(format!(
+                        "{lost} of {} acknowledged {client} are lost",
+                        acknowledged.len()
+                    ));
+                }
                 Err(error) => all.push(format!("cannot read the {client}: {error}")),
             }
         }

@@ -8,6 +8,7 @@ mod storage;
 
 pub(crate) use self::storage::StoragePlan;
 pub use self::storage::backups::restore_shared_disks;
+pub use self::storage::import::import_onto_shared_disks;
 
 #[cfg(test)]
 mod tests {

@@ -5,8 +5,11 @@ use std::path::PathBuf;
 use quorate_lab::{Lab, LabError};
 
 /// The program that is put onto the hosts; none where it was not built (`cargo build -p quorate`).
+/// `QUORATE_LAB_PROGRAM` names another one.
 pub fn program() -> Option<PathBuf> {
-    built("debug/quorate")
+    std::env::var_os("QUORATE_LAB_PROGRAM")
+        .map(PathBuf::from)
+        .or_else(|| built("debug/quorate"))
 }
 
 /// What lies there in the target directory, if it does.

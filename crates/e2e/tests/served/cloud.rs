@@ -22,14 +22,14 @@ const DRIVER: &str = "\n[DEFAULT]\ncompute_driver = fake.FakeDriverWithoutFakeNo
 const SERVERS: &str = "8774/v2.1/servers";
 
 /// A user of the APIs. A place is a port with a path.
-struct User<'a> {
-    workstation: &'a Workstation,
-    origin: String,
-    token: String,
+pub struct User<'a> {
+    pub workstation: &'a Workstation,
+    pub origin: String,
+    pub token: String,
 }
 
 impl User<'_> {
-    fn curl(&self, place: &str, options: &[&str]) -> Option<String> {
+    pub fn curl(&self, place: &str, options: &[&str]) -> Option<String> {
         let mut curl = self.workstation.command([
             "curl",
             "-sS",
@@ -41,7 +41,7 @@ impl User<'_> {
             "--cacert",
             Workstation::TRUSTED,
             "-H",
-            "OpenStack-API-Version: compute 2.60",
+            "X-OpenStack-Nova-API-Version: 2.60",
         ]);
         run(curl
             .args([
@@ -54,17 +54,21 @@ impl User<'_> {
         .ok()
     }
 
-    fn get(&self, place: &str) -> Value {
+    pub fn get(&self, place: &str) -> Value {
         serde_json::from_str(&self.curl(place, &[]).unwrap_or_default()).unwrap_or_default()
     }
 
-    fn post(&self, place: &str, body: &Value) -> Value {
+    pub fn post(&self, place: &str, body: &Value) -> Value {
         serde_json::from_str(&self.curl(place, &["--json", &body.to_string()]).unwrap()).unwrap()
     }
 
-    fn log_in(&mut self, name: &str) {
+    pub fn log_in(&mut self, name: &str, password: &str) {
         let domain = json!({"id": "default"});
-        let body = json!({"auth": {"identity": {"methods": ["password"], "password": {"user": {"name": name, "domain": domain, "password": "old"}}}, "scope": {"project": {"name": "admin", "domain": domain}}}});
+        let body = json!({"auth": {"identity": {"methods": ["password"], "password": {"user": {"name": name, "domain": domain, "password": password}}}, "scope": {"project": {"name": "admin", "domain": domain}}}});
+        self.authenticate(&body);
+    }
+
+    pub fn authenticate(&mut self, body: &Value) {
         self.token = self
             .curl(
                 "5000/v3/auth/tokens",
@@ -78,6 +82,40 @@ impl User<'_> {
                 ],
             )
             .unwrap();
+    }
+
+    pub fn create(&self, kind: &str, fields: Value) -> String {
+        self.post(
+            &format!("5000/v3/{kind}s"),
+            &Value::from_iter([(kind, fields)]),
+        )[kind]["id"]
+            .as_str()
+            .unwrap()
+            .to_owned()
+    }
+
+    /// Another administrator, with a stored credential.
+    pub fn become_alice(&mut self) {
+        let alice = self.create(
+            "user",
+            json!({"name": "alice", "password": "old", "domain_id": "default"}),
+        );
+        self.create(
+            "credential",
+            json!({"user_id": alice, "type": "cert", "blob": "stored"}),
+        );
+        let [project, role] = ["projects", "roles"].map(|it| {
+            self.get(&format!("5000/v3/{it}?name=admin"))[it][0]["id"]
+                .as_str()
+                .unwrap()
+                .to_owned()
+        });
+        self.curl(
+            &format!("5000/v3/projects/{project}/users/{alice}/roles/{role}"),
+            &["-XPUT"],
+        )
+        .unwrap();
+        self.log_in("alice", "old");
     }
 
     fn boot(&self, name: &str) {
@@ -112,44 +150,19 @@ fn old_cloud<'a>(workstation: &'a Workstation, old: &Host) -> User<'a> {
         token: String::new(),
     };
     until("Keystone answers", || user.get("5000/v3").is_object());
-    user.log_in("admin");
-    let create = |kind: &str, fields: Value| {
-        user.post(&format!("5000/v3/{kind}s"), &json!({ kind: fields }))[kind]["id"]
-            .as_str()
-            .unwrap()
-            .to_owned()
-    };
+    user.log_in("admin", "old");
     for (name, kind, place) in [
         ("nova", "compute", "8774/v2.1"),
         ("placement", "placement", "8778"),
         ("glance", "image", "9292"),
         ("neutron", "network", "9696"),
     ] {
-        create(
+        user.create(
             "endpoint",
-            json!({"service_id": create("service", json!({"name": name, "type": kind})), "interface": "public", "region_id": "regionOne", "url": format!("{}:{place}", user.origin)}),
+            json!({"service_id": user.create("service", json!({"name": name, "type": kind})), "interface": "public", "region_id": "regionOne", "url": format!("{}:{place}", user.origin)}),
         );
     }
-    let alice = create(
-        "user",
-        json!({"name": "alice", "password": "old", "domain_id": "default"}),
-    );
-    create(
-        "credential",
-        json!({"user_id": alice, "type": "cert", "blob": "stored"}),
-    );
-    let [project, role] = ["projects", "roles"].map(|it| {
-        user.get(&format!("5000/v3/{it}?name=admin"))[it][0]["id"]
-            .as_str()
-            .unwrap()
-            .to_owned()
-    });
-    user.curl(
-        &format!("5000/v3/projects/{project}/users/{alice}/roles/{role}"),
-        &["-XPUT"],
-    )
-    .unwrap();
-    user.log_in("alice");
+    user.become_alice();
     old.shell(&format!(
         "for unit in {UNITS}; do systemctl start $unit; done"
     ))

@@ -385,6 +385,17 @@ fn another_site_moves_from_debian_12() {
             SHOP.replace("ENGINE = MyISAM ROW_FORMAT = FIXED", "")
         ),
     );
+    move_from(&former, || {
+        until("the former site has a writer again", || {
+            former.hosts()[..2]
+                .iter()
+                .any(|it| sql(it, "SELECT @@read_only") == "0")
+        });
+    });
+}
+
+/// Follows another lab's virtual address. Its clients must stay out, also after `make_writable`.
+pub(super) fn move_from(former: &quorate_lab::Lab, make_writable: impl FnOnce()) {
     on_site(Services::Database, |scene| {
         // Both labs have the same addresses.
         let onward = format!(
@@ -418,11 +429,7 @@ fn another_site_moves_from_debian_12() {
             );
             scene.cut_over(&clients);
             let count = clients.acknowledged()[0].len();
-            until("the former site has a writer again", || {
-                former.hosts()[..2]
-                    .iter()
-                    .any(|it| sql(it, "SELECT @@read_only") == "0")
-            });
+            make_writable();
             std::thread::sleep(Duration::from_secs(3));
             assert_eq!(clients.acknowledged()[0].len(), count);
         });

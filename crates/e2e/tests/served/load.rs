@@ -37,6 +37,57 @@ impl Scene<'_> {
     }
 }
 
+fn returning(scene: &Scene<'_>) {
+    let ([first, second], workstation) = (
+        scene.servers().map(quorate_lab::Host::name),
+        &scene.workstation(),
+    );
+    let mut user = super::cloud::User {
+        workstation,
+        origin: format!("https://{VIRTUAL_ADDRESS}"),
+        token: String::new(),
+    };
+    user.log_in("admin", &workstation.secret("keystone.admin").unwrap());
+    let project = format!(
+        "5000/v3/projects/{}",
+        user.create("project", json!({"name": "before"}))
+    );
+    // Memcached keeps running, with its entries.
+    let name_without = |host: &str| {
+        scene.quorate(&format!(
+            "--yes clear cl-keystone; quorate --yes ban cl-keystone {host}"
+        ));
+        super::until("one Keystone answers", || {
+            !scene.lab.host(host).unwrap().runs("uwsgi") && user.get(&project).is_object()
+        });
+        user.get(&project)["project"]["name"].take()
+    };
+    assert_eq!([name_without(first), name_without(second)], ["before"; 2]);
+    user.curl(
+        &project,
+        &["-XPATCH", "--json", r#"{"project": {"name": "after"}}"#],
+    )
+    .unwrap();
+    assert_eq!(name_without(first), "after");
+    scene.quorate("--yes clear cl-keystone");
+}
+
+#[test]
+fn a_large_transaction_restarts_no_server() {
+    on_site(Services::Database, |scene| {
+        scene.case("a slow applier", |scene| {
+let [writer, other] = scene.roles();
+let before = other.process("mariadbd");
+// Without a key, the applier searches the table for each row.
+sql(writer, "USE demo; CREATE TABLE keyless (n INT); INSERT INTO keyless SELECT seq FROM seq_1_to_200000; DELETE FROM keyless WHERE n > 199200");
+scene.wait_for_problem("galera-flow-control", "");
+super::until("the rows are deleted", || sql(other, "SELECT COUNT(*) FROM demo.keyless") == "199200");
+sql(writer, "DROP TABLE demo.keyless");
+assert_eq!(other.process("mariadbd"), before);
+});
+    });
+}
+
 #[test]
 fn keystone_answers_with_what_it_has_acknowledged() {
     on_site(Services::Keystone, |scene| {
@@ -55,6 +106,7 @@ fn keystone_answers_with_what_it_has_acknowledged() {
             assert_eq!(found, json!({"stale_reads": 0, "revoked_accepted": 0}));
             assert_eq!(generation().unwrap(), before.unwrap());
         });
+        scene.case("a controller that has missed a change returns", returning);
         assert!(scene.quorate("status").contains("the gcache covers"));
     });
 }

@@ -11,6 +11,8 @@ mod import;
 mod leases;
 mod life;
 mod load;
+mod neighbours;
+mod origins;
 mod plans;
 mod restores;
 mod services;

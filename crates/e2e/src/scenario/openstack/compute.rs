@@ -32,6 +32,10 @@ pub fn start_with(workstation: &Workstation, settings: &str) -> Result<Process, 
     );
     workstation.write("compute.conf", &(own + &workstation.with_own_ca(settings)))?;
     let mut command = workstation.python("nova-compute")?;
+    command.env(
+        "PYTHONPATH",
+        workstation.path("client/compute/usr/local/lib/quorate"),
+    );
     command.args(["-c", PROGRAM, "--config-file", "compute.conf"]);
     let log = File::create(&log).io("cannot create", &log)?;
     command.stdout(log.try_clone().io("cannot use", "the log")?);

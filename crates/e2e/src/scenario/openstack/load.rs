@@ -26,8 +26,8 @@ const PROBES: [&str; 6] = [
 ];
 /// Calls to the conductor from a controller.
 const INSIDE: &str = "inside";
-/// Creates and deletes servers. Its attempts take too long to show an outage.
-const SERVERS: &str = "servers";
+/// These create and delete servers. Their attempts take too long to show an outage.
+const SERVERS: [&str; 2] = ["servers", "builds"];
 
 /// One attempt of one client.
 #[derive(Debug)]
@@ -122,6 +122,22 @@ impl Load {
         controller: &Host,
         has_compute: bool,
     ) -> Result<Self, LabError> {
+        Self::with_probes(
+            workstation,
+            controller,
+            PROBES
+                .into_iter()
+                .chain(has_compute.then_some(SERVERS[0]))
+                .collect(),
+        )
+    }
+
+    /// The same with some of the clients.
+    pub fn with_probes(
+        workstation: &Workstation,
+        controller: &Host,
+        probes: Vec<&'static str>,
+    ) -> Result<Self, LabError> {
         let settings = controller.run(["cat", SETTINGS])?;
         workstation.write("client.conf", &workstation.with_own_ca(&settings))?;
         let mut command = workstation.python("load")?;
@@ -130,8 +146,7 @@ impl Load {
             .env("OS_PASSWORD", workstation.secret("keystone.admin")?)
             .env("DATABASE_PASSWORD", workstation.secret("mariadb.nova")?)
             .env("PUBLIC_KEY", workstation.read("key.pub")?.trim());
-        let probes = PROBES.into_iter().chain(has_compute.then_some(SERVERS));
-        Self::start(command, probes.collect())
+        Self::start(command, probes)
     }
 
     /// Starts callers of the conductor on a controller.
@@ -195,7 +210,7 @@ impl Load {
     pub fn served_since(&self, since: Instant) -> Result<(), String> {
         let record = self.record();
         let is_served = |probe: &&&str| {
-            let needed = if **probe == SERVERS { 1 } else { 3 };
+            let needed = if SERVERS.contains(probe) { 1 } else { 3 };
             let count = |all: &[Attempt]| {
                 let recent = all.iter().rev().take_while(|it| it.at > since);
                 recent.filter(|it| it.error.is_none()).count()
@@ -220,7 +235,7 @@ impl Load {
                 if let Some(error) = &attempt.error {
                     seen.errors.push(error.clone());
                     seen.error_after_s = seen.error_after_s.max(attempt.seconds);
-                } else if attempt.seconds > seen.outage_s && probe != SERVERS {
+                } else if attempt.seconds > seen.outage_s && !SERVERS.contains(&probe) {
                     seen.outage_s = attempt.seconds;
                     seen.serving_s = (attempt.at - since).as_secs_f64();
                 }

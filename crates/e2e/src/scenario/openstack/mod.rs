@@ -1,5 +1,6 @@
 //! An OpenStack control plane that `quorate up` has built, under real clients.
 
+pub mod bench;
 mod closed;
 pub mod compute;
 mod load;

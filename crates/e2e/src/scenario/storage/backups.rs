@@ -8,7 +8,7 @@ use crate::driver::Plan;
 
 const FILES: [&str; 2] = ["site.toml", "site.secrets.toml"];
 
-fn active(lab: &Lab) -> Result<&Host, LabError> {
+pub(super) fn active(lab: &Lab) -> Result<&Host, LabError> {
     lab.hosts()
         .iter()
         .find(|it| it.process(DATABASE).is_some())

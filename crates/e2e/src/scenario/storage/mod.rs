@@ -5,6 +5,7 @@ mod audit;
 pub(super) mod backups;
 mod by_hand;
 mod drills;
+pub(super) mod import;
 mod plan;
 mod site;
 

@@ -33,7 +33,10 @@ const FOR_THE_LAB: [(&str, &str); 6] = [
     ),
     ("size = \"80%\"", "size = \"50%\""),
     ("mysql_id = 306", "mysql_id = 306\nsbd_timeout_s = 10"),
-    ("\"256M\"", "\"32M\"\ninnodb_log_file_size = \"8M\""),
+    (
+        "\n[mariadb]",
+        "\n[mariadb]\ninnodb_buffer_pool_size = \"32M\"\ninnodb_log_file_size = \"8M\"",
+    ),
 ];
 
 /// The operator's site file, and the commands that use it.

@@ -1,0 +1,144 @@
+//! The life of one restored site: events under the judge until the first violation, and the checks at its end.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use quorate_lab::{Lab, LabError};
+
+use super::action::Operator;
+use super::fault::script;
+use super::report::{Played, Report};
+use super::{Event, advice};
+use crate::wait::{describe, failure};
+use crate::{Judge, Workstation};
+
+/// After a single fault, all clients must be served within this time, without an operator.
+const SERVED_WITHIN: Duration = Duration::from_secs(90);
+
+/// Returns the violations.
+fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String> {
+    let (lab, mut results) = (operator.lab, Vec::new());
+    let performed = std::thread::scope(|scope| {
+        let action = event
+            .action
+            .as_ref()
+            .map(|it| scope.spawn(move || it.perform(operator)));
+        if let Some(fault) = &event.fault {
+            std::thread::sleep(Duration::from_millis(event.delay_ms));
+            // The action may have taken its target away.
+            results.extend(Some(fault.apply(lab)).filter(|_| action.is_none()));
+            let lasts = Duration::from_secs(fault.seconds);
+            std::thread::sleep(lasts);
+            if action.is_none() {
+                results.push(judge.wait_served(SERVED_WITHIN.saturating_sub(lasts)));
+            }
+            results.push(fault.repair(lab));
+        }
+        action.map_or(Ok(true), |it| it.join().expect("an action does not panic"))
+    });
+    results.push(advice::recover(
+        operator,
+        event
+            .action
+            .as_ref()
+            .and_then(|it| it.sequel(matches!(performed, Ok(true)))),
+    ));
+    let is_whole = results.last().is_some_and(Result::is_ok);
+    results.push(performed.map(drop));
+    let judged = if is_whole {
+        judge.breaches()
+    } else {
+        judge.losses_and_silences()
+    };
+    results
+        .into_iter()
+        .filter_map(Result::err)
+        .map(describe)
+        .chain(judged)
+        .collect()
+}
+
+fn conclude(operator: Operator<'_>) -> Result<(), LabError> {
+    let difference = script(operator.writer()?, &["compare_restore"])?;
+    if !difference.is_empty() {
+        return Err(failure(format!(
+            "a restore differs from the live data:\n{difference}"
+        )));
+    }
+    match &operator.workstation.changes(&["--yes"])?[..] {
+        [] => Ok(()),
+        changes => Err(failure(format!(
+            "`status` shows no problem, but `up` changes {}",
+            serde_json::json!(changes)
+        ))),
+    }
+}
+
+fn sizes(lab: &Lab) -> BTreeMap<String, u64> {
+    let mut all = BTreeMap::new();
+    for host in lab.hosts() {
+        for (value, name) in script(host, &["sizes"])
+            .unwrap_or_default()
+            .lines()
+            .filter_map(|it| it.split_once(' '))
+        {
+            *all.entry(format!("{}: {name}", host.name())).or_default() +=
+                value.parse().unwrap_or(0);
+        }
+    }
+    all
+}
+
+/// Returns the events if they have led to a violation.
+pub fn live(
+    lab: &Lab,
+    program: &Path,
+    report: &mut Report,
+    next: &mut dyn FnMut(Operator<'_>) -> Result<Option<Event>, LabError>,
+) -> Result<Option<Vec<Event>>, LabError> {
+    let workstation = &Workstation::open(lab, program)?;
+    lab.hosts().iter().try_for_each(|it| {
+        workstation
+            .share_access(it)
+            .and_then(|()| it.shell("sync -f /root").map(drop))
+    })?;
+    let (operator, judge, mut events) = (
+        Operator { lab, workstation },
+        Judge::start(lab, program)?.with_calls()?,
+        Vec::new(),
+    );
+    report.measure(sizes(lab));
+    loop {
+        let (event, began) = (next(operator)?, Instant::now());
+        let name = event
+            .as_ref()
+            .map_or("the final restore and `up`".to_owned(), Event::to_string);
+        eprintln!("{:>4} {name}", report.events.len() + 1);
+        let violations = event.as_ref().map_or_else(
+            || Vec::from_iter(conclude(operator).err().map(describe)),
+            |it| play(it, operator, &judge),
+        );
+        violations
+            .iter()
+            .for_each(|it| eprintln!("     VIOLATION: {it}"));
+        let (is_last, has_failed) = (event.is_none(), !violations.is_empty());
+        eprintln!(
+            "       {:.0?}; longest gaps {:.1?}",
+            began.elapsed(),
+            judge.take_gaps()
+        );
+        report.events.push(Played {
+            name,
+            seconds: began.elapsed().as_secs_f64(),
+            outages: judge.outages_since(began),
+            violations,
+        });
+        report.measure(sizes(lab));
+        events.extend(event);
+        if is_last || has_failed {
+            report.lost += judge.lost();
+            return Ok(has_failed.then_some(events));
+        }
+    }
+}
