@@ -3,6 +3,7 @@
 import collections
 import http.client
 import json
+import multiprocessing
 import resource
 import select
 import ssl
@@ -109,8 +110,8 @@ def connections() -> dict[str, int]:
 def crowd() -> dict[str, float]:
     """Holds connections, a third of them SQL, and prints a line. Then each reconnects as soon as it is reset."""
     pymysql, amqp, count = import_module("pymysql"), import_module("amqp"), int(VALUES[0])
-    opened, returned, failures = threading.Semaphore(0), threading.Semaphore(0), []
-    times: list[tuple[float, float, Any]] = []
+    fork = multiprocessing.get_context("fork")
+    opening, opened, returned, failures = fork.Semaphore(16), fork.Semaphore(0), fork.Queue(), fork.Value("i")
 
     def connect(number: int) -> tuple[Any, Any]:
         while True:
@@ -121,27 +122,33 @@ def crowd() -> dict[str, float]:
                 broker = amqp.Connection(f"{ADDRESS}:5671", "openstack", SECRETS["rabbitmq.password"], virtual_host="openstack", ssl={"ca_certs": "ca.pem"}, connect_timeout=60)
                 broker.connect()
                 return broker, broker.sock
-            except Exception as error:
-                failures.append(type(error))
+            except Exception:
+                with failures:
+                    failures.value += 1
                 time.sleep(1)
 
     def client(number: int) -> None:
-        held, poll = connect(number), select.poll()
+        with opening:
+            held, poll = connect(number), select.poll()
         opened.release()
         poll.register(held[1], select.POLLRDHUP)
         poll.poll()
         lost = time.monotonic()
         held = connect(number)
-        times.append((lost, time.monotonic(), held))
-        returned.release()
+        returned.put((lost, time.monotonic()))
+        time.sleep(600)
 
-    for number in range(count):
-        threading.Thread(target=client, args=[number], daemon=True).start()
-        assert number < 16 or opened.acquire(timeout=60), failures[-1:]
-    assert all(opened.acquire(timeout=60) for _ in range(16)) and not times
+    # Thousands of threads in one process would only compete for Python's lock.
+    def host(first: int) -> None:
+        sys.setswitchinterval(1)
+        list(ThreadPoolExecutor(100).map(client, range(first, min(first + 100, count))))
+
+    for first in range(0, count, 100):
+        fork.Process(target=host, args=[first], daemon=True).start()
+    assert all(opened.acquire(timeout=60) for _ in range(count)) and returned.empty()
     print("connected")
-    all(returned.acquire(timeout=60) for _ in range(count))
-    return {"connections": count, "returned": len(times), "failed_attempts": len(failures), "seconds": max(it[1] for it in times) - min(it[0] for it in times)}
+    times = [returned.get(timeout=60) for _ in range(count)]
+    return {"connections": count, "failed_attempts": failures.value, "seconds": max(it[1] for it in times) - min(it[0] for it in times)}
 
 
 def queues() -> int:

@@ -126,7 +126,7 @@ impl Load {
         let client = |place, verb| {
             run(site
                 .workstation
-                .command(["nsenter", "-nt", &network])
+                .command(["nsenter", "-n", "-t", &network])
                 .args(sysbench::words(place, true, 8))
                 .args(["--time=10", verb]))
         };

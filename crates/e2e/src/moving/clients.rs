@@ -17,7 +17,7 @@ type Log = Mutex<Vec<(u64, Instant)>>;
 /// They end when this is dropped.
 pub struct Clients([Arc<Log>; 2]);
 
-async fn write(target: &Target, mut number: u64, log: &Weak<Log>) {
+async fn write(target: &Target, mut number: u64, log: &Weak<Log>, pause_ms: u64) {
     while log.strong_count() > 0 {
         let mut connection = client::connect(target, LIMIT).await;
         while let (Ok(connection), Some(log)) = (&mut connection, log.upgrade()) {
@@ -31,7 +31,7 @@ async fn write(target: &Target, mut number: u64, log: &Weak<Log>) {
                 break;
             };
             log.lock().unwrap().push((number, Instant::now()));
-            tokio::time::sleep(Duration::from_millis(10)).await;
+            tokio::time::sleep(Duration::from_millis(pause_ms)).await;
         }
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
@@ -41,6 +41,10 @@ impl Clients {
     /// Each writes up to 100 orders a second.
     #[must_use]
     pub fn start(lab: &Lab, old_address: &str) -> Self {
+        Self::with_pause(lab, old_address, 10)
+    }
+
+    pub(crate) fn with_pause(lab: &Lab, old_address: &str, pause_ms: u64) -> Self {
         let trusted = Workstation::directory(lab).join(Workstation::TRUSTED);
         Self(
             [
@@ -60,7 +64,7 @@ impl Clients {
                 let (shared, namespace) = (Arc::downgrade(&log), lab.namespace_file());
                 std::thread::spawn(move || {
                     inside(&namespace, move || {
-                        client::runtime().block_on(write(&target, first, &shared));
+                        client::runtime().block_on(write(&target, first, &shared, pause_ms));
                     })
                 });
                 log

@@ -56,7 +56,7 @@ fn an_adopted_pacemaker_cluster_moves_into_a_site() {
     move_from(&lab, || {
         drop(
             servers[0]
-                .run(["quorate", "--yes", "restart", "db-mysql-p"])
+                .shell("quorate --yes restart db-mysql-p && quorate tool crm_resource --wait")
                 .unwrap(),
         );
     });

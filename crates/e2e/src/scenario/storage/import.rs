@@ -17,7 +17,8 @@ pub fn import_onto_shared_disks(name: &str) -> Result<(), LabError> {
     site.up(&[])?;
     site.workstation.render_clients()?;
     let old = OldServer::start(name, Some(&lab), None)?;
-    let (clients, first) = (Clients::start(&lab, LAB_ADDRESS), active(&lab)?);
+    // The emulated processors apply only some 25 transactions a second.
+    let (clients, first) = (Clients::with_pause(&lab, LAB_ADDRESS, 1000), active(&lab)?);
     first.write("/root/password", PASSWORD)?;
     eprintln!(
         "{}",
