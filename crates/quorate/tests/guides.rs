@@ -61,8 +61,11 @@ mod slow {
     }
 
     #[test]
-    fn the_readme_works_by_copy_and_paste() {
-        run_lab_commands(include_str!("../../../README.md"), "test-readme-lab");
+    fn the_lab_cluster_works_by_copy_and_paste() {
+        run_lab_commands(
+            include_str!("../../../docs/guides/lab-cluster.md"),
+            "test-readme-lab",
+        );
     }
 
     #[test]

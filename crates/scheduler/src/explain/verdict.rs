@@ -88,7 +88,7 @@ impl<'a> Reader<'a> {
                     Cause::Unavailable => Standing::Unavailable,
                     _ => Standing::Forbidden,
                 };
-                (standing, self.reasons.term(self.unit, Some(node), cause))
+                (standing, self.with_first_cause(node, cause))
             }
             None => (Standing::Possible, self.passed_over(total).into()),
         };
@@ -99,6 +99,39 @@ impl<'a> Reader<'a> {
             components: self.components(sheet, node),
             reason: advice.reason,
             way_out: advice.fix,
+        }
+    }
+
+    /// Follows a chain of colocations with resources that have no node, and adds what keeps the last one off this node.
+    fn with_first_cause(&self, node: NodeId, cause: Cause) -> Advice {
+        let (catalog, desired) = (&self.decision.situation.catalog, &self.decision.desired);
+        let mut seen = std::collections::BTreeSet::from([self.unit]);
+        let chain = std::iter::successors(Some((self.unit, cause)), |&(_, cause)| {
+            let Cause::Primary { scope, .. } = cause else {
+                return None;
+            };
+            let units = &catalog.scope(scope).units;
+            let unit = *units.first().filter(|it| {
+                units.iter().all(|it| desired.unit(*it).node.is_none()) && seen.insert(**it)
+            })?;
+            Some((
+                unit,
+                worst_term(&desired.sheets[unit.index()].node, node)
+                    .map(|it| it.cause)
+                    .or(desired.unit(unit).cause)?,
+            ))
+        });
+        let own = self.reasons.term(self.unit, Some(node), cause);
+        let Some((unit, cause)) = chain.skip(1).last() else {
+            return own;
+        };
+        let first = self.reasons.term(unit, Some(node), cause);
+        Advice {
+            reason: own.reason.joined(
+                &format!(". The cause, for {}: ", catalog.unit(unit).name),
+                first.reason,
+            ),
+            fix: first.fix,
         }
     }
 

@@ -20,6 +20,10 @@ location likes-a g 100: a
 location not-c g -inf: c
 location nor-there db -inf: c
 primitive alone Dummy op monitor interval=10s meta target-role=Stopped
+primitive middle Dummy
+primitive last Dummy
+colocation one inf: middle alone
+colocation two inf: last middle
 property stonith-enabled=false
 ";
 
@@ -104,4 +108,13 @@ fn without_quorum_it_is_said_to_stop_and_why() {
 fn a_start_that_fails_moves_it_on() {
     let said = if_happened("db", "start of db fails on a");
     assert!(said.contains("now db on a; then db on b"), "{said}");
+}
+
+#[test]
+fn a_chain_of_colocations_is_followed_to_its_first_cause() {
+    let said = told("last");
+    assert!(
+        said.contains("The cause, for alone: its target-role is Stopped"),
+        "{said}"
+    );
 }

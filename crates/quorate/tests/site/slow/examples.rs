@@ -166,8 +166,8 @@ fn the_examples_for_a_cluster_work() {
         lab: &lab,
         workstation: None,
     };
-    let readme = include_str!("../../../../../README.md").lines();
-    for line in readme.filter(|it| it.starts_with("    quorate lab exec ")) {
+    let page = include_str!("../../../../../docs/guides/lab-cluster.md").lines();
+    for line in page.filter(|it| it.starts_with("    quorate lab exec ")) {
         let mut command = recorder.command(&format!("lab$ {line}")).unwrap();
         assert!(command.status().unwrap().success(), "{line}");
     }
