@@ -1,200 +1,214 @@
-//! What dependents add to the sheet of their primary before it chooses, "to maximize the chance that both resources can run".
+//! What the dependents of an item add to its sheet.
 //!
-//! Every chain of colocations that ends at the primary is a *voice*. Its strength is the product of the scores on the chain, each
-//! as a fraction of `INFINITY`. On each node, a voice adds:
-//!
-//! | the chain says | the dependent's score there | the primary gets |
-//! |---|---|---|
-//! | together | any | the score, times the strength |
-//! | apart | positive | the same, which is negative |
-//! | apart | negative | nothing, unless the dependent has only one node left |
+//! Everything that depends on the item, directly or not, casts one *vote*: its own node scores, scaled by the strongest chain of
+//! colocations between the two. The strongest votes count first, and one that would leave the item no node is dropped.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::links::Link;
 use super::tally::Tally;
 use super::{Cause, Placer, Scores};
-use crate::resolve::{Influence, NodeId, ScopeId};
+use crate::resolve::{Influence, ScopeId};
 use crate::score::{self, INF, Score};
 
-/// A dependent counts once for each chain that leads to it, until a primary has considered this many. After that it counts once.
-const CHAINS_MAX: usize = 4_096;
-
-/// How far the preferences of dependents may lower a node.
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// What the votes may do to a node.
+#[derive(Debug, Clone, Copy)]
 pub(super) enum Reach {
-    /// They may rule it out, as long as another is left.
+    /// They may close it.
     Exclude,
-    /// They only rank the nodes. A clone does not give up a node or a promotion for what depends on it.
+    /// They may lower its score to 0, so it stays open.
     Rank,
 }
 
-/// How much of a score passes along a chain of colocations: from -1 to 1.
-#[derive(Clone, Copy)]
-pub(super) struct Strength(f64);
+/// The score of a chain of colocations: the product of their scores, with `INFINITY` as 1.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Strength(Score);
 
 impl Strength {
-    pub const FULL: Self = Strength(1.0);
+    /// That of the empty chain.
+    pub const FULL: Self = Self(INF);
 
     /// The strength of the chain with one more link.
     pub fn through(self, link: &Link) -> Self {
-        Strength(self.0 * f64::from(link.score) / f64::from(INF))
+        Self(self.of(link.score))
     }
 
+    /// Whether the chain keeps its ends apart.
     pub fn is_apart(self) -> bool {
-        self.0 < 0.0
+        self.0 < 0
     }
 
-    /// The part of a score that arrives, in whole points.
-    #[expect(clippy::cast_possible_truncation, reason = "at most INFINITY")]
-    fn whole(self, score: Score) -> Score {
-        (self.0 * f64::from(score)).round() as Score
-    }
-
-    /// The same, but at least one point: however weak a preference is, it breaks a tie.
+    /// Scales a score, rounding towards 0.
     pub fn of(self, score: Score) -> Score {
-        let direction = score.signum() * if self.is_apart() { -1 } else { 1 };
-        direction * self.whole(score).abs().max(1)
+        let product = i64::from(self.0) * i64::from(score.clamp(-INF, INF));
+        Score::try_from(product / i64::from(INF)).expect("a strength is at most INFINITY")
     }
 }
 
-/// A chain of colocations from a dependent to the item that chooses.
+/// A chain of colocations from the item that chooses to one that votes.
 #[derive(Clone, Copy)]
-struct Voice<'l> {
-    /// The link at the dependent.
-    link: &'l Link,
-    /// The link at the item.
-    last: &'l Link,
+struct Chain<'a> {
+    /// The position of its first link among those that are considered.
+    branch: usize,
+    /// The link whose dependent votes.
+    last: &'a Link,
+    /// The first link with a `node-attribute`.
+    by_attribute: Option<&'a Link>,
     strength: Strength,
-    /// The number of links.
-    length: usize,
+}
+
+impl<'a> Chain<'a> {
+    fn new(branch: usize, link: &'a Link) -> Self {
+        Chain {
+            branch,
+            last: link,
+            by_attribute: link.attribute.is_some().then_some(link),
+            strength: Strength::FULL.through(link),
+        }
+    }
+
+    fn extended(self, link: &'a Link) -> Self {
+        let next = Chain::new(self.branch, link);
+        Chain {
+            by_attribute: self.by_attribute.or(next.by_attribute),
+            strength: self.strength.through(link),
+            ..next
+        }
+    }
+}
+
+/// The chains that wait to vote: the strongest first, then by branch, then in the order of arrival.
+#[derive(Default)]
+struct Queue<'a> {
+    chains: BTreeMap<(Reverse<Score>, usize, usize), Chain<'a>>,
+    arrivals: usize,
+}
+
+impl<'a> Queue<'a> {
+    fn push(&mut self, chain: Chain<'a>) {
+        let strength = chain.strength.0.abs();
+        if strength > 0 {
+            let key = (Reverse(strength), chain.branch, self.arrivals);
+            self.chains.insert(key, chain);
+            self.arrivals += 1;
+        }
+    }
+
+    fn pop(&mut self) -> Option<Chain<'a>> {
+        self.chains.pop_first().map(|it| it.1)
+    }
 }
 
 impl Placer<'_> {
-    /// Adds the voices that end in one of `links`, each before those behind it. One that would leave no node is dropped together
-    /// with those behind it.
+    /// Adds a term to the sheet of `item` for each of `links`, with the votes that arrive through that link.
     pub(super) fn consider<'l>(
-        &'l self,
+        &self,
         tally: &mut Tally,
         item: ScopeId,
-        links: impl DoubleEndedIterator<Item = &'l Link>,
+        links: impl Iterator<Item = &'l Link>,
         reach: Reach,
     ) {
-        let direct = |link| Voice {
-            link,
-            last: link,
-            strength: Strength::FULL.through(link),
-            length: 1,
-        };
-        let mut waiting: Vec<_> = links.rev().map(direct).collect();
-        let (mut chain, mut on_chain) = (vec![item], BTreeSet::from([item]));
-        let (mut heard, mut count) = (BTreeSet::new(), 0);
-        let mut lowered = Scores::default();
-        let unit = self.catalog.scope(item).unit();
-        let current = unit.and_then(|it| self.observed.unit(it).node());
-        while let Some(voice) = waiting.pop() {
-            let dependent = voice.link.dependent;
-            for left in chain.drain(voice.length..) {
-                on_chain.remove(&left);
-            }
-            if voice.length == 1 {
-                lowered = Scores::default();
-            }
-            count += 1;
-            let is_repeated = !heard.insert(dependent) && count > CHAINS_MAX;
-            if is_repeated || on_chain.contains(&dependent) || !self.is_heard(voice.link) {
-                continue;
-            }
-            let mut term = self.term(voice, &tally.total, current);
-            if !term.is_zero() && !self.room.is_open(&tally.total.zip(&term, score::add)) {
-                continue;
-            }
-            if reach == Reach::Rank {
-                term = without_closing(&term, &tally.total, &mut lowered);
-                tally.loosen(&term);
-            }
+        let links: Vec<_> = links.collect();
+        let sums = self.count_votes(&tally.total, item, &links);
+        let mut terms: Vec<_> = links.into_iter().zip(sums).collect();
+        if let Reach::Rank = reach {
+            keep_open(tally, &mut terms);
+        }
+        for (link, scores) in terms {
             let cause = Cause::Dependent {
-                colocation: voice.link.origin,
-                scope: dependent,
+                colocation: link.origin,
+                scope: link.dependent,
             };
-            tally.add(cause, term);
-            chain.push(dependent);
-            on_chain.insert(dependent);
-            waiting.extend(self.links.dependents(dependent).rev().map(|link| Voice {
-                link,
-                strength: voice.strength.through(link),
-                length: voice.length + 1,
-                ..voice
-            }));
+            tally.add(cause, scores);
         }
     }
 
-    fn is_active(&self, item: ScopeId) -> bool {
-        let mut units = self.catalog.scope(item).units.iter();
-        units.any(|unit| !self.observed.unit(*unit).active.is_empty())
+    /// The sum of the votes for each of `links`, for an item with the scores `own`.
+    fn count_votes(&self, own: &Scores, item: ScopeId, links: &[&Link]) -> Vec<Scores> {
+        let mut sums = vec![Scores::default(); links.len()];
+        let mut total = own.clone();
+        let mut seen = BTreeSet::from([item]);
+        let mut queue = Queue::default();
+        for (branch, link) in links.iter().enumerate() {
+            queue.push(Chain::new(branch, link));
+        }
+        while let Some(chain) = queue.pop() {
+            let voter = chain.last.dependent;
+            if !self.carries_votes(chain.last) || !seen.insert(voter) {
+                continue;
+            }
+            let vote = self.vote(&chain);
+            let with_vote = total.zip(&vote, score::add);
+            // Several positive votes may be needed to outweigh a negative score of the item.
+            let lowers = !vote.map(|it| it.min(0)).is_zero();
+            if lowers && !self.room.is_open(&with_vote) {
+                continue;
+            }
+            total = with_vote;
+            sums[chain.branch].add(&vote);
+            for link in self.links.dependents(voter) {
+                // Two resources that avoid a third have no reason to share a node.
+                if link.score > 0 || !chain.strength.is_apart() {
+                    queue.push(chain.extended(link));
+                }
+            }
+        }
+        sums
     }
 
-    fn is_heard(&self, link: &Link) -> bool {
+    /// The vote of the item at the end of a chain.
+    fn vote(&self, chain: &Chain) -> Scores {
+        let mut scores = Scores::default();
+        // Its dependents cast their own votes.
+        for term in &self.tallies[chain.last.dependent.index()].terms {
+            if !matches!(term.cause, Cause::Dependent { .. }) {
+                scores.add(&term.scores);
+            }
+        }
+        if let Some(link) = chain.by_attribute {
+            scores = self.spread(link, scores);
+        }
+        // It keeps the item from the nodes that it prefers or needs. Its bans are no reason for the item to move.
+        if chain.strength.is_apart() {
+            scores = match self.room.open(&scores).take(2).count() {
+                1 => scores.map(|it| if it >= 0 { INF } else { 0 }),
+                _ => scores.map(|it| it.max(0)),
+            };
+        }
+        scores.map(|it| chain.strength.of(it))
+    }
+
+    /// Whether the [`Influence`] of a link applies in the present state.
+    fn carries_votes(&self, link: &Link) -> bool {
         let states = |item| {
-            self.catalog
-                .scope(item)
-                .units
-                .iter()
-                .map(|it| self.observed.unit(*it))
+            let units = self.catalog.scope(item).units.iter();
+            units.map(|it| self.observed.unit(*it))
         };
         match link.influence {
             Influence::Always => true,
-            Influence::OnStart => !self.is_active(link.primary),
-            Influence::OnRecovery => {
-                states(link.dependent).any(|it| it.failed || it.active.len() != 1)
-                    || states(link.primary).any(|it| it.failed)
-            }
+            Influence::OnStart => states(link.primary).all(|it| it.active.is_empty()),
+            Influence::OnRecovery => (states(link.primary).chain(states(link.dependent)))
+                .any(|it| it.failed || it.active.is_empty()),
             Influence::Never => false,
         }
     }
-
-    /// What one voice adds to the scores `own` of an item that runs on `current`.
-    fn term(&self, voice: Voice<'_>, own: &Scores, current: Option<NodeId>) -> Scores {
-        let wanted = &self.tallies[voice.link.dependent.index()].total;
-        let has_choice = || wanted.allowed(self.catalog.nodes.len()) != 1;
-        let wanted = match voice.strength.is_apart() && has_choice() {
-            true => wanted.map(|score| score.max(0)),
-            false => wanted.clone(),
-        };
-        let by = if voice.link.attribute.is_some() {
-            voice.link
-        } else {
-            voice.last
-        };
-        let wanted = self.spread(by, wanted);
-        let mut term = own.zip(&wanted, |own, wanted| {
-            if own > -INF {
-                voice.strength.of(wanted)
-            } else {
-                0
-            }
-        });
-        // Less than a point does not drive a running resource from its node.
-        if let Some(node) = current.filter(|it| voice.strength.whole(wanted.on(*it)) == 0) {
-            term.add(&Scores::one(node, -term.on(node).min(0)));
-        }
-        term
-    }
 }
 
-/// Limits a term so that it closes no node of `own`. `lowered` is negative on the nodes that it would have closed, which the
-/// voices behind it do not raise again.
-fn without_closing(term: &Scores, own: &Scores, lowered: &mut Scores) -> Scores {
-    let term = term.zip(
-        lowered,
-        |share, lowered| if lowered < 0 { 0 } else { share },
-    );
-    let is_closing = |own, share| own >= 0 && score::add(own, share) < 0;
-    lowered.add(&own.zip(&term, |own, it| {
-        -Score::from(own > 0 && is_closing(own, it))
-    }));
-    own.zip(&term, |own, share| match is_closing(own, share) {
-        true => own.min(1) - own.min(INF - 1),
-        false => share,
-    })
+/// Limits the terms that are about to be added, so that a node which they would close ends at 0.
+fn keep_open(tally: &mut Tally, terms: &mut [(&Link, Scores)]) {
+    let mut end = tally.total.clone();
+    terms.iter().for_each(|it| end.add(&it.1));
+    let closed = end.map(|it| if it < 0 { -INF } else { 0 });
+    tally.loosen(&closed);
+    let mut left = tally.total.clone();
+    for (_, scores) in terms {
+        let floor = closed.zip(
+            &left,
+            |closed, left| if closed < 0 { (-left).min(0) } else { -INF },
+        );
+        let ceiling = closed.map(|it| if it < 0 { 0 } else { INF });
+        *scores = scores.zip(&floor, Ord::max).zip(&ceiling, Ord::min);
+        left.add(scores);
+    }
 }

@@ -204,8 +204,8 @@ impl Placer<'_> {
                     it.merit.loosen(&scores);
                 }
                 it.merit.add(term.cause, scores);
-                // Such a term leaves one point at most.
-                it.is_refused |= score < 0 && it.merit.total.on(it.node) <= 1;
+                // A vote that would close the node leaves it at 0.
+                it.is_refused |= score < 0 && it.merit.total.on(it.node) <= 0;
             }
         }
     }

@@ -76,12 +76,6 @@ impl Scores {
         self.rest == 0 && self.listed.iter().all(|it| it.1 == 0)
     }
 
-    /// How many of all `nodes` have a score that is not negative.
-    pub(super) fn allowed(&self, nodes: usize) -> usize {
-        let listed = self.listed.iter().filter(|it| it.1 >= 0).count();
-        listed + usize::from(self.rest >= 0) * nodes.saturating_sub(self.listed.len())
-    }
-
     /// Adds other scores, node by node.
     pub fn add(&mut self, other: &Scores) {
         if self.is_zero() {

@@ -111,6 +111,51 @@ fn a_dependent_moves_its_primary_only_if_it_has_influence() {
     }
 }
 
+#[test]
+fn a_dependent_votes_once_however_many_chains_lead_to_it() {
+    let (mut ids, mut text) = ("p0".to_owned(), "node a\nnode b\n".to_owned());
+    for at in 0..40 {
+        let next = at + 1;
+        ids += &format!(" l{at} r{at} p{next}");
+        for side in [format!("l{at}"), format!("r{at}")] {
+            text += &format!("colocation down-{side} inf: {side} p{at}\n");
+            text += &format!("colocation up-{side} inf: p{next} {side}\n");
+        }
+    }
+    for circle in ["", "colocation circle inf: p0 p40\n"] {
+        for (score, node) in [(9, "@a"), (11, "@b")] {
+            let text =
+                format!("{text}{circle}location near p0 10: a\nlocation far p40 {score}: b\n");
+            assert_eq!(result(&ids, &text).matches(node).count(), 121, "{circle}");
+        }
+    }
+}
+
+#[test]
+fn of_two_conflicting_dependents_the_higher_priority_wins() {
+    for (priority, expected) in [(1, "base@b x@b"), (-1, "base@a y@a")] {
+        let text = format!(
+            "node a\nnode b\nprimitive x ocf:x:D meta priority={priority}\ncolocation cx inf: x base\n\
+             colocation cy inf: y base\nlocation lx x -inf: a\nlocation ly y -inf: b\n"
+        );
+        assert_eq!(result("base y", &text), expected);
+    }
+}
+
+#[test]
+fn a_primary_yields_only_the_last_node_of_a_dependent_that_avoids_it() {
+    let text = "node a\nnode b\nnode c\ncolocation apart -inf: top base\nlocation l base 10: a\nlocation ban top -inf: c\n";
+    assert_eq!(result("base top", text), "base@a top@b");
+    let text = format!("{text}location too top -inf: b\n");
+    assert_eq!(result("base top", &text), "base@b top@a");
+}
+
+#[test]
+fn the_stickiness_of_all_members_outweighs_a_negative_score_on_the_last_node() {
+    let text = "node a\ngroup g p q r\nrsc_defaults resource-stickiness=100\n";
+    assert_rests(&released_from("p q r", text, "", "location l g -250: a\n"));
+}
+
 const PROMOTABLE: &str = "node a\nnode b\nclone dbs db meta promotable=true\ncolocation c inf: app dbs:Promoted\n\
                           location pa dbs role=Promoted inf: a\nlocation pb dbs role=Promoted 10: b\n";
 
