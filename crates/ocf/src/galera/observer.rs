@@ -1,6 +1,6 @@
 //! Observes a running server.
 //!
-//! The queries run on a connection that is never given up while it waits. A new one could be refused when `max_connections` is used
+//! Once it serves, the queries run on a connection that is never given up while it waits. A new one could be refused when `max_connections` is used
 //! up, and abandoned ones would use it up.
 
 use std::collections::BTreeMap;
@@ -19,6 +19,8 @@ use crate::{sessions, writer};
 pub const QUERY_LIMIT: Duration = Duration::from_secs(1);
 /// How long a worker waits for an answer.
 pub const WORKER_LIMIT: Duration = Duration::from_secs(3600);
+/// A starting server can leave a request unanswered for ever. It has no clients, so a new connection is no risk.
+const STARTING_LIMIT: Duration = Duration::from_secs(5);
 /// How often the files of a starting server are measured.
 const MEASURE_EVERY: Duration = Duration::from_secs(2);
 /// How often the settings and sessions of a serving server are read.
@@ -47,13 +49,17 @@ struct Sampling {
     inspection: Option<String>,
 }
 
-fn ask(database: &mut Database, sampling: Option<Sampling>) -> Result<Answers, SqlError> {
+fn ask(
+    database: &mut Database,
+    sampling: Option<Sampling>,
+    limit: Duration,
+) -> Result<Answers, SqlError> {
     // Before the status, so that the last transaction is not older than the view. It is refused outside the primary component.
-    let view = match database.query(VIEW, WORKER_LIMIT) {
+    let view = match database.query(VIEW, limit) {
         Err(error @ (SqlError::NoAnswer(_) | SqlError::Closed(_))) => return Err(error),
         view => view,
     };
-    let status = database.pairs(STATUS, WORKER_LIMIT)?;
+    let status = database.pairs(STATUS, limit)?;
     let sample = sampling.map(|sampling| sample(database, &status, sampling));
     Ok(Answers {
         view,
@@ -202,7 +208,12 @@ impl Observer {
                 writer_resource: writer_resource.map(str::to_owned),
                 inspection: inspection.map(|(_, id)| id.clone()),
             });
-            (self.database).submit(move |database| ask(database, sampling))
+            let limit = if self.seen.phase.is_serving() {
+                WORKER_LIMIT
+            } else {
+                STARTING_LIMIT
+            };
+            (self.database).submit(move |database| ask(database, sampling, limit))
         });
         let answers = pending.wait(limit);
         self.pending = answers.is_none().then_some(pending);
@@ -270,5 +281,30 @@ impl Observer {
             self.sampled_at = Some(Instant::now());
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_starting_server_that_leaves_a_request_unanswered_is_asked_again() {
+        let directory = tempfile::tempdir().unwrap();
+        let socket = directory.path().join("socket");
+        let server = std::os::unix::net::UnixListener::bind(&socket).unwrap();
+        server.set_nonblocking(true).unwrap();
+        let mut observer = Observer::new(
+            Database::new(socket.to_str().unwrap(), "root", None).unwrap(),
+            Phase::Joining,
+            directory.path().into(),
+        );
+        let mut connections = Vec::new();
+        assert!((0..600).any(|_| {
+            observer.observe(&Cluster::default(), None, &Disk::default(), None);
+            connections.extend(server.accept());
+            std::thread::sleep(Duration::from_millis(100));
+            connections.len() > 1
+        }));
     }
 }
