@@ -111,7 +111,8 @@ def crowd() -> dict[str, float]:
     """Holds connections, a third of them SQL, and prints a line. Then each reconnects as soon as it is reset."""
     pymysql, amqp, count = import_module("pymysql"), import_module("amqp"), int(VALUES[0])
     fork = multiprocessing.get_context("fork")
-    opening, opened, returned, failures = fork.Semaphore(16), fork.Semaphore(0), fork.Queue(), fork.Value("i")
+    opening, opened, returned = fork.Semaphore(16), fork.Semaphore(0), fork.Queue()
+    failures: Any = fork.Value("i")
 
     def connect(number: int) -> tuple[Any, Any]:
         while True:
