@@ -16,7 +16,7 @@ use crate::wait::failure;
 const LIMIT_MS: u64 = 600_000;
 const UP: &str = "quorate up";
 
-/// Each with the command that takes it back. Left out are those by which the operator vouches for a fact, such as `fence confirm`.
+/// Each with the command that undoes it. Commands that declare a host off or lost, such as `fence confirm`, are left out.
 #[rustfmt::skip]
 const COMMANDS: &[(&str, &str)] = &[
     ("stop RESOURCE", "start RESOURCE"), ("restart RESOURCE", ""), ("restart RESOURCE --node HOST", ""),

@@ -15,7 +15,7 @@ const STEADY: Duration = Duration::from_secs(20);
 /// The time for a recovery, without that of the commands.
 const RECOVERY: Duration = Duration::from_secs(180);
 /// With these, the operator states that a host is off or lost. After a repair, none is.
-const VOUCHING: [&str; 5] = [
+const CONFIRMING_LOSS: [&str; 5] = [
     "fence confirm",
     "--force",
     "recover",
@@ -57,7 +57,7 @@ fn commands(advice: &str) -> Vec<&str> {
                 .iter()
                 .any(|name| it.starts_with(name))
                 && !it.contains("--watch")
-                && !VOUCHING.iter().any(|word| it.contains(word))
+                && !CONFIRMING_LOSS.iter().any(|word| it.contains(word))
         })
         .collect()
 }
