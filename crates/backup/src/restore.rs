@@ -48,6 +48,37 @@ impl Point {
         progress: Progress<'_>,
     ) -> Result<Self> {
         let plan::Choice { base, limit } = plan::choose(catalog, target, base)?;
+        Self::after(archive, catalog, base, limit, target, progress)
+    }
+
+    /// What was archived after this point, as a point that begins with this one's data.
+    pub fn rest(&self, archive: &Archive, progress: Progress<'_>) -> Result<Self> {
+        let (catalog, base) = (
+            archive.catalog()?,
+            Base {
+                last: self.last,
+                ..self.base.clone()
+            },
+        );
+        let limit = catalog
+            .timelines
+            .get(&base.timeline)
+            .map(plan::last_known)
+            .ok_or_else(|| Error::damaged("the logs have changed during the restore"))?;
+        let mut rest = Self::after(archive, &catalog, base, limit, Target::Latest, progress)?;
+        // A copy of the accounts could bring back what was skipped.
+        rest.states.retain(|_| self.skipped.is_empty());
+        Ok(rest)
+    }
+
+    fn after(
+        archive: &Archive,
+        catalog: &Catalog,
+        base: Base,
+        limit: u64,
+        target: Target,
+        progress: Progress<'_>,
+    ) -> Result<Self> {
         let (mut kept, mut count) = (None::<Transaction>, 0);
         let range = Log {
             after: base.last,
@@ -277,6 +308,16 @@ impl Restored {
         Ok(restored)
     }
 
+    /// Applies the logs, and leaves the files of a cleanly stopped server.
+    pub fn advance(&self, archive: &Archive, point: &Point, progress: Progress<'_>) -> Result {
+        let mut scratch = self.replay(archive, point, progress)?;
+        // The point may be from before the account, or before its present password.
+        if let Some(account) = quorate_mariadb::account::Account::own() {
+            account.repair(&mut scratch.server.0)?;
+        }
+        scratch.stop()
+    }
+
     /// Builds the files of a cleanly stopped server beside the data directory. The lock must be held until they are installed.
     pub fn build_beside(
         config: &Config,
@@ -288,12 +329,7 @@ impl Restored {
         let directory = beside(&config.database.directory, ".restore");
         disk::remove_directory(&directory)?;
         let restored = Self::unpack(archive, point, &directory, progress)?;
-        let mut scratch = restored.replay(archive, point, progress)?;
-        // The point may be from before the account, or before its present password.
-        if let Some(account) = quorate_mariadb::account::Account::own() {
-            account.repair(&mut scratch.server.0)?;
-        }
-        scratch.stop()?;
+        restored.advance(archive, point, progress)?;
         // On another file system, the files are copied when they are installed, and the present ones are copied here.
         let device = |path: &Path| {
             path.metadata()

@@ -130,3 +130,16 @@ fn with_a_remote_an_undo_has_the_last_write() {
     assert_ne!(last[5..].trim(), base.trim());
     restored(host, last[5..].trim(), "DO 1");
 }
+
+#[test]
+fn latest_includes_what_is_written_during_the_restore() {
+    super::on_site(Services::Database, |scene| {
+        scene.case("a restore to latest", |scene| {
+            let [writer, _] = scene.roles();
+            restored(writer, &position(writer), "DO 1");
+            writer
+                .shell("quorate --yes database restore --to latest")
+                .unwrap();
+        });
+    });
+}

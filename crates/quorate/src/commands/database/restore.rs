@@ -137,13 +137,21 @@ pub fn run(args: &Args, config: &Path, context: &Context) -> Result {
                 .map_err(failed)?;
         }
     } else {
+        let follows = matches!(target, Target::Latest)
+            && point.following.is_empty()
+            && catalog
+                .current()
+                .is_some_and(|it| it.0 == point.base.timeline);
         result["kept_in"] = json!(in_place(
             &read_config(config)?,
             &archive,
             &catalog,
-            &point,
+            &mut point,
+            follows && args.source.from.is_none(),
             context
         )?);
+        (result["gtid"], result["replayed"]) =
+            (json!(point.gtid().to_string()), json!(point.count));
     }
     if context.json {
         result["seconds"] = json!(began.elapsed().as_secs_f64());
@@ -209,19 +217,24 @@ fn discarded(config: &Config, catalog: &Catalog, point: &Point) -> String {
     }
 }
 
+/// With `follows`, the point advances to the last transaction before the database stops.
 fn in_place(
     config: &Config,
     archive: &Archive,
     catalog: &Catalog,
-    point: &Point,
+    point: &mut Point,
+    follows: bool,
     context: &Context,
 ) -> Result<Option<PathBuf>> {
     let database = Database::inspect(config, context)?;
     let (data, gtid) = (&config.database.directory, point.gtid());
     let question = format!(
-        "{}\nEvery change after {gtid} will be discarded, in all databases: {}.\n{}\nThis host's present data is kept in {}.before-restore.*",
+        "{}\n{}\n{}\nThis host's present data is kept in {}.before-restore.*",
         describe(point),
-        discarded(config, catalog, point),
+        match follows {
+            true => "Later transactions are applied too, if they can be archived when the database stops.".to_owned(),
+            false => format!("Every change after {gtid} will be discarded, in all databases: {}.", discarded(config, catalog, point)),
+        },
         database.effects(),
         data.display()
     );
@@ -239,13 +252,21 @@ fn in_place(
                 "warning: the last transactions may be only in the data that is kept aside: {error}"
             );
         }
+        if follows {
+            let rest = point.rest(archive, &|_| ()).map_err(failed)?;
+            if rest.count > 0 {
+                restored.advance(archive, &rest, &|_| ()).map_err(failed)?;
+                (point.last, point.count) = (rest.last, point.count + rest.count);
+            }
+        }
         end_timeline(
             config,
             context,
-            &format!("the database was restored to {gtid}"),
+            &format!("the database was restored to {}", point.gtid()),
         );
         restored.install(data).map_err(failed)
     })?;
+    let gtid = point.gtid();
     context.note(&format!("The database is restored to {gtid}, and serves clients. The cluster now takes a new base backup."));
     if let Some(aside) = &aside {
         context.note(&format!(
