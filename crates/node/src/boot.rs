@@ -123,6 +123,7 @@ const UNFINISHED: &str = "~";
 pub struct Memory {
     directory: PathBuf,
     reserve: Reserve,
+    records: BTreeMap<String, Vec<u8>>,
     /// Those for which there was no room. No more than the core has.
     unwritten: BTreeMap<String, Vec<u8>>,
 }
@@ -148,6 +149,7 @@ impl Memory {
             directory,
             reserve: Reserve::keep(paths.reserve()),
             unwritten: BTreeMap::new(),
+            records: records.clone(),
         };
         Ok((memory, records))
     }
@@ -157,8 +159,10 @@ impl Memory {
     pub fn remember(&mut self, key: &str, value: Option<&[u8]>) -> Result<(), FileError> {
         self.unwritten.remove(key);
         let Some(value) = value else {
+            self.records.remove(key);
             return self.forget(key);
         };
+        self.records.insert(key.to_owned(), value.to_vec());
         self.reserve.look();
         match self.write(key, value) {
             Err(e) if e.is_full() => {
@@ -171,6 +175,14 @@ impl Memory {
             }
             other => other,
         }
+    }
+
+    /// Writes all records again, after their files were deleted.
+    pub fn restore(&self) -> Result<(), FileError> {
+        files::make_private_dir(&self.directory)?;
+        self.records
+            .iter()
+            .try_for_each(|(key, value)| self.write(key, value))
     }
 
     /// Gives the reserve up where the file system is nearly full.

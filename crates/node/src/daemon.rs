@@ -31,6 +31,7 @@ use crate::planning::Planning;
 use crate::remote::guests::Guests;
 use crate::remote::role::Operator;
 use crate::renewal::{self, CertificateNotice};
+use crate::rescue::Rescue;
 use crate::storage::{self, StorageError};
 use crate::waiting::WaitingFrames;
 use crate::watchdog::Watchdog;
@@ -125,6 +126,7 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
     let incarnation = boot::incarnation(paths)?;
     let (memory, remembered) = Memory::open(paths)?;
     make_tools(options)?;
+    let _ = std::fs::copy(paths.node_config(), paths.config_in_use());
     priority::lock_memory();
 
     let (events, inbox) = channel();
@@ -224,6 +226,7 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
         alerts: Alerts::new(config.alert.clone()),
         notice,
         watchdog,
+        rescue: Rescue::start(paths, events.clone()).map_err(DaemonError::system("a thread"))?,
         guard: Enforcer::start(events.clone()).map_err(DaemonError::system("a thread"))?,
     };
     let ending = run_core(start, found, inbox, waiting, &config, &mut shell)?;
@@ -232,17 +235,29 @@ pub fn run(options: &DaemonOptions) -> Result<Ending, DaemonError> {
     }
     let is_stopping = is_stopping.load(Ordering::Relaxed);
     let watchdog = is_stopping.then(|| std::mem::take(&mut shell.watchdog));
-    // The queue's end lets the thread finish what it has.
-    shell.store_gathered();
-    drop(shell);
-    if !writer.finish(LAST_WRITES) {
-        tracing::error!("A disk write is not completing. Exiting without waiting for it.");
-    }
+    close_files(shell, &writer);
     work.shutdown_background();
     if let Some(watchdog) = watchdog {
         await_reset(&watchdog);
     }
     Ok(ending)
+}
+
+/// Waits for the store's last writes, and puts deleted files back.
+fn close_files(mut shell: Shell, writer: &storage::Writer) {
+    // The queue's end lets the thread finish what it has.
+    shell.store_gathered();
+    let Shell { rescue, memory, .. } = { shell };
+    if !writer.finish(LAST_WRITES) {
+        tracing::error!("A disk write is not completing. Exiting without waiting for it.");
+    } else if rescue.missing().is_some() {
+        match rescue.restore().and_then(|()| memory.restore()) {
+            Ok(()) => tracing::warn!(
+                "Restored the daemon's deleted files. To remove them, use `quorate leave --wipe`."
+            ),
+            Err(error) => tracing::error!("Cannot restore the daemon's deleted files: {error}"),
+        }
+    }
 }
 
 /// After a drain that took too long others count on a reset. A host that shuts down would open the device as soon as it is free, and give it

@@ -27,6 +27,11 @@ impl Default for Paths {
 }
 
 impl Paths {
+    /// A copy of the settings that the daemon has started with.
+    #[must_use]
+    pub fn config_in_use(&self) -> PathBuf {
+        self.runtime.join("node.toml")
+    }
     /// `node.toml`.
     #[must_use]
     pub fn node_config(&self) -> PathBuf {

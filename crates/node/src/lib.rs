@@ -26,6 +26,7 @@ pub mod priority;
 mod program;
 pub mod remote;
 pub mod renewal;
+mod rescue;
 mod reserve;
 pub mod rotation;
 pub mod storage;

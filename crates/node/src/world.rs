@@ -69,6 +69,7 @@ pub(crate) struct Shell {
     pub(crate) alerts: Alerts,
     pub(crate) notice: CertificateNotice,
     pub(crate) watchdog: Watchdog,
+    pub(crate) rescue: Arc<crate::rescue::Rescue>,
     pub(crate) guard: crate::guard::Enforcer,
 }
 
@@ -185,7 +186,13 @@ impl World for Shell {
                 is_clean: false,
             });
         }
-        let broken = self.watchdog.feed(clock::mono()).err()?;
+        let deleted = || {
+            self.rescue
+                .deleted
+                .get()
+                .map(|it| format!("{} was deleted", it.display()))
+        };
+        let broken = self.watchdog.feed(clock::mono()).err().or_else(deleted)?;
         Some(Ending {
             reason: broken,
             is_clean: false,

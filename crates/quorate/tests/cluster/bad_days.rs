@@ -396,3 +396,25 @@ fn a_configuration_that_would_stop_everything_says_so_before_it_asks() {
     assert!(warned.is_some() && warned < asked, "{said}");
     assert!(where_is(&node.status().unwrap(), "d1").is_some());
 }
+
+#[test]
+fn files_that_are_deleted_under_the_daemon_are_restored() {
+    let root = tempfile::tempdir().unwrap();
+    let Some((mut node, _)) = single_with_resource(root.path()) else {
+        return;
+    };
+    let kept = |node: &Node| {
+        (
+            fs::read(node.root.join("run/boot")).unwrap(),
+            node.good(&["show"]),
+        )
+    };
+    let before = kept(&node);
+    for directory in ["run", "var"] {
+        fs::rename(node.root.join(directory), root.path().join(directory)).unwrap();
+        assert!(!node.end().success());
+        node.start();
+        node.sees_online(1);
+        assert_eq!(kept(&node), before, "{directory}");
+    }
+}
