@@ -3,7 +3,7 @@
 judge.py ADDRESS messages   publishes numbered messages, and prints each number that is confirmed
 judge.py ADDRESS drain      consumes them, and prints their numbers
 judge.py ADDRESS tokens     prints a number for each token that is issued and validated
-    judge.py ADDRESS nova       prints a number whenever Nova's API, a conductor and a scheduler answer
+judge.py ADDRESS nova       prints a number whenever Nova's API, a conductor and a scheduler answer
 
 It runs in the directory with the site's files. Errors are lines that are not numbers.
 """

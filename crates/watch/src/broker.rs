@@ -30,7 +30,7 @@ pub struct Alarms {
     backoff: Backoff,
 }
 
-fn tool(broker: &Broker, words: &[&str]) -> Result<String, String> {
+pub fn tool(broker: &Broker, words: &[&str]) -> Result<String, String> {
     host::output(
         broker
             .tool_prefix
@@ -101,13 +101,17 @@ fn is_only_obstacle(view: &View, service: &str) -> bool {
             working.count(),
             hosts_of(&view.state, service).len(),
         )
-        && others().next().is_some_and(|it| {
-            is_managed_on(
-                &standing(&view.state, &view.local),
-                &it.2.resource,
-                &view.local.name,
-            )
-        })
+        && is_managed(view, service)
+}
+
+pub fn is_managed(view: &View, service: &str) -> bool {
+    view.reports().about(service).next().is_some_and(|it| {
+        is_managed_on(
+            &standing(&view.state, &view.local),
+            &it.2.resource,
+            &view.local.name,
+        )
+    })
 }
 
 impl Alarms {

@@ -5,6 +5,8 @@ use std::path::Path;
 
 use data_encoding::HEXLOWER;
 use quorate_core::api::service::{Condition, ConditionKind};
+use quorate_node::config::NodeConfig;
+use quorate_node::files::Paths;
 use ring::digest::{SHA256, digest};
 
 use crate::board::condition;
@@ -38,4 +40,16 @@ pub fn changed(records: &Path) -> Vec<Condition> {
         .take(5)
         .map(|(path, how)| condition(ConditionKind::FileChanged, path, how))
         .collect()
+}
+
+/// The operator may edit the daemon's settings, so they only have to be valid.
+pub fn invalid_settings(paths: &Paths) -> Option<Condition> {
+    let [own, in_use] = [paths.node_config(), paths.config_in_use()];
+    (NodeConfig::read(&own).is_err() && NodeConfig::read(&in_use).is_ok()).then(|| {
+        condition(
+            ConditionKind::SettingsInvalid,
+            &own.to_string_lossy(),
+            &in_use.to_string_lossy(),
+        )
+    })
 }

@@ -19,6 +19,7 @@ mod host;
 mod import;
 mod probes;
 mod proxy;
+mod queues;
 pub mod renewal;
 mod reporter;
 
@@ -40,7 +41,11 @@ pub fn run(settings: Settings, context: &Context) -> String {
     probes::start(board);
     board.task("disks", seconds(30), move || Ok(host::disks(board)));
     board.task("files", seconds(5), || {
-        Ok(files::changed(files::RECORDS.as_ref()))
+        let mut all = files::changed(files::RECORDS.as_ref());
+        all.extend(files::invalid_settings(
+            &quorate_node::files::Paths::default(),
+        ));
+        Ok(all)
     });
     if let Some(address) = &settings.address {
         let mut link = host::Link::new(address.ip);
@@ -55,6 +60,8 @@ pub fn run(settings: Settings, context: &Context) -> String {
     if let Some(own) = &settings.broker {
         let mut alarms = broker::Alarms::default();
         board.task("broker", seconds(1), move || alarms.check(board, own));
+        let mut leaders = queues::Leaders::default();
+        board.task("queues", seconds(1), move || leaders.check(board, own));
         let mut read_ms = 0;
         board.task("broker members", seconds(30), move || {
             broker::follow_members(board, own, &mut read_ms);

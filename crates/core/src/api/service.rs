@@ -224,6 +224,12 @@ pub enum ConditionKind {
     /// A file that `quorate up` has written is changed or missing.
     #[n(9)]
     FileChanged,
+    /// Quorum queues have no leader, although a majority of the brokers answers.
+    #[n(10)]
+    QueuesStalled,
+    /// The daemon's settings are missing or invalid.
+    #[n(11)]
+    SettingsInvalid,
 }
 
 /// A measurement.

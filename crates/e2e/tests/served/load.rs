@@ -141,3 +141,23 @@ fn overload_is_queued_or_refused_and_named() {
         assert!(logins.1 && logins.0["201"].is_u64() && logins.0["0"].is_null());
     });
 }
+
+#[test]
+fn a_queue_without_a_leader_and_an_edited_file_are_named() {
+    on_site(Services::Keystone, |scene| {
+        scene.case("a queue's replicas end before a broker restarts", |scene| {
+            scene.tiebreaker().run(["rabbitmqctl", "eval", "[ok, ok] = [ra:stop_server(quorum_queues, {openstack_judge, It}) || It <- nodes()]."]).unwrap();
+            super::signal(scene.tiebreaker(), "rabbitmq-server", "KILL");
+            scene.wait_for_problem("queues-without-leader", "");
+            scene.judge.wait_served(super::PATIENCE).unwrap();
+            scene.quorate("--yes cleanup");
+        });
+        scene.case("an edited file", |scene| {
+            scene.servers()[0]
+                .shell("echo mistake >>/etc/haproxy/haproxy.cfg")
+                .unwrap();
+            scene.wait_for_problem("file-changed", scene.servers()[0].name());
+            scene.up(&["--yes"], 0, "The site is up");
+        });
+    });
+}

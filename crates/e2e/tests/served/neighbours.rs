@@ -117,6 +117,7 @@ fn other_services_work_beside_the_built_in_ones() {
         let authorities =
             "grep -c BEGIN $(systemctl show -p Environment nova-api | grep -o '/etc/ssl/[^ ]*')";
         let found = [
+            ("a silent client is dropped", host.shell(&format!("timeout 20 openssl s_client -quiet -connect {VIRTUAL_ADDRESS}:5000; [ $? != 124 ]")).is_ok()),
             ("access rules", restricted(&user) == [true, false]),
             (
                 "Nova calls Cinder",

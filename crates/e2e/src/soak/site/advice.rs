@@ -53,7 +53,7 @@ fn commands(advice: &str) -> Vec<&str> {
     parts
         .map(str::trim)
         .filter(|it| {
-            ["quorate ", "systemctl "]
+            ["quorate ", "systemctl ", "cp "]
                 .iter()
                 .any(|name| it.starts_with(name))
                 && !it.contains("--watch")
