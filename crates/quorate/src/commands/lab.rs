@@ -348,15 +348,11 @@ fn drill_command(
             .ok_or_else(|| Error::new(ErrorCode::Lab, "the lab has no hosts", ""))?,
     };
     let socket = host.socket("/run/quorate/socket").map_err(failed)?;
-    let folder = lab.dir();
-    let state = folder.parent().unwrap_or(&folder).display();
-    let via = format!(
-        "{} lab --name {} --state {state} exec {{node}} --",
-        own.display(),
-        lab.name()
-    );
+    let via = format!("{} {} exec {{node}} --", own.display(), words_for(lab));
     let mut command = std::process::Command::new("nsenter");
     command
+        .env_remove("QUORATE_LAB")
+        .env_remove("QUORATE_LAB_STATE")
         .arg(format!("--net={}", lab.namespace_file().display()))
         .arg(&own)
         .arg("--socket")
@@ -414,6 +410,22 @@ fn status(lab: &Lab, context: &Context) -> Result {
         );
     }
     Ok(Exit::Done)
+}
+
+/// `lab` with the options that select this one.
+fn words_for(lab: &Lab) -> String {
+    let mut words = "lab".to_owned();
+    if lab.name() != "lab" {
+        words += &format!(" --name {}", lab.name());
+    }
+    if let Some(state) = lab
+        .dir()
+        .parent()
+        .filter(|it| it.as_os_str() != quorate_lab::STATE_DEFAULT)
+    {
+        words += &format!(" --state {}", state.display());
+    }
+    words
 }
 
 fn failed(error: LabError) -> Error {

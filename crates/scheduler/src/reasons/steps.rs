@@ -155,9 +155,14 @@ impl Reasons<'_> {
                     target.cause,
                 )
             }
+            (None, Some(_)) => (
+                Code::Placed,
+                format!("{name} is enabled and not running"),
+                None,
+            ),
             (_, Some(to)) => (
                 Code::Placed,
-                format!("{name} should run on {}", self.node(to)),
+                format!("{name} is placed on {}", self.node(to)),
                 None,
             ),
         };

@@ -31,7 +31,7 @@ const EXPLANATIONS: [(&str, &str); 14] = [
     ("quorum.device", "a witness replaces the quorum device"),
     (
         "quorum.two_node",
-        "two servers need no setting, but they need power fencing; see docs/guides/two-nodes.md",
+        "two servers need no setting, but they need power fencing or SBD; see docs/guides/two-nodes.md",
     ),
     ("quorum", "each voter has one vote, and a majority decides"),
     (
@@ -195,7 +195,7 @@ fn lost_quorum(settings: &[Setting], configuration: &Configuration) -> Option<Om
     let setting = settings.iter().find(is_shortcut)?;
     (parse_bool(fencing.value) == Some(false)).then(|| Omission {
         settings: vec![setting.path.clone()],
-        reason: "error: fencing is disabled, so one node could no longer take over from the other; add a power fence device, or a host with role = \"witness\"".into(),
+        reason: "error: fencing is disabled, so one node could no longer take over from the other; add a power fence device, SBD, or a host with role = \"witness\"".into(),
     })
 }
 

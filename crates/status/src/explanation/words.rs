@@ -37,7 +37,12 @@ impl Report {
                     .as_deref()
                     .map(|n| format!(" on {n}"))
                     .unwrap_or_default();
-                let _ = writeln!(out, "  {}{node}: {}", in_words(&step.action), step.why.text);
+                let _ = writeln!(
+                    out,
+                    "  {}: {}",
+                    in_words(&format!("{}{node}", step.action)),
+                    step.why.text
+                );
                 rests(&mut out, "      ", &step.why.because_of);
                 for after in &step.after {
                     let _ = writeln!(

@@ -338,7 +338,7 @@ fn report(
         );
     } else {
         println!(
-            "{}: {} -> {}, outage {:.2} s, failover complete after {:.2} s.\n  budget: {}",
+            "{}: {} -> {}, outage {:.2} s.\n  from the beginning of the outage until the agent confirmed the service: {:.2} s\n  budget: {}",
             watch.resource,
             watch.from.node,
             seen.to,
@@ -347,13 +347,13 @@ fn report(
             limit.describe(),
         );
         for (name, at) in &seen.phases {
-            println!("  {name} after {at:.2} s");
+            println!("  {name} {at:.2} s after the drill began");
         }
         if !seen.fenced.is_empty() {
             println!("  fenced: {}", seen.fenced.join(", "));
         }
         if let Some(whole_s) = whole_s {
-            println!("  cluster fully recovered {whole_s:.0} s later");
+            println!("  all nodes and resources were back {whole_s:.1} s later");
         }
         for problem in &seen.problems {
             println!("PROBLEM: {problem}");

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorate_lab::{BMC_PASSWORD, BMC_USER, Host, Lab, Link, STATE_DEFAULT, VIRTUAL_ADDRESS};
+use quorate_lab::{BMC_PASSWORD, BMC_USER, Host, Lab, Link, VIRTUAL_ADDRESS};
 
 /// Changes a blueprint for the lab: its BMCs need cipher suite 3, and its hosts share one machine's memory.
 const FIT_TO_LAB: &str = r"-e 's/lanplus = true/&, cipher = 3/' -e '/^.sizes.$/a memory_gb = 1'";
@@ -57,14 +57,7 @@ impl Commands {
                 .map(|it| format!("{}={}", it.name(), it.address(Link::Service))),
             lab.dir(),
         );
-        let state = directory.parent().unwrap_or(&directory);
-        let mut own_lab = format!("{} lab", program().display());
-        if lab.name() != "lab" {
-            own_lab += &format!(" --name {}", lab.name());
-        }
-        if state != Path::new(STATE_DEFAULT) {
-            own_lab += &format!(" --state {}", state.display());
-        }
+        let own_lab = format!("{} {}", program().display(), super::words_for(lab));
         let (quorate, site) = (word(program()), word(directory.join("site.toml")));
         let [link1, link2] = [Link::Link1, Link::Link2].map(Link::network);
         let blueprint = format!(

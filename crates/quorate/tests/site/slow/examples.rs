@@ -14,10 +14,16 @@ use super::control_plane::blueprint;
 use super::{lab_of, openstack_lab};
 use crate::site::PROGRAM;
 
-/// Success, a configuration with errors, a cluster that needs attention, and a pipe that `head` has closed.
-const EXIT_CODES: [i32; 4] = [0, 3, 6, 141];
+/// The last line of a command that does not exit with 0.
+const EXIT: &str = "(exit code ";
+/// A pipe that `head` has closed.
+const CLOSED_PIPE: i32 = 141;
 /// With `pipefail`, a command that fails before a pipe is not recorded as an example.
 const SHELL: [&str; 4] = ["bash", "-o", "pipefail", "-c"];
+
+fn is_recording() -> bool {
+    std::env::var_os("UPDATE_DOCS").is_some()
+}
 
 struct Recorder<'a> {
     lab: &'a Lab,
@@ -76,24 +82,38 @@ impl Recorder<'_> {
     /// The body of a block with fresh output.
     fn replay(&self, body: &str, page_so_far: &str) -> String {
         let mut fresh = String::new();
-        for line in body.lines() {
+        for (index, line) in body.lines().enumerate() {
             let line = &*with_printed_gtid(line, &format!("{page_so_far}{fresh}"));
             let Some(mut command) = self.command(line) else {
                 continue;
             };
             let output = command.output().unwrap();
-            let text = String::from_utf8_lossy(&output.stdout).replace(PROGRAM, "quorate");
+            let text = String::from_utf8_lossy(&output.stdout)
+                .replace(PROGRAM, "quorate")
+                .replace(&format!(" --name {}", self.lab.name()), "");
             eprintln!("{line}\n{text}");
+            let stated = body
+                .lines()
+                .skip(index + 1)
+                .take_while(|it| self.command(it).is_none())
+                .find(|it| it.starts_with(EXIT));
+            let exit = output
+                .status
+                .code()
+                .or(Some(-1))
+                .filter(|it| ![0, CLOSED_PIPE].contains(it))
+                .map(|it| format!("{EXIT}{it})"));
+            // A recording accepts a configuration with errors, and a cluster that needs attention.
             assert!(
-                output
-                    .status
-                    .code()
-                    .is_some_and(|it| EXIT_CODES.contains(&it))
+                exit.as_deref() == stated
+                    || is_recording() && matches!(output.status.code(), Some(0 | 3 | 6)),
+                "{line}: {exit:?}, but the guide has {stated:?}"
             );
             fresh.extend(
                 [line]
                     .into_iter()
                     .chain(text.lines())
+                    .chain(exit.as_deref())
                     .flat_map(|it| [it.trim_end(), "\n"]),
             );
             self.settle();
@@ -117,7 +137,7 @@ impl Recorder<'_> {
                 recorded += block;
             }
         }
-        if std::env::var_os("UPDATE_DOCS").is_some() {
+        if is_recording() {
             std::fs::write(path, parts.join("```")).unwrap();
         }
     }
