@@ -1,4 +1,4 @@
-//! A quorum queue can stay without a leader while all brokers answer, and the probes use only their own queues. So one host asks every queue.
+//! A quorum queue can stay without a leader while all brokers answer, and the probes use only their own queues. So one host checks every queue.
 
 use quorate_core::api::service::{Condition, ConditionKind, Redundancy};
 use quorate_node::clock;
@@ -14,20 +14,21 @@ const EVERY_MS: u64 = 60_000;
 /// After a broker has left or returned, and after a finding.
 const SOON_MS: u64 = 5_000;
 
-/// Returns a count and the first name. A queue is asked twice, because it may be in the middle of its creation or deletion.
-/// Restarting a replica that runs has no effect.
+/// Prints a count and the first name. It reads the replicas' states and sends them no request, so a busy queue is not taken for a stalled one.
+/// An election takes a moment, so it looks twice. It begins one only where none is in progress.
 const ASK: &str = r#"
-Replicas = fun(Q) -> [{element(1, amqqueue:get_pid(Q)), N} || N <- [node() | nodes()]] end,
-Answers = fun(Replica) -> element(1, catch ra:members(Replica, 1000)) == ok end,
-Select = fun(Test, Qs) ->
-    Asked = [{Q, spawn_monitor(fun() -> exit(catch Test(Q)) end)} || Q <- Qs],
-    [Q || {Q, {_, Ref}} <- Asked, receive {'DOWN', Ref, _, _, It} -> It == true end] end,
-Silent = fun(Q) -> not lists:any(Answers, Replicas(Q)) end,
-Stalled = Select(fun(Q) ->
-    Silent(Q) andalso timer:sleep(2000) == ok andalso Silent(Q) andalso element(1, rabbit_amqqueue:lookup(amqqueue:get_name(Q))) == ok end,
-    rabbit_amqqueue:list_by_type(quorum)),
-[spawn(fun() -> catch ra:restart_server(quorum_queues, It), catch ra:trigger_election(It) end) || MayRepair, Q <- Stalled, It <- Replicas(Q)],
-io:format("~b ~ts~n", [length(Stalled), [element(4, amqqueue:get_name(Q)) || Q <- lists:sublist(Stalled, 1)]])."#;
+Name = fun(Q) -> element(1, amqqueue:get_pid(Q)) end,
+Look = fun() ->
+    Tables = [{N, maps:from_list([{element(1, It), element(2, It)} || It <- rpc:call(N, ets, tab2list, [ra_state], 10000)])}
+        || N <- [node() | nodes()], rpc:call(N, rabbit, is_running, [], 10000) == true],
+    All = [{Q, [{N, maps:get(Name(Q), T, absent)} || {N, T} <- Tables]} || Q <- rabbit_amqqueue:list_by_type(quorum)],
+    maps:from_list([{Name(Q), It} || {Q, States} = It <- All, not lists:keymember(leader, 2, States)]) end,
+Stalled = case maps:keys(Look()) of [] -> []; First -> timer:sleep(3000), maps:values(maps:with(First, Look())) end,
+[spawn(fun() -> catch case State of
+        absent -> ra:restart_server(quorum_queues, {Name(Q), N});
+        _ -> lists:all(fun({_, It}) -> lists:member(It, [follower, absent]) end, States) andalso ra:trigger_election({Name(Q), N}) end end)
+    || MayRepair, {Q, States} <- lists:sublist(Stalled, 100), {N, State} <- States],
+io:format("~b ~ts~n", [length(Stalled), [element(4, amqqueue:get_name(Q)) || {Q, _} <- lists:sublist(Stalled, 1)]])."#;
 
 #[derive(Default)]
 pub struct Leaders {

@@ -29,6 +29,7 @@ const FAILED_CHECKS: &str = "echo 'show stat -1 4 -1' | socat - /run/haproxy-adm
 enum Part {
     Database,
     Connections,
+    Queues,
     Planned,
     ColdStart,
 }
@@ -74,6 +75,9 @@ impl Load {
         }
         if runs(Part::Connections) {
             connections(&program).map_err(describe)?;
+        }
+        if runs(Part::Queues) {
+            queues(&program).map_err(describe)?;
         }
         if runs(Part::Planned) {
             cloud::planned_work(&program).map_err(describe)?;
@@ -221,24 +225,29 @@ awk '{ mib[$1] += $3 / 1024 } END { for (it in mib) if (mib[it] > 20) printf "%s
         .collect()
 }
 
-fn connections(program: &Path) -> Result<(), LabError> {
-    let lab = Site::restore(
+fn with_brokers(program: &Path) -> Result<Lab, LabError> {
+    Site::restore(
         &Site::hosts("bench-load"),
         program,
         Services::Keystone,
         3000,
-    )?;
-    let strain = |verb, count: u32| {
-        let mut python = Workstation::open(&lab, program)?.python(verb)?;
-        python.args([
-            "-uc",
-            include_str!("../../assets/strain.py"),
-            VIRTUAL_ADDRESS,
-            verb,
-            &count.to_string(),
-        ]);
-        Ok::<_, LabError>(python)
-    };
+    )
+}
+
+fn strain(lab: &Lab, program: &Path, verb: &str, count: u32) -> Result<Command, LabError> {
+    let mut python = Workstation::open(lab, program)?.python(verb)?;
+    python.args([
+        "-uc",
+        include_str!("../../assets/strain.py"),
+        VIRTUAL_ADDRESS,
+        verb,
+        &count.to_string(),
+    ]);
+    Ok(python)
+}
+
+fn connections(program: &Path) -> Result<(), LabError> {
+    let lab = with_brokers(program)?;
     println!("{}", json!({"idle_mib": memory(&lab)}));
     for count in [500, 5000] {
         let [_, other] = gather(&lab)?;
@@ -248,7 +257,7 @@ fn connections(program: &Path) -> Result<(), LabError> {
                 .map(|it| Ok(it.shell(FAILED_CHECKS)?.trim().parse().unwrap_or(0)))
                 .sum::<Result<u64, LabError>>()
         };
-        let mut python = strain("crowd", count)?;
+        let mut python = strain(&lab, program, "crowd", count)?;
         let mut child = python
             .stdout(Stdio::piped())
             .spawn()
@@ -269,8 +278,13 @@ fn connections(program: &Path) -> Result<(), LabError> {
         println!("{result}");
         child.wait().io("cannot wait for", "strain.py")?;
     }
-    // Those of 100 compute hosts.
-    run(&mut strain("queues", 1500)?)?;
+    Ok(())
+}
+
+/// The brokers restart in turn, with the queues of 100 compute hosts.
+fn queues(program: &Path) -> Result<(), LabError> {
+    let lab = with_brokers(program)?;
+    run(&mut strain(&lab, program, "queues", 1500)?)?;
     let (used, judge) = (memory(&lab), crate::Judge::start(&lab, program)?);
     for host in lab.hosts() {
         host.shell(&format!(
