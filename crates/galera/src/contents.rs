@@ -91,7 +91,9 @@ pub fn problems(all: &[(&str, Contents)], writer: Option<&str>) -> Vec<Problem> 
     };
     for (name, other) in all {
         let repair = || {
-            format!("to give all servers the data of {first}, run there: quorate database repair")
+            format!(
+                "to give all servers the data of {first}, run on {first}: quorate database repair"
+            )
         };
         if own.has_other_accounts(other) {
             add(

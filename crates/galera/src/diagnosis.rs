@@ -92,6 +92,8 @@ pub struct Disk {
     pub space: Option<(u64, u64)>,
     /// How the last test write has failed.
     pub error: Option<String>,
+    /// A file of the running server that no longer exists.
+    pub lost: Option<String>,
     /// For how long a test write has been under way.
     pub pending_ms: u64,
 }
@@ -104,6 +106,10 @@ impl Disk {
         let space = self.space.filter(|(_, all)| *all > 0);
         match (space, &self.error) {
             _ if self.pending_ms >= NOTICE_MS => here(Kind::DiskHung),
+            _ if self.lost.is_some() => self
+                .lost
+                .as_ref()
+                .map(|it| Symptom::new(Kind::FilesLost, it)),
             (Some((free, _)), _) if free < FULL_BYTES => here(Kind::DiskFull),
             (_, Some(error)) => Some(Symptom::new(
                 Kind::DiskFailing,
@@ -155,6 +161,7 @@ pub struct Diagnosis {
     signs: BTreeMap<Kind, (String, u64)>,
     /// Since when the local HAProxy reports the server as down.
     closed_since_ms: Option<u64>,
+    lost_since_ms: Option<u64>,
     inspection: Option<Inspection>,
     lock_holders: Vec<(u64, String)>,
 }
@@ -261,7 +268,16 @@ impl Diagnosis {
         // A disk that is slow for the test write does not hang while the server commits.
         let lasted_ms = disk.pending_ms.min(no_commit_ms);
         let is_real = |it: &Symptom| it.kind != Kind::DiskHung || lasted_ms >= NOTICE_MS;
-        symptoms.extend(disk.symptom().filter(is_real).map(|it| (it, lasted_ms)));
+        self.lost_since_ms = disk
+            .lost
+            .as_ref()
+            .map(|_| self.lost_since_ms.unwrap_or(now_ms));
+        symptoms.extend(disk.symptom().filter(is_real).map(|it| {
+            match (it.kind, self.lost_since_ms) {
+                (Kind::FilesLost, Some(since_ms)) => (it, now_ms - since_ms),
+                _ => (it, lasted_ms),
+            }
+        }));
         symptoms.sort_by_key(|(it, _)| it.kind);
         Findings {
             symptoms,

@@ -47,6 +47,8 @@ pub enum Kind {
     DiskFailing,
     /// A write to the data disk does not finish.
     DiskHung,
+    /// Its data or its socket was deleted while it runs.
+    FilesLost,
     /// A setting makes the server refuse clients or writes.
     Refusing,
     /// It does not answer queries.
@@ -82,7 +84,10 @@ impl Kind {
     /// It is certain that the server cannot take writes, so there is nothing to wait for.
     #[must_use]
     pub fn is_certain(self) -> bool {
-        matches!(self, Self::DiskFull | Self::DiskFailing | Self::Refusing)
+        matches!(
+            self,
+            Self::DiskFull | Self::DiskFailing | Self::FilesLost | Self::Refusing
+        )
     }
 
     /// The server cannot take writes, for a reason that another server need not share.
@@ -128,9 +133,14 @@ impl Health {
     /// Whether the server's data can be read, although it may take no writes.
     #[must_use]
     pub fn is_readable(&self) -> bool {
-        [Kind::DiskFull, Kind::DiskFailing, Kind::DiskHung]
-            .into_iter()
-            .all(|it| self.find(it).is_none())
+        [
+            Kind::DiskFull,
+            Kind::DiskFailing,
+            Kind::DiskHung,
+            Kind::FilesLost,
+        ]
+        .into_iter()
+        .all(|it| self.find(it).is_none())
     }
 
     /// The first reason why the server cannot take writes.

@@ -73,6 +73,11 @@ impl Symptom {
                 format!("{node} cannot write to {detail}"),
                 format!("check the disk and `dmesg` on {node}"),
             ),
+            Kind::FilesLost => (
+                "galera-files-lost",
+                format!("the server on {node} runs, but {detail} no longer exists"),
+                "it is restarted once another server can take over; if it is the last one, dump its data before you stop it".to_owned(),
+            ),
             Kind::DiskHung => (
                 "galera-disk-hung",
                 format!("writes to the disk of {detail} on {node} do not finish"),

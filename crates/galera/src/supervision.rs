@@ -18,6 +18,8 @@ const SILENT_MS: u64 = 60_000;
 const SILENT_AND_DROPPED_MS: u64 = 2_000;
 /// How long a server gets to catch up after the sessions that held locks were closed.
 const CATCH_UP_MS: u64 = 5_000;
+/// By then the other servers have reported whether their files were deleted too.
+const FILES_LOST_MS: u64 = 5_000;
 
 /// The resource's timeouts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -96,6 +98,8 @@ pub enum Step {
     CloseSessions(Vec<(u64, String)>),
     /// Shut it down, because it holds the cluster in flow control. It then joins again.
     TakeOut,
+    /// Shut it down, because it works on deleted files. It then joins again.
+    ReplaceFiles,
     /// Kill it. The resource has failed.
     Fail(Trouble),
 }
@@ -242,6 +246,7 @@ impl Cluster {
                     (is_writable && self.is_writer_managed).then_some(Step::MakeReadOnly);
                 self.eviction(name, server)
                     .or_else(|| self.end_flow_control(name, server, limits))
+                    .or_else(|| self.replace_files(name, server))
                     .or(read_only)
                     .unwrap_or(Step::Continue)
             }
@@ -303,6 +308,13 @@ impl Cluster {
         } else {
             Some(Step::TakeOut)
         }
+    }
+
+    /// The last server keeps running: its open files may be the only copy.
+    fn replace_files(&self, name: &str, server: &Observation) -> Option<Step> {
+        let is_spare = self.writer.as_deref() != Some(name) && self.has_replacement(name);
+        (is_spare && server.findings.lasted_ms(Kind::FilesLost)? >= FILES_LOST_MS)
+            .then_some(Step::ReplaceFiles)
     }
 
     fn step_outside(&self, name: &str, server: &Observation) -> Step {

@@ -449,3 +449,23 @@ fn a_server_that_applies_a_large_transaction_gets_more_time() {
         [Step::Continue, Step::TakeOut]
     );
 }
+
+#[test]
+fn a_server_whose_files_are_deleted_restarts_unless_it_is_the_last() {
+    let disk = Disk {
+        lost: Some("/data/mysql".to_owned()),
+        ..Disk::default()
+    };
+    let lost = |ms| {
+        let mut diagnosis = Diagnosis::default();
+        diagnosis.findings(0, 0, &disk, None);
+        diagnosis.findings(ms, 0, &disk, None)
+    };
+    assert!(gives_up(&site(), &lost(0)));
+    assert_eq!(step(&site(), "b", lost(4_000)), Step::Continue);
+    assert_eq!(step(&site(), "b", lost(5_000)), Step::ReplaceFiles);
+    assert_eq!(
+        step(&with(site(), 0, Kind::FilesLost), "b", lost(600_000)),
+        Step::Continue
+    );
+}

@@ -16,16 +16,18 @@ pub struct DiskWatch {
     /// It keeps the file for the test write.
     worker: Worker<Option<File>>,
     directory: PathBuf,
+    socket: PathBuf,
     pending: Option<Pending<Disk>>,
     checked_at: Option<Instant>,
     last: Disk,
 }
 
 impl DiskWatch {
-    pub fn new(directory: PathBuf) -> Self {
+    pub fn new(directory: PathBuf, socket: PathBuf) -> Self {
         Self {
             worker: Worker::new(None),
             directory,
+            socket,
             pending: None,
             checked_at: None,
             last: Disk::default(),
@@ -39,10 +41,10 @@ impl DiskWatch {
             (self.last, self.pending) = (disk, None);
         }
         if self.pending.is_none() && self.checked_at.is_none_or(|at| at.elapsed() >= CHECK_EVERY) {
-            let directory = self.directory.clone();
+            let (directory, socket) = (self.directory.clone(), self.socket.clone());
             self.checked_at = Some(Instant::now());
             self.pending =
-                Some((self.worker).submit(move |file| check(&directory, file, is_serving)));
+                Some((self.worker).submit(move |file| check(&directory, socket, file, is_serving)));
         }
         Disk {
             directory: self.directory.display().to_string(),
@@ -52,7 +54,7 @@ impl DiskWatch {
     }
 }
 
-fn check(directory: &Path, file: &mut Option<File>, is_serving: bool) -> Disk {
+fn check(directory: &Path, socket: PathBuf, file: &mut Option<File>, is_serving: bool) -> Disk {
     let written = (file.take(), is_serving);
     let error = match written {
         (kept, true) => write(directory, kept).map(|it| *file = Some(it)).err(),
@@ -61,6 +63,10 @@ fn check(directory: &Path, file: &mut Option<File>, is_serving: bool) -> Disk {
     let space = rustix::fs::statvfs(directory).ok();
     Disk {
         space: space.map(|it| (it.f_bavail * it.f_frsize, it.f_blocks * it.f_frsize)),
+        lost: [directory.join("mysql"), socket]
+            .iter()
+            .find(|it| is_serving && it.is_absolute() && matches!(it.try_exists(), Ok(false)))
+            .map(|it| it.display().to_string()),
         error: error.map(|it| it.to_string()),
         ..Disk::default()
     }

@@ -85,6 +85,11 @@ impl<'s, 'c> Running<'s, 'c> {
                     self.supervisor.announce(Notice::TakenOut, reason);
                     return Ok("The server holds the cluster in flow control");
                 }
+                Step::ReplaceFiles => {
+                    self.supervisor
+                        .announce(Notice::TakenOut, "its files were deleted");
+                    return Ok("The server's files were deleted");
+                }
                 Step::Fail(trouble) => return Err(Failure::error(trouble)),
             }
             self.record(&cluster)?;

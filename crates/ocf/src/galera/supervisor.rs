@@ -85,7 +85,7 @@ impl<'c> Supervisor<'c> {
         Self {
             call,
             own,
-            disk: DiskWatch::new(call.path("datadir")),
+            disk: DiskWatch::new(call.path("datadir"), call.path("socket")),
             retries: serde_json::from_slice(&retries).unwrap_or_default(),
             log: Worker::new(call.path("log")),
             served_at: None,

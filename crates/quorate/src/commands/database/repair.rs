@@ -42,10 +42,11 @@ pub fn run(config: &Path, context: &Context) -> Result {
     let (cluster, node) = (cluster_of(&roster, &state, &local), &local.name);
     if !cluster.has_quorum
         || !switchover::server(&cluster, node)?.is_serving()
+        || !switchover::server(&cluster, node)?.health.is_readable()
         || cluster.servers.iter().any(|it| !it.is_managed)
     {
         return Err(refused(format!(
-            "a repair needs quorum, a synced server on {node}, and no maintenance"
+            "a repair needs quorum, a synced server with intact files on {node}, and no maintenance"
         )));
     }
     let mut database = Database::own(&own.socket).map_err(of_sql)?;
