@@ -84,6 +84,9 @@ pub fn cluster(job: &Job<'_>, run: &Run<'_>, facts: &[Facts]) -> Result<(Observe
         return Err(problem.clone());
     }
     seen.replicas = guard::replicas(&status, &services::replicated(site));
+    if !record.settings.is_empty() && !job.options.is_plan {
+        restore_marks(run, &seen)?;
+    }
     seen.writer = status["galera"][0]["writer"].as_str().map(str::to_owned);
     if site.kind().has_services() {
         note_stopped(run, &status, &mut seen)?;
@@ -144,6 +147,25 @@ pub fn cluster(job: &Job<'_>, run: &Run<'_>, facts: &[Facts]) -> Result<(Observe
         .iter()
         .try_for_each(|it| it.observe(run, &mut seen))?;
     Ok((seen, record, status))
+}
+
+/// An instance that works in the cluster has the site's data. If its mark was deleted, that data would be moved aside as foreign.
+fn restore_marks(run: &Run<'_>, seen: &Observed) -> Result<()> {
+    for (resource, name) in [
+        (galera::RESOURCE, galera::PREPARED),
+        (rabbitmq::UNIT, rabbitmq::PREPARED),
+    ] {
+        let mut hosts = run.all_hosts();
+        hosts.retain(|host| {
+            seen.enrolled.contains(*host)
+                && seen
+                    .replicas
+                    .get(resource)
+                    .is_some_and(|it| it.working.contains(*host))
+        });
+        run.execute_on(&hosts, &cmd!["restore_mark", name])?;
+    }
+    Ok(())
 }
 
 /// An earlier version lacks the verb, and exits with 2.

@@ -24,7 +24,7 @@ use crate::template::template;
 use crate::{Result, quote};
 
 pub use members::{force_boot, forget};
-pub use steps::import;
+pub use steps::{PREPARED, import};
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
