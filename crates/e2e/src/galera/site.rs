@@ -40,6 +40,9 @@ impl<'l> Site<'l> {
         services: Services,
         detection_ms: u64,
     ) -> Result<Lab, LabError> {
+        // No release has a blueprint for a database alone.
+        let services =
+            crate::releases::Release::of(program).map_or(services, |_| Services::Keystone);
         let (name, options) = match services {
             Services::Database => ("database", options.clone()),
             Services::Keystone => ("keystone", saved::with_openstack(options)),

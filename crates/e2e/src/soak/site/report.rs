@@ -63,12 +63,13 @@ impl Report {
     pub fn page(&self, seed: u64) -> String {
         let (mut rows, mut unserved) = (String::new(), BTreeMap::<_, f64>::new());
         for (index, event) in self.events.iter().enumerate() {
-            let violations = String::from_iter(
-                event
-                    .violations
-                    .iter()
-                    .map(|it| format!("<p class=bad>{}</p>", escape(it))),
-            );
+            let violations = String::from_iter(event.violations.iter().map(|it| {
+                format!(
+                    "<details><summary class=bad>{}</summary>{}</details>",
+                    escape(it.split([':', '\n']).next().unwrap_or(it)),
+                    escape(it).replace('\n', "<br>")
+                )
+            }));
             rows += &format!(
                 "<tr><td>{}. {}{violations}<td>{:.0}&nbsp;s",
                 index + 1,
