@@ -186,7 +186,7 @@ impl Diagnosis {
         if has_queue || sessions.iter().any(Session::waits_to_write) {
             self.waited_at_ms = Some(now_ms);
         }
-        let holders = lock_holders(sessions);
+        let holders = lock_holders(sessions, self.is_applying(now_ms));
         self.lock_holders = Vec::from_iter(holders.iter().map(|it| (it.id, it.to_string())));
         if let Some(id) = sample.inspection.clone() {
             let refusal = sample
@@ -217,6 +217,10 @@ impl Diagnosis {
             (kind, (detail, since_ms.unwrap_or(now_ms)))
         });
         self.signs = dated.collect();
+    }
+
+    fn is_applying(&self, now_ms: u64) -> bool {
+        self.rows.0 > 0 && now_ms - self.rows.1 < APPLYING_MS
     }
 
     /// Why the server commits nothing, or next to nothing.
@@ -282,7 +286,7 @@ impl Diagnosis {
         Findings {
             symptoms,
             no_commit_ms,
-            is_applying: now_ms - self.rows.1 < APPLYING_MS,
+            is_applying: self.is_applying(now_ms),
             inspection: self.inspection.clone(),
             lock_holders: self.lock_holders.clone(),
         }

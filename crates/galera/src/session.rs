@@ -122,7 +122,8 @@ impl Session {
 }
 
 /// The clients that others may be waiting for, the oldest first: those with an explicit lock, or else those with any.
-pub(crate) fn lock_holders(sessions: &[Session]) -> Vec<&Session> {
+/// While the server applies rows, it does not wait for an ordinary query.
+pub(crate) fn lock_holders(sessions: &[Session], is_applying: bool) -> Vec<&Session> {
     let is_holder = |it: &&Session| {
         it.is_client()
             && !it.locks.is_empty()
@@ -131,7 +132,7 @@ pub(crate) fn lock_holders(sessions: &[Session]) -> Vec<&Session> {
     };
     let is_explicit = |it: &&Session| it.holds(&TABLE_LOCKS) || it.holds(&GLOBAL_LOCKS);
     let mut holders = Vec::from_iter(sessions.iter().filter(is_holder));
-    if holders.iter().any(is_explicit) {
+    if is_applying || holders.iter().any(is_explicit) {
         holders.retain(is_explicit);
     }
     holders.sort_by_key(|it| it.id);

@@ -76,15 +76,35 @@ fn returning(scene: &Scene<'_>) {
 fn a_large_transaction_restarts_no_server() {
     on_site(Services::Database, |scene| {
         scene.case("a slow applier", |scene| {
-let [writer, other] = scene.roles();
-let before = other.process("mariadbd");
-// Without a key, the applier searches the table for each row.
-sql(writer, "USE demo; CREATE TABLE keyless (n INT); INSERT INTO keyless SELECT seq FROM seq_1_to_200000; DELETE FROM keyless WHERE n > 199200");
-scene.wait_for_problem("galera-flow-control", "");
-super::until("the rows are deleted", || sql(other, "SELECT COUNT(*) FROM demo.keyless") == "199200");
-sql(writer, "DROP TABLE demo.keyless");
-assert_eq!(other.process("mariadbd"), before);
-});
+            let [writer, other] = scene.roles();
+            let before = other.process("mariadbd");
+            let count = || sql(other, "SELECT COUNT(*) FROM demo.keyless");
+            let wait_for =
+                |rows: u128| super::until("the rows are applied", || count() == rows.to_string());
+            let keep = |rows| {
+                sql(
+                    writer,
+                    &format!("DELETE FROM demo.keyless WHERE n > {rows}"),
+                )
+            };
+            sql(writer, "USE demo; CREATE TABLE keyless (n INT)");
+            sql(other, "SET wsrep_sync_wait = 1; SELECT 1 FROM demo.keyless");
+            sql(
+                writer,
+                "USE demo; INSERT keyless SELECT * FROM seq_1_to_200040",
+            );
+            wait_for(200_040);
+            // Without a key, the applier searches the table for each row. A sample tells how many rows take three times the ordinary limit.
+            let began = std::time::Instant::now();
+            keep(200_000);
+            wait_for(200_000);
+            let rest = 200_000 - 40 * 45_000 / began.elapsed().as_millis();
+            keep(rest);
+            scene.wait_for_problem("galera-flow-control", "");
+            wait_for(rest);
+            sql(writer, "DROP TABLE demo.keyless");
+            assert_eq!(other.process("mariadbd"), before);
+        });
     });
 }
 

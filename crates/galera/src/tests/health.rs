@@ -440,10 +440,16 @@ fn a_server_that_applies_a_large_transaction_gets_more_time() {
                     ("wsrep_flow_control_requested", "true"),
                     ("handler_delete", &second.to_string()),
                 ],
-                &[],
+                &[client(
+                    3,
+                    "Sending data",
+                    "SELECT 1 FROM u",
+                    &["MDL_SHARED_READ"],
+                )],
             )
         })
     };
+    assert_eq!(applying(100).lock_holders, []);
     assert_eq!(
         [100, 125].map(|it| step(&site(), "b", applying(it))),
         [Step::Continue, Step::TakeOut]
