@@ -101,17 +101,14 @@ fn is_only_obstacle(view: &View, service: &str) -> bool {
             working.count(),
             hosts_of(&view.state, service).len(),
         )
-        && is_managed(view, service)
+        && is_managed(view, service, &view.local.name)
 }
 
-pub fn is_managed(view: &View, service: &str) -> bool {
-    view.reports().about(service).next().is_some_and(|it| {
-        is_managed_on(
-            &standing(&view.state, &view.local),
-            &it.2.resource,
-            &view.local.name,
-        )
-    })
+pub fn is_managed(view: &View, service: &str, host: &str) -> bool {
+    view.reports()
+        .about(service)
+        .next()
+        .is_some_and(|it| is_managed_on(&standing(&view.state, &view.local), &it.2.resource, host))
 }
 
 impl Alarms {

@@ -7,6 +7,7 @@ use quorate_status::services::hosts_of;
 
 use crate::board::{Board, Found, condition};
 use crate::broker::{is_managed, tool};
+use crate::decide::Lasting;
 use crate::decide::restart::is_spare;
 
 /// The tool takes a second of processor time.
@@ -34,6 +35,7 @@ io:format("~b ~ts~n", [length(Stalled), [element(4, amqqueue:get_name(Q)) || {Q,
 pub struct Leaders {
     brokers: Vec<String>,
     due_ms: u64,
+    fails: Lasting,
     found: Vec<Condition>,
 }
 
@@ -46,6 +48,7 @@ impl Leaders {
         if brokers != self.brokers {
             self.brokers = brokers.iter().map(|it| (*it).to_owned()).collect();
             self.due_ms = now_ms + SOON_MS;
+            self.fails = Lasting::default();
         }
         if self.brokers.first() != Some(&view.local.name)
             || !is_spare(
@@ -56,16 +59,22 @@ impl Leaders {
         {
             self.found.clear();
         } else if now_ms >= self.due_ms {
-            // The probes report a broker that does not answer.
-            match tool(
+            let may_repair = brokers
+                .iter()
+                .all(|it| is_managed(&view, &broker.service, it));
+            let answer = tool(
                 broker,
                 &[
                     "rabbitmqctl",
                     "-q",
                     "eval",
-                    &format!("MayRepair = {}, {ASK}", is_managed(&view, &broker.service)),
+                    &format!("MayRepair = {may_repair}, {ASK}"),
                 ],
-            ) {
+            );
+            // One failure may come from a broker that is just stopping.
+            let keeps_failing = self.fails.reaches(answer.is_err(), now_ms, EVERY_MS);
+            match answer {
+                Err(error) if keeps_failing => return Err(error),
                 Ok(answer) => {
                     let stalled = answer
                         .lines()
