@@ -71,6 +71,11 @@ impl<R: BufRead> Splitter<R> {
             if self.line.contains(&0) {
                 return Err(Error::failed("the file is not SQL text: it is binary, an archive, or UTF-16").help("write the dump with --result-file; it may be compressed with gzip, zstd, xz or bzip2"));
             }
+            if matches!(self.line.get(..2), Some(b"--" | b"/*"))
+                && self.line.trim_ascii_end().contains(&b'\r')
+            {
+                return Err(Error::failed("the dump's lines end with a carriage return only").help("use the file as the dump tool wrote it, since an editor may have changed the data too"));
+            }
             self.at = if self.line.starts_with("\u{feff}".as_bytes()) {
                 3
             } else {

@@ -72,6 +72,7 @@ fn errors_name_their_cause() {
     for (text, cause) in [
         (&b"DROP TABLE t;"[..], "does not name"),
         (b"\xff\xfe-\0-\0", "UTF-16"),
+        (b"-- MariaDB dump\rUSE a;\r", "carriage return"),
         (&[b'a'; 2000], "more than 1000 bytes"),
     ] {
         assert!(
