@@ -213,7 +213,7 @@ way_out: "put missing files back from a copy, or accept the loss: quorate databa
             let way_out = match code {
                 "backup-damaged" => "`quorate database verify` on a database server names every damaged file".to_owned(),
                 "backup-missing" => "the cluster takes one by itself; `quorate database backup` on a database server takes one now".to_owned(),
-                _ => format!("`quorate explain {what}` shows where it runs, and `journalctl -u {what}` there has its log"),
+                _ => format!("`journalctl -u {what}` on its host has the log; once the cause is gone, `quorate restart {what}` tries again at once"),
             };
             if all.iter().all(|it| it.code != code) {
                 all.push(Blocked {
