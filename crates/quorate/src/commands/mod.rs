@@ -104,7 +104,7 @@ verbs! {
     Web => web;
     /// Print the cluster's metrics in Prometheus' format.
     Metrics => metrics;
-    /// Collect the logs, states and decisions of all nodes into an archive, without secrets.
+    /// Collect the logs, states and decisions of all nodes into an archive; read it before you share it.
     Report => report;
     /// Put a node in standby, which moves its resources to other nodes.
     Standby => standby;
