@@ -56,6 +56,12 @@ pub enum Cause<'a> {
         attempts: Attempts<'a>,
         held: Vec<&'a str>,
     },
+    /// A node answered after its device had reported it as off. It is not admitted before it has booted.
+    FencingRefuted {
+        node: &'a str,
+        devices: &'a [String],
+        held: Vec<&'a str>,
+    },
     /// A lost node's lease has ended, and it holds nothing else.
     Released {
         node: &'a str,
@@ -119,7 +125,7 @@ impl Cause<'_> {
             Self::FenceDeviceFailed { .. } => "fence-device-failed",
             Self::FencingSlow { .. } => "fencing-slow",
             Self::WatchdogAwaited { .. } => super::watchdog::CODE,
-            Self::FencingFailed { .. } => "fencing-failed",
+            Self::FencingFailed { .. } | Self::FencingRefuted { .. } => "fencing-failed",
             Self::Released { attempts, .. } if attempts.count > 0 => "fencing-failed",
             Self::Released { .. } => "lease-ended",
             Self::LeaseUnguarded { .. } => "lease-unguarded",
@@ -183,6 +189,11 @@ impl Cause<'_> {
             Self::FencingFailed { attempts, held, .. } => {
                 format!("lost, and fencing failed {attempts}{}", still_held(held))
             }
+            Self::FencingRefuted { devices, held, .. } => format!(
+                "it kept running although {} reported it as off, so it cannot rejoin before a reset{}",
+                devices.join(", "),
+                still_held(held)
+            ),
             Self::Released { attempts, .. } => {
                 let fencing = match attempts.count {
                     0 => "not fenced".to_owned(),
@@ -235,6 +246,7 @@ impl Cause<'_> {
                 "fix the fence device and run `quorate fence {node}`; or power the node off manually, verify that it \
                  is off, and run `quorate fence confirm {node}`"
             ),
+            Self::FencingRefuted { node, .. } => format!("run `systemctl reboot -ff` on {node}, or power it off and run `quorate fence confirm {node}`; then check which machine the device switches"),
             Self::Released { node, .. } => format!(
                 "restore its power or network, and it rejoins by itself; if it stays off, run `quorate fence confirm {node}`"
             ),

@@ -616,6 +616,13 @@ fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
                     .has_quorum
                     .then(|| cause.blocks(format!("node {name}"))),
             );
+        } else if !node.distrusted.is_empty() && node.fence_failures > 0 {
+            let cause = Cause::FencingRefuted {
+                node: &name.0,
+                devices: &node.distrusted,
+                held: state.held_by(name).collect(),
+            };
+            all.push(cause.blocks(format!("node {name}")));
         } else if holds_up_nothing(state, name) {
             let attempts = attempts(state, name, node.fence_failures);
             all.push(
