@@ -86,8 +86,11 @@ compare_restore() {
     dump() { mariadb-dump "$@" --force --single-transaction --hex-blob --skip-extended-insert --no-create-info --skip-triggers --databases $names || true; }
     dump --master-data=2 --gtid >live.sql
     point=$(grep -a 'gtid_slave_pos=' live.sql | grep -oE '\b0-[0-9]+-[0-9]+' | tail -1)
-    for _ in $(seq 20); do quorate database restore --into compared --to "$point" >&2 && break; sleep 3; done
-    test -S compared/scratch.sock
+    # The archive may not have reached that point yet.
+    until quorate database restore --into compared --to "$point" >restore.log 2>&1; do
+        [ $SECONDS -lt 60 ] || { tail -n 5 restore.log >&2; return 1; }
+        sleep 3
+    done
     dump -S compared/scratch.sock >restored.sql
     kill -9 "$(cat compared/scratch.pid)"
     grep -aq ^INSERT live.sql

@@ -26,8 +26,19 @@ const COMMANDS: &[(&str, &str)] = &[
     ("galera switchover", ""), ("database backup", ""), ("database verify --restore", ""), ("database repair", ""), ("database acknowledge", ""),
     ("database claim", ""), ("database restore --to latest", ""), ("database import /root/soak.sql --database soak=soakNUMBER", ""),
     ("configure primitive soak Dummy", "configure delete soak"), ("property batch-limit=9NUMBER", ""), ("apply /root/soak.crm", ""), ("backup", ""),
-    ("restore", "up"), ("ticket grant soak", "ticket revoke soak"), ("token create", ""), ("client add soakNUMBER --out /root/soakNUMBER.pem", "client revoke soakNUMBER"),
+    ("restore", "up"), ("configure rsc_ticket soak-ticket soak: RESOURCE && quorate ticket grant soak", "ticket revoke soak; quorate configure delete soak-ticket"), ("token create", ""), ("client add soakNUMBER --out /root/soakNUMBER.pem", "client revoke soakNUMBER"),
     ("certificate rotate", ""), ("renew --force", ""), ("leave", "up"), ("remove HOST", "up"), ("up", ""), ("up --upgrade", ""),
+];
+/// A site without problems has no reason to refuse these.
+const ALWAYS_POSSIBLE: &[&str] = &[
+    "database backup",
+    "database verify",
+    "database restore",
+    "galera switchover",
+    "standby",
+    "cleanup",
+    "reprobe",
+    "renew",
 ];
 /// What two of the commands read.
 const INPUTS: &str = "timeout 9 quorate show >/root/soak.crm
@@ -269,6 +280,12 @@ impl Action {
                 .is_ok())
             }
         }
+    }
+
+    /// Whether only a fault could excuse its failure.
+    pub fn must_succeed(&self) -> bool {
+        self.interrupt_ms.is_none()
+            && matches!(&self.work, Work::Command { line, .. } if ALWAYS_POSSIBLE.iter().any(|it| line.starts_with(it)))
     }
 
     /// What the operator knows to be left: taking a command back, or repeating an `up` that has not finished.

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use quorate_lab::{Lab, LabError};
 
-use super::action::Operator;
+use super::action::{Action, Operator};
 use super::fault::script;
 use super::report::{Played, Report};
 use super::{Event, advice};
@@ -45,7 +45,14 @@ fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String>
             .and_then(|it| it.sequel(matches!(performed, Ok(true)))),
     ));
     let is_whole = results.last().is_some_and(Result::is_ok);
-    results.push(performed.map(drop));
+    let must_succeed =
+        event.fault.is_none() && event.action.as_ref().is_some_and(Action::must_succeed);
+    results.push(match performed {
+        Ok(false) if must_succeed => Err(failure(
+            "the command fails, although `status` showed no problem",
+        )),
+        other => other.map(drop),
+    });
     let judged = if is_whole {
         judge.breaches()
     } else {
