@@ -5,6 +5,7 @@ mod clients;
 mod cluster;
 mod common;
 mod database_site;
+mod first_site;
 mod galera;
 mod galera_site;
 mod memcached;

@@ -14,6 +14,7 @@ pub const ALL: &[Label] = &[
     task("mysql-pair", "The same without a witness", "demo --two-node"),
     tests("drills", "Drills, and the Debian package by its guide", &[LAB, MYSQL], &["e2e/cluster::", "quorate/drills::", "e2e/readme::"]),
     tests("site-database", "Builds, saves and restores a database site", &[LAB, SITE], &["e2e/saved_sites::the_database"]),
+    tests("first-site", "The README's site: an import, a lost host, a dropped table", &[LAB, SITE], &["e2e/first_site::"]),
     tests("database-operations", "A new account, a reboot, an update and a rebuild", &[LAB, SITE], &["e2e/database_site::a_"]),
     tests("database-accounts", "Changed accounts, scheduled events, and a failing switchover", &[LAB, SITE], &["e2e/served::database::accounts"]),
     tests("database-repairs", "Servers whose accounts, schemas or rows differ", &[LAB, SITE], &["e2e/served::database::servers"]),
