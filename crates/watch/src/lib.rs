@@ -60,8 +60,8 @@ pub fn run(settings: Settings, context: &Context) -> String {
     if let Some(own) = &settings.broker {
         let mut alarms = broker::Alarms::default();
         board.task("broker", seconds(1), move || alarms.check(board, own));
-        let mut leaders = queues::Leaders::default();
-        board.task("queues", seconds(1), move || leaders.check(board, own));
+        let mut queues = queues::Queues::default();
+        board.task("queues", seconds(1), move || queues.check(board, own));
         let mut read_ms = 0;
         board.task("broker members", seconds(30), move || {
             broker::follow_members(board, own, &mut read_ms);

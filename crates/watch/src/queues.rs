@@ -1,4 +1,4 @@
-//! A quorum queue can stay without a leader while all brokers answer, and the probes use only their own queues. So one host checks every queue.
+//! A quorum queue can lose its leader or a replica while all brokers answer, and the probes use only their own queues. So one host checks every queue.
 
 use quorate_core::api::service::{Condition, ConditionKind, Redundancy};
 use quorate_node::clock;
@@ -14,32 +14,39 @@ use crate::decide::restart::is_spare;
 const EVERY_MS: u64 = 60_000;
 /// After a broker has left or returned, and after a finding.
 const SOON_MS: u64 = 5_000;
+/// A replica that has not started within this time is copied from the others.
+const COPY_AFTER_MS: u64 = 20_000;
+const ASK: &str = include_str!("queues.erl");
 
-/// Prints a count and the first name. It reads the replicas' states and sends them no request, so a busy queue is not taken for a stalled one.
-/// An election takes a moment, so it looks twice. It begins one only where none is in progress.
-const ASK: &str = r#"
-Name = fun(Q) -> element(1, amqqueue:get_pid(Q)) end,
-Look = fun() ->
-    Tables = [{N, maps:from_list([{element(1, It), element(2, It)} || It <- rpc:call(N, ets, tab2list, [ra_state], 10000)])}
-        || N <- [node() | nodes()], rpc:call(N, rabbit, is_running, [], 10000) == true],
-    All = [{Q, [{N, maps:get(Name(Q), T, absent)} || {N, T} <- Tables]} || Q <- rabbit_amqqueue:list_by_type(quorum)],
-    maps:from_list([{Name(Q), It} || {Q, States} = It <- All, not lists:keymember(leader, 2, States)]) end,
-Stalled = case maps:keys(Look()) of [] -> []; First -> timer:sleep(3000), maps:values(maps:with(First, Look())) end,
-[spawn(fun() -> catch case State of
-        absent -> ra:restart_server(quorum_queues, {Name(Q), N});
-        _ -> lists:all(fun({_, It}) -> lists:member(It, [follower, absent]) end, States) andalso ra:trigger_election({Name(Q), N}) end end)
-    || MayRepair, {Q, States} <- lists:sublist(Stalled, 100), {N, State} <- States],
-io:format("~b ~ts~n", [length(Stalled), [element(4, amqqueue:get_name(Q)) || {Q, _} <- lists:sublist(Stalled, 1)]])."#;
+/// One line of [`ASK`]. A broker that does not answer the probes is left to them.
+fn finding(line: &str, brokers: &[String]) -> Option<Condition> {
+    let (kind, rest) = line.split_once(' ')?;
+    let (count, subject) = rest.split_once(' ')?;
+    if kind == "leader" {
+        return Some(condition(ConditionKind::QueuesStalled, subject, count));
+    }
+    let host = brokers
+        .iter()
+        .find(|it| it.split('.').next() == subject.strip_prefix("rabbit@"))?;
+    Some(condition(ConditionKind::ReplicasStopped, host, count))
+}
+
+/// What has lasted since the answering brokers last changed.
+#[derive(Default)]
+struct Timers {
+    failure: Lasting,
+    finding: Lasting,
+}
 
 #[derive(Default)]
-pub struct Leaders {
+pub struct Queues {
     brokers: Vec<String>,
     due_ms: u64,
-    fails: Lasting,
+    timers: Timers,
     found: Vec<Condition>,
 }
 
-impl Leaders {
+impl Queues {
     pub fn check(&mut self, board: &Board, broker: &Broker) -> Found {
         let (Some(view), now_ms) = (board.view(), clock::mono().0) else {
             return Ok(Vec::new());
@@ -47,51 +54,20 @@ impl Leaders {
         let brokers = view.reports().answering(&broker.service);
         if brokers != self.brokers {
             self.brokers = brokers.iter().map(|it| (*it).to_owned()).collect();
-            self.due_ms = now_ms + SOON_MS;
-            self.fails = Lasting::default();
+            (self.due_ms, self.timers) = (now_ms + SOON_MS, Timers::default());
         }
-        if self.brokers.first() != Some(&view.local.name)
-            || !is_spare(
-                Redundancy::Majority,
-                brokers.len(),
-                hosts_of(&view.state, &broker.service).len(),
-            )
-        {
+        let is_majority = is_spare(
+            Redundancy::Majority,
+            brokers.len(),
+            hosts_of(&view.state, &broker.service).len(),
+        );
+        if self.brokers.first() != Some(&view.local.name) || !is_majority {
             self.found.clear();
         } else if now_ms >= self.due_ms {
             let may_repair = brokers
                 .iter()
                 .all(|it| is_managed(&view, &broker.service, it));
-            let answer = tool(
-                broker,
-                &[
-                    "rabbitmqctl",
-                    "-q",
-                    "eval",
-                    &format!("MayRepair = {may_repair}, {ASK}"),
-                ],
-            );
-            // One failure may come from a broker that is just stopping.
-            let keeps_failing = self.fails.reaches(answer.is_err(), now_ms, EVERY_MS);
-            match answer {
-                Err(error) if keeps_failing => return Err(error),
-                Ok(answer) => {
-                    let stalled = answer
-                        .lines()
-                        .filter_map(|it| it.split_once(' '))
-                        .filter(|it| it.0.parse().unwrap_or(0) > 0);
-                    self.found = stalled
-                        .map(|(count, name)| condition(ConditionKind::QueuesStalled, name, count))
-                        .collect();
-                    self.found.iter().for_each(|it| {
-                        eprintln!(
-                            "Queues without a leader: {}, such as {}.",
-                            it.detail, it.subject
-                        );
-                    });
-                }
-                Err(error) => eprintln!("Cannot ask the queues: {error}."),
-            }
+            self.ask(broker, may_repair, now_ms)?;
             self.due_ms = clock::mono().0
                 + if self.found.is_empty() {
                     EVERY_MS
@@ -100,5 +76,45 @@ impl Leaders {
                 };
         }
         Ok(self.found.clone())
+    }
+
+    /// Updates the findings.
+    fn ask(&mut self, broker: &Broker, may_repair: bool, now_ms: u64) -> Result<(), String> {
+        let may_copy = self.timers.finding.reaches(
+            may_repair && !self.found.is_empty(),
+            now_ms,
+            COPY_AFTER_MS,
+        );
+        let program = format!("MayRepair = {may_repair}, MayCopy = {may_copy}, {ASK}");
+        let answer = tool(broker, &["rabbitmqctl", "-q", "eval", &program]);
+        // One failure may come from a broker that is just stopping.
+        let keeps_failing = self
+            .timers
+            .failure
+            .reaches(answer.is_err(), now_ms, EVERY_MS);
+        let answer = match answer {
+            Err(error) if !keeps_failing => {
+                eprintln!("Cannot ask the queues: {error}.");
+                return Ok(());
+            }
+            other => other?,
+        };
+        let read = |line| finding(line, &self.brokers);
+        let found = Vec::from_iter(answer.lines().filter_map(read));
+        for Condition {
+            kind,
+            subject,
+            detail,
+        } in found.iter().filter(|it| !self.found.contains(it))
+        {
+            match kind {
+                ConditionKind::QueuesStalled => {
+                    eprintln!("Queues without a leader: {detail}, such as {subject}.")
+                }
+                _ => eprintln!("Queues without a working replica on {subject}: {detail}."),
+            }
+        }
+        self.found = found;
+        Ok(())
     }
 }

@@ -230,6 +230,9 @@ pub enum ConditionKind {
     /// The daemon's settings are missing or invalid.
     #[n(11)]
     SettingsInvalid,
+    /// The broker of the host in the subject runs, but some of its queues' replicas do not.
+    #[n(12)]
+    ReplicasStopped,
 }
 
 /// A measurement.

@@ -172,6 +172,25 @@ fn a_queue_without_a_leader_and_an_edited_file_are_named() {
             scene.judge.wait_served(super::PATIENCE).unwrap();
             scene.quorate("--yes cleanup");
         });
+        scene.judged("a broker's disk is full for a moment, and another broker is lost later", |scene| {
+            let host = scene.tiebreaker();
+            host.shell("cd /var/lib/rabbitmq; fallocate -l $(($(df --output=avail . | tail -1)))K full; head -c 1G /dev/zero >>full; sleep 6; rm full").unwrap();
+            scene.wait_for_problem("queue-replicas-stopped", "");
+            super::until("its replica works", || host.shell("rabbitmqctl eval 'true = is_pid(whereis(openstack_judge)) and lists:member(ets:lookup_element(ra_state, openstack_judge, 2), [follower, leader]).'").is_ok());
+            scene.judge.approve("the disk has room again");
+            let [_, other] = scene.roles();
+            other.pull_cord().unwrap();
+            scene.judge.wait_served(super::PATIENCE).unwrap();
+            other.plug_cord().unwrap();
+        });
+        scene.case("a replica's files are lost", |scene| {
+            let eval = |text| scene.tiebreaker().run(["rabbitmqctl", "eval", text]);
+            eval("ok = ra:force_delete_server(quorum_queues, {openstack_judge, node()}).").unwrap();
+            scene.wait_for_problem("queue-replicas-stopped", "");
+            super::until("it is copied", || {
+                eval("true = is_pid(whereis(openstack_judge)).").is_ok()
+            });
+        });
         scene.case("an edited file", |scene| {
             scene.servers()[0]
                 .shell("echo mistake >>/etc/haproxy/haproxy.cfg")
