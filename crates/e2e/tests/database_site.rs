@@ -56,6 +56,18 @@ fn a_database_site_is_changed_rebooted_updated_and_rebuilt_from_its_backups() {
     second
         .shell("cd /usr/sbin && cp -p mariadbd new && mv new mariadbd")
         .unwrap();
+    // The first attempt fails while the host is drained.
+    let failing = "#!/bin/sh\ncase $* in *force-confold*) echo no space left >&2; exit 100; esac\nexec /usr/bin/apt-get \"$@\"\n";
+    second.write("/usr/local/bin/apt-get", failing).unwrap();
+    second.shell("chmod +x /usr/local/bin/apt-get").unwrap();
+    for (options, cause) in [
+        (&["--yes", "--upgrade"][..], "no space left"),
+        (&["--yes"], "--upgrade"),
+    ] {
+        let error = workstation.changes(options).unwrap_err().to_string();
+        assert!(error.contains(cause), "{error}");
+    }
+    second.shell("rm /usr/local/bin/apt-get").unwrap();
     workstation.changes(&["--yes", "--upgrade"]).unwrap();
     wait_healthy(&lab).unwrap();
     assert_ne!(second.process("mariadbd"), server);

@@ -160,6 +160,10 @@ fn upgrade_and_take_back(release: Release) {
     let mut nodes = cluster_with_a_past(root, &released);
     let (running, known) = (copies(root), knowledge(&nodes[0]));
     assert_eq!(running.len(), RESOURCES.len(), "{running:?}");
+    // The new program previews the upgrade against the running daemon.
+    current.clone_into(&mut nodes[0].program);
+    let preview = nodes[0].good(&["plan"]);
+    assert!(preview.contains("would change nothing"), "{preview}");
     for node in leader_last(&mut nodes[..4]) {
         install(node, current);
         assert_eq!(knowledge(node), known, "{}", node.name);
