@@ -109,7 +109,7 @@ impl Queues {
         {
             match kind {
                 ConditionKind::QueuesStalled => {
-                    eprintln!("Queues without a leader: {detail}, such as {subject}.")
+                    eprintln!("Queues without a leader: {detail}, such as {subject}.");
                 }
                 _ => eprintln!("Queues without a working replica on {subject}: {detail}."),
             }
