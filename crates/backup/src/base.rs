@@ -72,7 +72,7 @@ pub fn wait_for_archive(
 ///
 /// With Galera, the server leaves flow control by itself while `mariadb-backup` blocks its commits, so the others continue.
 pub fn take(config: &Config, archive: &Archive, progress: Progress<'_>) -> Result<Base> {
-    let _lock = disk::lock(&config.work_directory, "backup")?;
+    let _lock = disk::take_turn(&config.work_directory, "backup", progress)?;
     let mut flaw = "";
     for _ in 0..ATTEMPTS {
         match attempt(config, archive, progress)? {

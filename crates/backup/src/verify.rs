@@ -81,7 +81,7 @@ pub fn restore_test(
     archive: &Archive,
     progress: Progress<'_>,
 ) -> Result<(Test, Vec<String>)> {
-    let _lock = disk::lock(&config.work_directory, "restore test")?;
+    let _lock = disk::take_turn(&config.work_directory, "restore test", progress)?;
     let mut server = Server::connect(&config.database.socket)?;
     let logging = server.logging()?;
     let (timeline, _) = base::current_head(archive, &logging)?;
