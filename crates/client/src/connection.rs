@@ -82,7 +82,7 @@ impl Client {
                 std::io::ErrorKind::PermissionDenied => {
                     "run the command as root or as a member of the group `quorate`".to_owned()
                 }
-                _ => "start the daemon with `systemctl start quorate` (or `quorate run`); `journalctl -u quorate` shows why it exited"
+                _ => "start the daemon with `systemctl start quorate`; `journalctl -u quorate` shows why it exited"
                     .to_owned(),
             };
             Error::new(ErrorCode::DaemonUnreachable, format!("cannot connect to the local daemon at {socket}: {e}"), help)
