@@ -76,6 +76,11 @@ sizes() {
     echo "$(pgrep -x haproxy | tail -n +3 | wc -l) former HAProxy workers"
 } 2>/dev/null
 
+# Fails if this server cannot open one of its tables.
+open_tables() {
+    ! mariadb -Ne "SELECT table_schema, table_name, table_comment FROM information_schema.tables WHERE table_type <> 'VIEW' AND engine IS NULL" | grep . >&2
+}
+
 # Prints how a restore differs from this server's data at the same transaction.
 compare_restore() {
     set -e

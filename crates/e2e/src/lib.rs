@@ -36,5 +36,5 @@ pub use driver::{FaultResult, Scenario};
 pub use fault::Fault;
 pub use judge::Judge;
 pub use quorate_testing::packages;
-pub use soak::Soak;
+pub use soak::{Soak, soak_script};
 pub use workstation::Workstation;

@@ -7,6 +7,8 @@ mod deck;
 mod site;
 mod table;
 
+pub use site::fault::script as soak_script;
+
 use std::cell::Cell;
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -20,6 +20,10 @@ pub struct Contents {
     pub accounts: Option<u64>,
     /// The same for the definitions, by database.
     pub schemas: Option<BTreeMap<String, u64>>,
+    /// How many tables it could open when the checksums were last made.
+    pub tables: usize,
+    /// Those that it could not.
+    pub unreadable: Option<String>,
     /// Tables whose rows are not replicated.
     pub unreplicated: Option<String>,
     /// Those of them that have rows here.
@@ -73,6 +77,14 @@ impl Contents {
     }
 }
 
+/// The server from which a repair loses the least. After a failover, the writer may be the damaged one.
+fn best_source<'a>(all: &[(&'a str, Contents)], writer: &str) -> Option<&'a str> {
+    let intact = all.iter().filter(|it| it.1.unreadable.is_none());
+    intact
+        .max_by_key(|it| (it.1.tables, it.0 == writer))
+        .map(|it| it.0)
+}
+
 /// Why another server could not take over with all that clients have now.
 #[must_use]
 pub fn problems(all: &[(&str, Contents)], writer: Option<&str>) -> Vec<Problem> {
@@ -89,12 +101,24 @@ pub fn problems(all: &[(&str, Contents)], writer: Option<&str>) -> Vec<Problem> 
             fix,
         });
     };
+    let repair = || match best_source(all, first) {
+        Some(source) => format!(
+            "to give all servers the data of {source}, run on {source}: quorate database repair"
+        ),
+        None => {
+            "start a server that can open all tables, or restore the damaged ones from a backup"
+                .to_owned()
+        }
+    };
     for (name, other) in all {
-        let repair = || {
-            format!(
-                "to give all servers the data of {first}, run on {first}: quorate database repair"
-            )
-        };
+        if let Some(tables) = &other.unreadable {
+            add(
+                "galera-tables-unreadable",
+                name,
+                format!("{name} cannot open {tables}, so clients cannot use them there"),
+                repair(),
+            );
+        }
         if own.has_other_accounts(other) {
             add(
                 "galera-accounts-differ",
@@ -144,6 +168,21 @@ pub fn problems(all: &[(&str, Contents)], writer: Option<&str>) -> Vec<Problem> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_writer_that_has_lost_a_table_is_not_the_source_of_the_repair() {
+        let server = |sum, tables, unreadable: Option<&str>| Contents {
+            schemas: Some([("d".to_owned(), sum)].into()),
+            tables,
+            unreadable: unreadable.map(str::to_owned),
+            ..Contents::default()
+        };
+        let fix = |a, b| problems(&[("a", a), ("b", b)], Some("a")).remove(0).fix;
+        assert!(fix(server(1, 2, None), server(2, 2, None)).contains("run on a:"));
+        assert!(fix(server(1, 1, None), server(2, 2, None)).contains("run on b:"));
+        assert!(fix(server(1, 2, Some("t")), server(2, 2, None)).contains("run on b:"));
+        assert!(fix(server(1, 2, Some("t")), server(1, 2, Some("t"))).contains("from a backup"));
+    }
 
     #[test]
     fn only_settled_servers_of_one_version_are_compared() {

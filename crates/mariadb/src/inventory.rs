@@ -73,6 +73,8 @@ pub struct Inventory {
     pub groups: BTreeMap<String, BTreeMap<String, u64>>,
     /// The tables.
     pub tables: Vec<Table>,
+    /// The tables that the server lists, but cannot open.
+    pub unreadable: Vec<String>,
 }
 
 fn checksum(text: &str) -> u64 {
@@ -157,7 +159,10 @@ impl Inventory {
             let name = qualified(&schema, &name);
             let definition = match database.query(&format!("SHOW CREATE TABLE {name}"), LIMIT) {
                 // It is damaged, or was dropped meanwhile.
-                Err(SqlError::Refused(message)) if !message.contains("timeout") => String::new(),
+                Err(SqlError::Refused(message)) if !message.contains("timeout") => {
+                    all.unreadable.push(name.clone());
+                    String::new()
+                }
                 answer => answer?.concat().concat(),
             };
             all.add(

@@ -18,7 +18,7 @@ use quorate_status::galera::roster::Roster;
 use quorate_status::sections;
 
 use crate::board::{Board, Found};
-use crate::cluster;
+use crate::{cluster, host};
 
 pub const EVERY: Duration = Duration::from_secs(2);
 /// The connection is not given up while the server is slow.
@@ -90,7 +90,7 @@ impl Keeper {
         self.database
             .query("SET lock_wait_timeout = 2, wait_timeout = 86400", LIMIT)?;
         let Some(roster) = Roster::named(&view.state, &self.own.resource) else {
-            return self.keep_accounts();
+            return self.keep_accounts().and_then(|()| self.sync_definitions());
         };
         let cluster = cluster_of(&roster, &view.state, &view.local);
         let Some(member) = cluster
@@ -115,6 +115,7 @@ impl Keeper {
         let done = match is_current {
             true => self
                 .keep_accounts()
+                .and_then(|()| self.sync_definitions())
                 .and_then(|()| self.keep_events(role()))
                 .and_then(|()| self.read_if_due())
                 .and_then(|()| self.sample_writes()),
@@ -214,6 +215,26 @@ impl Keeper {
         Ok(())
     }
 
+    /// MariaDB does not synchronize all files of a definition. A table whose `.par` file is lost in a power cut cannot be opened.
+    fn sync_definitions(&mut self) -> Result {
+        const NEW_SMALL_FILES: &str = "-ignore_readdir_race -mindepth 2 -type f ! -name *.ibd ! -name *.frm -size -1024k -cmin -1 -exec sync {} +";
+        if self.version.1.elapsed() < SETTLES_IN {
+            let directory = self
+                .database
+                .query("SELECT @@datadir", LIMIT)?
+                .concat()
+                .concat();
+            if let Err(error) = host::output(
+                ["find", &directory]
+                    .into_iter()
+                    .chain(NEW_SMALL_FILES.split(' ')),
+            ) {
+                eprintln!("Cannot synchronize the new definitions: {error}.");
+            }
+        }
+        Ok(())
+    }
+
     fn keep_events(&mut self, role: Role) -> Result {
         if role != Role::Undecided {
             let unknown = events::follow(&mut self.database, role == Role::Writer, LIMIT)?;
@@ -232,7 +253,10 @@ impl Keeper {
         // Tables of other engines are named at once, and the checksums when they have settled.
         let is_outdated =
             read_at < self.version.1 || is_settled && self.contents.accounts.is_none();
-        let period = if is_outdated || self.contents.unreplicated.is_some() {
+        let period = if is_outdated
+            || self.contents.unreplicated.is_some()
+            || self.contents.unreadable.is_some()
+        {
             took * 10
         } else {
             READ_EVERY.max(took * 100)
@@ -279,6 +303,8 @@ impl Keeper {
                 .into();
             }
             contents.schemas = Some(sums);
+            contents.tables = inventory.tables.len();
+            contents.unreadable = some_of(&inventory.unreadable);
         }
         self.read = (Instant::now(), began.elapsed());
         Ok(())

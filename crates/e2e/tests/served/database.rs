@@ -28,6 +28,41 @@ fn servers_that_differ_are_reported_and_repaired() {
 }
 
 #[test]
+fn servers_keep_a_new_partitioned_table_and_a_damaged_one_is_not_copied() {
+    on_site(Services::Database, |scene| {
+        const COUNT: &str = "SELECT COUNT(*) FROM demo.parts";
+        scene.judged("a power cut soon after the table is created", |scene| {
+            let [writer, other] = scene.roles();
+            sql(writer, "USE demo; CREATE TABLE parts (n INT PRIMARY KEY) PARTITION BY HASH (n) PARTITIONS 2; INSERT INTO parts VALUES (1), (2); DO SLEEP(5)");
+            other.power_off().unwrap();
+            until("its server is back", || {
+                let _ = other.powered().map(|it| it || other.power_on().is_ok());
+                other.run(["mariadb", "-e", "SELECT 1 FROM mysql.db"]).is_ok()
+            });
+            assert_eq!(sql(other, COUNT), "2");
+        });
+        scene.case("the writer cannot open it", |scene| {
+            let [writer, other] = scene.roles();
+            writer
+                .shell(": >/var/lib/mysql/demo/parts.par; mariadb -e 'FLUSH LOCAL TABLES'")
+                .unwrap();
+            scene.wait_for_problem("galera-tables-unreadable", "galera");
+            let shown = writer
+                .shell("quorate status; ! quorate --yes database repair 2>&1")
+                .unwrap();
+            eprintln!("{shown}");
+            assert!(
+                shown.contains("would lose them too")
+                    && !shown.contains(&format!("the data of {}", writer.name()))
+            );
+            assert!(quorate_e2e::soak_script(writer, &["open_tables"]).is_err());
+            other.shell("quorate --yes database repair").unwrap();
+            assert_eq!(sql(writer, COUNT), "2");
+        });
+    });
+}
+
+#[test]
 fn the_generated_administrator_works_across_switchovers() {
     on_site(Services::Database, |scene| {
         scene.case("five seeds", |scene| {

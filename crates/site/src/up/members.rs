@@ -258,6 +258,7 @@ pub const DATA_PROBLEMS: &[&str] = &[
     "import-stopped",
     "galera-accounts-differ",
     "galera-schemas-differ",
+    "galera-tables-unreadable",
     "galera-not-replicated",
     "galera-events-idle",
 ];

@@ -45,6 +45,10 @@ fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String>
             .and_then(|it| it.sequel(matches!(performed, Ok(true)))),
     ));
     let is_whole = results.last().is_some_and(Result::is_ok);
+    // The clients use only their own tables. A repair has had its chance to spread a damaged one.
+    if is_whole && let Ok(writer) = operator.writer() {
+        results.push(script(writer, &["open_tables"]).map(drop));
+    }
     let must_succeed =
         event.fault.is_none() && event.action.as_ref().is_some_and(Action::must_succeed);
     results.push(match performed {

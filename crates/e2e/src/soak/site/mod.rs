@@ -2,7 +2,7 @@
 
 mod action;
 mod advice;
-mod fault;
+pub mod fault;
 mod life;
 mod report;
 

@@ -51,6 +51,13 @@ pub fn run(config: &Path, context: &Context) -> Result {
     }
     let mut database = Database::own(&own.socket).map_err(of_sql)?;
     let inventory = Inventory::read(&mut database).map_err(of_sql)?;
+    if let Some(tables) = some_of(&inventory.unreadable) {
+        return Err(Error::new(
+            ErrorCode::GaleraState,
+            format!("{node} cannot open {tables}, so the other servers would lose them too"),
+            "run this on a server that can open them; if none can, drop them and restore them from a backup",
+        ));
+    }
     let tables = Vec::from_iter(
         inventory
             .unreplicated(&mut database)
@@ -78,6 +85,10 @@ pub fn run(config: &Path, context: &Context) -> Result {
         .iter()
         .filter(|it| it.0 != node)
     {
+        question.extend(
+            (contents.tables > inventory.tables.len())
+                .then(|| format!("\n{name} has more tables than {node}. They will be lost.")),
+        );
         question.extend(
             contents.with_own_rows.iter().map(|it| {
                 format!("\nRows that only {name} has in these tables will be lost: {it}.")
