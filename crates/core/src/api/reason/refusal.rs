@@ -191,7 +191,12 @@ impl RefusalCode {
     pub fn is_transient(self) -> bool {
         matches!(
             self,
-            Self::NoLeader | Self::ConfirmWithoutQuorum | Self::QuorumSilent
+            Self::NoLeader
+                | Self::ConfirmWithoutQuorum
+                | Self::QuorumSilent
+                | Self::HandedOver
+                | Self::NotLeader
+                | Self::LogUnavailable
         )
     }
 
