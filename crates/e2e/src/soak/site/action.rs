@@ -27,7 +27,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("database claim", ""), ("database restore --to latest", ""), ("database import /root/soak.sql --database soak=soakNUMBER", ""),
     ("configure primitive soak Dummy", "configure delete soak"), ("property batch-limit=9NUMBER", ""), ("apply /root/soak.crm", ""), ("backup", ""),
     ("restore", "up"), ("configure rsc_ticket soak-ticket soak: RESOURCE && quorate ticket grant soak", "ticket revoke soak; quorate configure delete soak-ticket"), ("token create", ""), ("client add soakNUMBER --out /root/soakNUMBER.pem", "client revoke soakNUMBER"),
-    ("certificate rotate", ""), ("renew --force", ""), ("leave", "up"), ("remove HOST", "up"), ("up", ""), ("up --upgrade", ""),
+    ("certificate rotate", ""), ("renew --force", ""), ("leave", "up"), ("remove HOST", "up"), ("standby HOST && quorate tool crm_resource --wait && quorate remove HOST", "up"), ("standby $(hostname) && quorate tool crm_resource --wait && quorate leave", "up"), ("up", ""), ("up --upgrade", ""),
 ];
 /// A site without problems has no reason to refuse these.
 const ALWAYS_POSSIBLE: &[&str] = &[
@@ -131,7 +131,11 @@ impl Operator<'_> {
             let Ok(command) = host.command(timeout.into_iter().chain([
                 "sh",
                 "-c",
-                &format!("cd /root; {}", line.replace("quorate ", "quorate --yes ")),
+                &format!(
+                        "cd /root; {}",
+                        line.replace("quorate ", "quorate --yes ")
+                            .replace("--yes tool", "tool")
+                    ),
             ])) else {
                 return Ok(false);
             };

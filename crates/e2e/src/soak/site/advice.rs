@@ -117,6 +117,9 @@ pub fn recover(operator: Operator<'_>, mut sequel: Option<String>) -> Result<(),
             let (began, count) = (Instant::now(), runs.entry(line.clone()).or_default());
             if shown.entry(line.clone()).or_insert(began).elapsed() >= STEADY && *count < 2 {
                 *count += 1;
+                for problem in status(lead)["blocked"].as_array().into_iter().flatten() {
+                    eprintln!("       {}: {}", problem["code"], problem["why"]);
+                }
                 if operator.run(host, &line, None)? {
                     sequel.take_if(|it| *it == line);
                 }
