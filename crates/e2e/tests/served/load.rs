@@ -172,9 +172,24 @@ fn a_queue_without_a_leader_and_an_edited_file_are_named() {
             scene.judge.wait_served(super::PATIENCE).unwrap();
             scene.quorate("--yes cleanup");
         });
+        scene.case("the broker's tool gets a vhost as text", |scene| {
+            let (host, vhost) = (scene.tiebreaker(), "a$(echo b)`echo c`");
+            let script = concat!(
+                include_str!("../../../site/src/services/rabbitmq/scripts.sh"),
+                "broker_tool '' rabbitmqctl add_vhost \"$0\""
+            );
+            host.run(["bash", "-c", script, vhost]).unwrap();
+            assert!(
+                host.shell("rabbitmqctl list_vhosts")
+                    .unwrap()
+                    .contains(vhost)
+            );
+        });
         scene.judged("a broker's disk is full for a moment, and another broker is lost later", |scene| {
             let host = scene.tiebreaker();
-            host.shell("cd /var/lib/rabbitmq; fallocate -l $(($(df --output=avail . | tail -1)))K full; head -c 1G /dev/zero >>full; sleep 6; rm full").unwrap();
+            quorate_e2e::soak_script(host, &["full", "/var/lib/rabbitmq"]).unwrap();
+            std::thread::sleep(std::time::Duration::from_secs(6));
+            quorate_e2e::soak_script(host, &["repair", "full", "/var/lib/rabbitmq"]).unwrap();
             scene.wait_for_problem("queue-replicas-stopped", "");
             super::until("its replica works", || host.shell("rabbitmqctl eval 'true = is_pid(whereis(openstack_judge)) and lists:member(ets:lookup_element(ra_state, openstack_judge, 2), [follower, leader]).'").is_ok());
             scene.judge.approve("the disk has room again");

@@ -1,17 +1,14 @@
 # shellcheck shell=dash
 
-# broker_tool PREFIX COMMAND...: PREFIX is empty for the distribution's RabbitMQ, whose tools change the user themselves.
+# broker_tool PREFIX COMMAND...: PREFIX is empty for the distribution's RabbitMQ.
 broker_tool() {
     local prefix="$1"
     shift
     # Erlang's idle schedulers would otherwise spin.
     export ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none'
-    if [ -z "$prefix" ]; then
-        "$@"
-    else
-        setpriv --reuid rabbitmq --regid rabbitmq --init-groups env HOME=/var/lib/rabbitmq PATH="$prefix/bin:$prefix/sbin:$PATH" \
-            RABBITMQ_CONF_ENV_FILE=/etc/rabbitmq/rabbitmq-env.conf "$@"
-    fi
+    # If root runs them, Debian's tools pass their arguments through a shell.
+    setpriv --reuid rabbitmq --regid rabbitmq --init-groups env HOME=/var/lib/rabbitmq PATH="${prefix:+$prefix/bin:$prefix/sbin:}$PATH" \
+        RABBITMQ_CONF_ENV_FILE=/etc/rabbitmq/rabbitmq-env.conf "$@"
 }
 
 # broker_listens ADDRESS:PORT: HAProxy has the same port at the virtual address.
