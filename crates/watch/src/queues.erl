@@ -36,6 +36,8 @@ Repair = fun
         end end,
 % An election takes a moment, so it looks twice.
 Found = case maps:keys(Look()) of [] -> []; First -> timer:sleep(3000), maps:to_list(maps:with(First, Look())) end,
-[spawn(fun() -> catch Repair(Lack, Q, States) end) || MayRepair, {{Lack, _}, {Q, States}} <- lists:sublist(Found, 100)],
+% The result goes to the broker's log, because the tool has ended by then.
+[spawn(fun() -> group_leader(whereis(init), self()), logger:warning("Quorate repairs ~p of ~p: ~p", [Lack, Id(Q), catch Repair(Lack, Q, States)]) end)
+    || MayRepair, {{Lack, _}, {Q, States}} <- lists:sublist(Found, 100)],
 [io:format("~s ~b ~ts~n", [Kind, length(Queues), case N of none -> element(4, amqqueue:get_name(hd(Queues))); _ -> N end])
     || {Kind, N} <- lists:usort([It || {{It, _}, _} <- Found]), Queues <- [[Q || {{It, _}, {Q, _}} <- Found, It == {Kind, N}]]].
