@@ -152,6 +152,9 @@ pub struct Finding {
     /// The beginning and end of the latest time without answers that is over.
     #[n(3)]
     pub gap: Option<(i64, i64)>,
+    /// How long the latest answer took, if that was so long that a client with several requests may give up.
+    #[n(4)]
+    pub slow_ms: Option<u64>,
 }
 
 /// The result of one probe.

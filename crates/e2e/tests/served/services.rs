@@ -17,6 +17,26 @@ fn hung_and_blocked_services_are_reported_and_recovered() {
     });
 }
 
+#[test]
+fn an_api_that_answers_late_is_reported() {
+    on_site(Services::Keystone, |scene| {
+        scene.case("Keystone pauses for 8 s on both controllers", |scene| {
+            let signal_both = |name| scene.servers().map(|it| signal(it, "keystone", name));
+            // A probe must begin early in the pause.
+            until("it is reported as slow", || {
+                signal_both("STOP");
+                std::thread::sleep(Duration::from_secs(8));
+                signal_both("CONT");
+                std::thread::sleep(Duration::from_secs(3));
+                scene
+                    .list("status", "blocked")
+                    .iter()
+                    .any(|it| it["code"] == "service-slow")
+            });
+        });
+    });
+}
+
 fn three_hang(scene: &Scene<'_>) {
     let [first, second] = scene.servers();
     let hung = [

@@ -147,6 +147,21 @@ fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport)
         .needs
         .iter()
         .any(|it| state_of(it) == Some(Serving::NotServed));
+    let slowest = reports
+        .about(name)
+        .filter_map(|(.., own)| own.at_address.as_ref()?.slow_ms)
+        .max();
+    if let Some(ms) = slowest.filter(|_| unserved.is_empty() && !is_effect) {
+        all.push(problem(
+            "service-slow",
+            name,
+            format!(
+                "an answer took {}, so clients may time out",
+                duration::brief(ms)
+            ),
+            "check the load of its hosts' processors and disks".to_owned(),
+        ));
+    }
     if let Some((_, first)) = unserved.first().filter(|_| !is_effect) {
         let hosts = Vec::from_iter(unserved.iter().map(|it| it.0)).join(", ");
         let (code, why) = match state_of(name) {

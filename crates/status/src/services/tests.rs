@@ -9,7 +9,7 @@ fn failing(for_ms: i64) -> Option<Finding> {
         verdict: Verdict::Fails,
         since_wall_ms: NOW - for_ms,
         error: "no answer".into(),
-        gap: None,
+        ..Finding::default()
     })
 }
 
@@ -75,6 +75,13 @@ fn an_outage_is_charged_to_the_service_that_fails_once_it_lasts() {
             && shown(&state, 1000).ends_with("\n\n")
     );
     assert!(shown(&state, 6000).ends_with("\n\ndatabase: service-not-served\n"));
+}
+
+#[test]
+fn a_service_that_only_just_answers_is_one_problem() {
+    let state =
+        reported(|_, report| report.services[1].at_address.as_mut().unwrap().slow_ms = Some(8000));
+    assert!(shown(&state, 0).ends_with("can lose 1 host\n\napi: service-slow\n"));
 }
 
 #[test]

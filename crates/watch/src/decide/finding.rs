@@ -5,6 +5,8 @@ use quorate_probe::Failure;
 
 /// An instance gets this long after its start for its first answer.
 const START_MS: i64 = 120_000;
+/// Half of an API's deadline. The other probes have failed by then.
+const SLOW_MS: u64 = 5_000;
 const TEXT_CHARS_MAX: usize = 200;
 
 pub struct Attempt {
@@ -60,6 +62,8 @@ pub fn after(before: Option<&Finding>, attempt: &Attempt) -> Finding {
             }
         }
     }
+    next.slow_ms =
+        Some(attempt.took_ms.unsigned_abs()).filter(|it| attempt.result.is_ok() && *it > SLOW_MS);
     // The clock may have been set back.
     next.since_wall_ms = next.since_wall_ms.min(now_ms);
     next
@@ -68,6 +72,20 @@ pub fn after(before: Option<&Finding>, attempt: &Attempt) -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_slow_answer_is_noted_until_the_next_one() {
+        let answer = |took_ms| Attempt {
+            result: Ok(()),
+            began_wall_ms: 0,
+            took_ms,
+            is_late: false,
+            started_wall_ms: None,
+        };
+        let slow = after(None, &answer(8000));
+        assert_eq!((slow.verdict, slow.slow_ms), (Verdict::Answers, Some(8000)));
+        assert_eq!(after(Some(&slow), &answer(100)).slow_ms, None);
+    }
 
     /// Each attempt has its beginning, and whether it succeeds. The instance has started at 0.
     fn play(attempts: &[(i64, bool)]) -> Finding {
