@@ -73,17 +73,20 @@ impl Settings {
         [self.tool_prefix(), export.map(str::to_owned).into()].concat()
     }
 
-    /// The words before each of RabbitMQ's tools.
+    /// The words before each of RabbitMQ's tools. Debian's would use `su`, which starts a login session for each call.
     fn tool_prefix(&self) -> Vec<String> {
+        let user = "setpriv --reuid rabbitmq --regid rabbitmq --init-groups env";
         let own = self.installed_in.iter().flat_map(|prefix| {
-            let user = "setpriv --reuid rabbitmq --regid rabbitmq --init-groups env";
-            (user.split(' ').map(str::to_owned)).chain([
-                format!("HOME={HOME}"),
+            [
                 format!("PATH={prefix}/bin:{prefix}/sbin:/usr/bin:/bin"),
                 "RABBITMQ_CONF_ENV_FILE=/etc/rabbitmq/rabbitmq-env.conf".to_owned(),
-            ])
+            ]
         });
-        own.collect()
+        user.split(' ')
+            .map(str::to_owned)
+            .chain([format!("HOME={HOME}")])
+            .chain(own)
+            .collect()
     }
 }
 
