@@ -136,10 +136,12 @@ impl Soak {
     fn on_site(&self, kind: site::Kind, seed: u64) -> Result<bool, String> {
         packages::check_machine()?;
         packages::ensure(&[packages::LAB, packages::SITE].concat())?;
-        let program = &self
-            .program
-            .clone()
-            .map_or_else(|| build(Profile::Dev), Ok)?;
+        // A cloud leaves no processor time for an unoptimized program.
+        let profile = match kind {
+            site::Kind::Mariadb => Profile::Dev,
+            site::Kind::Openstack => Profile::Quick,
+        };
+        let program = &self.program.clone().map_or_else(|| build(profile), Ok)?;
         down_on_interrupt(state_dir(), self.name.clone());
         site::Run {
             options: self,

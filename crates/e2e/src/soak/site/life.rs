@@ -104,6 +104,7 @@ fn sizes(lab: &Lab) -> BTreeMap<String, u64> {
 /// Returns the events if they have led to a violation.
 pub fn live(
     lab: &Lab,
+    cold_start: Duration,
     program: &Path,
     report: &mut Report,
     next: &mut dyn FnMut(Operator<'_>) -> Result<Option<Event>, LabError>,
@@ -115,7 +116,11 @@ pub fn live(
             .and_then(|()| it.shell("sync -f /root").map(drop))
     })?;
     let (operator, judge, mut events) = (
-        Operator { lab, workstation },
+        Operator {
+            lab,
+            workstation,
+            cold_start,
+        },
         Judge::start(lab, program)?.with_calls()?,
         Vec::new(),
     );
