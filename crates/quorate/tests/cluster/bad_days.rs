@@ -90,6 +90,16 @@ fn tokens_names_and_verbs_without_a_daemon_are_refused_in_words() {
 }
 
 #[test]
+fn the_leader_leaves_with_one_command() {
+    let root = tempfile::tempdir().unwrap();
+    let mut nodes = three(root.path());
+    let status = nodes[0].until("a leader", |s| s["leader"].is_string());
+    nodes.sort_by_key(|it| status["leader"] != it.name.as_str());
+    nodes[0].ask(&["leave", "--yes"], "").unwrap();
+    nodes[1].sees_online(2);
+}
+
+#[test]
 fn a_damaged_store_is_refused_and_the_node_can_be_wiped_and_rejoined() {
     let root = tempfile::tempdir().unwrap();
     let mut nodes = three(root.path());
