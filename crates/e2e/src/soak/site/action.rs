@@ -111,8 +111,6 @@ fn with_setting(text: &str, table: &str, line: &str) -> String {
 pub struct Operator<'a> {
     pub lab: &'a Lab,
     pub workstation: &'a Workstation,
-    /// How long the whole site took to start on this machine.
-    pub cold_start: std::time::Duration,
 }
 
 impl Operator<'_> {
@@ -247,9 +245,7 @@ impl Action {
 
     /// Whether it succeeds. A refusal is no error.
     pub fn perform(&self, operator: Operator<'_>) -> Result<bool, LabError> {
-        let Operator {
-            lab, workstation, ..
-        } = operator;
+        let Operator { lab, workstation } = operator;
         match &self.work {
             Work::Command { host, line, .. } => {
                 let _ = lab.host(host)?.shell(INPUTS);

@@ -12,7 +12,7 @@ use crate::wait::failure;
 
 /// Advice is followed once it has been shown for this long, and again after the same time.
 const STEADY: Duration = Duration::from_secs(20);
-/// The time for a recovery, without that of the commands. It is longer on a machine where a boot alone takes that long.
+/// The time for a recovery, without that of the commands.
 const RECOVERY: Duration = Duration::from_secs(180);
 /// With these, the operator states that a host is off or lost. After a repair, none is.
 const CONFIRMING_LOSS: [&str; 5] = [
@@ -66,7 +66,7 @@ fn commands(advice: &str) -> Vec<&str> {
 pub fn recover(operator: Operator<'_>, mut sequel: Option<String>) -> Result<(), LabError> {
     let (hosts, mut deadline, mut shown) = (
         operator.lab.hosts(),
-        Instant::now() + operator.cold_start.clamp(RECOVERY, 2 * RECOVERY),
+        Instant::now() + RECOVERY,
         BTreeMap::new(),
     );
     let (mut runs, mut is_first) = (BTreeMap::<String, u8>::new(), true);

@@ -104,7 +104,6 @@ fn sizes(lab: &Lab) -> BTreeMap<String, u64> {
 /// Returns the events if they have led to a violation.
 pub fn live(
     lab: &Lab,
-    cold_start: Duration,
     program: &Path,
     report: &mut Report,
     next: &mut dyn FnMut(Operator<'_>) -> Result<Option<Event>, LabError>,
@@ -116,11 +115,7 @@ pub fn live(
             .and_then(|()| it.shell("sync -f /root").map(drop))
     })?;
     let (operator, judge, mut events) = (
-        Operator {
-            lab,
-            workstation,
-            cold_start,
-        },
+        Operator { lab, workstation },
         Judge::start(lab, program)?.with_calls()?,
         Vec::new(),
     );

@@ -139,9 +139,8 @@ impl Run<'_> {
         report: &mut Report,
         next: &mut dyn FnMut(Operator<'_>) -> Result<Option<Event>, LabError>,
     ) -> Result<bool, LabError> {
-        let began = Instant::now();
         let lab = self.restore()?;
-        let Some(events) = life::live(&lab, began.elapsed(), self.program, report, next)? else {
+        let Some(events) = life::live(&lab, self.program, report, next)? else {
             return Ok(false);
         };
         let name = report.events.len().to_string();
