@@ -78,7 +78,9 @@ sizes() {
 
 # Fails if this server cannot open one of its tables.
 open_tables() {
-    ! mariadb -Ne "SELECT table_schema, table_name, table_comment FROM information_schema.tables WHERE table_type <> 'VIEW' AND engine IS NULL" | grep . >&2
+    local damaged
+    damaged=$(mariadb -Ne "SELECT table_schema, table_name, table_comment FROM information_schema.tables WHERE table_type <> 'VIEW' AND engine IS NULL") || return
+    ! grep . <<<"$damaged" >&2
 }
 
 # Prints how a restore differs from this server's data at the same transaction.
