@@ -12,6 +12,8 @@ pub const FILE: &str = "/etc/quorate/watch.toml";
 pub const DATABASE: &str = "database";
 /// HAProxy's section for reads of the database.
 pub const READ_SECTION: &str = "galera-read";
+/// Has a link into the data directory of each resource that must not start without its data.
+pub const DATA_LINKS: &str = "/var/lib/quorate-site/data";
 /// The name of HAProxy's service.
 pub const PROXY: &str = "proxy";
 

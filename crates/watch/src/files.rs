@@ -42,6 +42,20 @@ pub fn changed(records: &Path) -> Vec<Condition> {
         .collect()
 }
 
+/// The resources whose link into their data directory is broken.
+pub fn missing_data(links: &Path) -> Vec<Condition> {
+    let missing = |entry: fs::DirEntry| {
+        let target = fs::read_link(entry.path()).ok().filter(|it| !it.exists())?;
+        Some(condition(
+            ConditionKind::DataMissing,
+            entry.file_name().to_str()?,
+            target.parent()?.to_str()?,
+        ))
+    };
+    let entries = fs::read_dir(links).into_iter().flatten().flatten();
+    entries.filter_map(missing).collect()
+}
+
 /// The operator may edit the daemon's settings, so they only have to be valid.
 pub fn invalid_settings(paths: &Paths) -> Option<Condition> {
     let [own, in_use] = [paths.node_config(), paths.config_in_use()];

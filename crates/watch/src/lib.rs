@@ -41,7 +41,8 @@ pub fn run(settings: Settings, context: &Context) -> String {
     probes::start(board);
     board.task("disks", seconds(30), move || Ok(host::disks(board)));
     board.task("files", seconds(5), || {
-        let mut all = files::changed(files::RECORDS.as_ref());
+        let mut all = files::missing_data(quorate_probe::settings::DATA_LINKS.as_ref());
+        all.extend(files::changed(files::RECORDS.as_ref()));
         all.extend(files::invalid_settings(
             &quorate_node::files::Paths::default(),
         ));

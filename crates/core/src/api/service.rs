@@ -236,6 +236,9 @@ pub enum ConditionKind {
     /// The broker of the host in the subject runs, but some of its queues' replicas do not.
     #[n(12)]
     ReplicasStopped,
+    /// The resource in the subject has lost its data directory.
+    #[n(13)]
+    DataMissing,
 }
 
 /// A measurement.

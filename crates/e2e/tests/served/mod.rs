@@ -2,6 +2,7 @@
 
 mod address;
 mod backups;
+mod broker_data;
 mod capture;
 mod cloud;
 mod database;

@@ -68,6 +68,13 @@ impl Plan {
                     .cloned()
                     .collect();
             }
+            let new = joining(site, seen);
+            for host in gone
+                .iter()
+                .filter(|it| site.hosts.contains_key(*it) && !new.contains(it))
+            {
+                self.consequences.push(format!("the broker of {host} has lost its data; it will be removed from the others, and join again"));
+            }
             service.voters.retain(|it| !gone.contains(it));
             gone.into_iter()
                 .for_each(|it| self.then(Action::Forget(it)));

@@ -218,6 +218,7 @@ fn of_condition(
         ConditionKind::BackEndDown => ("backend-down", format!("its HAProxy sends no clients to {subject}, which answers on its own host: {detail}"), "check the network and the certificates between the two hosts".to_owned()),
         ConditionKind::Overloaded => ("service-overloaded", format!("{subject} has more clients than it can take, so its HAProxy queues them, and refuses those that wait too long"), format!("reduce the load, or raise `{detail}` in the site file")),
         ConditionKind::FileChanged => ("file-changed", format!("{subject} was {detail} after the site's set-up, so a service may not start again"), "put what you need into the site file, and run `quorate up`".to_owned()),
+        ConditionKind::DataMissing => ("data-missing", format!("the data of {subject} is missing from {detail}, so it will not be started there"), "if a file system is not mounted, mount it; otherwise run `quorate up`, which copies the data from the other hosts".to_owned()),
         ConditionKind::SettingsInvalid => ("settings-invalid", format!("{subject} is missing or invalid, so the daemon would not start again"), format!("correct it, or return to the settings in use on {host}: cp {detail} {subject}")),
         ConditionKind::FirewallOpen => ("firewall-open", format!("the site's firewall is not in effect: {detail}"), "run `quorate up`".to_owned()),
         ConditionKind::DiskFull => ("disk-nearly-full", format!("the file system of {subject} has {detail}"), format!("free space on {host}")),

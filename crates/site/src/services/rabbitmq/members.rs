@@ -1,7 +1,7 @@
 //! The brokers' own list of members, and the replicas of their queues.
 
-use super::steps::{PREPARED, prefix, step, tool};
-use super::{DATA_DIRECTORY, SCRIPTS, UNIT, port, short_name, unit};
+use super::steps::{prefix, step, tool};
+use super::{DATA_DIRECTORY, SCRIPTS, UNIT, data, port, short_name, unit};
 use crate::file::in_url;
 use crate::host::{Script, sh};
 use crate::plan::record::digest;
@@ -10,11 +10,11 @@ use crate::steps::{Change, Run, items, require, strings};
 use crate::{Problem, Result};
 
 /// The mark of a broker that has got a replica of the queues that existed when the members last changed.
-const REPLICATED: &str = "broker.replicas";
+pub const REPLICATED: &str = "broker.replicas";
 /// RabbitMQ gives a new queue this many replicas.
 const REPLICAS_MIN: usize = 3;
 
-fn node(host: &str) -> String {
+pub fn node(host: &str) -> String {
     format!("rabbit@{}", short_name(host))
 }
 
@@ -49,7 +49,7 @@ fn survivors<'a>(run: &Run<'a>, seen: &Observed) -> Vec<&'a str> {
 
 pub fn observe(run: &Run<'_>, seen: &mut Observed) -> Result<()> {
     let brokers = run.brokers();
-    let prepared = run.each(&brokers, |host| run.is_marked(host, PREPARED))?;
+    let prepared = run.each(&brokers, |host| data::is_prepared(run, host))?;
     seen.empty_brokers = brokers
         .iter()
         .zip(prepared)
@@ -89,6 +89,9 @@ pub fn observe(run: &Run<'_>, seen: &mut Observed) -> Result<()> {
 
 /// Takes a stopped broker out of the others' list and out of their queues.
 pub fn forget(run: &Run<'_>, gone: &str) -> Result<()> {
+    if run.seen.empty_brokers.contains(gone) {
+        run.execute(gone, &data::stop_if_lost())?;
+    }
     let all = survivors(run, &run.seen);
     run.wait(
         &step(

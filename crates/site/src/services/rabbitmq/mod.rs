@@ -1,5 +1,6 @@
 //! RabbitMQ, on the controllers and the tiebreaker.
 
+mod data;
 mod members;
 mod steps;
 
@@ -246,6 +247,7 @@ impl Service for Rabbitmq {
         } else {
             let text = template!(Systemd, "stop.service", {
                 "drain": drain_before_stop(site.address_of(host), &ports, 0),
+                "data_link": data::link(),
                 "has_tls": tls.is_some(),
                 "is_packaged": site.rabbitmq.installed_in.is_none(),
             });
@@ -332,7 +334,7 @@ impl Service for Rabbitmq {
     }
 
     fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        steps::prepare_data(run)
+        data::prepare(run)
     }
 
     fn joined(&self, run: &Run<'_>, lead: &str) -> Result<()> {
@@ -349,6 +351,7 @@ impl Service for Rabbitmq {
 
     fn settle(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         members::wait_for_all(run)?;
+        data::protect(run)?;
         members::replicate_queues(run, lead)
     }
 

@@ -61,8 +61,19 @@ load_broker_addresses() {
     tell_running_broker "$@" '{ok, Terms} = file:consult(Path), inet_db:clear_hosts(), [inet_db:add_host(Ip, Names) || {host, Ip, Names} <- Terms]'
 }
 
+# broker_has_cookie PREFIX FILE
+broker_has_cookie() (
+    home=$(mktemp -d /run/quorate-XXXXXX)
+    trap 'rm -rf "$home"' EXIT
+    install -o rabbitmq -m 400 "$2" "$home/.erlang.cookie"
+    chown rabbitmq "$home"
+    broker_tool "$1" env HOME="$home" rabbitmqctl -q eval ok.
+)
+
+# If only the cookie's file was changed, the tool cannot log in with that file, and the broker needs no change.
 load_broker_cookie() {
-    tell_running_broker "$@" '{ok, Cookie} = file:read_file(Path), erlang:set_cookie(node(), binary_to_atom(Cookie))'
+    tell_running_broker "$@" '{ok, Cookie} = file:read_file(Path), erlang:set_cookie(node(), binary_to_atom(Cookie))' ||
+        broker_has_cookie "$@"
 }
 
 # stored_brokers DIRECTORY: the members that a broker has on its disk.
@@ -72,4 +83,28 @@ stored_brokers() {
 
 has_quorum_queues() {
     find "$1" -path '*/quorum/*' -name config | grep -q .
+}
+
+# link_broker_data LINK DIRECTORY NODE: LINK leads through a second link in DIRECTORY, so it stays broken when a running broker
+# creates its directories again.
+link_broker_data() {
+    ln -sfn "$3" "$2/quorate-member"
+    test -d "$2/quorate-member"
+    sync "$2"
+    mkdir -p "${1%/*}"
+    ln -sfn "$2/quorate-member" "$1"
+}
+
+is_broken_link() {
+    [ -L "$1" ] && [ ! -e "$1" ]
+}
+
+# stop_broker_without_data LINK UNIT
+stop_broker_without_data() {
+    if is_broken_link "$1"; then systemctl stop "$2"; fi
+}
+
+# unlink_broker_data LINK MARK: allows the broker to start empty. It will need new replicas.
+unlink_broker_data() {
+    rm -f "$STATE/$2".* "$1"
 }

@@ -6,15 +6,15 @@ use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 
 use super::{
-    BETWEEN_BROKERS, COOKIE_FILE, COOKIE_SECRET, DATA_DIRECTORY, HOME, PASSWORD_SECRET, SCRIPTS,
-    UNIT, listeners, replicates_replies, short_name, unit,
+    BETWEEN_BROKERS, COOKIE_FILE, COOKIE_SECRET, PASSWORD_SECRET, SCRIPTS, UNIT, listeners,
+    replicates_replies, short_name, unit,
 };
 use crate::Result;
 use crate::file::in_url;
 use crate::host::{Script, cmd, sh};
 use crate::secrets::random;
 use crate::services::{Endpoint, haproxy, watch};
-use crate::steps::{Change, Run, Step, insist, items, mark};
+use crate::steps::{Change, Run, Step, insist, items};
 
 /// The mark of a host whose broker data belongs to this site.
 pub const PREPARED: &str = "broker";
@@ -55,39 +55,6 @@ pub fn inspect_cookies(run: &Run<'_>) -> Result<()> {
         compare(host).map_err(|problem| run.explain(&Step::new(host, "inspect"), problem))
     };
     run.each(&run.brokers(), inspect).map(drop)
-}
-
-/// A broker joins the others only with an empty data directory.
-pub fn prepare_data(run: &Run<'_>) -> Result<()> {
-    let brokers = run.brokers();
-    let prepare = |host: &str| {
-        let has_data = cmd!["has_content", DATA_DIRECTORY];
-        let check = || {
-            let is_forgotten = run
-                .seen
-                .replicas
-                .get(UNIT)
-                .is_some_and(|it| it.voters.len() > 1 && !it.voters.contains(host))
-                && !run.site.rabbitmq.is_mirrored()
-                && run.holds(host, &has_data)?
-                && !run.holds(host, &unit().is_running)?;
-            if run.is_marked(host, PREPARED)? && !is_forgotten {
-                return Ok(None);
-            }
-            let question = run.holds(host, &has_data)?.then(|| {
-                format!("{DATA_DIRECTORY} contains the data of a broker that is not a member; it will be moved to {DATA_DIRECTORY}.before-quorate.*")
-            });
-            Ok(Some(Change::to("prepare an empty broker").asking(question)))
-        };
-        run.ensure(&step(host, "broker files"), check, || {
-            let owner = ["-o", "rabbitmq", "-g", "rabbitmq", "-m", "750"];
-            let script = cmd!["set_aside", DATA_DIRECTORY]
-                .then(cmd!["install", "-d", owner, HOME, "/var/log/rabbitmq"])
-                .then(mark(PREPARED));
-            run.execute(host, &script)
-        })
-    };
-    run.each(&brokers, prepare).map(drop)
 }
 
 /// A broker speaks either TLS or clear text to the others, so all must change at once. `security` has asked the operator.
