@@ -32,6 +32,8 @@ fn up_and_reboot_wait_while_a_transfer_moves() {
             assert_eq!([up.try_wait().unwrap(), reboot.try_wait().unwrap()], [None; 2]);
             std::thread::sleep(std::time::Duration::from_secs(1));
         }
+        let shown = scene.quorate("status");
+        assert!(shown.contains("is receiving the data") && !shown.contains("quorate restart"), "{shown}");
         donor.shell("tc qdisc del dev service root").unwrap();
         assert_eq!([up.wait().unwrap().code(), reboot.wait().unwrap().code()], [Some(0); 2]);
     });
