@@ -63,11 +63,9 @@ load_broker_addresses() {
 
 # broker_has_cookie PREFIX FILE
 broker_has_cookie() (
-    home=$(mktemp -d /run/quorate-XXXXXX)
-    trap 'rm -rf "$home"' EXIT
-    install -o rabbitmq -m 400 "$2" "$home/.erlang.cookie"
-    chown rabbitmq "$home"
-    broker_tool "$1" env HOME="$home" rabbitmqctl -q eval ok.
+    RABBITMQ_ERLANG_COOKIE=$(cat "$2")
+    export RABBITMQ_ERLANG_COOKIE
+    broker_tool "$1" rabbitmqctl -q eval ok.
 )
 
 # If only the cookie's file was changed, the tool cannot log in with that file, and the broker needs no change.
