@@ -27,7 +27,7 @@ fn a_broker_without_its_data_stays_stopped_until_it_is_added_again() {
             signal(third, UNIT, "KILL");
             until("its start is refused", || {
                 third
-                    .run(["journalctl", "-u", UNIT])
+                    .run(["cat", "/var/log/rabbitmq/rabbitmq-server.log"])
                     .unwrap()
                     .contains("the data of this broker is missing")
             });
