@@ -133,11 +133,16 @@ impl Database {
 
     /// Logs in once more, and keeps the present connection.
     pub fn test_login(&mut self, limit: Duration) -> Result {
+        self.in_new_session(|it| it.query("DO 1", limit).map(drop))
+    }
+
+    /// Uses a second connection for `work`.
+    pub(crate) fn in_new_session(&mut self, work: impl FnOnce(&mut Self) -> Result) -> Result {
         let kept = self.connection.take();
-        let answer = self.query("DO 1", limit);
+        let answer = work(self);
         self.close();
         self.connection = kept;
-        answer.map(drop)
+        answer
     }
 
     /// Without this, the server logs an aborted connection.
@@ -173,6 +178,8 @@ impl Database {
     }
 
     /// Runs statements that are neither replicated nor logged. They may change the session's mode.
+    ///
+    /// This session must not change replicated rows afterwards: on MariaDB 11.8, the other servers can fail to apply them.
     pub(crate) fn locally(&mut self, statements: &[String], limit: Duration) -> Result {
         self.query("SET wsrep_on = 0, sql_log_bin = 0", limit)?;
         let done = statements

@@ -83,6 +83,7 @@ impl Event {
         let values = [&self.database, &self.name, &self.modified, &self.state]
             .map(|it| literal(it))
             .join(", ");
+        database.query("SET lock_wait_timeout = 2", limit)?;
         let replace = format!("REPLACE INTO mysql.quorate_events VALUES ({values})");
         if let Err(SqlError::Refused(_)) = database.query(&replace, limit) {
             database.query(TABLE, limit)?;
@@ -144,7 +145,8 @@ pub fn follow(database: &mut Database, is_writer: bool, limit: Duration) -> Resu
     for event in list(database, limit)? {
         if event.state != OF_REPLICA {
             if event.recorded(database, limit)?.as_ref() != Some(&event.state) {
-                event.record(database, limit)?;
+                // This session may have run `switch`; see `Database::locally`.
+                database.in_new_session(|it| event.record(it, limit))?;
             }
             if !is_writer {
                 event.switch(database, OF_REPLICA, limit)?;

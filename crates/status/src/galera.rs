@@ -133,8 +133,13 @@ impl Galera {
 
     /// The member is not expected to answer, and has its own problem and advice. A restart would abort its state transfer.
     pub(crate) fn is_out_of_service(&self, node: &str) -> bool {
-        self.members.iter().any(|it| it.node == node && !it.state.is_serving())
-            && self.problems.iter().any(|it| it.node.as_deref() == Some(node))
+        self.members
+            .iter()
+            .any(|it| it.node == node && !it.state.is_serving())
+            && self
+                .problems
+                .iter()
+                .any(|it| it.node.as_deref() == Some(node))
     }
 
     /// The state of the cluster that a roster describes.

@@ -19,6 +19,47 @@ fn accounts_and_events_follow_the_writer() {
 }
 
 #[test]
+fn servers_apply_the_record_of_an_event_that_was_copied() {
+    on_site(Services::Database, |scene| {
+        scene.case(
+            "an event is changed after a state transfer and a switchover",
+            |scene| {
+                let [first, second] = scene.roles();
+                let wait_for = |host: &Host, table: &str, state: &str| {
+                    until(&format!("{table} has {state}"), || {
+                        host.run([
+                            "mariadb",
+                            "-NBe",
+                            &format!("SELECT status FROM mysql.{table}"),
+                        ])
+                        .is_ok_and(|it| it.trim() == state)
+                    });
+                };
+                sql(
+                    first,
+                    "CREATE EVENT demo.daily ON SCHEDULE EVERY 1 DAY DO DO 1",
+                );
+                wait_for(second, "quorate_events", "ENABLED");
+                // A state transfer copies the writer's state of the event.
+                sql(
+                    second,
+                    "SET wsrep_on = 0, sql_log_bin = 0; UPDATE mysql.event SET status = 'ENABLED'",
+                );
+                wait_for(second, "event", "SLAVESIDE_DISABLED");
+                scene.switch_over();
+                let before = sql(first, "SHOW STATUS LIKE 'wsrep_cluster_conf_id'");
+                sql(second, "ALTER EVENT demo.daily DISABLE");
+                wait_for(first, "quorate_events", "DISABLED");
+                assert_eq!(
+                    sql(first, "SHOW STATUS LIKE 'wsrep_cluster_conf_id'"),
+                    before
+                );
+            },
+        );
+    });
+}
+
+#[test]
 fn servers_that_differ_are_reported_and_repaired() {
     on_site(Services::Database, |scene| {
         scene.case("a rolling schema change", rolling_change);

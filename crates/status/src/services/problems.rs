@@ -118,10 +118,11 @@ fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport)
             .find(|it| it.verdict == Verdict::Rejected));
         unserved.extend(at_address.filter(|it| it.is_failure()).map(|it| (host, it)));
         let is_explained = received.report.excuses(own)
-            || picture.galera.iter().any(|it| it.resource == *resource && it.is_out_of_service(host));
-        if let Some(finding) =
-            instance.filter(|it| it.verdict == Verdict::Fails && !is_explained)
-        {
+            || picture
+                .galera
+                .iter()
+                .any(|it| it.resource == *resource && it.is_out_of_service(host));
+        if let Some(finding) = instance.filter(|it| it.verdict == Verdict::Fails && !is_explained) {
             let age = duration::brief(reports.age_ms(received, finding));
             let why = format!(
                 "{resource} is started on {host}, but has not answered for {age}: {}",
