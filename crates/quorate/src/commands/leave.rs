@@ -102,8 +102,11 @@ fn stop(context: &Context, limit: Duration) -> Result<()> {
             "run `systemctl disable --now quorate`, then `quorate leave --wipe`",
         ));
     }
-    Client::connect(context)?.ask(&Request::Shutdown)?;
-    wait_for_end(context, limit)
+    match Client::connect(context)?.ask(&Request::Shutdown) {
+        Err(error) if error.exit != Exit::NoDaemon => Err(error),
+        // A daemon with nothing to drain can exit before its answer is sent.
+        _ => wait_for_end(context, limit),
+    }
 }
 
 fn wait_for_end(context: &Context, limit: Duration) -> Result<()> {
