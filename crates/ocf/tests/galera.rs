@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use mysql_async::prelude::Queryable;
 use quorate_galera::verdict::{Policy, Verdict};
@@ -12,6 +12,7 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command as AsyncCommand};
 
 const PROVIDER: &str = "/usr/lib/galera/libgalera_smm.so";
+const SYNCED: &str = "Galera node is synced.";
 
 fn skipped() -> bool {
     let missing = [PROVIDER, "/usr/sbin/mariadbd"]
@@ -132,20 +133,20 @@ async fn run(scratch: &Scratch, statement: &str) {
     connection.query_drop(statement).await.expect("done");
 }
 
-/// Asks until the answer is as wanted: a server syncs a moment after it takes connections.
-async fn settles(check: &Check, serves: bool) -> Verdict {
-    let asking = async {
-        loop {
-            let verdict = check.verdict().await;
-            if verdict.serves == serves {
-                return verdict;
-            }
-            tokio::task::yield_now().await;
+/// Asks until the verdict has this reason. A server that syncs passes through states that serve and states that do not.
+async fn settles(check: &Check, reason: &str) -> Verdict {
+    let began = Instant::now();
+    loop {
+        let verdict = check.verdict().await;
+        if verdict.reason.contains(reason) {
+            return verdict;
         }
-    };
-    tokio::time::timeout(Duration::from_secs(60), asking)
-        .await
-        .expect("the verdict settles")
+        assert!(
+            began.elapsed() < Duration::from_secs(60),
+            "waited for {reason:?}, and the last answer is {verdict:?}"
+        );
+        tokio::task::yield_now().await;
+    }
 }
 
 #[tokio::test]
@@ -173,40 +174,30 @@ async fn a_galera_server_serves_until_it_is_desynced_or_dead() {
     };
     let writable = check(&scratch, writers, None);
     let check = check(&scratch, Policy::default(), Some(file.clone()));
-    assert_eq!(settles(&check, true).await.reason, "Galera node is synced.");
+    assert!(settles(&check, SYNCED).await.serves);
 
     std::fs::write(&file, "").expect("maintenance file");
     assert!(check.verdict().await.reason.starts_with("Maintenance: "));
     std::fs::remove_file(&file).expect("removed");
 
     run(&scratch, "SET GLOBAL wsrep_desync = ON").await;
-    assert!(
-        settles(&check, false)
-            .await
-            .reason
-            .contains("wsrep_desync is ON")
-    );
+    assert!(!settles(&check, "wsrep_desync is ON").await.serves);
     run(&scratch, "SET GLOBAL wsrep_desync = OFF").await;
-    settles(&check, true).await;
+    assert!(settles(&check, SYNCED).await.serves);
 
     // To one that only reads it still serves.
-    settles(&writable, true).await;
+    assert!(writable.verdict().await.serves);
     run(&scratch, "SET GLOBAL read_only = ON").await;
     assert_eq!(
-        settles(&writable, false).await.reason,
-        "Galera node is read-only."
+        writable.verdict().await,
+        Verdict::down("Galera node is read-only.")
     );
     assert!(check.verdict().await.serves);
     run(&scratch, "SET GLOBAL read_only = OFF").await;
-    settles(&writable, true).await;
+    assert!(writable.verdict().await.serves);
 
     server.kill().await.expect("killed");
-    let dead = settles(&check, false).await;
-    assert!(
-        dead.reason.contains("Cannot query the database"),
-        "{}",
-        dead.reason
-    );
+    assert!(!settles(&check, "Cannot query the database").await.serves);
 }
 
 #[tokio::test]
