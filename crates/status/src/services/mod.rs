@@ -175,9 +175,13 @@ fn line(
         hosts_of(state, &service.name),
         reports.answering(&service.name),
     );
+    let copies = answering
+        .iter()
+        .filter(|host| !reports.lacks_data(host, &service.resource))
+        .count();
     let own_spare = match service.redundancy {
-        Redundancy::Copies => answering.len().saturating_sub(1),
-        Redundancy::Majority => beyond_majority(answering.len(), hosts.len()),
+        Redundancy::Copies => copies.saturating_sub(1),
+        Redundancy::Majority => beyond_majority(copies, hosts.len()),
         // Each host that could take the address could take the service.
         Redundancy::Failover => usize::MAX,
     };

@@ -1,7 +1,7 @@
 //! The hosts' reports that count at one moment.
 
 use quorate_core::api::admin::LocalView;
-use quorate_core::api::service::{Finding, Fitness, HostReport, ServiceReport};
+use quorate_core::api::service::{ConditionKind, Finding, Fitness, HostReport, ServiceReport};
 use quorate_core::state::ClusterState;
 use quorate_core::state::services::{self, Received};
 
@@ -60,6 +60,12 @@ impl<'s> Reports<'s> {
             .filter(|it| it.2.instance.as_ref().is_some_and(Finding::answers))
             .map(|it| it.0)
             .collect()
+    }
+
+    /// Whether a host has lost the files of a resource. Its instance may still answer from memory.
+    pub fn lacks_data(&self, host: &str, resource: &str) -> bool {
+        let mut conditions = self.from(host).into_iter().flat_map(|it| &it.conditions);
+        conditions.any(|it| it.kind == ConditionKind::DataMissing && it.subject == resource)
     }
 
     /// For how long a finding of that report has been so.

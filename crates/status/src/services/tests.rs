@@ -1,4 +1,4 @@
-use quorate_core::api::service::{Finding, HostReport, Record, Verdict};
+use quorate_core::api::service::{Condition, ConditionKind, Finding, HostReport, Record, Verdict};
 use quorate_core::state::{Presence, services};
 use quorate_fixtures::{NOW, cluster};
 
@@ -93,6 +93,19 @@ fn a_hung_instance_costs_the_redundancy_of_all_that_need_it() {
     });
     assert_eq!(shown(&state, 0).matches("NO REDUNDANCY").count(), 2);
     assert!(shown(&state, 0).ends_with("\n\ndatabase: instance-not-answering\n"));
+}
+
+#[test]
+fn an_instance_that_runs_on_deleted_files_is_no_spare() {
+    let state = reported(|host, report| {
+        report.conditions.extend((host == "n2").then(|| Condition {
+            kind: ConditionKind::DataMissing,
+            subject: "db-mysql-p".into(),
+            detail: "/var/lib/mysql".into(),
+        }));
+    });
+    assert!(shown(&state, 0).contains("database  served  n1, n2  NO REDUNDANCY"));
+    assert!(shown(&state, 0).ends_with(": data-missing\n"));
 }
 
 #[test]
