@@ -151,7 +151,10 @@ impl Operator<'_> {
             .for_each(|it| eprintln!("         {it}"));
         match output.status.code() {
             Some(101) => Err(failure(format!("`{line}` has crashed: {errors}"))),
-            Some(124) if interrupt_ms.is_none() => Err(failure(format!("`{line}` hangs"))),
+            Some(124) if interrupt_ms.is_none() => Err(failure(format!(
+                "`{line}` hangs after this output:\n{}{errors}",
+                String::from_utf8_lossy(&output.stdout)
+            ))),
             code => Ok(code == Some(0)),
         }
     }
