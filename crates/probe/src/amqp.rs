@@ -46,8 +46,7 @@ pub async fn round_trip(target: &Target, password: &str, queue: &Queue) -> Resul
     session.declare(queue).await?;
     let body = crate::nonce().into_bytes();
     session.publish(&queue.queue, &body).await?;
-    // Earlier probes may have left their messages.
-    while session.consume(&queue.queue).await? != body {}
+    session.consume(&queue.queue, &body).await?;
     session
         .call(
             0,
@@ -225,23 +224,45 @@ impl Session {
         }
     }
 
-    async fn consume(&mut self, queue: &str) -> Result<Vec<u8>> {
-        let get = method!(
+    /// Subscribes, as services do. A subscriber is served by its own broker's replica, and `basic.get` by the queue's leader.
+    async fn consume(&mut self, queue: &str, body: &[u8]) -> Result {
+        // If this connection is lost, its subscription has no credit left with which to take a later probe's message.
+        self.call(CHANNEL, method!(Basic, basic::Qos { prefetch_count: 1 }))
+            .await?;
+        let subscribe = method!(
             Basic,
-            basic::Get {
+            basic::Consume {
                 queue: queue.into(),
-                no_ack: true
+                consumer_tag: ACCOUNT.into()
             }
         );
-        let AMQPClass::Basic(basic::AMQPMethod::GetOk(_)) = self.call(CHANNEL, get).await? else {
-            return Err(Failure::Fails(
-                "a confirmed message is not in its queue".to_owned(),
-            ));
-        };
+        self.call(CHANNEL, subscribe).await?;
+        // Earlier probes may have left their messages.
+        while self.delivery().await? != body {
+            self.acknowledge().await?;
+        }
+        let cancel = method!(
+            Basic,
+            basic::Cancel {
+                consumer_tag: ACCOUNT.into()
+            }
+        );
+        self.call(CHANNEL, cancel).await?;
+        self.acknowledge().await
+    }
+
+    async fn delivery(&mut self) -> Result<Vec<u8>> {
+        self.answer().await?;
         loop {
             if let AMQPFrame::Body(_, body) = self.frame().await? {
                 return Ok(body);
             }
         }
+    }
+
+    /// Acknowledges all messages that were delivered.
+    async fn acknowledge(&mut self) -> Result {
+        let all = method!(Basic, basic::Ack { multiple: true });
+        self.send(AMQPFrame::Method(CHANNEL, all)).await
     }
 }

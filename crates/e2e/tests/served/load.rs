@@ -185,12 +185,31 @@ fn a_queue_without_a_leader_and_an_edited_file_are_named() {
                     .contains(vhost)
             );
         });
+        scene.case(
+            "a broker accepts messages, and delivers none to its subscribers",
+            |scene| {
+                let [host, _] = scene.servers();
+                let before = super::invocation(host, "rabbitmq-server");
+                host.run([
+                    "rabbitmqctl",
+                    "eval",
+                    "ok = supervisor:terminate_child(ra_systems_sup, quorum_queues).",
+                ])
+                .unwrap();
+                scene.wait_for_problem("instance-not-answering", "messages");
+                super::until("it is restarted", || {
+                    super::invocation(host, "rabbitmq-server") != before
+                });
+            },
+        );
         scene.judged("a broker's disk is full for a moment, and another broker is lost later", |scene| {
             let host = scene.tiebreaker();
             quorate_e2e::soak_script(host, &["full", "/var/lib/rabbitmq"]).unwrap();
             std::thread::sleep(std::time::Duration::from_secs(6));
             quorate_e2e::soak_script(host, &["repair", "full", "/var/lib/rabbitmq"]).unwrap();
-            scene.wait_for_problem("queue-replicas-stopped", "");
+            // Which one it is depends on whether the probe's own queue is affected.
+            let is_it = |it: &serde_json::Value| it["code"] == "queue-replicas-stopped" || it["code"] == "instance-not-answering" && it["what"] == "messages";
+            super::until("`status` names the broker", || scene.list("status", "blocked").iter().any(is_it));
             super::until("its replica works", || host.shell("rabbitmqctl eval 'true = is_pid(whereis(openstack_judge)) and lists:member(ets:lookup_element(ra_state, openstack_judge, 2), [follower, leader]).'").is_ok());
             scene.judge.approve("the disk has room again");
             let [_, other] = scene.roles();
