@@ -216,6 +216,7 @@ fn brokers_that_wait_for_a_reinstalled_host_are_recovered() {
                 preview.contains("rabbitmq-server would lose its majority"),
                 "{preview}"
             );
+            scene.up(&[], 0, "its services are not waited for");
             scene.quorate("clear cl-rabbitmq-server");
         });
         scene.case("a host that was removed by hand joins again", |scene| {
