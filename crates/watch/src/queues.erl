@@ -3,6 +3,7 @@
 %
 %   leader COUNT QUEUE      queues without a leader
 %   replicas COUNT NODE     queues whose replica on a running broker is missing, stopped or stuck
+%   split COUNT NODE        the running broker that shares its definitions with the fewest others, and how many it lacks
 %
 % It reads the replicas' states and sends them no request, so a busy queue is not taken for a stalled one.
 Id = fun(Q) -> element(1, amqqueue:get_pid(Q)) end,
@@ -20,8 +21,14 @@ Lacks = fun(Q, Tables) ->
     IsStuck = fun(It) -> It == absent orelse HasLeader andalso not lists:member(It, [leader, follower, recover, recovered, receive_snapshot]) end,
     All = [{leader, none} || not HasLeader] ++ [{replicas, N} || {N, It} <- States, IsStuck(It)],
     [{{It, Id(Q)}, {Q, States}} || It <- All] end,
+Running = fun() -> [N || N <- lists:sort([node() | nodes()]), rpc:call(N, rabbit, is_running, [], 10000) == true] end,
+% Mnesia stays split after a partition that ends before the minority has paused. With Khepri, Mnesia has no other members.
+Split = fun() ->
+    All = Running(),
+    [{length(Apart), N} || N <- All, Joined <- [List(N, mnesia, system_info, [running_db_nodes])], lists:member(N, Joined),
+        Apart <- [[It || It <- List(N, mnesia, system_info, [db_nodes]) -- Joined, lists:member(It, All)]], Apart /= []] end,
 Look = fun() ->
-    Tables = [{N, Table(N)} || N <- lists:sort([node() | nodes()]), rpc:call(N, rabbit, is_running, [], 10000) == true],
+    Tables = [{N, Table(N)} || N <- Running()],
     maps:from_list([It || Q <- rabbit_amqqueue:list_by_type(quorum), It <- Lacks(Q, Tables)]) end,
 Repair = fun
     ({leader, _}, Q, States) ->
@@ -36,8 +43,10 @@ Repair = fun
         end end,
 % An election takes a moment, so it looks twice.
 Found = case maps:keys(Look()) of [] -> []; First -> timer:sleep(3000), maps:to_list(maps:with(First, Look())) end,
+Splits = case Split() of [] -> []; _ -> timer:sleep(3000), Split() end,
+[io:format("split ~b ~ts~n", tuple_to_list(lists:max(Splits))) || Splits /= []],
 % The result goes to the broker's log, because the tool has ended by then.
 [spawn(fun() -> group_leader(whereis(init), self()), logger:warning("Quorate repairs ~p of ~p: ~p", [Lack, Id(Q), catch Repair(Lack, Q, States)]) end)
-    || MayRepair, {{Lack, _}, {Q, States}} <- lists:sublist(Found, 100)],
+    || MayRepair, Splits == [], {{Lack, _}, {Q, States}} <- lists:sublist(Found, 100)],
 [io:format("~s ~b ~ts~n", [Kind, length(Queues), case N of none -> element(4, amqqueue:get_name(hd(Queues))); _ -> N end])
     || {Kind, N} <- lists:usort([It || {{It, _}, _} <- Found]), Queues <- [[Q || {{It, _}, {Q, _}} <- Found, It == {Kind, N}]]].

@@ -1,4 +1,5 @@
-//! A quorum queue can lose its leader or a replica while all brokers answer, and the probes use only their own queues. So one host checks every queue.
+//! A quorum queue can lose its leader or a replica while all brokers answer, and the probes use only their own queues. So one host checks every queue,
+//! and that all brokers share one list of queues.
 
 use quorate_core::api::service::{Condition, ConditionKind, Redundancy};
 use quorate_node::clock;
@@ -19,7 +20,7 @@ const COPY_AFTER_MS: u64 = 20_000;
 const ASK: &str = include_str!("queues.erl");
 
 /// One line of [`ASK`]. A broker that does not answer the probes is left to them.
-fn finding(line: &str, brokers: &[String]) -> Option<Condition> {
+fn finding(line: &str, service: &str, brokers: &[String]) -> Option<Condition> {
     let (kind, rest) = line.split_once(' ')?;
     let (count, subject) = rest.split_once(' ')?;
     if kind == "leader" {
@@ -28,7 +29,10 @@ fn finding(line: &str, brokers: &[String]) -> Option<Condition> {
     let host = brokers
         .iter()
         .find(|it| it.split('.').next() == subject.strip_prefix("rabbit@"))?;
-    Some(condition(ConditionKind::ReplicasStopped, host, count))
+    Some(match kind {
+        "split" => condition(ConditionKind::SplitOff, host, service),
+        _ => condition(ConditionKind::ReplicasStopped, host, count),
+    })
 }
 
 /// What has lasted since the answering brokers last changed.
@@ -99,7 +103,7 @@ impl Queues {
             }
             other => other?,
         };
-        let read = |line| finding(line, &self.brokers);
+        let read = |line| finding(line, &broker.service, &self.brokers);
         let found = Vec::from_iter(answer.lines().filter_map(read));
         for Condition {
             kind,
@@ -111,6 +115,7 @@ impl Queues {
                 ConditionKind::QueuesStalled => {
                     eprintln!("Queues without a leader: {detail}, such as {subject}.");
                 }
+                ConditionKind::SplitOff => eprintln!("The broker on {subject} is split off."),
                 _ => eprintln!("Queues without a working replica on {subject}: {detail}."),
             }
         }

@@ -230,9 +230,11 @@ impl Reporter {
                     hosts_of(&view.state, name).len(),
                 )
             };
-            let activity = match restart::is_at_fault(own, service) && is_spare() {
+            let is_split_off = view.reports().is_split_off(&view.local.name, name);
+            let activity = match (is_split_off || restart::is_at_fault(own, service)) && is_spare()
+            {
                 false => Activity::Exempt,
-                true if host::is_busy(resource) => Activity::Busy,
+                true if !is_split_off && host::is_busy(resource) => Activity::Busy,
                 true => Activity::Silent,
             };
             // Steps are counted, not the clock: a host that delays this process delays the instance too.
@@ -242,7 +244,12 @@ impl Reporter {
                 .or_default()
                 .is_over(activity, TICK_MS, limit_ms, now_ms)
             {
-                let who = "quorate watch, because it does not answer".to_owned();
+                let fault = if is_split_off {
+                    "has not rejoined the others"
+                } else {
+                    "does not answer"
+                };
+                let who = format!("quorate watch, because it {fault}");
                 match cluster::ask(
                     self.board,
                     &Request::Restart {
@@ -251,7 +258,7 @@ impl Reporter {
                         who,
                     },
                 ) {
-                    Ok(()) => eprintln!("Restarting {resource}, which does not answer."),
+                    Ok(()) => eprintln!("Restarting {resource}, which {fault}."),
                     Err(reason) => eprintln!("Cannot restart {resource}: {reason}."),
                 }
             }

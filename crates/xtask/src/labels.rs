@@ -71,6 +71,7 @@ pub const ALL: &[Label] = &[
     tests("up-life-12", "The same on Debian 12", &[LAB, SITE], &["e2e/served::life::a_site_on_debian_12"]),
     tests("served-queues", "Queues that lose a leader or a replica, and an edited file", &[LAB, SITE], &["e2e/served::load::a_queue"]),
     tests("served-broker-data", "A broker loses its cookie, or all its files", &[LAB, SITE], &["e2e/served::broker_data::"]),
+    tests("served-broker-faults", "A broker stays split off, or delivers nothing", &[LAB, SITE], &["e2e/served::broker_faults::"]),
     tests("served-applier", "A large transaction", &[LAB, SITE], &["e2e/served::load::a_large"]),
     tests("served-overload", "Keystone's caches, and overload of an API and the database", &[LAB, SITE], &["e2e/served::load::"]),
     tests("up-brokers", "The brokers' majority, and a member that is gone", &[LAB, SITE], &["e2e/served::life::"]),

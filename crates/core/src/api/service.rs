@@ -239,6 +239,9 @@ pub enum ConditionKind {
     /// The resource in the subject has lost its data directory.
     #[n(13)]
     DataMissing,
+    /// An instance answers, but has not rejoined the others after a partition. The subject is its host, and the detail its service.
+    #[n(14)]
+    SplitOff,
 }
 
 /// A measurement.

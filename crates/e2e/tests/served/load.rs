@@ -185,23 +185,6 @@ fn a_queue_without_a_leader_and_an_edited_file_are_named() {
                     .contains(vhost)
             );
         });
-        scene.case(
-            "a broker accepts messages, and delivers none to its subscribers",
-            |scene| {
-                let [host, _] = scene.servers();
-                let before = super::invocation(host, "rabbitmq-server");
-                host.run([
-                    "rabbitmqctl",
-                    "eval",
-                    "ok = supervisor:terminate_child(ra_systems_sup, quorum_queues).",
-                ])
-                .unwrap();
-                scene.wait_for_problem("instance-not-answering", "messages");
-                super::until("it is restarted", || {
-                    super::invocation(host, "rabbitmq-server") != before
-                });
-            },
-        );
         scene.judged("a broker's disk is full for a moment, and another broker is lost later", |scene| {
             let host = scene.tiebreaker();
             quorate_e2e::soak_script(host, &["full", "/var/lib/rabbitmq"]).unwrap();

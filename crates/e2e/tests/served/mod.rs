@@ -3,6 +3,7 @@
 mod address;
 mod backups;
 mod broker_data;
+mod broker_faults;
 mod capture;
 mod cloud;
 mod database;

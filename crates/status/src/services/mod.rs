@@ -178,6 +178,7 @@ fn line(
     let copies = answering
         .iter()
         .filter(|host| !reports.lacks_data(host, &service.resource))
+        .filter(|host| !reports.is_split_off(host, &service.name))
         .count();
     let own_spare = match service.redundancy {
         Redundancy::Copies => copies.saturating_sub(1),

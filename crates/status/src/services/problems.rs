@@ -218,6 +218,7 @@ fn of_condition(
         ConditionKind::BrokerTakenOut => ("broker-taken-out", "its broker is stopped after an alarm, so that the others accept messages; it will be tried again".to_owned(), format!("free memory or disk space on {host}; to try it now: quorate clear {subject}")),
         ConditionKind::QueuesStalled => ("queues-without-leader", format!("its broker finds no leader for {detail} of the queues, such as {subject}, so their clients wait"), format!("elections are repeated automatically; if this lasts, see `rabbitmq-queues quorum_status` on {host}")),
         ConditionKind::ReplicasStopped => ("queue-replicas-stopped", format!("its broker has no working replica of {detail} of the queues, so another broker's failure can stop them"), format!("they are repaired automatically; if this lasts, check the disk on {subject}, then run `quorate restart rabbitmq-server --node {subject}`")),
+        ConditionKind::SplitOff => ("broker-split", "its broker has not rejoined the others after a network partition, so new queues exist on one side only, and their messages can be lost".to_owned(), format!("it is restarted if the others can do without it; to restart it now: quorate restart rabbitmq-server --node {subject}")),
         ConditionKind::BackEndDown => ("backend-down", format!("its HAProxy sends no clients to {subject}, which answers on its own host: {detail}"), "check the network and the certificates between the two hosts".to_owned()),
         ConditionKind::Overloaded => ("service-overloaded", format!("{subject} has more clients than it can take, so its HAProxy queues them, and refuses those that wait too long"), format!("reduce the load, or raise `{detail}` in the site file")),
         ConditionKind::FileChanged => ("file-changed", format!("{subject} was {detail} after the site's set-up, so a service may not start again"), "put what you need into the site file, and run `quorate up`".to_owned()),
@@ -228,8 +229,11 @@ fn of_condition(
         ConditionKind::TrackerDeaf => ("tracker-hears-nothing", format!("its connection tracker hears nothing from {subject}, so clients would wait for their own timeouts after a failover"), format!("open UDP port 5409 from {subject} to {host}")),
         ConditionKind::TaskFailed => ("watch-task-failed", format!("the task `{subject}` fails: {detail}"), format!("see `journalctl -u quorate-watch` on {host}")),
     };
-    // One host checks the replicas of all brokers.
-    let affected = if *kind == ConditionKind::ReplicasStopped {
+    // One host checks all brokers.
+    let affected = if matches!(
+        kind,
+        ConditionKind::ReplicasStopped | ConditionKind::SplitOff
+    ) {
         subject
     } else {
         host

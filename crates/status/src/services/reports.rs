@@ -68,6 +68,14 @@ impl<'s> Reports<'s> {
         conditions.any(|it| it.kind == ConditionKind::DataMissing && it.subject == resource)
     }
 
+    /// Whether any host reports that this host's instance has not rejoined the others.
+    pub fn is_split_off(&self, host: &str, service: &str) -> bool {
+        let mut conditions = self.all.iter().flat_map(|it| &it.1.report.conditions);
+        conditions.any(|it| {
+            it.kind == ConditionKind::SplitOff && it.subject == host && it.detail == service
+        })
+    }
+
     /// For how long a finding of that report has been so.
     pub fn age_ms(&self, received: &Received, finding: &Finding) -> u64 {
         let on_host_ms = self.now_ms.saturating_add(received.offset_ms());
