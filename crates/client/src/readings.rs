@@ -43,15 +43,16 @@ pub fn of(sources: &Sources) -> Readings {
     }
 }
 
+/// Runs one of RabbitMQ's tools without the packages' wrapper. That changes the user, which the unit of the web page forbids.
+pub const BROKER_TOOL_PREFIX: [&str; 3] = [
+    "env",
+    "HOME=/var/lib/rabbitmq",
+    "PATH=/usr/lib/rabbitmq/bin:/usr/lib64/rabbitmq/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/bin",
+];
+
 /// For a cluster without `quorate watch`.
 fn alarms() -> Result<Vec<Alarm>, String> {
-    // The packages' wrapper changes the user, which the unit of the web page forbids.
-    let prefix = [
-        "env",
-        "HOME=/var/lib/rabbitmq",
-        "PATH=/usr/lib/rabbitmq/bin:/usr/lib64/rabbitmq/bin:/usr/sbin:/usr/bin:/bin",
-    ];
-    let status = Status::ask(&prefix.map(String::from), "cluster_status", 6)?;
+    let status = Status::ask(&BROKER_TOOL_PREFIX.map(String::from), "cluster_status", 6)?;
     Ok(status
         .alarms()
         .map(|(node, kind)| Alarm {

@@ -6,6 +6,7 @@ use quorate_client::configure::Current;
 use quorate_client::connection::{self, Client, who};
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_client::readings::BROKER_TOOL_PREFIX;
 use quorate_core::api::admin::{Lifetime, Request, Switch};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::ClusterState;
@@ -207,6 +208,7 @@ fn health_urls(state: &ClusterState, picture: &Picture, node: &NodeName) -> Vec<
 
 impl Reboot<'_> {
     fn one(&self, node: &NodeName) -> Result<()> {
+        let check = [BROKER_TOOL_PREFIX, ["sh", "-c", BROKER_IS_SPARE]].concat();
         self.wait(
             node,
             "is still needed by a queue",
@@ -215,7 +217,7 @@ impl Reboot<'_> {
                 .holders_of("rabbitmq-server")
                 .any(|it| it.0 == node)
             {
-                true => self.run_on(node, BROKER_IS_SPARE.to_owned()),
+                true => self.run_on(node, quorate_shell::join(&check)),
                 false => Ok(()),
             },
         )?;

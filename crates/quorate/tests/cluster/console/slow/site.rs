@@ -102,9 +102,20 @@ fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
     browser.screenshot("node");
     every_view_fits_a_phone(&mut browser);
     site.workstation.share_access(own).unwrap();
+    // A reboot is refused until all services answer their probes.
+    judge.approve("the lost host has returned");
     reboots(&mut browser, other);
     assert_eq!(browser.problems, Vec::<Value>::new());
     judge.approve(lab.name());
+
+    // On the page's own host, the commands run with the restrictions of its unit.
+    let boot = own.init();
+    request_reboot(&mut browser, own.name());
+    eventually(|| own.runs("mariadbd"), |runs| !runs);
+    // It would keep the host's network namespace.
+    drop(browser);
+    eventually(|| own.init(), |now| now.is_some() && *now != boot);
+    judge.approve("the page's own host is rebooted");
 }
 
 fn metrics(host: &Host) -> String {
@@ -171,9 +182,15 @@ fn recovers_when_fencing_fails(browser: &mut Browser, victim: &Host) {
     browser.activate("[href='#overview']");
 }
 
+fn request_reboot(browser: &mut Browser, name: &str) {
+    browser.display(WIDTH, 720, "light");
+    browser.evaluate(&format!("location.hash = 'node/{name}'"));
+    browser.activate(&format!("#details-actions [data-key='reboot {name}']"));
+    browser.activate("#confirm");
+}
+
 fn reboots(browser: &mut Browser, host: &Host) {
     let (name, boot) = (host.name(), host.init());
-    // A reboot is refused while a broker is still starting.
     let settle = [
         "quorate",
         "tool",
@@ -183,13 +200,15 @@ fn reboots(browser: &mut Browser, host: &Host) {
         "300s",
     ];
     host.run(settle).unwrap();
-    browser.display(WIDTH, 720, "light");
-    browser.evaluate(&format!("location.hash = 'node/{name}'"));
-    browser.activate(&format!("#details-actions [data-key='reboot {name}']"));
-    browser.activate("#confirm");
-    // A refusal appears in the toast.
+    request_reboot(browser, name);
+    // A refusal appears in the dialog.
     eventually(
-        || (host.init(), browser.evaluate("toast.innerText")),
+        || {
+            (
+                host.init(),
+                browser.evaluate("document.querySelector('dialog[open]')?.innerText"),
+            )
+        },
         |(now, _)| now.is_some() && *now != boot,
     );
     eventually(|| host.run(settle).is_ok(), |has_settled| *has_settled);
