@@ -239,6 +239,9 @@ fn brokers_that_wait_for_a_reinstalled_host_are_recovered() {
                         .is_ok_and(|it| it.contains("it may wait for tiebreaker"))
                 });
                 workstation.build().unwrap();
+                // The backups were on that disk.
+                scene.wait_for_problem("backup-lost", "jobs");
+                scene.quorate("database acknowledge");
             },
         );
     });
