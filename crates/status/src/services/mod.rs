@@ -175,11 +175,7 @@ fn line(
         hosts_of(state, &service.name),
         reports.answering(&service.name),
     );
-    let copies = answering
-        .iter()
-        .filter(|host| !reports.lacks_data(host, &service.resource))
-        .filter(|host| !reports.is_split_off(host, &service.name))
-        .count();
+    let copies = reports.complete_copies(service).len();
     let own_spare = match service.redundancy {
         Redundancy::Copies => copies.saturating_sub(1),
         Redundancy::Majority => beyond_majority(copies, hosts.len()),

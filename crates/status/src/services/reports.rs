@@ -1,7 +1,9 @@
 //! The hosts' reports that count at one moment.
 
 use quorate_core::api::admin::LocalView;
-use quorate_core::api::service::{ConditionKind, Finding, Fitness, HostReport, ServiceReport};
+use quorate_core::api::service::{
+    ConditionKind, Finding, Fitness, HostReport, Redundancy, ServiceReport,
+};
 use quorate_core::state::ClusterState;
 use quorate_core::state::services::{self, Received};
 
@@ -74,6 +76,23 @@ impl<'s> Reports<'s> {
         conditions.any(|it| {
             it.kind == ConditionKind::SplitOff && it.subject == host && it.detail == service
         })
+    }
+
+    /// The hosts whose instances answer and could take over another's work.
+    pub fn complete_copies(&self, service: &ServiceReport) -> Vec<&'s str> {
+        let lacks_replicas = |host: &str| {
+            let mut conditions = self.all.iter().flat_map(|it| &it.1.report.conditions);
+            service.redundancy == Redundancy::Majority
+                && conditions
+                    .any(|it| it.kind == ConditionKind::ReplicasStopped && it.subject == host)
+        };
+        let mut hosts = self.answering(&service.name);
+        hosts.retain(|host| {
+            !(self.lacks_data(host, &service.resource)
+                || self.is_split_off(host, &service.name)
+                || lacks_replicas(host))
+        });
+        hosts
     }
 
     /// For how long a finding of that report has been so.

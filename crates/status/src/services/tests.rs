@@ -109,6 +109,44 @@ fn an_instance_that_runs_on_deleted_files_is_no_spare() {
 }
 
 #[test]
+fn a_broker_that_is_split_off_or_lacks_replicas_is_no_spare() {
+    let remarks = |found: Option<(ConditionKind, &str)>| {
+        let state = reported(|host, report| {
+            report.services[1] = ServiceReport {
+                name: "messages".into(),
+                redundancy: Redundancy::Majority,
+                is_hosted: true,
+                instance: Some(Finding::default()),
+                ..report.services[0].clone()
+            };
+            let found = found.filter(|_| host == "n1");
+            report
+                .conditions
+                .extend(found.map(|(kind, detail)| Condition {
+                    kind,
+                    subject: "n2".into(),
+                    detail: detail.into(),
+                }));
+        });
+        let mut local = cluster().1;
+        local.wall_ms = NOW;
+        Vec::from_iter(
+            Picture::new(&state, &local)
+                .services
+                .iter()
+                .map(ServiceLine::remark),
+        )
+    };
+    assert_eq!(remarks(None), ["can lose 1 host"; 2]);
+    for found in [
+        (ConditionKind::ReplicasStopped, "3"),
+        (ConditionKind::SplitOff, "messages"),
+    ] {
+        assert_eq!(remarks(Some(found)), ["can lose 1 host", "NO REDUNDANCY"]);
+    }
+}
+
+#[test]
 fn an_expired_report_or_that_of_a_lost_host_is_unknown() {
     let mut state = reported(|_, _| {});
     assert!(
