@@ -15,7 +15,7 @@ use quorate_status::services::{Reports, hosts_of};
 use crate::board::{Board, Place};
 use crate::cluster::{self, View};
 use crate::decide::address::Candidacy;
-use crate::decide::restart::{self, Activity, Patience};
+use crate::decide::restart::{self, Activity, Fault, Patience};
 use crate::host;
 
 const TICK_MS: u64 = 250;
@@ -231,24 +231,14 @@ impl Reporter {
                 )
             };
             let is_split_off = view.reports().is_split_off(&view.local.name, name);
-            let activity = match (is_split_off || restart::is_at_fault(own, service)) && is_spare()
-            {
-                false => Activity::Exempt,
-                true if !is_split_off && host::is_busy(resource) => Activity::Busy,
-                true => Activity::Silent,
-            };
+            let fault = Fault::of(own, service, is_split_off).filter(|_| is_spare());
+            let activity =
+                fault.map_or(Activity::Exempt, |it| it.activity(host::is_busy(resource)));
+            let patience = self.patience.entry(name.clone()).or_default();
             // Steps are counted, not the clock: a host that delays this process delays the instance too.
-            if self
-                .patience
-                .entry(name.clone())
-                .or_default()
-                .is_over(activity, TICK_MS, limit_ms, now_ms)
+            if patience.is_over(activity, TICK_MS, limit_ms, now_ms)
+                && let Some(fault) = fault.map(Fault::description)
             {
-                let fault = if is_split_off {
-                    "has not rejoined the others"
-                } else {
-                    "does not answer"
-                };
                 let who = format!("quorate watch, because it {fault}");
                 match cluster::ask(
                     self.board,

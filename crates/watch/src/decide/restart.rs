@@ -26,6 +26,37 @@ pub fn is_at_fault(own: &HostReport, service: &ServiceReport) -> bool {
         && !own.excuses(service)
 }
 
+/// A reason to restart an instance.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Fault {
+    NoAnswer,
+    SplitOff,
+}
+
+impl Fault {
+    pub fn of(own: &HostReport, service: &ServiceReport, is_split_off: bool) -> Option<Self> {
+        match is_split_off {
+            true => Some(Self::SplitOff),
+            false => is_at_fault(own, service).then_some(Self::NoAnswer),
+        }
+    }
+
+    /// Work can explain a missing answer, but not a split.
+    pub fn activity(self, is_busy: bool) -> Activity {
+        match self {
+            Self::NoAnswer if is_busy => Activity::Busy,
+            _ => Activity::Silent,
+        }
+    }
+
+    pub fn description(self) -> &'static str {
+        match self {
+            Self::NoAnswer => "does not answer",
+            Self::SplitOff => "has not rejoined the others",
+        }
+    }
+}
+
 /// A time that doubles whenever a remedy is needed again soon.
 #[derive(Debug, Default)]
 pub struct Backoff {
@@ -117,6 +148,18 @@ mod tests {
             })
             .is_empty()
         );
+    }
+
+    #[test]
+    fn a_split_instance_is_restarted_although_it_answers_and_is_busy() {
+        let service = ServiceReport {
+            instance: Some(Finding::default()),
+            ..ServiceReport::default()
+        };
+        let fault = |is_split_off| Fault::of(&HostReport::default(), &service, is_split_off);
+        assert_eq!(fault(false), None);
+        assert_eq!(restarts(60, |_| fault(true).unwrap().activity(true)), [30]);
+        assert!(restarts(60, |_| Fault::NoAnswer.activity(true)).is_empty());
     }
 
     #[test]
