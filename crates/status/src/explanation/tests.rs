@@ -24,6 +24,12 @@ primitive middle Dummy
 primitive last Dummy
 colocation one inf: middle alone
 colocation two inf: last middle
+primitive banned Dummy
+primitive follower Dummy
+colocation three inf: follower banned
+location ban-a banned -inf: a
+location ban-b banned -inf: b
+location ban-c banned -inf: c
 property stonith-enabled=false
 ";
 
@@ -81,6 +87,16 @@ fn each_reason_is_said_once() {
         "{said}"
     );
     assert!(!said.contains("its score is -INFINITY"), "{said}");
+}
+
+#[test]
+fn reasons_that_differ_by_node_are_not_repeated_in_the_summary() {
+    let said = told("follower");
+    for node in ["a", "b", "c"] {
+        let cause = format!("The cause, for banned: location constraint ban-{node} applies");
+        assert_eq!(said.matches(&cause).count(), 1, "{said}");
+    }
+    assert!(!said.contains("-INFINITY it is colocated"), "{said}");
 }
 
 #[test]

@@ -159,7 +159,10 @@ fn part_text(out: &mut String, p: &Part) {
         format!("{} on {}", p.role_now, p.now.join(", "))
     };
     let _ = writeln!(out, "{} ({}): {now}", p.id, p.spec);
-    if p.chosen.is_none() {
+    let differs_by_node = p.nodes.windows(2).any(|it| it[0].why != it[1].why);
+    if p.chosen.is_none() && differs_by_node {
+        let _ = writeln!(out, "  not placed on any node: no node may run it");
+    } else if p.chosen.is_none() {
         let _ = writeln!(out, "  not placed on any node: {}", p.why.text);
         rests(out, "      ", &p.why.because_of);
     }
@@ -234,7 +237,9 @@ fn says_more(on: &OnNode, component: &Why) -> bool {
     let forbids = score::parse(added) == -INF;
     match on.standing {
         // Nothing outweighs what forbids it; each reason that does must go before it may run there.
-        Standing::Forbidden if on.score == Some(-INF) => forbids && !on.why.text.ends_with(what),
+        Standing::Forbidden if on.score == Some(-INF) => {
+            forbids && !on.why.text.split(". ").any(|it| it.ends_with(what))
+        }
         Standing::Forbidden => on.components.len() > 1,
         // It will be asked again when the node is back: by then only what the operator wrote stands.
         Standing::Unavailable => forbids && component.because_of.iter().any(|b| b.line.is_some()),
