@@ -47,6 +47,25 @@ pub struct Notes {
 }
 
 impl Notes {
+    /// A finding ends with its instance: a restart can fit between two probes. `resources` has each service with its resource.
+    pub fn replace_view<'s>(
+        &mut self,
+        view: View,
+        resources: impl Iterator<Item = (&'s str, &'s str)>,
+    ) {
+        for (service, resource) in resources {
+            let before = self
+                .view
+                .as_ref()
+                .and_then(|it| it.started_wall_ms(resource));
+            if before != view.started_wall_ms(resource) {
+                self.findings
+                    .retain(|key, _| *key != (service, Place::Instance));
+            }
+        }
+        self.view = Some(Arc::new(view));
+    }
+
     pub fn has_link(&self) -> bool {
         self.conditions
             .values()
@@ -121,5 +140,34 @@ impl Board {
             self.notes().conditions.remove(name);
             work().map(|()| Vec::new())
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_restarted_instance_does_not_inherit_the_last_answer() {
+        let started_at = |notes: &mut Notes, wall_ms| {
+            let (mut state, mut local) = quorate_fixtures::cluster();
+            local.name = "n1".into();
+            let resources = &mut state.nodes.get_mut("n1").unwrap().resources;
+            let record = Arc::make_mut(resources.get_mut("db-mysql-p").unwrap());
+            record
+                .operations
+                .values_mut()
+                .for_each(|it| it.changed_wall_ms = wall_ms);
+            notes.replace_view(
+                View { state, local },
+                [("database", "db-mysql-p")].into_iter(),
+            );
+            Vec::from_iter(notes.findings.keys().map(|it| it.1))
+        };
+        let (mut notes, both) = (Notes::default(), [Place::Instance, Place::Address]);
+        started_at(&mut notes, 1000);
+        notes.findings = both.map(|it| (("database", it), Finding::default())).into();
+        assert_eq!(started_at(&mut notes, 1000), both);
+        assert_eq!(started_at(&mut notes, 3000), [Place::Address]);
     }
 }

@@ -73,7 +73,9 @@ pub fn follow(board: &Board) {
         client.send(&Request::Watch)?;
         loop {
             let (state, local) = connection::decode(client.receive()?)?;
-            board.notes().view = Some(Arc::new(View { state, local }));
+            let services = board.settings.services.iter();
+            let resources = services.map(|it| (it.name.as_str(), it.resource.as_str()));
+            board.notes().replace_view(View { state, local }, resources);
         }
     };
     while receive().is_err() {

@@ -63,19 +63,18 @@ fn repeat(mut series: Series, target: &Target) {
     let mut probe = Probe::new(target, &series.board.settings.password);
     let (period, mut retry) = (target.request.period(), RETRY_AFTER);
     loop {
-        std::thread::sleep(
-            match series.attempt(target.request.wait_max(), || probe.run()) {
-                None => 2 * RETRY_AFTER,
-                Some(Err(Failure::Fails(_))) => {
-                    retry = period.min(retry + retry / 16);
-                    retry
-                }
-                Some(_) => {
-                    retry = RETRY_AFTER;
-                    period
-                }
-            },
-        );
+        let pause = match series.attempt(target.request.wait_max(), || probe.run()) {
+            None => 2 * RETRY_AFTER,
+            Some(Err(Failure::Fails(_))) => {
+                retry = period.min(retry + retry / 16);
+                retry
+            }
+            Some(_) => {
+                retry = RETRY_AFTER;
+                period
+            }
+        };
+        series.pause(pause);
     }
 }
 
@@ -116,6 +115,19 @@ impl Series {
                 .remove(&(&self.service.name, self.place));
         }
         is_due
+    }
+
+    /// Ends early without a finding, so that a new instance is probed soon.
+    fn pause(&self, mut left: Duration) {
+        let key = (self.service.name.as_str(), self.place);
+        loop {
+            let step = left.min(Duration::from_secs(1));
+            std::thread::sleep(step);
+            left = left.saturating_sub(step);
+            if left.is_zero() || !self.board.notes().findings.contains_key(&key) {
+                return;
+            }
+        }
     }
 
     /// `None` if there is nothing to probe.
