@@ -161,7 +161,10 @@ impl Round<'_> {
         } = action
         {
             let mut outdated = Vec::from_iter(outdated);
-            outdated.sort_by_key(|it| (it.0 != failed, it.1.name != *name));
+            // An instance may fail only after its own step. The working ones cannot be spared until it is restored.
+            let replicas = guard::replicas(&run.status(lead)?, std::slice::from_ref(name));
+            let works = |host: &str| replicas[name].working.contains(host);
+            outdated.sort_by_key(|it| (works(it.0), it.0 != failed, it.1.name != *name));
             for (host, unit) in outdated {
                 if host == failed && unit.name == *name
                     || !run.is_marked(host, &unit.mark())? && run.holds(host, &unit.is_running)?
