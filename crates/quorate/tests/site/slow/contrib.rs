@@ -64,7 +64,13 @@ fn reports_truthfully(lab: &Lab, workstation: &Workstation, apply: impl Fn(bool)
         [apply(false), apply(true)],
         [Outcome::Unchanged, Outcome::Unchanged]
     );
+    // Ending a service needs `--yes`.
     workstation.edit("own.crm", "one", "two").unwrap();
+    assert_eq!(apply(false), Outcome::Failed);
+    assert!(has_resource("one"));
+    workstation
+        .edit("own.crm", "two", "one ocf:heartbeat:Dummy\nprimitive two")
+        .unwrap();
     assert_eq!(apply(true), Outcome::Changed);
     assert!(!has_resource("two"));
     assert_eq!(apply(false), Outcome::Changed);
