@@ -120,7 +120,12 @@ impl<'a> Site<'a> {
             host.run(["hostname", &format!("{}.example.org", host.name())])?;
         }
         self.up(&["--plan"])?;
-        self.up(&[])
+        self.up(&[])?;
+        if self.first_stage() == Stage::Sbd {
+            // On an emulated processor that also runs the database, `fence_sbd` needs over 20 s to write its message.
+            servers[0].run(["quorate", "--yes", "property", "fence-delay=50s"])?;
+        }
+        Ok(())
     }
 
     pub fn up(&self, options: &[&str]) -> Result<(), LabError> {
