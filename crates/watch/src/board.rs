@@ -153,7 +153,7 @@ mod tests {
             let (mut state, mut local) = quorate_fixtures::cluster();
             local.name = "n1".into();
             let resources = &mut state.nodes.get_mut("n1").unwrap().resources;
-            let record = Arc::make_mut(resources.get_mut("db-mysql-p").unwrap());
+            let record = resources.get_mut("db-mysql-p").unwrap();
             record
                 .operations
                 .values_mut()
