@@ -117,7 +117,7 @@ impl Series {
         is_due
     }
 
-    /// Ends early without a finding, so that a new instance is probed soon.
+    /// Ends early if the finding is removed, so that a new instance is probed soon.
     fn pause(&self, mut left: Duration) {
         let key = (self.service.name.as_str(), self.place);
         loop {
