@@ -153,9 +153,10 @@ fn run_task(label: &Label, line: &str, logs: &Path) -> bool {
         command
             .args(["--name", "e2e", "--report"])
             .arg(logs.join("report.html"));
-        // Emulated processors need an optimized build.
-        if !label.has_virtual_machines() {
-            command.arg("--program").arg(built.join("quorate"));
+        // Emulated processors need an optimized build, which the demo makes.
+        let default = (!label.has_virtual_machines()).then(|| built.join("quorate").into());
+        if let Some(program) = std::env::var_os("QUORATE_LAB_PROGRAM").or(default) {
+            command.arg("--program").arg(program);
         }
     }
     let log = logs.join("output.log");
