@@ -12,7 +12,7 @@ use crate::binlog::MAGIC;
 use crate::catalog::{self, FORMAT, Head, Log, Name};
 use crate::cluster::Cluster;
 use crate::config::Config;
-use crate::plan::Cause;
+use crate::plan::{Cause, Continuity};
 use crate::server::{Logging, Server};
 use crate::source::{Batch, Next, Source};
 use crate::state::State;
@@ -68,9 +68,11 @@ fn follow(
     let mut server = Server::connect(&config.database.socket)?;
     server.catch_up()?;
     let logging = server.logging()?;
+    let running_since = server.last_used_number(&logging)?;
     keep_ownership(archive, cluster)?;
     let (timeline, mut head) = open_timeline(archive, cluster, &mut server, &logging)?;
-    let mut source = Source::new(&logging.directory, &server.log_files()?, &head)?;
+    let continuity = Continuity::new(&head, running_since);
+    let mut source = Source::new(&logging.directory, &server.log_files()?, continuity)?;
     let (interval, mut merger) = (archive.store.interval(), Merger::default());
     let (mut written_at, mut listed_at) = (None::<Instant>, Instant::now());
     let mut known_state = crate::state::Version::default();
@@ -163,7 +165,7 @@ pub fn finish(config: &Config, archive: &Archive) -> Result {
     let Ok(mut head) = resume(archive, timeline, &stored)? else {
         return Ok(());
     };
-    let mut source = Source::new(directory, &files, &head)?;
+    let mut source = Source::new(directory, &files, Continuity::new(&head, None))?;
     loop {
         match source.next(&files)? {
             Next::Batch(batch) => {

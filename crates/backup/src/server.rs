@@ -95,6 +95,15 @@ impl Server {
         Ok(Gtid::number_in(&list, domain))
     }
 
+    /// The last number that Galera has used, whether its transaction was logged or not. `None` without Galera.
+    pub(crate) fn last_used_number(&mut self, logging: &Logging) -> Result<Option<u64>> {
+        if logging.origin.is_empty() {
+            return Ok(None);
+        }
+        let [gtid] = self.row("SELECT WSREP_LAST_SEEN_GTID()")?;
+        Ok(Some(Gtid::number_in(&gtid, logging.domain)))
+    }
+
     /// A value that changes with each logged transaction that Galera does not replicate.
     pub(crate) fn local_position(&mut self) -> Result<String> {
         let (domain, [list]) = (

@@ -54,8 +54,7 @@ pub struct Source {
 
 impl Source {
     /// Begins at the newest file that can have the archive's last transaction. `files` is not empty.
-    pub fn new(directory: &Path, files: &[(String, u64)], head: &Head) -> Result<Self> {
-        let continuity = Continuity::new(head);
+    pub fn new(directory: &Path, files: &[(String, u64)], continuity: Continuity) -> Result<Self> {
         let mut file = String::new();
         for (name, _) in files.iter().rev() {
             file.clone_from(name);
@@ -168,7 +167,7 @@ impl Source {
         files: &[(String, u64)],
         head: &Head,
     ) -> Result<Option<String>> {
-        let mut source = Self::new(directory, files, head)?;
+        let mut source = Self::new(directory, files, Continuity::new(head, None))?;
         Ok(match source.next(files)? {
             Next::Gap(_, reason) => Some(reason),
             _ => None,

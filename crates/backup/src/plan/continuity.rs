@@ -1,7 +1,8 @@
 //! Whether a server's binary log continues the archive.
 //!
-//! Consecutive transactions need not have consecutive numbers: with Galera, a schema change that fails uses one up. A running server
-//! logs all that it commits, so such a hole is accepted. After a start it is a gap, because the server may have lost or replaced logs.
+//! Consecutive transactions need not have consecutive numbers: with Galera, a schema change that fails or changes nothing uses one up.
+//! A running server logs all that it commits, so such a hole is accepted. After a start it is a gap, because the server may have lost or
+//! replaced logs, unless the running server was seen before it had used the hole's numbers.
 
 use crate::binlog::{Gtid, Item, Transaction};
 use crate::catalog::Head;
@@ -66,17 +67,20 @@ pub struct Continuity {
     is_located: bool,
     /// The server has started since its last transaction.
     has_started: bool,
+    /// All higher numbers were used by the server process that is running now.
+    running_since: Option<u64>,
 }
 
 impl Continuity {
     /// For a timeline with this head. One whose `last` is below its `first` has no log yet.
-    pub fn new(head: &Head) -> Self {
+    pub fn new(head: &Head, running_since: Option<u64>) -> Self {
         Self {
             last: head.gtid(head.last.max(head.first)),
             fingerprint: (head.last >= head.first).then_some(head.fingerprint),
             ignores_other_domains: !head.origin.is_empty(),
             is_located: false,
             has_started: false,
+            running_since,
         }
     }
 
@@ -143,7 +147,8 @@ impl Continuity {
                 ),
             };
         }
-        let has_started = std::mem::take(&mut self.has_started);
+        let may_lack_logs =
+            std::mem::take(&mut self.has_started) && self.running_since != Some(last.number);
         if !self.is_located {
             self.is_located = gtid.number == last.number;
             match self.fingerprint {
@@ -156,7 +161,7 @@ impl Continuity {
             }
         } else if gtid.number <= last.number {
             return differs();
-        } else if has_started && gtid.number != last.number + 1 {
+        } else if may_lack_logs && gtid.number != last.number + 1 {
             return lacks();
         }
         (self.last, self.fingerprint) = (gtid, Some(transaction.fingerprint));

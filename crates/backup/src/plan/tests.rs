@@ -299,7 +299,7 @@ fn a_server_keeps_logs_up_to_a_quarter_of_the_space_and_always_the_current_one()
 
 /// The transactions that are taken from a log when the archive ends at 5, and whether there is a gap. A word is a transaction's
 /// number, `5!` another transaction with that number, `|N` a file after N, and `^N` the same after a start.
-fn follow(log: &str) -> (Vec<u64>, bool) {
+fn follow(log: &str, running_since: Option<u64>) -> (Vec<u64>, bool) {
     let head = Head {
         origin: "uuid".into(),
         first: 1,
@@ -307,7 +307,7 @@ fn follow(log: &str) -> (Vec<u64>, bool) {
         fingerprint: 5,
         ..Head::default()
     };
-    let (mut continuity, mut taken) = (Continuity::new(&head), Vec::new());
+    let (mut continuity, mut taken) = (Continuity::new(&head, running_since), Vec::new());
     for word in log.split(' ') {
         let number: u64 = word
             .trim_matches(|it: char| !it.is_ascii_digit())
@@ -365,8 +365,15 @@ fn the_archive_continues_only_from_a_server_with_the_same_history() {
         ("the archive's end is not logged", "|3 4 6", &[], true),
         ("the numbers begin again", "|4 5 6 ^6 1", &[6], true),
     ] {
-        assert_eq!(follow(log), (taken.to_vec(), has_gap), "{case}");
+        assert_eq!(follow(log, None), (taken.to_vec(), has_gap), "{case}");
     }
+}
+
+#[test]
+fn a_hole_after_a_start_is_no_gap_if_the_running_server_made_it() {
+    assert_eq!(follow("|4 5 6 ^6 9", Some(6)), (vec![6, 9], false));
+    assert_eq!(follow("|4 5 6 ^6 9", Some(7)), (vec![6], true));
+    assert_eq!(follow("|4 5 ^5 7 ^7 9", Some(7)), (vec![], true));
 }
 
 #[test]

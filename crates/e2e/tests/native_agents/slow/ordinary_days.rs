@@ -268,3 +268,31 @@ fn a_server_is_left_to_its_operator_and_keeps_its_rows() {
     assert!(history_has(writer, "galera-data-replaced"));
     judge.approve(lab.name());
 }
+
+/// The archiver relies on this to tell such a statement from a lost log.
+#[test]
+fn galera_counts_a_schema_change_that_it_does_not_log() {
+    let Some(lab) = lab("test-numbers") else {
+        return;
+    };
+    let (writer, other) = roles(&lab);
+    let numbers = |expression: &str| {
+        [writer, other].map(|host| {
+            let query =
+                format!("SET wsrep_sync_wait = 1; SELECT {expression} FROM mysql.db LIMIT 1");
+            let list = sql(host, &query);
+            let replicated = list.split(',').find_map(|it| it.strip_prefix("0-1-"));
+            replicated.unwrap().parse::<u64>().unwrap()
+        })
+    };
+    let (logged, used) = ("@@gtid_binlog_pos", "WSREP_LAST_SEEN_GTID()");
+    let [last, _] = numbers(logged);
+    assert_eq!(numbers(used), [last; 2]);
+    sql(
+        writer,
+        "CREATE TABLE IF NOT EXISTS demo.rows_written (n INT PRIMARY KEY)",
+    );
+    assert_eq!((numbers(logged), numbers(used)), ([last; 2], [last + 1; 2]));
+    sql(writer, INSERT);
+    assert_eq!(numbers(logged), [last + 2; 2]);
+}
