@@ -147,6 +147,19 @@ pub struct JobsReport {
     pub errors: BTreeMap<Job, String>,
 }
 
+/// Whether a base backup in a timeline after `ended` is stored, or the last attempt has failed. `None` if neither is reported.
+pub fn backup_outcome(state: &ClusterState, ended: u32) -> Option<bool> {
+    let reports = state.nodes.values().filter_map(|it| sections::JOBS.on(it));
+    let newest = reports.max_by_key(|it| it.at_ms)?;
+    let has_failed = [Job::Read, Job::Backup]
+        .iter()
+        .any(|it| newest.errors.contains_key(it));
+    match newest.contents.and_then(|it| it.last_backup) {
+        Some(backup) if backup.timeline > ended => Some(true),
+        _ => has_failed.then_some(false),
+    }
+}
+
 /// The backups of a cluster's database.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub struct Backups {

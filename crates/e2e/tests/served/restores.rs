@@ -71,6 +71,8 @@ fn a_restore_that_is_killed_at_any_step_is_finished_by_the_next() {
             lacks() {{ while quorate show | grep -q database-restore-$1; do kill -0 $! || exit 1; done; }}
             STEP='{pattern}' PATH=/root:$PATH {restore} & {kill}
             wait $!; [ $? = 137 ] && {restore}")).expect(step);
+        host.shell("quorate database list | tac | sed '/^Timeline/q' | grep 'base backup  '")
+            .expect(step);
         scene(&lab).judge.approve(step);
         assert_eq!(
             [sql(host, rows), sql(&lab.hosts()[0], rows)],

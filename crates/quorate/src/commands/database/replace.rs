@@ -3,6 +3,8 @@
 //! Location constraints hold the resources while the files are replaced. If the command is interrupted they stay, so no server starts
 //! on either the old or the new data until an operator decides.
 
+use std::time::{Duration, Instant};
+
 use quorate_backup::config::Config;
 use quorate_backup::server::Server;
 use quorate_client::connection::{self, Client, who};
@@ -10,7 +12,7 @@ use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Result};
 use quorate_core::api::admin::{Access, Lifetime, Request};
 use quorate_galera::{Data, Member};
-use quorate_status::backup::ARCHIVE_RESOURCE;
+use quorate_status::backup::{ARCHIVE_RESOURCE, JOBS_RESOURCE, backup_outcome};
 use quorate_status::galera::roster::{Roster, is_managed_on, standing};
 
 use super::holds::{Holds, has_stopped};
@@ -18,6 +20,8 @@ use crate::cli::ticker::Ticker;
 
 /// The beginning of the constraints' IDs.
 const HOLD: &str = "database-restore";
+/// How long the backup services get to start after the database. An operator may have stopped them.
+const SERVICES_START: Duration = Duration::from_secs(30);
 
 /// The database, as the cluster runs it.
 pub struct Database<'a> {
@@ -176,6 +180,28 @@ impl<'a> Database<'a> {
             error.help = format!("the former data is in {data}.before-restore.*; correct the cause that `quorate status` shows, and run the restore again");
             error
         })
+    }
+
+    /// Returns whether the cluster has stored a base backup in a timeline after `ended`.
+    ///
+    /// Until then, new transactions cannot be restored. That backup also runs on the writer, where its lock makes Galera refuse schema changes.
+    pub fn wait_for_backup(&self, ended: u32) -> bool {
+        let (ticker, began) = (Ticker::start("taking a base backup"), Instant::now());
+        let outcome = std::cell::Cell::new(None);
+        let waited = self
+            .holds
+            .wait(&ticker, "the new base backup is stored", |state, _| {
+                let is_stopped = |id| state.holders_of(id).next().is_none();
+                outcome.set(backup_outcome(state, ended));
+                match outcome.get() {
+                    Some(true) => true,
+                    // The first attempt fails if it comes before the archiver's start.
+                    _ if began.elapsed() < SERVICES_START => false,
+                    Some(false) => true,
+                    None => is_stopped(JOBS_RESOURCE) || is_stopped(ARCHIVE_RESOURCE),
+                }
+            });
+        waited.is_ok() && outcome.get() == Some(true)
     }
 
     fn require_no_server(&self) -> Result<()> {

@@ -244,7 +244,7 @@ fn in_place(
     context.confirm(&question)?;
     let (restored, _lock) =
         with_progress(|progress| Restored::build_beside(config, archive, point, progress))?;
-    let aside = database.replace(|| {
+    let (aside, ended) = database.replace(|| {
         if let Err(error) =
             own_archive(config, context).and_then(|it| archiver::finish(config, &it))
         {
@@ -259,20 +259,32 @@ fn in_place(
                 (point.last, point.count) = (rest.last, point.count + rest.count);
             }
         }
-        end_timeline(
+        let ended = end_timeline(
             config,
             context,
             &format!("the database was restored to {}", point.gtid()),
         );
-        restored.install(data).map_err(failed)
+        Ok((restored.install(data).map_err(failed)?, ended))
     })?;
     let gtid = point.gtid();
-    context.note(&format!("The database is restored to {gtid}, and serves clients. The cluster now takes a new base backup."));
+    context.note(&format!(
+        "The database is restored to {gtid}, and serves clients."
+    ));
     if let Some(aside) = &aside {
         context.note(&format!(
             "The former data is in {}. Remove it when you no longer need it.",
             aside.display()
         ));
+    }
+    if let Some(ended) = ended {
+        context.note(
+            "The cluster now takes a new base backup. It continues if you interrupt this command.",
+        );
+        if !database.wait_for_backup(ended) {
+            eprintln!(
+                "warning: the new base backup is not stored yet; `quorate status` shows its state"
+            );
+        }
     }
     context.note("If passwords or services in the site's files have changed since that point, run `quorate up`.");
     Ok(aside)
@@ -285,15 +297,18 @@ fn own_archive(config: &Config, context: &Context) -> quorate_backup::Result<Arc
         .map(|()| archive)
 }
 
-/// The cluster then takes a new base backup.
-pub fn end_timeline(config: &Config, context: &Context, reason: &str) {
+/// Returns the timeline that has ended. The cluster then takes a new base backup.
+pub fn end_timeline(config: &Config, context: &Context, reason: &str) -> Option<u32> {
     let ended = own_archive(config, context).and_then(|archive| {
         let current = archive.catalog()?.current().map(|(number, _)| number);
-        current.map_or(Ok(()), |number| archive.end_timeline(number, reason))
+        current.map_or(Ok(()), |number| archive.end_timeline(number, reason))?;
+        Ok(current)
     });
-    if let Err(error) = ended {
-        eprintln!("warning: cannot end the timeline at the destination: {error}");
-    }
+    ended
+        .inspect_err(|error| {
+            eprintln!("warning: cannot end the timeline at the destination: {error}")
+        })
+        .ok()?
 }
 
 fn fill_new_site(
