@@ -1,5 +1,6 @@
 //! An API's health path, and Keystone's tokens.
 
+use std::hash::{DefaultHasher, Hasher};
 use std::time::{Duration, Instant};
 
 use http_body_util::BodyExt;
@@ -19,6 +20,15 @@ const PASSWORD_EVERY: Duration = Duration::from_secs(600);
 pub struct Token {
     id: String,
     issued: Instant,
+}
+
+/// Between half of [`PASSWORD_EVERY`] and all of it, chosen by the token's random content.
+///
+/// All probes of a site get their first token when Keystone starts. With equal periods, their password checks would always come at once.
+fn reuse_period(token: &str) -> Duration {
+    let mut hasher = DefaultHasher::new();
+    hasher.write(token.as_bytes());
+    PASSWORD_EVERY - Duration::from_secs(hasher.finish() % (PASSWORD_EVERY.as_secs() / 2))
 }
 
 async fn send(target: &Target, request: request::Builder, body: String) -> Result<response::Parts> {
@@ -74,7 +84,7 @@ async fn log_in(target: &Target, identity: serde_json::Value) -> Result<Option<S
 pub async fn token(target: &Target, password: &str, kept: &mut Option<Token>) -> Result {
     let mut token = match kept
         .as_ref()
-        .filter(|it| it.issued.elapsed() < PASSWORD_EVERY)
+        .filter(|it| it.issued.elapsed() < reuse_period(&it.id))
     {
         Some(kept) => {
             log_in(
@@ -103,4 +113,19 @@ pub async fn token(target: &Target, password: &str, kept: &mut Option<Token>) ->
         .header("x-auth-token", &token)
         .header(SUBJECT, &token);
     accept(send(target, validation, String::new()).await?.status)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn probes_that_start_together_check_the_password_at_different_times() {
+        let periods =
+            BTreeSet::from_iter((0..100).map(|it| reuse_period(&format!("gAAAAA{it}")).as_secs()));
+        assert!(periods.len() > 50, "{periods:?}");
+        assert!(periods.iter().all(|it| (300..=600).contains(it)));
+    }
 }
