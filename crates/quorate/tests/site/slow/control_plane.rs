@@ -12,13 +12,12 @@ use quorate_lab::{Host, Lab, Link, VIRTUAL_ADDRESS};
 use serde_json::Value;
 
 use super::openstack_lab;
-use crate::site::PROGRAM;
 
 const NOVA: &str = "\"nova_cell0\"]\nrun = true";
 
 /// Writes the site file for the lab's first three hosts. A host named `t1` is the tiebreaker.
 pub fn blueprint(lab: &Lab) -> Workstation {
-    blueprint_with(lab, Path::new(PROGRAM))
+    blueprint_with(lab, &super::program())
 }
 
 /// The same with another release's program.

@@ -26,8 +26,13 @@ fn openstack_lab(distribution: &str, name: &str, hosts: &[&str]) -> Option<Lab> 
     }))
 }
 
+/// The program for an OpenStack site. With four hosts, debug builds alone occupy a core.
+fn program() -> std::path::PathBuf {
+    std::env::var_os("QUORATE_LAB_PROGRAM").map_or_else(|| super::PROGRAM.into(), Into::into)
+}
+
 fn judge(lab: &Lab) -> quorate_e2e::Judge<'_> {
-    quorate_e2e::Judge::start(lab, Path::new(super::PROGRAM)).unwrap()
+    quorate_e2e::Judge::start(lab, &program()).unwrap()
 }
 
 fn lab_of(options: &LabOptions) -> Option<Lab> {
