@@ -306,7 +306,7 @@ pub fn end_timeline(config: &Config, context: &Context, reason: &str) -> Option<
     });
     ended
         .inspect_err(|error| {
-            eprintln!("warning: cannot end the timeline at the destination: {error}")
+            eprintln!("warning: cannot end the timeline at the destination: {error}");
         })
         .ok()?
 }
