@@ -198,6 +198,11 @@ fn other_software(scene: &Scene<'_>) {
     host.shell("nft 'add table inet other; add chain inet other in { type filter hook input priority 0; }; add rule inet other in udp dport 5409 drop'").unwrap();
     scene.up(&["--plan"], 0, "installs updates automatically");
     scene.up(&["--plan"], 0, "runs ufw");
+    let leftover = "/etc/mysql/mariadb.conf.d/99-old.cnf";
+    host.write(leftover, "[mysqld]\nbind-address = 0.0.0.0\n")
+        .unwrap();
+    scene.up(&["--plan"], 0, "overrides the site's bind_address,");
+    host.run(["rm", leftover]).unwrap();
     scene.wait_for_problem("tracker-hears-nothing", host.name());
     host.shell("nft delete table inet other; rm -r /etc/ufw; dpkg -P unattended-upgrades")
         .unwrap();

@@ -184,6 +184,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
     Ok(Facts {
         warnings: updates
             .chain(firewalls)
+            .chain(services::mariadb::overrides::warnings(run, host)?)
             .filter(|_| site.kind().has_services())
             .collect(),
         name: host.to_owned(),

@@ -2,6 +2,7 @@
 
 pub mod access;
 pub mod accounts;
+pub mod overrides;
 
 use std::collections::BTreeMap;
 

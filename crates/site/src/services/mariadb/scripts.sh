@@ -12,6 +12,12 @@ verify_server_options() {
     return $code
 }
 
+# option_files_beside FILE
+option_files_beside() {
+    local file
+    for file in "${1%/*}"/*.cnf; do [ ! -f "$file" ] || echo "$file"; done
+}
+
 # as_administrator FILE SOCKET_OPTION PROGRAM...: with Quorate's account. Before that exists, as root with root's own option files, or without any.
 as_administrator() {
     local file="$1" socket="$2" program="$3" login
