@@ -7,7 +7,7 @@ use quorate_model::services::option_file::{Setting, settings};
 use super::{SCRIPTS, installation};
 use crate::host::{cmd, sh};
 use crate::steps::Run;
-use crate::{Result, render};
+use crate::{Result, services};
 
 /// One warning for each file of the host that overrides an option of the site.
 pub fn warnings(run: &Run<'_>, host: &str) -> Result<Vec<String>> {
@@ -15,8 +15,11 @@ pub fn warnings(run: &Run<'_>, host: &str) -> Result<Vec<String>> {
     let listing = run.sh(host, &sh!(option_files_beside, own_path))?;
     let mut warnings = Vec::new();
     for path in listing.lines().filter(|it| *it > own_path) {
-        let files = render::files(run.site, run.secrets, host);
-        let Some(own) = files.iter().find(|it| it.path == own_path) else {
+        let services = services::on(run.site, host);
+        let mut files = services
+            .iter()
+            .flat_map(|it| it.files(run.site, run.secrets, host));
+        let Some(own) = files.find(|it| it.path == own_path) else {
             break;
         };
         let names = overridden(&own.text, &run.sh(host, &cmd!["cat", path])?);
