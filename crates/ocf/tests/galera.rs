@@ -188,6 +188,8 @@ async fn a_galera_server_serves_until_it_is_desynced_or_dead() {
     // To one that only reads it still serves.
     assert!(writable.verdict().await.serves);
     run(&scratch, "SET GLOBAL read_only = ON").await;
+    // The statement takes the global read lock, which desyncs the server for a moment.
+    settles(&check, SYNCED).await;
     assert_eq!(
         writable.verdict().await,
         Verdict::down("Galera node is read-only.")
