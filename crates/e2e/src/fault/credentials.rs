@@ -10,6 +10,13 @@ const SERVES: &str = r#"file=$1; shift
     served=$(timeout 20 openssl s_client -connect "$@" </dev/null 2>/dev/null | openssl x509 -noout -serial)
     [ "$served" = "$(openssl x509 -noout -serial -in "/etc/ssl/quorate/$file.pem")" ]"#;
 
+/// Files of CA certificates, which a renewal leaves unchanged.
+const AUTHORITIES: [&str; 3] = ["/ca.pem", "/issuer.pem", "/https.pem"];
+
+/// The trust bundle of OpenStack's services starts with the site's current CAs.
+const TRUSTS: &str =
+    r#"cd /etc/ssl/quorate; [ ! -e https.pem ] || cmp -n "$(wc -c <ca.pem)" ca.pem https.pem"#;
+
 /// Every server of a host presents the certificate that is in its file.
 fn expect_loaded(host: &Host) -> Done {
     let own = host.address(Link::Service);
@@ -51,10 +58,9 @@ fn replace_all(on: &Scene<'_>, change: impl FnOnce() -> Done) -> Done {
         .iter()
         .zip(before)
         .try_for_each(|(host, before)| {
+            host.shell(TRUSTS)?;
             let is_kept = |line: &&str| {
-                before.contains(line)
-                    && !line.ends_with("/ca.pem")
-                    && !line.ends_with("/issuer.pem")
+                before.contains(line) && !AUTHORITIES.iter().any(|file| line.ends_with(file))
             };
             match certificates(host)?.lines().find(is_kept) {
                 Some(line) => Err(failure(format!("{} has kept {line}", host.name()))),
