@@ -255,8 +255,8 @@ pub trait Service: Sync {
         Ok(())
     }
 
-    /// A host's packages have been updated, and it is still in standby.
-    fn updated(&self, run: &Run<'_>, host: &str) -> Result<()> {
+    /// A host's packages have been updated, and it is still in standby. `lead` serves meanwhile.
+    fn updated(&self, run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
         Ok(())
     }
 

@@ -60,10 +60,10 @@ pub fn adoption(run: &Run<'_>, lead: &str, tables: &Tables) -> Result<String> {
 }
 
 /// A dump that was loaded over the site's tables has brought its mappings.
-pub fn require_own(run: &Run<'_>, host: &str) -> Result<()> {
+pub fn require_own(run: &Run<'_>, lead: &str) -> Result<()> {
     let present = sql(
         run,
-        host,
+        lead,
         &format!("SELECT database_connection FROM {MAPPINGS} WHERE {IS_CELL0}"),
     )?;
     let is_own = ["{hostname}".to_owned(), in_url(run.site.virtual_address())]

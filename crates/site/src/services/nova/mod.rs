@@ -54,8 +54,8 @@ impl Component for Nova {
         cells::adoption(run, lead, tables)
     }
 
-    fn before_upgrade(&self, run: &Run<'_>, host: &str) -> Result<()> {
-        cells::require_own(run, host)
+    fn before_upgrade(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+        cells::require_own(run, lead)
     }
 
     fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {

@@ -60,7 +60,7 @@ pub trait Component: Sync {
     }
 
     /// Fails if the commands of its `upgrade` must not run.
-    fn before_upgrade(&self, run: &Run<'_>, host: &str) -> Result<()> {
+    fn before_upgrade(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         Ok(())
     }
 
@@ -347,8 +347,8 @@ impl Service for OpenStack<'_> {
         }
     }
 
-    fn updated(&self, run: &Run<'_>, host: &str) -> Result<()> {
-        steps::upgrade_tables(run, self, host)
+    fn updated(&self, run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
+        steps::upgrade_tables(run, lead, self, host)
     }
 
     fn returned(&self, run: &Run<'_>, lead: &str, _: &str) -> Result<()> {

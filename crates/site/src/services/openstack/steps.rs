@@ -62,7 +62,12 @@ fn commands(service: &OpenStack<'_>, lines: &[String]) -> Script {
 }
 
 /// Within a release, OpenStack's schema changes only add, so the controllers that have not been updated keep working.
-pub fn upgrade_tables(run: &Run<'_>, service: &OpenStack<'_>, host: &str) -> Result<()> {
+pub fn upgrade_tables(
+    run: &Run<'_>,
+    lead: &str,
+    service: &OpenStack<'_>,
+    host: &str,
+) -> Result<()> {
     let script = commands(service, &service.settings.upgrade);
     if !service.settings.run || script == Script::default() {
         return Ok(());
@@ -71,7 +76,7 @@ pub fn upgrade_tables(run: &Run<'_>, service: &OpenStack<'_>, host: &str) -> Res
     run.once(&step, || {
         service
             .component
-            .map_or(Ok(()), |it| it.before_upgrade(run, host))?;
+            .map_or(Ok(()), |it| it.before_upgrade(run, lead))?;
         run.execute(host, &script)
     })
 }

@@ -180,7 +180,7 @@ impl Service for SharedDisk<'_> {
         steps::start(run, self.0, lead)
     }
 
-    fn updated(&self, run: &Run<'_>, host: &str) -> Result<()> {
+    fn updated(&self, run: &Run<'_>, _: &str, host: &str) -> Result<()> {
         server::remove_stray_database(run, self.0, host)
     }
 

@@ -234,7 +234,7 @@ fn update(run: &Run<'_>, lead: &str, host: &str, watch: &client::Watch<'_>) -> R
         &sh!(runs_outdated_daemon).under(cmd!["mark_if", hosts::daemon().mark()]),
     )?;
     members::reload_daemons(run, lead)?;
-    (services::on(run.site, host).iter()).try_for_each(|it| it.updated(run, host))?;
+    (services::on(run.site, host).iter()).try_for_each(|it| it.updated(run, lead, host))?;
     watch.check()?;
     run.execute(lead, &cmd!["quorate", "online", host])?;
     each_service(run, |service| service.returned(run, lead, host))?;
@@ -285,6 +285,22 @@ mod tests {
         all(&hosts.run(&inputs(&example()))).unwrap_err();
         hosts.assert_order(&["standby t1", "quorate online t1"]);
         assert!(hosts.calls("install_updates").is_empty());
+    }
+
+    #[test]
+    fn tables_are_upgraded_without_the_drained_hosts_database() {
+        let hosts = Scripted::default()
+            .on("c2: with_input", "mysql://nova@{hostname}/nova_cell0")
+            .failing("c1: with_input", "the server is stopped");
+        let inputs = inputs(&example());
+        let run = hosts.run(&inputs);
+        for service in services::on(run.site, "c1") {
+            service.updated(&run, "c2", "c1").unwrap();
+        }
+        hosts.assert_order(&[
+            "c2: with_input",
+            "c1: quietly as_user nova nova-manage db sync",
+        ]);
     }
 
     #[test]
