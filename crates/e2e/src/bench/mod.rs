@@ -58,8 +58,8 @@ enum What {
     Tls(tls::Tls),
     /// The cost of the address, failovers under load, and many clients that reconnect.
     Load(load::Load),
-    /// The time of `quorate up`, beside that of version 1.0.0.
-    Up,
+    /// The time of `quorate up`, for a new site and without changes.
+    Up(up::Up),
 }
 
 /// Outages of the demo's database.
@@ -138,7 +138,7 @@ impl Bench {
             What::Backup(backup) => backup.measure(),
             What::Tls(tls) => tls.measure(),
             What::Load(load) => load.measure(),
-            What::Up => up::measure(),
+            What::Up(up) => up.measure(),
         };
         match done {
             Ok(()) => ExitCode::SUCCESS,

@@ -1,8 +1,6 @@
-//! `cargo xtask bench up`: the blueprint's OpenStack site, set up by version 1.0.0 and by this one.
-//!
-//! Both are debug builds, and the hosts already have the packages.
+//! `cargo xtask bench up`: the blueprint's OpenStack site, on hosts that already have the packages.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use quorate_lab::{Lab, LabError};
@@ -10,24 +8,35 @@ use serde_json::{Value, json};
 
 use super::median;
 use crate::program::{Profile, build};
-use crate::releases::Release;
 use crate::wait::{describe, failure};
 use crate::{Workstation, packages, saved};
 
-/// Prints one line of JSON.
-pub fn measure() -> Result<(), String> {
-    packages::check_machine()?;
-    packages::ensure(&[packages::LAB, packages::SITE].concat())?;
-    let directory = quorate_testing::cargo::target().join("tmp");
-    let released = Release::THIRD
-        .program(&directory.to_string_lossy())
-        .ok_or("this clone lacks version 1.0.0")?;
-    let own = times(&build(Profile::Dev)?).map_err(describe)?;
-    println!(
-        "{}",
-        json!({"own": own, "released": times(&released).map_err(describe)?})
-    );
-    Ok(())
+/// The time of `quorate up`.
+#[derive(Debug, clap::Args)]
+pub struct Up {
+    /// Measure this program instead of building a release.
+    #[arg(long, value_name = "FILE")]
+    program: Option<PathBuf>,
+    /// Also measure this program.
+    #[arg(long, value_name = "FILE")]
+    beside: Option<PathBuf>,
+}
+
+impl Up {
+    /// Prints one line of JSON for each program.
+    pub fn measure(&self) -> Result<(), String> {
+        packages::check_machine()?;
+        packages::ensure(&[packages::LAB, packages::SITE].concat())?;
+        let program = self
+            .program
+            .clone()
+            .map_or_else(|| build(Profile::Release), Ok)?;
+        for program in [&program].into_iter().chain(&self.beside) {
+            let times = times(program).map_err(describe)?;
+            println!("{}", json!({"program": program, "times": times}));
+        }
+        Ok(())
+    }
 }
 
 /// The processor time that this machine has used: user, nice and system.
