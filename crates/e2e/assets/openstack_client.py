@@ -169,7 +169,17 @@ class Publisher:
         self.channel = channel
 
     def drain(self) -> None:
-        channel = self.connect()
+        channel, began = self.connect(), next(numbers)
+        # The backlog of a long step is too large to fetch one message at a time.
+        channel.basic_qos(prefetch_count=200)
+        for method, _, body in channel.consume(QUEUE, inactivity_timeout=10):
+            if method is None:
+                break
+            received.add(body)
+            channel.basic_ack(method.delivery_tag)
+            if int(body) > began:
+                break
+        channel.cancel()
         while True:
             method, _, body = channel.basic_get(QUEUE)
             if method is None:
