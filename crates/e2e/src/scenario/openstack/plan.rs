@@ -14,6 +14,7 @@ use crate::cluster::Quorate;
 use crate::driver::{Context, Plan, Scenario, figures};
 use crate::fault::Fault;
 use crate::packages::{GALERA, LAB, MYSQL, OPENSTACK, RABBITMQ, SITE, UP};
+use crate::program::Profile;
 use crate::wait::until;
 use crate::workstation::Workstation;
 
@@ -95,6 +96,11 @@ impl Plan for OpenStackPlan {
             false => [MYSQL, GALERA, RABBITMQ, UP, OPENSTACK].concat(),
         };
         [LAB, &services, &["tcpdump"]].concat()
+    }
+
+    /// A cloud leaves no processor time for an unoptimized program.
+    fn profile(&self) -> Profile {
+        Profile::Quick
     }
 
     /// `quorate up` installs the program.
