@@ -26,6 +26,9 @@ pub const OUTPUT_BYTES_MAX: usize = 64 * 1024;
 /// How long what was killed may take to end. A large process needs a while to give its memory back.
 const KILLING: Duration = Duration::from_secs(3);
 
+/// The nice value of an urgent program: about nine times the weight of an ordinary thread, and less than the daemon's own.
+const URGENT_NICE: i32 = -10;
+
 /// What an agent's last `ocf-exit-reason:` line begins with.
 const EXIT_REASON: &str = "ocf-exit-reason:";
 
@@ -54,6 +57,10 @@ pub struct Invocation {
     #[n(6)]
     #[cbor(default)]
     pub tools_view: String,
+    /// It gets the processors before the host's services do. Not for a program that starts a service, which would inherit that.
+    #[n(7)]
+    #[cbor(default)]
+    pub is_urgent: bool,
 }
 
 /// How a program ended.
@@ -471,6 +478,10 @@ pub fn execute(
         Err(ended) => return nothing(ended),
     };
     let pid = Pid::from_child(&child);
+    if invocation.is_urgent {
+        // Its process group includes what it has started by now. The daemon has logged it if the system refuses this.
+        let _ = rustix::process::setpriority_pgrp(Some(pid), URGENT_NICE);
+    }
     let pidfd = pidfd_open(pid, PidfdFlags::empty()).ok();
     if let Some(reaper) = &reaper {
         // It waits for nothing else.

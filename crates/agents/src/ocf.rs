@@ -142,6 +142,7 @@ pub fn invocation(surroundings: &Surroundings, call: &AgentCall) -> Invocation {
         timeout_ms: call.timeout_ms,
         output_bytes_max: OUTPUT_BYTES_MAX as u64,
         tools_view: tools_view.map_or_else(String::new, |at| at.to_string_lossy().into_owned()),
+        is_urgent: false,
     }
 }
 

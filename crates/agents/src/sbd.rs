@@ -31,6 +31,7 @@ fn read(program: &str, disk: &str, command: &str) -> Option<String> {
         arguments: ["-d", disk, command].map(str::to_owned).into(),
         timeout_ms: READ_MS,
         output_bytes_max: 1 << 16,
+        is_urgent: true,
         ..Invocation::default()
     };
     let finished = execute(&job, Reaping::Group, None);

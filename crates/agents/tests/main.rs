@@ -5,6 +5,7 @@ mod bmc;
 mod common;
 mod mysql;
 mod platforms;
+mod priority;
 mod real_agents;
 mod sbd;
 mod secrets;
