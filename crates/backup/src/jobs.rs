@@ -61,8 +61,11 @@ pub fn run(config: &Config, cluster: &dyn Cluster, report: &dyn Fn(&JobsReport))
         local_position: None,
         extra_backups: Vec::new(),
     };
-    if let Some(job) = cluster.memory().and_then(|it| it.running) {
-        runner.note(job, Err(Error::failed("it was interrupted")));
+    match cluster.memory().and_then(|it| it.running) {
+        // That says nothing about the backups, and any restart of the database causes it. A test that never ends becomes overdue.
+        Some(Job::Test) => log("The restore test was interrupted, and will be repeated."),
+        Some(job) => runner.note(job, Err(Error::failed("it was interrupted"))),
+        None => {}
     }
     let interval = runner.archive.store.interval();
     loop {

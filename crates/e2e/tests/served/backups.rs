@@ -14,6 +14,7 @@ fn losses_are_avoided_or_remembered() {
         scene.case("another site uses the destination", other_owner);
         scene.case("logs are purged before they are archived", purged);
         scene.case("a backup with a long lock", long_lock);
+        scene.case("a restore test is interrupted", interrupted_test);
         scene.case("the destination is emptied", emptied);
     });
 }
@@ -127,6 +128,44 @@ fn long_lock(scene: &Scene<'_>) {
     });
     host.shell("touch /root/go; rm /usr/local/bin/mariadb-backup")
         .unwrap();
+}
+
+/// Without the record of the last test, another one is due. It waits for a file before it prepares the data.
+fn interrupted_test(scene: &Scene<'_>) {
+    let tool = r#"#!/bin/sh
+        case "$*" in *--prepare*)
+            touch /tmp/prepares
+            until [ -e /tmp/go ]; do sleep 1; done
+        esac
+        exec /usr/bin/mariadb-backup "$@""#;
+    for host in scene.servers() {
+        host.write("/usr/local/bin/mariadb-backup", tool).unwrap();
+        host.shell("chmod +x /usr/local/bin/mariadb-backup")
+            .unwrap();
+    }
+    let store = scene.tiebreaker();
+    store
+        .shell("rm /var/backups/quorate/jobs.json.age")
+        .unwrap();
+    let wait_for_test = || {
+        until("a restore test runs", || {
+            let has_begun = |host: &&Host| host.shell("rm /tmp/prepares").is_ok();
+            scene.servers().iter().any(has_begun)
+        });
+    };
+    wait_for_test();
+    scene.quorate(&format!("--yes restart {JOBS}"));
+    wait_for_test();
+    let status = scene.quorate("status");
+    assert!(!status.contains("the restore test failed"), "{status}");
+    for host in scene.servers() {
+        host.shell("touch /tmp/go; rm /usr/local/bin/mariadb-backup")
+            .unwrap();
+    }
+    until("a restore is proven", || {
+        let list = scene.servers()[0].run(["quorate", "database", "list"]);
+        list.is_ok_and(|it| it.contains("Last proven"))
+    });
 }
 
 fn emptied(scene: &Scene<'_>) {
