@@ -235,15 +235,11 @@ impl Service for Backup<'_> {
     }
 
     fn resources(&self, site: &Site, _: &Secrets) -> String {
-        // A witness that other constraints name is probed for every resource, and lacks these units.
-        let witnesses = match site.kind() {
-            Kind::SharedDisk(storage) if storage.can_fence() => site.names(Role::is_witness),
-            _ => site.tiebreakers(),
-        };
         template!(Crm, "resources.crm", {
             "archive": ARCHIVE,
             "jobs": JOBS,
-            "witnesses": witnesses,
+            "tiebreakers": site.tiebreakers(),
+            "servers": database_hosts(site),
             "database": database(site).0,
             "writer": matches!(site.kind(), Kind::Galera).then_some(galera::WRITER),
         })
