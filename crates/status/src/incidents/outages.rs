@@ -9,6 +9,8 @@ use crate::duration;
 
 /// A probe notices an outage within this time.
 const NOTICED_WITHIN_MS: i64 = 6_000;
+/// An incident lists this many outages of one service. An overloaded service can have dozens.
+const LISTED_MAX: usize = 3;
 
 pub(super) fn as_json<S: Serializer>(all: &[Outage], serializer: S) -> Result<S::Ok, S::Error> {
     let one = |it: &Outage| serde_json::json!({"service": it.service, "began_ms": it.began_wall_ms, "ended_ms": it.ended_wall_ms, "error": it.error});
@@ -42,14 +44,6 @@ pub(super) fn add(state: &ClusterState, open: &mut Vec<Incident>) {
             open.push(unexplained(outage));
             open.len() - 1
         });
-        open[owner].details.push(match outage.ended_wall_ms {
-            Some(end_ms) => format!(
-                "{} was not served for {}",
-                outage.service,
-                duration::brief(end_ms.abs_diff(outage.began_wall_ms))
-            ),
-            None => format!("{} is not served: {}", outage.service, outage.error),
-        });
         open[owner].outages.push(outage.clone());
         for incident in open
             .iter_mut()
@@ -58,6 +52,41 @@ pub(super) fn add(state: &ClusterState, open: &mut Vec<Incident>) {
             postpone_recovery(incident, outage);
         }
     }
+    for incident in open {
+        incident.details.extend(describe(&incident.outages));
+    }
+}
+
+fn length_ms(outage: &Outage) -> Option<u64> {
+    Some(outage.ended_wall_ms?.abs_diff(outage.began_wall_ms))
+}
+
+/// A line for each outage. Those of a service that has had many share one.
+fn describe(all: &[Outage]) -> Vec<String> {
+    let line = |(index, outage): (usize, &Outage)| {
+        let service = &outage.service;
+        let Some(own_ms) = length_ms(outage) else {
+            return Some(format!("{service} is not served: {}", outage.error));
+        };
+        let lengths_ms = |some: &[Outage]| {
+            let same = some.iter().filter(|it| it.service == *service);
+            Vec::from_iter(same.filter_map(length_ms))
+        };
+        let all_ms = lengths_ms(all);
+        if all_ms.len() <= LISTED_MAX {
+            let length = duration::brief(own_ms);
+            return Some(format!("{service} was not served for {length}"));
+        }
+        lengths_ms(&all[..index]).is_empty().then(|| {
+            format!(
+                "{service} was not served {} times, for {} in total; the longest outage was {}",
+                all_ms.len(),
+                duration::brief(all_ms.iter().sum()),
+                duration::brief(all_ms.iter().copied().fold(0, u64::max))
+            )
+        })
+    };
+    all.iter().enumerate().filter_map(line).collect()
 }
 
 /// Nothing has recovered until clients are served.

@@ -386,3 +386,37 @@ fn a_failure_has_not_recovered_until_clients_are_served() {
         ("Recovered after 12.3 s.".into(), true)
     );
 }
+
+#[test]
+fn many_outages_of_one_service_share_a_line() {
+    let mut log = Log::new();
+    let history = log.0.services.get_or_insert_default();
+    for (service, began_ms, length_ms) in [
+        ("database", 0, Some(1_100)),
+        ("keystone", 500, Some(2_000)),
+        ("database", 2_000, Some(4_200)),
+        ("database", 7_000, Some(1_000)),
+        ("database", 9_000, Some(1_500)),
+        ("database", 11_000, None),
+    ] {
+        let record = history.availability.entry(service.into()).or_default();
+        record.outages.push_back(Outage {
+            service: service.into(),
+            began_wall_ms: NOW + began_ms,
+            ended_wall_ms: length_ms.map(|it| NOW + began_ms + it),
+            error: "no answer".into(),
+        });
+    }
+    let [incident] = &all(&log.0)[..] else {
+        panic!("{:?}", log.told());
+    };
+    assert_eq!(
+        incident.details,
+        [
+            "database was not served 4 times, for 7.8 s in total; the longest outage was 4.2 s",
+            "keystone was not served for 2.0 s",
+            "database is not served: no answer",
+        ]
+    );
+    assert_eq!(incident.outages.len(), 6);
+}
