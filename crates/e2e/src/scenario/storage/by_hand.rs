@@ -60,9 +60,11 @@ pub fn release_volume_group(host: &Host) -> Result<(), LabError> {
         .map(drop)
 }
 
+/// The file is no longer the site's. With its record, `status` would report it as edited.
 pub fn write_lvm_settings(host: &Host) -> Result<(), LabError> {
     host.write("/etc/lvm/lvmlocal.conf", LVM_SETTINGS)?;
-    host.run(["sync"]).map(drop)
+    host.shell("rm /var/lib/quorate-site/files/*lvmlocal* && sync")
+        .map(drop)
 }
 
 /// Which of the storage findings `quorate check` reports for the host itself.
