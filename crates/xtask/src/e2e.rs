@@ -14,7 +14,12 @@ use crate::step::{exit, took};
 use crate::tally::Tally;
 
 /// Far above a label's usual time, which a missing saved site or a first build can double.
-const HUNG_AFTER_MINUTES: u64 = 60;
+fn hung_after_minutes(label: &Label) -> u64 {
+    match label.has_virtual_machines() {
+        true => 150,
+        false => 60,
+    }
+}
 
 /// Arguments of `cargo xtask e2e`.
 #[derive(Debug, clap::Args)]
@@ -134,7 +139,7 @@ fn run_tests(label: &Label, all: &[Test], logs: &Path) -> Result<bool, String> {
     (label.prepare)();
     let runner = Runner {
         jobs: 1,
-        hung_after_minutes: HUNG_AFTER_MINUTES,
+        hung_after_minutes: hung_after_minutes(label),
         logs: logs.to_owned(),
     };
     let mut tally = Tally::default();
@@ -147,7 +152,7 @@ fn run_tests(label: &Label, all: &[Test], logs: &Path) -> Result<bool, String> {
 fn run_task(label: &Label, line: &str, logs: &Path) -> bool {
     let (built, is_demo) = (target().join("debug"), line.starts_with("demo"));
     let program = built.join(if is_demo { "quorate-e2e" } else { "xtask" });
-    let mut command = runner::guarded(&program, HUNG_AFTER_MINUTES);
+    let mut command = runner::guarded(&program, hung_after_minutes(label));
     command.args(line.split(' '));
     if is_demo {
         command
