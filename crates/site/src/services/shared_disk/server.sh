@@ -8,7 +8,7 @@ runs_shared_database() {
 # log_in_as_root SOCKET PASSWORD: as another user, because root would be let in without a password.
 log_in_as_root() {
     export MYSQL_PWD="$2"
-    setpriv --reuid 65534 --regid 65534 --clear-groups mariadb --no-defaults --socket="$1" --user=root -e 'SHOW DATABASES'
+    setpriv --reuid 65534 --regid 65534 --clear-groups mariadb --no-defaults --skip-ssl --socket="$1" --user=root -e 'SHOW DATABASES'
 }
 
 # has_database_directories MOUNT_POINT LOG

@@ -1,5 +1,7 @@
 //! The steps that need the running database. A test follows each part of the set-up.
 
+use std::cell::Cell;
+
 use super::settings::Storage;
 use super::{server, volume};
 use crate::host::cmd;
@@ -31,7 +33,14 @@ pub fn start(run: &Run<'_>, storage: &Storage, lead: &str) -> Result<()> {
 /// Waits until the cluster has started the database, and returns its server.
 pub fn wait_for_database<'a>(run: &Run<'a>, lead: &'a str) -> Result<&'a str> {
     let socket = format!("--socket={}", mariadb::installation(run.site).socket);
-    let ping = cmd!["mariadb-admin", "--no-defaults", socket, "ping"];
+    // A socket needs no TLS, and on a busy host its set-up can exceed the server's `connect_timeout`.
+    let ping = cmd![
+        "mariadb-admin",
+        "--no-defaults",
+        "--skip-ssl",
+        socket,
+        "ping"
+    ];
     let find = || {
         let host = run.first_where(&run.servers(), &ping)?;
         host.ok_or_else(|| Problem::failed("no server runs the database", ""))
@@ -44,9 +53,26 @@ pub fn wait_for_database<'a>(run: &Run<'a>, lead: &'a str) -> Result<&'a str> {
         .log(mariadb::log())
         .hint("follow the advice of `quorate explain db`")
         .patience_s(0);
+    let found = Cell::new(lead);
     run.wait(&step, || {
         run.execute(lead, &configuration::settle())?;
-        find().map(drop)
+        find().map(|host| found.set(host))
     })?;
-    find()
+    Ok(found.get())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::blueprint::tests::shared_disk_example;
+    use crate::host::scripted::Scripted;
+    use crate::services::tests::inputs;
+
+    #[test]
+    fn a_database_that_has_answered_may_miss_the_next_ping() {
+        let ping = "s2: holds mariadb-admin";
+        let hosts = Scripted::default().on(ping, "yes").after(ping).on(ping, "");
+        let inputs = inputs(&shared_disk_example());
+        assert_eq!(wait_for_database(&hosts.run(&inputs), "s1").unwrap(), "s2");
+    }
 }
