@@ -131,6 +131,8 @@ pub fn use_drbd(active: &Host, passive: &Host) -> Result<(), LabError> {
             &format!("username={BMC_USER} cipher=3 power_wait=0"),
         );
     for host in [active, passive] {
+        // DRBD needs the node's name as the host name. A server that has not rebooted still has its long one.
+        host.run(["hostname", host.name()])?;
         host.write("/etc/drbd.d/r0.res", &resource)?;
         // The links are what the package quorate-compat installs. The console is the lab's record of DRBD's roles.
         host.shell(
