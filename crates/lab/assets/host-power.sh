@@ -285,7 +285,7 @@ change() {
 [ ! -e "$lab/vm-boot" ] || . "$lab/vm-boot"
 
 case $what in
-boot) stay_silent; boot ;;
+boot) echo "lab: power on"; stay_silent; boot ;;
 live) live ;;
 slow)
 	trap "" HUP INT TERM

@@ -45,7 +45,10 @@ pub fn drbd_role(host: &Host) -> (usize, bool) {
 fn role_in(console: &str) -> (usize, bool) {
     const PROMOTED: &str = "role( Secondary -> Primary )";
     let last = |text| console.rfind(text);
-    let ended = last("role( Primary -> Secondary )").max(last("lab: boot"));
+    // A host gets power only after its last kernel has ended, and may boot much later.
+    let ended = last("role( Primary -> Secondary )")
+        .max(last("lab: power on"))
+        .max(last("lab: boot"));
     (console.matches(PROMOTED).count(), last(PROMOTED) > ended)
 }
 
@@ -100,5 +103,11 @@ mod tests {
             role_in(&format!("{promoted}role( Primary -> Secondary )\n")),
             (1, false)
         );
+    }
+
+    #[test]
+    fn a_former_primary_that_has_power_again_and_waits_to_boot_is_no_primary() {
+        let console = "lab: boot\nblock drbd0: role( Secondary -> Primary )\nlab: power on\n";
+        assert_eq!(role_in(console), (1, false));
     }
 }
