@@ -164,8 +164,9 @@ fn effects(run: &Run<'_>, lead: &str, merged: &Merged) -> (String, Vec<String>) 
     (all, noticed)
 }
 
-fn with_maintenance(text: &str, is_on: bool) -> Result<String> {
-    let option = format!("property maintenance-mode={is_on}");
+/// The configuration with a cluster option, which is given as `name=value`.
+pub fn with_option(text: &str, option: &str) -> Result<String> {
+    let option = format!("property {option}");
     let edited = crm::parse(text).0.define(&option, OnExisting::Replace);
     edited
         .map(|edited| edited.text)
@@ -176,15 +177,15 @@ fn with_maintenance(text: &str, is_on: bool) -> Result<String> {
 /// if that interrupts nothing.
 fn apply_without_restarts(run: &Run<'_>, lead: &str, text: &str) -> Result<()> {
     let apply = cmd!["quorate", "--yes", "apply", "--wait", "-"].allowing(6);
-    let apply = apply.with_input(&with_maintenance(text, true)?);
+    let apply = apply.with_input(&with_option(text, "maintenance-mode=true")?);
     run.execute(
         lead,
         &apply
             .then(cmd!["quorate", "--yes", "reprobe"])
             .then(settle()),
     )?;
-    let preview =
-        cmd!["quorate", "--json", "plan", "-"].with_input(&with_maintenance(text, false)?);
+    let preview = cmd!["quorate", "--json", "plan", "-"]
+        .with_input(&with_option(text, "maintenance-mode=false")?);
     let is_harmless = || {
         let plan = run.json(lead, &preview)?;
         let mut effects = items(&plan["impact"]["services"]).iter();

@@ -12,7 +12,7 @@ use super::SCRIPTS;
 use super::hosts::{self, Facts, PROGRAM};
 use crate::host::{cmd, sh};
 use crate::merge::merge;
-use crate::steps::configuration::{Part, recorded, show};
+use crate::steps::configuration::{Part, recorded, show, with_option};
 use crate::steps::{Run, Step, items};
 use crate::{Problem, Result};
 
@@ -178,6 +178,11 @@ fn describe(error: &Value) -> String {
 
 /// Running resources that would be removed without being stopped.
 fn abandoned(run: &Run<'_>, lead: &str, wanted: &str) -> Vec<String> {
+    // A cluster with neither a fence device nor watchdogs stops nothing. The watchdogs are armed before the configuration is applied.
+    let has_watchdogs = run.site.watchdog.is_some() && run.site.watchdog_counts != Some(false);
+    let armed = has_watchdogs.then(|| with_option(wanted, "have-watchdog=true"));
+    let armed = armed.and_then(Result::ok);
+    let wanted = armed.as_deref().unwrap_or(wanted);
     let plan = cmd!["quorate", "--json", "plan", "--no-host", "-"].allowing(3);
     let plan = run.json(lead, &plan.with_input(wanted)).unwrap_or_default();
     let names = items(&plan["impact"]["abandoned"])
@@ -186,4 +191,27 @@ fn abandoned(run: &Run<'_>, lead: &str, wanted: &str) -> Vec<String> {
     names
         .map(|name| format!("`{name}` would be removed while running; stop it first"))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::blueprint::tests::shared_disk_example;
+    use crate::host::scripted::Scripted;
+    use crate::services::tests::inputs;
+
+    #[test]
+    fn a_watchdog_that_is_not_armed_yet_can_replace_the_last_fence_device() {
+        let is_refused = |watchdog: Option<&str>, counts| {
+            let mut inputs = inputs(&shared_disk_example());
+            (inputs.0.watchdog, inputs.0.watchdog_counts) = (watchdog.map(str::to_owned), counts);
+            let hosts = Scripted::default()
+                .on("plan", r#"{"impact": {"abandoned": ["fence-sbd"]}}"#)
+                .on("have-watchdog=true", r#"{"impact": {"abandoned": []}}"#);
+            !abandoned(&hosts.run(&inputs), "s1", "primitive db Dummy\n").is_empty()
+        };
+        assert!(!is_refused(Some("/dev/watchdog"), None));
+        assert!(is_refused(Some("/dev/watchdog"), Some(false)));
+        assert!(is_refused(None, None));
+    }
 }

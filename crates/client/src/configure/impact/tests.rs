@@ -41,3 +41,23 @@ fn a_change_that_stops_every_service_says_so() {
     let all = stopped(&["db-g", "ping-c"]);
     assert!(all.stops_everything(), "{}", all.text());
 }
+
+/// `quorate up` relies on this option to preview a change from fence devices to watchdogs.
+#[test]
+fn the_last_fence_device_is_stopped_only_if_watchdogs_replace_it() {
+    let (mut state, local) = cluster();
+    let text = "primitive power stonith:fence_sbd params devices=/dev/a\n".to_owned();
+    state.document.text.clone_from(&text);
+    for node in state.nodes.values_mut() {
+        node.resources.clear();
+        node.watchdog_ms = None;
+    }
+    let n2 = state.nodes.get_mut(&NodeName::from("n2")).unwrap();
+    n2.resources
+        .insert("power".into(), started("stonith").into());
+    let state = ClusterState::decode(&state.encode()).unwrap();
+    let current = Current { state, local, text };
+    assert_eq!(Impact::of(&current, "").abandoned, ["power"]);
+    let replaced = Impact::of(&current, "property have-watchdog=true\n");
+    assert!(replaced.abandoned.is_empty(), "{}", replaced.text());
+}
