@@ -713,3 +713,21 @@ fn a_pair_needs_a_device_that_proves_a_power_off_or_is_trusted() {
         assert_eq!(found, Vec::from_iter(expected), "{text}");
     }
 }
+
+#[test]
+fn a_device_that_works_without_the_servers_power_needs_no_second_level() {
+    for (agent, expected) in [
+        ("fence_ipmilan", true),
+        ("fence_sbd", false),
+        ("fence_mpath", false),
+        ("fence_brocade", false),
+    ] {
+        let text = format!(
+            "node n1\nnode n2\nnode n3\nprimitive a Dummy op monitor interval=10s\n\
+             primitive f stonith:{agent} params pcmk_host_list=\"n1 n2 n3\"\n"
+        );
+        let found = check(&text, &Facts::default()).1;
+        let has_note = found.iter().any(|it| it.code == Code::SingleFencePath);
+        assert_eq!(has_note, expected, "{agent}");
+    }
+}

@@ -5,7 +5,7 @@ use super::fence_devices::Device;
 use super::view::View;
 use crate::cib::Constraint;
 use crate::diag::{Code, Diagnostic, Severity, Span};
-use crate::fence_agents::Targets;
+use crate::fence_agents::{Role, Targets};
 use crate::truth::parse_bool;
 
 /// Both names of the option that switches fencing.
@@ -185,7 +185,8 @@ impl Linter<'_> {
                         .help(format!("add a device, or add `{node}` to the pcmk_host_list of an existing one (`hostname` for external/ipmi)")),
                 };
                 self.push(diagnostic);
-            } else if matches!(by[..], [only] if !only.needs_sbd()) {
+            } else if matches!(by[..], [only] if !only.needs_sbd() && only.traits.role != Role::Fabric)
+            {
                 single.push(node.clone());
             }
             let has_one = |device: &&&Device<'_>| matches!(&device.targets, Targets::Listed(nodes) if nodes.len() == 1);
