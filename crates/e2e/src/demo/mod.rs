@@ -252,7 +252,9 @@ impl Demo {
             narrate(plan, &context, event);
         });
         drop(web);
-        if self.keep && !self.resume {
+        let is_stuck = !played.as_ref().is_ok_and(|it| it.stuck.is_none());
+        let keeps_lab = self.keep || is_stuck && std::env::var_os("QUORATE_LAB_KEEP").is_some();
+        if keeps_lab && !self.resume {
             self.say(&format!(
                 "the lab stays up: `quorate lab --name {0} status` shows it, `quorate lab --name {0} down` ends it",
                 lab.name()
