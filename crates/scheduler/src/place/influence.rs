@@ -131,7 +131,9 @@ impl Placer<'_> {
         let mut seen = BTreeSet::from([item]);
         let mut queue = Queue::default();
         for (branch, link) in links.iter().enumerate() {
-            queue.push(Chain::new(branch, link));
+            if !is_overruled(link, links.iter().copied()) {
+                queue.push(Chain::new(branch, link));
+            }
         }
         while let Some(chain) = queue.pop() {
             let voter = chain.last.dependent;
@@ -149,7 +151,8 @@ impl Placer<'_> {
             sums[chain.branch].add(&vote);
             for link in self.links.dependents(voter) {
                 // Two resources that avoid a third have no reason to share a node.
-                if link.score > 0 || !chain.strength.is_apart() {
+                let is_linked = link.score > 0 || !chain.strength.is_apart();
+                if is_linked && !is_overruled(link, self.links.dependents(voter)) {
                     queue.push(chain.extended(link));
                 }
             }
@@ -193,6 +196,12 @@ impl Placer<'_> {
             Influence::Never => false,
         }
     }
+}
+
+/// Whether a link keeps apart what another one binds together, as "beside the clone, but not its promoted instance" does. The
+/// dependent cannot run without its primary, so its one vote must go through the other link.
+fn is_overruled<'a>(link: &Link, mut others: impl Iterator<Item = &'a Link>) -> bool {
+    link.score < 0 && others.any(|it| it.dependent == link.dependent && it.score >= INF)
 }
 
 /// Limits the terms that are about to be added, so that a node which they would close ends at 0.

@@ -108,3 +108,34 @@ fn no_instance_starts_beside_one_that_has_failed_and_is_left_alone() {
     assert_eq!(cluster.text().matches("* Start p").count(), 1);
     cluster.never_says("p start on a");
 }
+
+#[test]
+fn a_replica_goes_to_what_needs_it_and_avoids_only_the_promoted_instance() {
+    let options = pair("promotable", "true") + &pair("clone-max", "2");
+    let stopped = [absent("db"), absent("reports")];
+    let score = |value| {
+        let pair = pair("master-db", value);
+        format!(r#"<instance_attributes id="score">{pair}</instance_attributes>"#)
+    };
+    // The IDs decide which of two equally strong colocations is applied first.
+    for id in ["apart", "separate"] {
+        let cluster = Cluster::new()
+            .node("a", "", &score("5"), &stopped)
+            .node("b", "", &score("10"), &stopped)
+            .node("c", "", &score("5"), &stopped)
+            .resources(&format!(
+                r#"<clone id="dbs">{}{}</clone>{}"#,
+                meta("dbs", &options),
+                dummy("db", ""),
+                dummy("reports", "")
+            ))
+            .constraints(&format!(
+                r#"<rsc_location id="not-b" rsc="reports" node="b" score="-INFINITY"/>
+                <rsc_location id="not-c" rsc="reports" node="c" score="-INFINITY"/>
+                <rsc_colocation id="{id}" rsc="reports" with-rsc="dbs" with-rsc-role="Promoted" score="-INFINITY"/>
+                <rsc_colocation id="beside" rsc="reports" with-rsc="dbs" score="INFINITY"/>"#
+            ));
+        cluster.says("* Start reports ( a )");
+        cluster.says("* Promoted: [ b ]");
+    }
+}
