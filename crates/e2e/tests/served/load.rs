@@ -187,8 +187,10 @@ fn a_queue_without_a_leader_and_an_edited_file_are_named() {
         });
         scene.judged("a broker's disk is full for a moment, and another broker is lost later", |scene| {
             let host = scene.tiebreaker();
+            // If the disk alarm blocks the publishers before a write fails, no replica stops.
+            host.run(["rabbitmqctl", "set_disk_free_limit", "0"]).unwrap();
             quorate_e2e::soak_script(host, &["full", "/var/lib/rabbitmq"]).unwrap();
-            std::thread::sleep(std::time::Duration::from_secs(6));
+            super::until("its replica has stopped", || host.run(["rabbitmqctl", "eval", "undefined = whereis(openstack_judge)."]).is_ok());
             quorate_e2e::soak_script(host, &["repair", "full", "/var/lib/rabbitmq"]).unwrap();
             // Which one it is depends on whether the probe's own queue is affected.
             let is_it = |it: &serde_json::Value| it["code"] == "queue-replicas-stopped" || it["code"] == "instance-not-answering" && it["what"] == "messages";
