@@ -81,7 +81,7 @@ fn section(page: &mut String, result: &FaultResult, scale: f64, noun: &str, rema
     };
     let outage = match result.phases.serving_s {
         Some(_) => format!("outage {:.2} s", result.outage_s),
-        None => format!("no outage (longest gap {:.2} s)", result.outage_s),
+        None => format!("longest gap {:.2} s", result.outage_s),
     };
     // Writing to a string cannot fail.
     let _ = write!(
