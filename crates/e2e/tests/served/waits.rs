@@ -6,7 +6,7 @@ use quorate_e2e::galera::Services;
 
 use super::address::FAKETIME;
 use super::database::sql;
-use super::{on_site, until};
+use super::{common, on_site, until};
 
 const SPEED: u64 = 15;
 
@@ -22,7 +22,9 @@ fn up_and_reboot_wait_while_a_transfer_moves() {
             tc filter add dev service parent 1: protocol ip u32 match ip dport 4444 0xffff flowid 1:1").unwrap();
         joiner.shell("rm /var/lib/mysql/grastate.dat /var/lib/mysql/ib*; sync -f /var/lib/mysql").unwrap();
         let speed = format!("+0 x{SPEED}");
-        let clock = [("FAKETIME", speed.as_str()), ("FAKETIME_ONLY_CMDS", "quorate")];
+        let program = common::program().unwrap().canonicalize().unwrap();
+        let name = program.file_name().unwrap().to_str().unwrap();
+        let clock = [("FAKETIME", speed.as_str()), ("FAKETIME_ONLY_CMDS", name)];
         let script = format!("LD_PRELOAD=/root/faketime.so FAKETIME='{speed}' FAKETIME_ONLY_CMDS=quorate exec quorate --yes reboot {}", joiner.name());
         let mut reboot = donor.command(["sh", "-c", &script]).unwrap().spawn().unwrap();
         until("the transfer has begun", || joiner.runs("mbstream"));
