@@ -49,6 +49,8 @@ installed() {
 	shift 3
 	printf '#!/bin/sh\nexit 101\n' >"$new/usr/sbin/policy-rc.d"
 	chmod 755 "$new/usr/sbin/policy-rc.d"
+	# Java's packages put links there, although the root has no manual pages.
+	mkdir -p "$new/usr/share/man/man1"
 	echo "I: installing the packages"
 	chroot "$new" apt-get -qq update
 	chroot "$new" apt-get -qq -y --no-install-recommends install "$@"

@@ -24,7 +24,7 @@ pub struct Distribution {
 
 impl Distribution {
     /// Builds its root file system, unless the cache has it.
-    pub(crate) fn ensure(name: &str) -> Result<Self, LabError> {
+    pub fn ensure(name: &str) -> Result<Self, LabError> {
         let index = DISTRIBUTIONS.iter().position(|it| *it == name);
         let suite = SUITES[index.ok_or_else(|| LabError::NotPossible {
             what: format!("`{name}` is not one of {}", DISTRIBUTIONS.join(", ")),
