@@ -1,9 +1,9 @@
 """The outside judge's clients of the brokers and of Keystone. Each request has a new connection.
 
-judge.py ADDRESS messages   publishes numbered messages, and prints each number that is confirmed
-judge.py ADDRESS drain      consumes them, and prints their numbers
-judge.py ADDRESS tokens     prints a number for each token that is issued and validated
-judge.py ADDRESS nova       prints a number whenever Nova's API, a conductor and a scheduler answer
+judge.py ADDRESS messages PAUSE_S   publishes numbered messages, and prints each number that is confirmed
+judge.py ADDRESS drain              consumes them, and prints their numbers
+judge.py ADDRESS tokens PAUSE_S     prints a number for each token that is issued and validated
+judge.py ADDRESS nova PAUSE_S       prints a number whenever Nova's API, a conductor and a scheduler answer
 
 It runs in the directory with the site's files. Errors are lines that are not numbers.
 """
@@ -136,6 +136,6 @@ if sys.argv[2] == "drain":
     signal.alarm(120)
     drain()
 elif sys.argv[2] == "messages":
-    repeat(publish, 1)
+    repeat(publish, float(sys.argv[3]))
 else:
-    repeat(nova if sys.argv[2] == "nova" else token, 2)
+    repeat(nova if sys.argv[2] == "nova" else token, float(sys.argv[3]))

@@ -4,6 +4,7 @@
 //! service with its set-up, its workload and its checks, and the [`driver`] runs a fault on a scenario.
 
 pub mod agents;
+pub mod applications;
 pub mod backup;
 mod bench;
 mod client;
@@ -34,7 +35,7 @@ pub use compare::{Compare, Upgrade};
 pub use demo::Demo;
 pub use driver::{FaultResult, Scenario};
 pub use fault::Fault;
-pub use judge::Judge;
+pub use judge::{Counts, Judge, Requests};
 pub use quorate_testing::packages;
 pub use soak::{Soak, soak_script};
 pub use workstation::Workstation;

@@ -1,5 +1,6 @@
 //! The crate's integration tests, in one executable.
 
+mod applications;
 mod client;
 mod clients;
 mod cluster;

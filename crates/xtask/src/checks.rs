@@ -41,6 +41,9 @@ pub fn lints(tally: &mut Tally) {
         "--cache-dir=target/mypy",
     ]);
     mypy.args([
+        "crates/e2e/assets/applications/django/models.py",
+        "crates/e2e/assets/applications/django/overrides.py",
+        "crates/e2e/assets/applications/django/urls.py",
         "crates/e2e/assets/capture.py",
         "crates/e2e/assets/judge.py",
         "crates/e2e/assets/openstack_client.py",
@@ -59,6 +62,7 @@ pub fn lints(tally: &mut Tally) {
     let mut shellcheck = Command::new("find");
     shellcheck.args([
         "crates/site",
+        "crates/e2e/assets/applications",
         "crates/lab/assets/check-machine.sh",
         "-name",
         "*.sh",

@@ -128,6 +128,15 @@ pub fn ensure_mysql() {
     }
 }
 
+/// Installs Debian's npm, unless the machine has one from elsewhere.
+pub fn ensure_npm() {
+    if Command::new("npm").arg("--version").output().is_err()
+        && let Err(problem) = ensure(&["npm"])
+    {
+        eprintln!("WARNING: the tests of Node's mysql2 will fail: {problem}");
+    }
+}
+
 /// Installs Salt for a test that is skipped without it.
 pub fn ensure_salt() {
     if let Err(problem) = python_environment("salt", &[SALT], "salt-call") {

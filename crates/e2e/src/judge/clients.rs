@@ -12,13 +12,50 @@ use quorate_lab::{IoContext, LabError, inside};
 
 use super::{Judge, lock, note};
 use crate::Workstation;
+use crate::applications::{Account, Deployment};
 use crate::client::{self, Target};
 use crate::wait::failure;
 
 const PYTHON_CLIENTS: &str = include_str!("../../assets/judge.py");
 const TABLE: &str =
     "CREATE TABLE IF NOT EXISTS judge (n BIGINT UNSIGNED PRIMARY KEY) ENGINE = InnoDB";
-const PAUSE: Duration = Duration::from_millis(250);
+
+/// A source of requests.
+#[derive(Debug, Clone)]
+pub(super) enum Client {
+    Rows,
+    Messages,
+    Tokens,
+    Nova,
+    Application(Account),
+}
+
+impl Client {
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Rows => "rows",
+            Self::Messages => "messages",
+            Self::Tokens => "tokens",
+            Self::Nova => "nova",
+            Self::Application(account) => account.application.name(),
+        }
+    }
+
+    /// The time between an answer and the next request.
+    pub fn pause(&self) -> Duration {
+        match self {
+            Self::Rows => Duration::from_millis(250),
+            Self::Messages => Duration::from_secs(1),
+            Self::Tokens | Self::Nova => Duration::from_secs(2),
+            Self::Application(account) => account.application.pause(),
+        }
+    }
+}
+
+/// Higher than the numbers of an earlier judge of the same site.
+fn first_number() -> u64 {
+    UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() * 1000
+}
 
 /// The account of the lab's clients, or else a service's. Nova's housekeeping fails on a foreign table, so Nova is last.
 fn account(workstation: &Workstation) -> Result<(&'static str, String), String> {
@@ -74,24 +111,36 @@ impl Judge<'_> {
         Ok(command)
     }
 
-    fn sql(&self, statement: &'static str) -> Result<Vec<u64>, LabError> {
+    /// Runs a statement as an application's account, or else as the judge's own.
+    fn sql(&self, owner: Option<Account>, statement: &'static str) -> Result<Vec<u64>, LabError> {
         let workstation = self.workstation.clone();
-        // One attempt can be too slow on a busy machine.
-        let ask = move || {
-            (0..5).fold(
-                query(&workstation, account(&workstation)?, statement),
-                |result, _| {
-                    result.or_else(|_| query(&workstation, account(&workstation)?, statement))
-                },
-            )
+        let attempt = move || {
+            let login = match &owner {
+                Some(owner) => (owner.application.name(), owner.password.clone()),
+                None => account(&workstation)?,
+            };
+            query(&workstation, login, statement)
         };
+        // One attempt can be too slow on a busy machine.
+        let ask = move || (0..5).fold(attempt(), |result, _| result.or_else(|_| attempt()));
         inside(&self.lab.namespace_file(), ask)?.map_err(failure)
     }
 
-    pub(super) fn start_client(&mut self, client: &'static str) -> Result<(), LabError> {
-        let shared = Arc::downgrade(&self.notes);
-        if client == "rows" {
-            self.sql(TABLE)?;
+    pub(super) fn start_visitor(&self, deployment: &Deployment) {
+        let (shared, visitor) = (Arc::downgrade(&self.notes), deployment.visitor().clone());
+        let application = deployment.account().application;
+        let write = move |number| {
+            let result = visitor.write(number).map(|()| number);
+            note(&shared, application.name(), result)
+                .map(|()| std::thread::sleep(application.pause()))
+        };
+        std::thread::spawn(move || (first_number()..).try_for_each(write));
+    }
+
+    pub(super) fn start_client(&mut self, client: &Client) -> Result<(), LabError> {
+        let (shared, name, pause) = (Arc::downgrade(&self.notes), client.name(), client.pause());
+        if matches!(client, Client::Rows) {
+            self.sql(None, TABLE)?;
             let (workstation, namespace) = (self.workstation.clone(), self.lab.namespace_file());
             let mut known = account(&workstation).map_err(failure)?;
             let insert = move |number| {
@@ -103,14 +152,15 @@ impl Judge<'_> {
                         .ok_or(error)?;
                     query(&workstation, newest.clone(), &statement).inspect(|_| known = newest)
                 });
-                note(&shared, client, result.map(|_| number)).map(|()| std::thread::sleep(PAUSE))
+                note(&shared, name, result.map(|_| number)).map(|()| std::thread::sleep(pause))
             };
-            let first = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() * 1000;
+            let first = first_number();
             std::thread::spawn(move || inside(&namespace, move || (first..).try_for_each(insert)));
             return Ok(());
         }
         let mut child = self
-            .python(client)?
+            .python(name)?
+            .arg(pause.as_secs_f64().to_string())
             .stdout(Stdio::piped())
             .spawn()
             .io("cannot run", "judge.py")?;
@@ -118,17 +168,27 @@ impl Judge<'_> {
             .lines()
             .map_while(Result::ok);
         std::thread::spawn(move || {
-            lines.try_for_each(|line| note(&shared, client, line.parse().map_err(|_| line)))
+            lines.try_for_each(|line| note(&shared, name, line.parse().map_err(|_| line)))
         });
         self.children.push(child);
         Ok(())
     }
 
-    /// The numbers that the site still has.
-    pub(super) fn stored(&self, client: &str) -> Result<BTreeSet<u64>, LabError> {
-        if client == "rows" {
-            return self.sql("SELECT n FROM judge").map(BTreeSet::from_iter);
-        }
+    /// The numbers that the site still has, read at its virtual address. `None` for a client that stores nothing.
+    pub(super) fn stored(&self, client: &Client) -> Option<Result<BTreeSet<u64>, LabError>> {
+        let rows = match client {
+            Client::Rows => self.sql(None, "SELECT n FROM judge"),
+            Client::Application(account) => {
+                self.sql(Some(account.clone()), account.application.stored_numbers())
+            }
+            Client::Messages => return Some(self.consume_messages()),
+            Client::Tokens | Client::Nova => return None,
+        };
+        Some(rows.map(BTreeSet::from_iter))
+    }
+
+    /// Empties the queue, and returns the numbers of all messages that were ever taken from it.
+    fn consume_messages(&self) -> Result<BTreeSet<u64>, LabError> {
         let output = run(&mut self.python("drain")?)?;
         let consumed = &mut lock(&self.notes).consumed;
         consumed.extend(output.lines().filter_map(|it| it.parse::<u64>().ok()));

@@ -3,8 +3,11 @@
 //! 1. Nothing that was acknowledged is lost.
 //! 2. No client goes unserved for 20 s while `status` exits with 0 on any host.
 //! 3. Two minutes after a repair, all clients are served, and `status` exits with 0 on every host.
+//!
+//! It also counts each client's failed requests, and its longest wait. Real [applications](crate::applications) can be clients too.
 
 mod clients;
+mod requests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -14,7 +17,11 @@ use std::time::{Duration, Instant};
 
 use quorate_lab::{Host, Lab, LabError};
 
+use clients::Client;
+pub use requests::{Counts, Requests};
+
 use crate::Workstation;
+use crate::applications::Deployment;
 use crate::wait::{failure, until};
 
 const UNTOLD_MAX: Duration = Duration::from_secs(20);
@@ -24,8 +31,10 @@ const RHYTHM: Duration = Duration::from_secs(4);
 
 /// What one client has got.
 struct Log {
+    client: Client,
     served_at: Instant,
-    longest_gap: Duration,
+    /// Since the counts were last taken.
+    requests: Requests,
     /// Its gaps that were longer than its own pauses.
     outages: Vec<[Instant; 2]>,
     lost: usize,
@@ -55,14 +64,17 @@ fn note(shared: &Shared, client: &str, result: Result<u64, String>) -> Option<()
     let log = notes.logs.get_mut(client)?;
     match result {
         Ok(number) => {
-            log.longest_gap = log.longest_gap.max(log.served_at.elapsed());
+            log.requests.count_success(log.served_at.elapsed());
             if log.served_at.elapsed() > if client == "rows" { RHYTHM / 4 } else { RHYTHM } {
                 log.outages.push([log.served_at, Instant::now()]);
             }
             log.served_at = Instant::now();
             log.acknowledged.insert(number);
         }
-        Err(error) => log.error = error,
+        Err(error) => {
+            log.requests.count_failure(&error);
+            log.error = error;
+        }
     }
     Some(())
 }
@@ -89,9 +101,9 @@ impl<'l> Judge<'l> {
             children: Vec::new(),
         };
         for (client, secret) in [
-            ("rows", "mariadb.root"),
-            ("messages", "rabbitmq.password"),
-            ("tokens", "keystone.admin"),
+            (Client::Rows, "mariadb.root"),
+            (Client::Messages, "rabbitmq.password"),
+            (Client::Tokens, "keystone.admin"),
         ] {
             if !judge.workstation.secret(secret)?.is_empty() {
                 judge.add_client(client)?;
@@ -106,23 +118,43 @@ impl<'l> Judge<'l> {
         Ok(judge)
     }
 
-    fn add_client(&mut self, client: &'static str) -> Result<(), LabError> {
+    fn add_client(&mut self, client: Client) -> Result<(), LabError> {
+        self.open_log(client.clone());
+        self.start_client(&client)
+    }
+
+    fn open_log(&self, client: Client) {
         let log = Log {
             served_at: Instant::now(),
-            longest_gap: Duration::ZERO,
+            requests: Requests::none(client.pause()),
             outages: Vec::new(),
             lost: 0,
             error: String::new(),
             acknowledged: BTreeSet::new(),
+            client,
         };
-        lock(&self.notes).logs.insert(client, log);
-        self.start_client(client)
+        lock(&self.notes).logs.insert(log.client.name(), log);
+    }
+
+    /// Adds a client of each application, and waits until all clients are served. The counts then begin again.
+    pub fn watch(&self, deployments: &[Deployment]) -> Result<(), LabError> {
+        for deployment in deployments {
+            let client = Client::Application(deployment.account().clone());
+            if lock(&self.notes).logs.contains_key(client.name()) {
+                return Err(failure(format!("{} is already a client", client.name())));
+            }
+            self.open_log(client);
+            self.start_visitor(deployment);
+        }
+        self.wait_served(REPAIR_MAX)?;
+        self.take_counts();
+        Ok(())
     }
 
     /// If the site has Nova, adds a client of its API, its conductors and its schedulers.
     pub fn with_calls(mut self) -> Result<Self, LabError> {
         if !self.workstation.secret("keystone.nova")?.is_empty() {
-            self.add_client("nova")?;
+            self.add_client(Client::Nova)?;
             self.wait_served(REPAIR_MAX)?;
             self.take_gaps();
         }
@@ -169,18 +201,26 @@ impl<'l> Judge<'l> {
         .map_err(|error| failure(format!("{error}: {}", unserved().join("; "))))
     }
 
-    /// Each client's longest time without an answer since the last call.
-    pub fn take_gaps(&self) -> BTreeMap<&'static str, Duration> {
-        let mut notes = lock(&self.notes);
-        notes
+    /// Each client's requests since the counts were last taken. A client that is still unserved has waited until now.
+    pub fn take_counts(&self) -> Counts {
+        let take = |log: &mut Log| {
+            let empty = Requests::none(log.client.pause());
+            let mut requests = std::mem::replace(&mut log.requests, empty);
+            requests.longest_gap = requests.longest_gap.max(log.served_at.elapsed());
+            requests
+        };
+        lock(&self.notes)
             .logs
             .iter_mut()
-            .map(|(client, it)| {
-                (
-                    *client,
-                    std::mem::take(&mut it.longest_gap).max(it.served_at.elapsed()),
-                )
-            })
+            .map(|(client, log)| (*client, take(log)))
+            .collect()
+    }
+
+    /// Takes the counts, and returns each client's longest time without an answer.
+    pub fn take_gaps(&self) -> BTreeMap<&'static str, Duration> {
+        self.take_counts()
+            .into_iter()
+            .map(|(client, requests)| (client, requests.longest_gap))
             .collect()
     }
 
@@ -226,41 +266,45 @@ impl<'l> Judge<'l> {
     #[must_use]
     pub fn losses_and_silences(&self) -> Vec<String> {
         let mut all = Vec::new();
-        for client in ["rows", "messages"] {
-            let Some(acknowledged) = lock(&self.notes)
+        let logs = Vec::from_iter(
+            lock(&self.notes)
                 .logs
-                .get(client)
-                .map(|it| it.acknowledged.clone())
-            else {
+                .values()
+                .map(|log| (log.client.clone(), log.acknowledged.clone())),
+        );
+        for (client, acknowledged) in logs {
+            let name = client.name();
+            let Some(stored) = self.stored(&client) else {
                 continue;
             };
-            match self
-                .stored(client)
-                .map(|stored| acknowledged.difference(&stored).count())
-            {
+            match stored.map(|stored| acknowledged.difference(&stored).count()) {
                 Ok(0) => {}
                 Ok(lost) => {
                     lock(&self.notes)
                         .logs
-                        .entry(client)
+                        .entry(name)
                         .and_modify(|it| it.lost = lost);
                     all.push(format!(
-                        "{lost} of {} acknowledged {client} are lost",
+                        "{name}: {lost} of {} acknowledged writes are lost",
                         acknowledged.len()
                     ));
                 }
-                Err(error) => all.push(format!("cannot read the {client}: {error}")),
+                Err(error) => all.push(format!("{name}: cannot read what is stored: {error}")),
             }
         }
         all.extend(std::mem::take(&mut lock(&self.notes).untold).into_values());
         all
     }
 
-    /// Prints the clients' gaps, and panics if a rule was broken.
-    pub fn approve(&self, case: &str) {
+    /// Prints and returns the counts of a case. Panics if a rule was broken.
+    pub fn approve(&self, case: &str) -> Counts {
         let breaches = self.breaches();
-        eprintln!("judge: {case}: longest gaps {:.1?}", self.take_gaps());
+        let counts = self.take_counts();
+        for (client, requests) in &counts {
+            eprintln!("judge: {case}: {client}: {requests}");
+        }
         assert!(breaches.is_empty(), "{case}: {breaches:#?}");
+        counts
     }
 }
 
@@ -301,7 +345,7 @@ fn follow_status(host: &Host, shared: &Shared) {
                 untold.insert(
                     client,
                     format!(
-                        "no {client} for {seconds} s, while `status` exits with 0 on {}: {}",
+                        "{client}: unserved for {seconds} s, while `status` exits with 0 on {}: {}",
                         host.name(),
                         log.error
                     ),

@@ -1,0 +1,2 @@
+#!/bin/bash
+exec node pool.mjs "$1"
