@@ -40,7 +40,10 @@ pub enum Cause {
 /// Later rows may depend on such a statement. The server itself truncates and optimizes tables.
 fn changes_definitions(transaction: &Transaction) -> bool {
     let words = Vec::from_iter(quorate_mariadb::statement::words(&transaction.statement).take(4));
+    // Galera replicates this statement only if the trigger exists, and the server logs it all the same.
+    let had_no_effect = words == ["DROP", "TRIGGER", "IF", "EXISTS"];
     transaction.is_ddl
+        && !had_no_effect
         && !words.iter().any(|it| {
             [
                 "TRUNCATE",
