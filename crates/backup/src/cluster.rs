@@ -21,6 +21,8 @@ pub trait Cluster {
     fn token(&self, offered: Option<&str>) -> Option<String>;
     /// The servers that have the data, this host's first.
     fn servers(&self) -> Vec<String>;
+    /// When a transaction last had different results on two servers.
+    fn diverged_ms(&self) -> Option<i64>;
     /// Asks it to move the archiver, and gives it time to end this process.
     fn move_archiver(&self, server: &str);
 }

@@ -157,6 +157,12 @@ impl Runner<'_> {
         if settings::read(&mut server).ok()? != base.options {
             return Some("the server's settings have changed");
         }
+        // A restore replays the transaction as that server did. The comparison needs clocks that roughly agree.
+        if (self.cluster.diverged_ms())
+            .is_some_and(|at_ms| (base.began_ms..now_ms()).contains(&at_ms))
+        {
+            return Some("a transaction has had different results on two servers");
+        }
         self.extra_backups
             .retain(|it| it.elapsed().as_secs() < 86_400);
         let position = server.local_position().ok()?;

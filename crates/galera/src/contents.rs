@@ -77,6 +77,15 @@ impl Contents {
     }
 }
 
+/// Whether no server is known to have other accounts or definitions than the others, or a table that it cannot open.
+#[must_use]
+pub fn agree(all: &[(&str, Contents)]) -> bool {
+    all.iter().all(|(_, own)| {
+        let equals = |other| !own.has_other_accounts(other) && own.other_schemas(other).is_none();
+        own.unreadable.is_none() && all.iter().all(|(_, other)| equals(other))
+    })
+}
+
 /// The server from which a repair loses the least. After a failover, the writer may be the damaged one.
 fn best_source<'a>(all: &[(&'a str, Contents)], writer: &str) -> Option<&'a str> {
     let intact = all.iter().filter(|it| it.1.unreadable.is_none());

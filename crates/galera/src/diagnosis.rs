@@ -5,11 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use crate::backlog::{Backlog, Reading};
 use crate::health::{Inspection, Kind, Symptom};
 use crate::session::{Session, lock_holders, switchover_obstacle};
 
 /// Shorter pauses are normal, and are not reported.
 const NOTICE_MS: u64 = 2_000;
+/// A server that is this far behind the writer would delay a failover noticeably.
+const BEHIND_MS: u64 = 10_000;
 /// A client that gives up and tries again leaves a gap in which no write waits.
 const RETRY_GAP_MS: u64 = 3_000;
 /// Flow control regulates every busy cluster. It is a symptom if at most this many transactions are committed between two samples.
@@ -134,6 +137,8 @@ pub struct Findings {
     pub inspection: Option<Inspection>,
     /// The clients whose locks may be in the way, each with its description.
     pub lock_holders: Vec<(u64, String)>,
+    /// The value for `gcs.fc_limit` while the server needs slower writes to keep up.
+    pub lowered_queue_limit: Option<u64>,
 }
 
 impl Findings {
@@ -164,6 +169,9 @@ pub struct Diagnosis {
     lost_since_ms: Option<u64>,
     inspection: Option<Inspection>,
     lock_holders: Vec<(u64, String)>,
+    backlog: Backlog,
+    /// The table in which the applier was last seen searching for a row, while the server is behind.
+    searched_table: Option<String>,
 }
 
 impl Diagnosis {
@@ -186,6 +194,7 @@ impl Diagnosis {
         if has_queue || sessions.iter().any(Session::waits_to_write) {
             self.waited_at_ms = Some(now_ms);
         }
+        self.note_backlog(now_ms, sample);
         let holders = lock_holders(sessions, self.is_applying(now_ms));
         self.lock_holders = Vec::from_iter(holders.iter().map(|it| (it.id, it.to_string())));
         if let Some(id) = sample.inspection.clone() {
@@ -219,6 +228,21 @@ impl Diagnosis {
         self.signs = dated.collect();
     }
 
+    fn note_backlog(&mut self, now_ms: u64, sample: &Sample) {
+        let count = |name| u64::try_from(sample.number(name).unwrap_or(0)).unwrap_or(0);
+        let reading = Reading {
+            at_ms: now_ms,
+            committed: count("wsrep_last_committed"),
+            queue: count("wsrep_local_recv_queue"),
+        };
+        self.backlog.note(reading);
+        let searched = sample.sessions.iter().find_map(Session::searched_table);
+        let is_stalled = (self.committed).is_some_and(|(_, since_ms)| since_ms < now_ms);
+        self.searched_table = (searched.filter(|_| is_stalled).map(str::to_owned))
+            .or(self.searched_table.take())
+            .filter(|_| reading.queue > 0);
+    }
+
     fn is_applying(&self, now_ms: u64) -> bool {
         self.rows.0 > 0 && now_ms - self.rows.1 < APPLYING_MS
     }
@@ -239,7 +263,9 @@ impl Diagnosis {
         } else if sample.is_on("wsrep_flow_control_active") {
             Some((Kind::Throttled, String::new()))
         } else {
-            (commits == 0 && is_waited_for).then(|| (Kind::Stalled, holder()))
+            // A server that works on a long transaction is only behind.
+            let is_working = sample.role == Role::Reader && self.is_applying(now_ms);
+            (commits == 0 && is_waited_for && !is_working).then(|| (Kind::Stalled, holder()))
         }
     }
 
@@ -268,6 +294,11 @@ impl Diagnosis {
         symptoms.retain(|(it, lasted_ms)| {
             it.kind.is_certain() || it.kind == Kind::Writable || *lasted_ms >= NOTICE_MS
         });
+        let lag_ms = self.backlog.lag_ms(now_ms);
+        if lag_ms >= BEHIND_MS && !is_silent {
+            let table = self.searched_table.clone().unwrap_or_default();
+            symptoms.push((Symptom::new(Kind::Behind, table), lag_ms));
+        }
         let no_commit_ms = self.committed.map_or(0, |(_, since_ms)| now_ms - since_ms);
         // A disk that is slow for the test write does not hang while the server commits.
         let lasted_ms = disk.pending_ms.min(no_commit_ms);
@@ -289,6 +320,7 @@ impl Diagnosis {
             is_applying: self.is_applying(now_ms),
             inspection: self.inspection.clone(),
             lock_holders: self.lock_holders.clone(),
+            lowered_queue_limit: self.backlog.lowered_limit(),
         }
     }
 }

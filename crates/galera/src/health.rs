@@ -59,6 +59,8 @@ pub enum Kind {
     FlowControl,
     /// Writes wait, and nothing is committed.
     Stalled,
+    /// It has received transactions ten seconds ago that it has not applied yet.
+    Behind,
     /// It is the writer, and the HAProxy on its own host reports it as down.
     Unreachable,
     /// Another server has paused it through flow control.
@@ -101,6 +103,7 @@ impl Kind {
                     | Self::GlobalLock
                     | Self::FlowControl
                     | Self::Stalled
+                    | Self::Behind
                     | Self::Unreachable
             )
     }

@@ -4,6 +4,7 @@
 //! observes on its own host. There is no clock and no I/O.
 #![forbid(unsafe_code)]
 
+mod backlog;
 mod cluster;
 pub mod contents;
 mod diagnosis;
@@ -21,6 +22,7 @@ mod tests;
 pub mod verdict;
 mod writer;
 
+pub use backlog::QUEUE_MAX;
 pub use cluster::{Cluster, Host, LastWriter, Member};
 pub use diagnosis::{Diagnosis, Disk, Findings, Role, Sample, is_on};
 pub use election::{Data, Election, Obstacle, Outcome};

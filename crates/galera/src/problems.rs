@@ -115,6 +115,16 @@ impl Symptom {
                 format!("writes wait on {node}{behind}"),
                 end_it,
             ),
+            Kind::Behind if detail.is_empty() => (
+                "galera-behind",
+                format!("{node} is more than 10 s behind the writer"),
+                "wait until it has caught up; if that happens often, split large transactions".to_owned(),
+            ),
+            Kind::Behind => (
+                "galera-behind",
+                format!("{node} is more than 10 s behind the writer, because it applies a large transaction on {detail}"),
+                format!("wait until it has caught up; if {detail} has no primary key, add one, or each changed row needs a scan of the table"),
+            ),
             Kind::Unreachable => (
                 "galera-route-down",
                 format!("HAProxy on {node} reports the writer as down ({detail})"),
@@ -207,7 +217,7 @@ impl Cluster {
             }
             Kind::Restarting => member.is_standby || !member.is_managed,
             // These are effects of any other impairment.
-            Kind::Silent | Kind::Stalled | Kind::Unreachable => {
+            Kind::Silent | Kind::Stalled | Kind::Behind | Kind::Unreachable => {
                 member.health.impairment() != Some(symptom)
             }
             _ => false,
@@ -220,6 +230,7 @@ impl Cluster {
             };
             let consequence = match (symptom.kind.impairs(), stops_writes) {
                 (true, true) => "; clients cannot write",
+                (true, false) if symptom.kind == Kind::Behind => "; a failover would wait for it",
                 (true, false) => "; it cannot take over as the writer",
                 (false, _) => "",
             };

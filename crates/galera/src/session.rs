@@ -111,6 +111,12 @@ impl Session {
         self.is_client() && (self.state == "Commit" || is_write && self.is_waiting())
     }
 
+    /// The table in which it searches for a row to change, if it is an applier.
+    pub(crate) fn searched_table(&self) -> Option<&str> {
+        let (activity, table) = self.state.split_once(" on table ")?;
+        (!self.is_client() && activity.contains("find_row")).then_some(table)
+    }
+
     fn is_long_write(&self) -> bool {
         let is_write = self.starts_with(&WRITES) || self.holds(&WRITE_LOCKS);
         self.is_client() && is_write && !self.waits_to_write() && self.seconds > 0

@@ -18,6 +18,8 @@ const SILENT_MS: u64 = 60_000;
 const SILENT_AND_DROPPED_MS: u64 = 2_000;
 /// How long a server gets to catch up after the sessions that held locks were closed.
 const CATCH_UP_MS: u64 = 5_000;
+/// The longest pause of all writes that a server may cause before it is acted on, if it could also lag behind.
+const PAUSE_MS_MAX: u64 = 2_000;
 /// By then the other servers have reported whether their files were deleted too.
 const FILES_LOST_MS: u64 = 5_000;
 
@@ -30,6 +32,8 @@ pub struct Limits {
     pub commit_ms: u64,
     /// How long a server may hold the others in flow control without committing.
     pub flow_control_ms: u64,
+    /// The agent sets the limit of flow control, so a server can fall behind without holding up the others.
+    pub permits_lag: bool,
 }
 
 impl Limits {
@@ -75,6 +79,10 @@ pub struct Observation {
     pub unsupervised: Vec<String>,
     /// Its socket is closed or missing, as during a shutdown. That is no sign of a hang.
     pub is_closed: bool,
+    /// The other members have voted it out, because it could not apply a transaction.
+    pub is_inconsistent: bool,
+    /// A full state transfer is requested for it.
+    pub needs_copy: bool,
     /// Its symptoms.
     pub findings: Findings,
 }
@@ -100,6 +108,8 @@ pub enum Step {
     TakeOut,
     /// Shut it down, because it works on deleted files. It then joins again.
     ReplaceFiles,
+    /// Shut it down, because its data differs from the others'. It then gets a full state transfer.
+    ReplaceData,
     /// Kill it. The resource has failed.
     Fail(Trouble),
 }
@@ -239,6 +249,10 @@ impl Cluster {
             Phase::Joining if server.idle_ms >= MERGE_MS && self.serving(name).next().is_none() => {
                 Step::Fail(Trouble::DonorLost)
             }
+            // It cannot return to the primary component.
+            Phase::NonPrimary if server.is_inconsistent && self.serving(name).next().is_some() => {
+                Step::ReplaceData
+            }
             Phase::NonPrimary => self.step_outside(name, server),
             Phase::Synced | Phase::Donor => {
                 let is_writable = server.findings.lasted_ms(Kind::Writable).is_some();
@@ -294,11 +308,22 @@ impl Cluster {
         // A server that does not answer cannot report that it is the cause.
         let is_felt = (self.others(name)).any(|it| it.health.find(Kind::Throttled).is_some());
         let silent_ms = findings.lasted_ms(Kind::Silent).filter(|_| is_felt);
-        let held_ms = findings.lasted_ms(Kind::FlowControl).or(silent_ms)?;
-        // A large transaction ends by itself, and a restart would have to apply it again. But all writes wait for it.
-        let limit_ms = limits
-            .flow_control_ms
-            .saturating_mul(if findings.is_applying { 8 } else { 1 });
+        let (held_ms, limit_ms) = match findings.lasted_ms(Kind::FlowControl).or(silent_ms) {
+            // When it joins again, it applies the transaction while the others write.
+            Some(held_ms) if limits.permits_lag && limits.flow_control_ms != u64::MAX => {
+                (held_ms, limits.flow_control_ms.min(PAUSE_MS_MAX))
+            }
+            // A large transaction ends by itself, and a restart would have to apply it again. But all writes wait for it.
+            Some(held_ms) if findings.is_applying => {
+                (held_ms, limits.flow_control_ms.saturating_mul(8))
+            }
+            Some(held_ms) => (held_ms, limits.flow_control_ms),
+            // Its applier is blocked. No write waits, but the server cannot take over.
+            None if limits.permits_lag => {
+                (findings.lasted_ms(Kind::Stalled)?, limits.flow_control_ms)
+            }
+            None => return None,
+        };
         let overdue_ms = (held_ms.min(findings.no_commit_ms)).checked_sub(limit_ms)?;
         // The writer gives up its role first.
         if self.writer.as_deref() == Some(name) || !self.has_replacement(name) {
@@ -313,6 +338,9 @@ impl Cluster {
     /// The last server keeps running: its open files may be the only copy.
     fn replace_files(&self, name: &str, server: &Observation) -> Option<Step> {
         let is_spare = self.writer.as_deref() != Some(name) && self.has_replacement(name);
+        if is_spare && server.needs_copy {
+            return Some(Step::ReplaceData);
+        }
         (is_spare && server.findings.lasted_ms(Kind::FilesLost)? >= FILES_LOST_MS)
             .then_some(Step::ReplaceFiles)
     }

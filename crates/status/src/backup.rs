@@ -196,7 +196,7 @@ impl Backups {
 what: JOBS_RESOURCE.to_owned(),
 code: "backup-lost",
 why: match losses.len() - 1 { 0 => first.what.clone(), more => format!("{} (and {more} more)", first.what) },
-way_out: "put missing files back from a copy, or accept the loss: quorate database acknowledge".to_owned(),
+way_out: "`quorate database list` shows what can be restored; if files are missing, put them back from a copy; otherwise accept the loss: quorate database acknowledge".to_owned(),
 }));
         Some(backups)
     }

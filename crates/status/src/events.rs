@@ -9,6 +9,8 @@ pub enum Event {
     FirewallRestored,
     /// One of Quorate's database accounts was set up again.
     AccountRepaired,
+    /// A table of another engine was converted to InnoDB.
+    TableConverted,
 }
 
 impl Event {
@@ -18,6 +20,7 @@ impl Event {
             Self::AddressGivenUp => "address-given-up",
             Self::FirewallRestored => "firewall-restored",
             Self::AccountRepaired => "account-repaired",
+            Self::TableConverted => "table-converted",
         }
     }
 }
@@ -28,6 +31,7 @@ pub(crate) fn known_code(code: &str) -> &'static str {
         Event::AddressGivenUp,
         Event::FirewallRestored,
         Event::AccountRepaired,
+        Event::TableConverted,
     ]
     .map(Event::code);
     let of_galera = crate::galera::notice::Notice::ALL.map(crate::galera::notice::Notice::code);

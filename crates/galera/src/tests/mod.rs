@@ -12,6 +12,7 @@ const LIMITS: Limits = Limits {
     transfer_ms: TRANSFER_MS,
     commit_ms: 15_000,
     flow_control_ms: 15_000,
+    permits_lag: false,
 };
 const UUID: &str = "aaaaaaaa-0000-0000-0000-000000000001";
 const OTHER_UUID: &str = "bbbbbbbb-0000-0000-0000-000000000002";

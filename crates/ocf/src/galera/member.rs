@@ -181,7 +181,7 @@ fn start(
             let repair = supervisor
                 .own
                 .needs_copy()
-                .then_some("`quorate database repair` has asked for it");
+                .then_some("it may differ from the other servers");
             if let Some(reason) = repair.or(reason_for_transfer(cluster, &supervisor.own.name)) {
                 supervisor.announce_transfer(reason);
             }

@@ -63,6 +63,11 @@ pub const AGENT: Agent = Agent {
                 "How long a server may stop all writes through flow control. The sessions that hold locks on it are then closed, and if that does not help, it is restarted. 0 waits for ever.",
             ),
             Parameter(
+                "flow_control",
+                Some("galera"),
+                "With `lag`, the agent sets gcs.fc_limit: a long transaction then delays only the server that applies it, and writes are slowed down only while a server cannot keep up. It needs gcs.fc_single_primary=yes.",
+            ),
+            Parameter(
                 "arbitrator_binary",
                 Some("garbd"),
                 "The arbitrator's program.",
@@ -96,6 +101,7 @@ pub const AGENT: Agent = Agent {
         "arbitrator",
         "commit_timeout",
         "flow_control_timeout",
+        "flow_control",
     ],
     timeout_s: 120,
     act: |call, action| match action {

@@ -28,7 +28,7 @@ const SAMPLE_EVERY: Duration = Duration::from_secs(1);
 
 const STATUS: &str = "SHOW GLOBAL STATUS WHERE Variable_name IN \
     ('wsrep_cluster_status', 'wsrep_local_state', 'wsrep_cluster_state_uuid', 'wsrep_last_committed', 'wsrep_evs_evict_list', \
-    'wsrep_ready', 'wsrep_local_recv_queue', 'wsrep_flow_control_active', 'wsrep_flow_control_requested', \
+    'wsrep_ready', 'wsrep_local_state_comment', 'wsrep_local_recv_queue', 'wsrep_flow_control_active', 'wsrep_flow_control_requested', \
     'wsrep_flow_control_paused_ns', 'threads_connected', 'handler_write', 'handler_update', 'handler_delete')";
 const VARIABLES: &str = "SHOW GLOBAL VARIABLES WHERE Variable_name IN \
     ('wsrep_on', 'wsrep_reject_queries', 'wsrep_desync', 'read_only', 'tx_read_only', 'transaction_read_only', 'max_connections', \
@@ -265,6 +265,7 @@ impl Observer {
             self.position =
                 seqno.map(|seqno| (value("wsrep_cluster_state_uuid").to_owned(), seqno));
         }
+        self.seen.is_inconsistent = value("wsrep_local_state_comment") == "Inconsistent";
         self.seen.evicted = value("wsrep_evs_evict_list")
             .split(',')
             .filter(|it| !it.is_empty())

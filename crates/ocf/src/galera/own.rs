@@ -78,7 +78,7 @@ impl OwnRecord {
         }
     }
 
-    /// `quorate database repair` has asked for a full state transfer, and the server has not served since.
+    /// `quorate database repair` or `quorate watch` has asked for a full state transfer, and the server has not served since.
     pub fn needs_copy(&self) -> bool {
         sections::RECOPY.of(&self.roster.id).on(self.node()) == Some(self.record.term)
     }

@@ -40,6 +40,8 @@ pub struct Running<'s, 'c> {
     /// The server's answer to an eviction without members, and when it was asked.
     eviction_test: Option<(Result<(), String>, Instant)>,
     outdated: outdated::Report,
+    /// The value of `gcs.fc_limit` that was set last.
+    queue_limit: Option<u64>,
 }
 
 impl<'s, 'c> Running<'s, 'c> {
@@ -60,6 +62,7 @@ impl<'s, 'c> Running<'s, 'c> {
             socket_filter: None,
             eviction_test: None,
             outdated: outdated::Report::default(),
+            queue_limit: None,
         })
     }
 
@@ -90,6 +93,14 @@ impl<'s, 'c> Running<'s, 'c> {
                         .announce(Notice::TakenOut, "its files were deleted");
                     return Ok("The server's files were deleted");
                 }
+                Step::ReplaceData => {
+                    let reason = match self.observer.seen.is_inconsistent {
+                        true => "it could not apply a transaction, which its error log names",
+                        false => "its definitions are not the writer's",
+                    };
+                    self.supervisor.announce(Notice::Diverged, reason);
+                    return Ok("The server's data differs from the others'");
+                }
                 Step::Fail(trouble) => return Err(Failure::error(trouble)),
             }
             self.record(&cluster)?;
@@ -106,6 +117,9 @@ impl<'s, 'c> Running<'s, 'c> {
                 (self.supervisor).announce(Notice::WriterMoved, &symptom.explained(&name).1);
             }
             self.announce_read_only();
+            if limits.permits_lag && cluster.is_managed(&name) {
+                self.set_queue_limit();
+            }
         }
     }
 
@@ -116,6 +130,7 @@ impl<'s, 'c> Running<'s, 'c> {
             .find(|(node, _)| *node == own.name && cluster.writer.as_ref() == Some(node));
         let closed = closed.map(|(_, status)| status.as_str());
         (self.observer).observe(cluster, own.writer_resource(), &disk, closed);
+        self.observer.seen.needs_copy = own.needs_copy();
         if let Some(filter) = &self.observer.socket_filter
             && self.socket_filter.as_ref() != Some(filter)
         {
@@ -151,6 +166,17 @@ impl<'s, 'c> Running<'s, 'c> {
             None => format!("Setting {option}; the server has not answered yet."),
         };
         self.supervisor.note(&text);
+    }
+
+    fn set_queue_limit(&mut self) {
+        let seen = &self.observer.seen;
+        let wanted = (seen.findings.lowered_queue_limit).unwrap_or(quorate_galera::QUEUE_MAX);
+        if seen.phase.is_serving()
+            && self.queue_limit != Some(wanted)
+            && let Some(Ok(())) = self.try_option(&format!("gcs.fc_limit={wanted}"))
+        {
+            self.queue_limit = Some(wanted);
+        }
     }
 
     /// Asks the server whether it evicts, before a failover needs that.

@@ -16,6 +16,8 @@ pub enum Notice {
     TakenOut,
     /// A server was made read-only.
     MadeReadOnly,
+    /// A transaction has had another result on a server than on the writer.
+    Diverged,
 }
 
 /// A change in the history that is a notice.
@@ -28,12 +30,13 @@ pub(crate) struct Announced<'a> {
 }
 
 impl Notice {
-    pub(crate) const ALL: [Self; 5] = [
+    pub(crate) const ALL: [Self; 6] = [
         Self::DataReplaced,
         Self::WriterMoved,
         Self::SessionsClosed,
         Self::TakenOut,
         Self::MadeReadOnly,
+        Self::Diverged,
     ];
 
     /// The stable code. Without `galera` it is the suffix of the attribute.
@@ -44,6 +47,7 @@ impl Notice {
             Self::SessionsClosed => "galera-sessions-closed",
             Self::TakenOut => "galera-taken-out",
             Self::MadeReadOnly => "galera-made-read-only",
+            Self::Diverged => "galera-diverged",
         }
     }
 
@@ -64,6 +68,7 @@ impl Notice {
             Self::SessionsClosed => format!("closed sessions of the Galera server on {node}"),
             Self::TakenOut => format!("restarting the Galera server on {node}"),
             Self::MadeReadOnly => format!("made the Galera server on {node} read-only"),
+            Self::Diverged => format!("the Galera server on {node} differs from the others"),
         };
         format!("{action}: {reason}")
     }

@@ -58,6 +58,8 @@ pub struct Roster {
     pub arbitrator: Option<String>,
     /// The values of [`TIMEOUTS`], as they are written.
     timeouts: [String; 2],
+    /// `flow_control` is `lag`.
+    permits_lag: bool,
 }
 
 /// The configuration with its defaults and rules applied.
@@ -119,6 +121,7 @@ impl Roster {
                 .collect(),
             arbitrator: Some(arbitrator.to_owned()).filter(|it| !it.is_empty()),
             timeouts: Default::default(),
+            permits_lag: false,
         }
     }
 
@@ -140,6 +143,7 @@ impl Roster {
             transfer_ms,
             commit_ms,
             flow_control_ms,
+            permits_lag: self.permits_lag,
         }
     }
 
@@ -147,6 +151,7 @@ impl Roster {
     pub fn all(state: &ClusterState) -> Vec<Self> {
         let roster = |it: &Primitive| Self {
             timeouts: TIMEOUTS.map(|name| parameter(it, name).to_owned()),
+            permits_lag: parameter(it, "flow_control") == "lag",
             ..Self::new(
                 &it.id,
                 parameter(it, "servers"),

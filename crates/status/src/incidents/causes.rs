@@ -213,9 +213,11 @@ impl<'s> Sweep<'s> {
             Notice::DataReplaced,
             Notice::SessionsClosed,
             Notice::MadeReadOnly,
+            Notice::Diverged,
         ];
         if reports.iter().any(|it| it.code() == cause.code)
             || cause.code == Event::FirewallRestored.code()
+            || cause.code == Event::TableConverted.code()
         {
             return self.causes.push(cause);
         }

@@ -14,6 +14,7 @@ use quorate_core::base::level::Level;
 use quorate_core::state::ClusterState;
 use quorate_status::backup::memory::Memory;
 use quorate_status::backup::{ARCHIVE_RESOURCE, JOBS_RESOURCE};
+use quorate_status::galera::notice::Notice;
 use quorate_status::galera::roster::Roster;
 use quorate_status::sections::{ACKNOWLEDGED, MEMORY, OWNER, Update};
 
@@ -136,6 +137,13 @@ impl Cluster for Daemon<'_> {
             .filter(|it| it.is_serving() && it.name != local.name)
             .map(|it| it.name);
         [local.name.clone()].into_iter().chain(others).collect()
+    }
+
+    fn diverged_ms(&self) -> Option<i64> {
+        let (state, _) = connection::fetch(self.context).ok()?;
+        let mut changes = state.changes.iter();
+        let last = changes.rfind(|change| change.code.as_deref() == Some(Notice::Diverged.code()));
+        last.map(|change| change.wall_ms)
     }
 
     fn move_archiver(&self, server: &str) {
