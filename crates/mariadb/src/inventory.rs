@@ -9,7 +9,7 @@ use crate::{Database, Result, SqlError};
 /// The group of the accounts. The other groups are quoted names of databases.
 pub const ACCOUNTS: &str = "the accounts";
 const LIMIT: Duration = Duration::from_secs(3600);
-const OF_USERS: &str = "NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', '#mysql50#lost+found', '#mysql50#.sst')";
+pub(crate) const OF_USERS: &str = "NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', '#mysql50#lost+found', '#mysql50#.sst')";
 /// Each server repairs these accounts for itself.
 const OF_QUORATE: &str =
     "Host = 'localhost' AND User IN ('quorate_admin', 'mysql', 'clustercheck')";
@@ -85,7 +85,7 @@ fn checksum(text: &str) -> u64 {
 }
 
 /// A table's definition without its counter, which differs between servers, and its directories, which a restore does not use.
-fn comparable(definition: &str) -> String {
+pub(crate) fn comparable(definition: &str) -> String {
     let mut text = definition.replace(" DIRECTORY = '", " DIRECTORY='");
     for (start, end) in [
         ("AUTO_INCREMENT=", ' '),
@@ -176,10 +176,7 @@ impl Inventory {
                 .unwrap_or_default()
                 .to_uppercase();
             if kind != "SEQUENCE"
-                && [
-                    "INNODB", "MYISAM", "ARIA", "MEMORY", "CSV", "ARCHIVE", "ROCKSDB",
-                ]
-                .contains(&engine.as_str())
+                && (engine == "INNODB" || crate::engines::OTHER_ENGINES.contains(&engine.as_str()))
             {
                 all.tables.push(Table {
                     name,

@@ -4,6 +4,7 @@
 
 pub mod account;
 mod connection;
+pub mod engines;
 pub mod events;
 pub mod imports;
 pub mod inventory;
