@@ -69,6 +69,9 @@ pub struct Database {
     pub socket: String,
     /// The system users that must be able to log in, each with whether it needs all privileges.
     pub users: Vec<(String, bool)>,
+    /// The writer converts new tables of other engines to InnoDB, and a server whose definitions differ gets the writer's data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_servers_equal: bool,
 }
 
 /// An HAProxy.

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use quorate_client::switchover::cluster_of;
 use quorate_core::base::level::Level;
-use quorate_galera::Role;
 use quorate_galera::contents::{Contents, some_of};
+use quorate_galera::{Cluster, Role};
 use quorate_mariadb::account::Account;
 use quorate_mariadb::inventory::{self, ACCOUNTS, Inventory};
 use quorate_mariadb::{Database, Result, SqlError, events};
@@ -18,6 +18,7 @@ use quorate_status::galera::roster::Roster;
 use quorate_status::sections;
 
 use crate::board::{Board, Found};
+use crate::decide::divergence::Divergence;
 use crate::{cluster, host};
 
 pub const EVERY: Duration = Duration::from_secs(2);
@@ -48,6 +49,10 @@ pub struct Keeper {
     read: (Instant, Duration),
     /// With the time of the next sample.
     writes: (quorate_galera::gcache::Writes, Instant),
+    /// The last transaction that the server had received in the previous round.
+    received: u64,
+    divergence: Divergence,
+    began: Instant,
 }
 
 impl Keeper {
@@ -64,6 +69,9 @@ impl Keeper {
             contents: Contents::default(),
             read: (now, Duration::ZERO),
             writes: (Default::default(), now),
+            received: 0,
+            divergence: Divergence::default(),
+            began: now,
         })
     }
 
@@ -111,7 +119,9 @@ impl Keeper {
                 .map_or(Role::Undecided, quorate_ocf::writer_role)
         };
         // A server that is paused lags behind, and one in maintenance is the operator's.
-        let is_current = member.is_managed && member.health.impairment().is_none();
+        let is_current = member.is_managed
+            && member.health.impairment().is_none()
+            && self.keeps_up().unwrap_or(false);
         let done = match is_current {
             true => self
                 .keep_accounts()
@@ -131,7 +141,53 @@ impl Keeper {
                 &update.request(&view.local.name, view.state.level),
             );
         }
+        if self.own.keeps_servers_equal && view.state.level >= Level::THIRD {
+            self.request_copy_if_diverged(&view, &roster, &cluster);
+        }
         done
+    }
+
+    /// Whether the server has applied what it had received in the previous round.
+    fn keeps_up(&mut self) -> Result<bool> {
+        let query = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_last_committed', 'wsrep_local_recv_queue')";
+        let status = self.database.pairs(query, LIMIT)?;
+        let [committed, queue] = ["wsrep_last_committed", "wsrep_local_recv_queue"].map(|name| {
+            status
+                .get(name)
+                .and_then(|text| text.parse().ok())
+                .unwrap_or(0)
+        });
+        Ok(committed >= std::mem::replace(&mut self.received, committed + queue))
+    }
+
+    fn request_copy_if_diverged(
+        &mut self,
+        view: &cluster::View,
+        roster: &Roster,
+        members: &Cluster,
+    ) {
+        if members.servers.iter().any(|server| !server.is_managed) {
+            return self.divergence.suspend();
+        }
+        let all = roster.contents(&view.state, members);
+        let writer = all
+            .iter()
+            .find(|(name, _)| members.writer.as_deref() == Some(name));
+        let now_ms = u64::try_from(self.began.elapsed().as_millis()).unwrap_or(u64::MAX);
+        if let Some((writer, theirs)) = writer
+            && self
+                .divergence
+                .needs_copy(now_ms, &self.contents, writer, theirs)
+            && *writer != view.local.name
+        {
+            let update = sections::RECOPY
+                .of(&roster.id)
+                .set(Some(&self.contents.term));
+            let _ = cluster::ask(
+                self.board,
+                &update.request(&view.local.name, view.state.level),
+            );
+        }
     }
 
     fn sample_writes(&mut self) -> Result {

@@ -14,6 +14,7 @@ mod broker;
 mod cluster;
 mod database;
 mod decide;
+mod engines;
 mod files;
 mod host;
 mod import;
@@ -85,6 +86,9 @@ pub fn run(settings: Settings, context: &Context) -> String {
     }
     if let Some(own) = &settings.database {
         board.service("import", move || import::run(board, &own.socket));
+        if own.keeps_servers_equal {
+            board.spawn("engines", move || engines::run(board, own));
+        }
         match database::Keeper::new(board, own) {
             Ok(mut keeper) => board.task("database", database::EVERY, move || keeper.check()),
             Err(error) => return error.to_string(),

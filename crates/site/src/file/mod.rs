@@ -15,6 +15,7 @@ use crate::distribution::{self, Distribution};
 pub use network::Network;
 pub(crate) use network::in_url;
 pub(crate) use source::Source;
+use tables::defaults::Defaults;
 use tables::storage::Storage;
 use tables::{address, backup, fencing, galera, rabbitmq, security, service, watch};
 
@@ -42,6 +43,8 @@ pub struct Site {
     pub detection_ms: u64,
     /// After a power cut, a host that has not answered yet is fenced only after this time.
     pub(crate) boot_timeout_s: Option<u32>,
+    /// The release whose database settings it has.
+    pub(crate) defaults: Option<Defaults>,
     /// The secrets file, relative to the site file.
     pub secrets: Option<String>,
     /// A file with more cluster configuration, relative to the site file.
@@ -225,6 +228,11 @@ impl Site {
     /// Whether it runs only Galera behind HAProxy.
     pub(crate) fn is_database_site(&self) -> bool {
         self.stated_kind == Some(StatedKind::Mariadb)
+    }
+
+    /// Whether Galera is set up so that applications behave as they do on one server.
+    pub(crate) fn is_like_one_server(&self) -> bool {
+        self.defaults == Some(Defaults::LikeOneServer)
     }
 
     /// Whether it runs RabbitMQ, Memcached and `[services]` beside Galera.

@@ -25,7 +25,7 @@ pub fn interrupts(key: &str, seen: &Observed) -> bool {
 fn may_differ(key: &str, before: Option<&String>) -> bool {
     match Vec::from_iter(key.splitn(4, '.'))[..] {
         [
-            "mariadb" | "sizes" | "galera" | "watch" | "fencing" | "boot_timeout_s"
+            "mariadb" | "defaults" | "sizes" | "galera" | "watch" | "fencing" | "boot_timeout_s"
             | "configuration",
             ..,
         ]

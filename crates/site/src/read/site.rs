@@ -147,6 +147,12 @@ impl Site {
             "give the seconds by which the slowest host boots later than the others; other sites set the property `dc-deadtime`",
         )?;
         source.require(
+            self.defaults.is_none() || matches!(kind, Kind::Galera),
+            &["defaults"],
+            "`defaults` is for a site with Galera",
+            "remove the line",
+        )?;
+        source.require(
             self.sizes.is_none() || kind.has_services(),
             &["sizes"],
             "the site has no database, so nothing is sized",

@@ -184,6 +184,10 @@ impl<'a> Round<'a> {
         all.extend(seen.resting.values().map(|(why, _)| {
             format!("{why}: it gets its files, and its services are not waited for")
         }));
+        let site = self.run.site;
+        let needs_advice =
+            matches!(site.kind(), crate::file::Kind::Galera) && site.defaults.is_none();
+        all.extend(needs_advice.then(|| crate::file::tables::defaults::ADVICE.to_owned()));
         all
     }
 

@@ -1,6 +1,8 @@
 //! The decisions. They get the time and the reports as arguments.
 
 pub mod address;
+pub mod conversion;
+pub mod divergence;
 pub mod finding;
 pub mod restart;
 

@@ -2,6 +2,7 @@
 
 pub mod address;
 pub mod backup;
+pub mod defaults;
 pub mod fencing;
 pub mod galera;
 pub mod rabbitmq;

@@ -108,8 +108,10 @@ impl Capacity {
                 "M",
                 format!("3 % of {disk} GB of disk"),
             );
+        }
+        if matches!(site.kind(), Kind::Galera) && !site.is_like_one_server() {
             add(
-                "wsrep_slave_threads",
+                super::defaults::APPLIERS,
                 cores,
                 [2, 16],
                 "",

@@ -19,6 +19,7 @@ use super::watch;
 use super::{Balancing, Endpoint, Reach, Service, unit_clone};
 use crate::Result;
 use crate::distribution::Family;
+use crate::file::tables::defaults::SERVER_OPTIONS;
 use crate::file::{Role, Site, Source};
 use crate::plan::Replication;
 use crate::secrets::Secrets;
@@ -66,6 +67,7 @@ const DEFAULTS: [(&str, &str); 4] = [
 /// How a distribution installs Galera.
 struct Installation {
     packages: &'static [&'static str],
+    time_zones: &'static str,
     provider: &'static str,
     arbitrator_package: &'static str,
     arbitrator: &'static str,
@@ -75,12 +77,14 @@ fn installation(site: &Site) -> Installation {
     match site.distribution().family {
         Family::Debian => Installation {
             packages: &["mariadb-backup", "galera-4", "socat"],
+            time_zones: "tzdata",
             provider: "/usr/lib/galera/libgalera_smm.so",
             arbitrator_package: "galera-arbitrator-4",
             arbitrator: "/usr/bin/garbd",
         },
         Family::Suse => Installation {
             packages: &["mariadb-galera", "galera-4-wsrep-provider", "socat"],
+            time_zones: "timezone",
             provider: "/usr/lib64/libgalera_smm.so",
             arbitrator_package: "galera-4",
             arbitrator: "/usr/bin/garbd",
@@ -124,7 +128,10 @@ impl Service for Galera {
         let (server, own) = (mariadb::installation(site), installation(site));
         let base = site.distribution().base_packages;
         match role {
-            Role::Controller => [base, server.packages, own.packages].concat(),
+            Role::Controller => {
+                let time_zones = site.is_like_one_server().then_some(own.time_zones);
+                [base, server.packages, own.packages, time_zones.as_slice()].concat()
+            }
             _ => [base, &[own.arbitrator_package, "nftables"]].concat(),
         }
     }
@@ -283,6 +290,7 @@ impl Service for Galera {
             "data": DATA_DIRECTORY,
             "log": ERROR_LOG,
             "socket": paths.socket,
+            "limits_lag": provider::limits_lag(site),
             "timeouts": [
                 ("commit_timeout", site.galera.commit_timeout_s),
                 ("flow_control_timeout", site.galera.flow_control_timeout_s),
@@ -292,6 +300,7 @@ impl Service for Galera {
     }
 
     fn before_files(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        steps::require_replicated_tables(run)?;
         steps::require_transfer_script(run, &options(run.site)["wsrep_sst_method"])
     }
 
@@ -308,6 +317,9 @@ impl Service for Galera {
 
     fn settle(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         steps::wait_for_all(run)?;
+        if run.site.is_like_one_server() {
+            mariadb::time_zones::ensure(run, lead)?;
+        }
         accounts::ensure(run, lead, Passwords::AlsoOld)
     }
 
@@ -346,7 +358,11 @@ fn member_count(site: &Site) -> usize {
 }
 
 fn options(site: &Site) -> BTreeMap<String, String> {
-    let mut all = mariadb::options(site, &[&mariadb::DEFAULTS[..], &DEFAULTS].concat());
+    let mut defaults = [&mariadb::DEFAULTS[..], &DEFAULTS].concat();
+    if site.is_like_one_server() {
+        defaults.extend(SERVER_OPTIONS.map(|option| (option.name, option.value)));
+    }
+    let mut all = mariadb::options(site, &defaults);
     all.remove(PROVIDER_OPTIONS);
     all
 }

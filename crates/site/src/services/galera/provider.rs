@@ -1,5 +1,7 @@
 //! Galera's provider options: those that the cluster depends on, and the site's own.
 
+use quorate_galera::QUEUE_MAX;
+
 use super::{ARBITRATOR_CERTIFICATE, REPLICATION};
 use crate::Result;
 use crate::file::tables::sizes::GCACHE;
@@ -67,6 +69,11 @@ pub fn stated_gcache(site: &Site) -> Option<String> {
         .find_map(|it| Some(it.strip_prefix(GCACHE)?.strip_prefix('=')?.to_owned()))
 }
 
+/// Whether the agent sets the limit of flow control. A site that has its own options for that keeps them.
+pub fn limits_lag(site: &Site) -> bool {
+    site.is_like_one_server() && !own(site).iter().any(|pair| pair.starts_with("gcs.fc_"))
+}
+
 /// All options of a member.
 pub fn options(site: &Site, host: &str) -> String {
     let is_server = site.hosts[host].role == Role::Controller;
@@ -76,6 +83,11 @@ pub fn options(site: &Site, host: &str) -> String {
         .size(GCACHE)
         .filter(|_| stated_gcache(site).is_none())
         .map(|it| format!("{GCACHE}={it}"));
+    if is_server && limits_lag(site) {
+        // Without the second option, Galera multiplies the limit by a factor for the number of servers.
+        all.push(format!("gcs.fc_limit={QUEUE_MAX}"));
+        all.push("gcs.fc_single_primary=yes".to_owned());
+    }
     all.extend(own(site).into_iter().chain(gcache).filter(applies));
     all.join(";")
 }

@@ -34,6 +34,27 @@ pub fn require_transfer_script(run: &Run<'_>, method: &str) -> Result<()> {
     .map(drop)
 }
 
+/// The new defaults make a table of another engine read-only, and convert it. The servers' rows of it must not differ by then.
+pub fn require_replicated_tables(run: &Run<'_>) -> Result<()> {
+    let is_changed = (run.seen.difference.iter()).any(|keys| keys.contains_key("defaults"));
+    if !is_changed || !run.site.is_like_one_server() {
+        return Ok(());
+    }
+    for host in run.controllers() {
+        if !run.holds(host, &mariadb::is_running())? {
+            continue;
+        }
+        let tables = sql(run, host, &quorate_mariadb::engines::list_query())?.replace('\t', ".");
+        if let Some(tables) = quorate_galera::contents::some_of(tables.lines()) {
+            return Err(Problem::failed(
+                format!("`defaults` cannot be changed while Galera does not replicate {tables}"),
+                "run `quorate database repair` on the server that `quorate status` names, and then `quorate up` again",
+            ));
+        }
+    }
+    Ok(())
+}
+
 /// The databases in a data directory, apart from MariaDB's own.
 fn own_databases(run: &Run<'_>, host: &str) -> Result<String> {
     let script = sh!(own_databases, DATA_DIRECTORY);

@@ -85,6 +85,7 @@ impl Service for Haproxy {
             "servers": addresses(site.controllers()),
             "brokers": addresses(site.brokers()),
             "host": host,
+            "keeps_idle_sessions": site.is_like_one_server(),
             "own": site.address_of(host),
             "tls": security::tls_files(site, CERTIFICATE),
             "public": has_public.then_some(PUBLIC_FILE),

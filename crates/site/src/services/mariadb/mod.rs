@@ -3,6 +3,7 @@
 pub mod access;
 pub mod accounts;
 pub mod overrides;
+pub mod time_zones;
 
 use std::collections::BTreeMap;
 
@@ -111,6 +112,7 @@ pub fn watched(site: &Site, resource: &str, users: Vec<(String, bool)>) -> probe
         resource: resource.to_owned(),
         socket: installation(site).socket.to_owned(),
         users,
+        keeps_servers_equal: site.is_like_one_server(),
     }
 }
 

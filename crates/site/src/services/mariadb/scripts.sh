@@ -42,3 +42,18 @@ dump_databases() {
     sync "$prefix.new"
     mv "$prefix.new" "$prefix-$(date -u +%Y%m%dT%H%M%SZ).sql"
 }
+
+# time_zones_version: that of the host's tzdata, such as 2025b.
+time_zones_version() {
+    sed -n '1s/^# version \([0-9a-z]*\).*/\1/p' /usr/share/zoneinfo/tzdata.zi | grep .
+}
+
+# load_time_zones FILE SOCKET_OPTION
+load_time_zones() {
+    local statements code=0
+    statements=$(mktemp)
+    mariadb-tzinfo-to-sql /usr/share/zoneinfo >"$statements" 2>/dev/null &&
+        as_administrator "$1" "$2" mariadb mysql <"$statements" || code=$?
+    rm -f "$statements"
+    return $code
+}
