@@ -100,7 +100,8 @@ impl Drop for Server {
 
 #[test]
 fn each_application_follows_its_endpoint_and_verifies_the_certificate() {
-    let Some(lab) = common::or_skip(Lab::up(&LabOptions::new("test-applications", &["idle"]))) else {
+    let Some(lab) = common::or_skip(Lab::up(&LabOptions::new("test-applications", &["idle"])))
+    else {
         return;
     };
     let server = Server::start(&lab);

@@ -19,7 +19,7 @@ pub const ALL: &[Label] = &[
     tests("database-accounts", "Changed accounts, scheduled events, and a failing switchover", &[LAB, SITE], &["e2e/served::database::accounts"]),
     tests("database-repairs", "Servers whose accounts, schemas or rows differ", &[LAB, SITE], &["e2e/served::database::servers"]),
     tests("applications", "WordPress, MediaWiki, Django and two pools, through a switchover and a pulled cord",
-        &[LAB, SITE, &["mariadb-server", "openssl"]], &["e2e/applications::each_"]).preparing(install::ensure_npm),
+        &[LAB, SITE, &["mariadb-server", "openssl"]], &["e2e/served::applications::", "e2e/applications::each_"]).preparing(install::ensure_npm),
     tests("import-follow", "An import that is interrupted, follows across failovers, and cuts over", &[LAB, SITE, MYSQL], &["e2e/served::import::following"]),
     tests("import-mysql", "Imports from MySQL 8.0", &[LAB, SITE], &["e2e/served::import::mysql"]).preparing(install::ensure_mysql),
     tests("import-sizes", "The copy and the pause at 0.1 and 1 GB", &[LAB, SITE, MYSQL], &["e2e/served::import::sizes"]),

@@ -1,6 +1,7 @@
 //! Faults of running sites, under the outside judge.
 
 mod address;
+mod applications;
 mod backups;
 mod broker_data;
 mod broker_faults;
