@@ -6,6 +6,9 @@ use std::time::Duration;
 
 use socket2::{Domain, SockAddr, Socket, Type};
 
+/// The variable with the latest login that HAProxy has refused for lack of TLS. It exists only if the site has exceptions from TLS.
+pub const TLS_REFUSAL: &str = "proc.tls_refusal";
+
 const ANSWER_BYTES_MAX: u64 = 4 << 20;
 
 /// Sends a command, and returns the answer. If HAProxy hangs, the error's kind is `TimedOut`.

@@ -25,6 +25,37 @@ pub fn double(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\""))
 }
 
+/// A string in Python, JavaScript or Go. Go refuses a byte order mark, and older JavaScript ends a line at the two separators.
+pub fn code(text: &str) -> String {
+    double(text)
+        .replace('\u{feff}', r"\ufeff")
+        .replace('\u{2028}', r"\u2028")
+        .replace('\u{2029}', r"\u2029")
+}
+
+/// A string in PHP or Ruby in which nothing is expanded.
+pub fn single(text: &str) -> String {
+    format!("'{}'", text.replace('\\', r"\\").replace('\'', r"\'"))
+}
+
+/// The value of a Java property. It is ASCII, because readers disagree about the file's encoding.
+pub fn property(text: &str) -> String {
+    let mut escaped = String::new();
+    for (index, unit) in text.encode_utf16().enumerate() {
+        match u8::try_from(unit) {
+            Ok(b'\\') => escaped.push_str(r"\\"),
+            Ok(b'\n') => escaped.push_str(r"\n"),
+            Ok(byte) if byte.is_ascii_graphic() || byte == b' ' && index > 0 => {
+                escaped.push(char::from(byte));
+            }
+            _ => {
+                let _ = write!(escaped, "\\u{unit:04x}");
+            }
+        }
+    }
+    escaped
+}
+
 /// A TOML string.
 pub fn toml(text: &str) -> String {
     toml::Value::from(text).to_string()

@@ -22,6 +22,13 @@ pub fn files(site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
     Vec::from_iter(services.iter().flat_map(|it| it.files(site, secrets, host)))
 }
 
+/// The same for another deployment tool, with the files that `up` writes only once the others are in use.
+pub fn all_files(site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
+    let mut all = files(site, secrets, host);
+    all.extend(services::security::exceptions::option_file(site, host));
+    all
+}
+
 /// The whole configuration, in the order in which it is applied. `own` is the text of the site's `configuration` file.
 pub fn parts(site: &Site, secrets: &Secrets, own: Option<&str>) -> Vec<Part> {
     let mut parts = vec![Part::new("cluster", String::new())];

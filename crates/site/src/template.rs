@@ -26,6 +26,12 @@ pub enum Format {
     Systemd,
     /// A site file or `node.toml`.
     Toml,
+    /// Source code in Python, JavaScript or Go.
+    Code,
+    /// Source code in PHP or Ruby, which expand variables in double quotes.
+    Script,
+    /// Java's properties.
+    Properties,
     /// A file without a way to quote. Its values must be names or addresses that the site file's validation has accepted.
     Words,
 }
@@ -44,6 +50,9 @@ impl Format {
             Self::Shell | Self::Haproxy => quorate_shell::quote(text),
             Self::Systemd => quote::double(&text.replace('%', "%%").replace('$', "$$")),
             Self::Toml => quote::toml(text),
+            Self::Code => quote::code(text),
+            Self::Script => quote::single(text),
+            Self::Properties => quote::property(text),
             Self::Words => {
                 let message = "the format cannot quote this value";
                 return Err(Error::new(ErrorKind::InvalidOperation, message));

@@ -18,7 +18,7 @@ pub struct Args {
     site: PathBuf,
     /// A new or empty directory. It gets a tree for each host, `cluster.crm`, `firewall.nft`, and `owners.txt` with each file's owner and mode.
     directory: PathBuf,
-    /// Write what compute hosts and other deployment tools need in order to use the site's database and brokers.
+    /// Write the settings with which applications, compute hosts and other deployment tools use the site's database and brokers.
     #[arg(long)]
     client: bool,
 }
@@ -54,7 +54,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         }
     }
     for host in site.hosts.keys().filter(|_| !args.client) {
-        for mut file in render::files(&site, &secrets, host) {
+        for mut file in render::all_files(&site, &secrets, host) {
             file.path.insert_str(0, host);
             files.push(file);
         }

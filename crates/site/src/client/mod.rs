@@ -1,4 +1,6 @@
-//! What hosts and deployment tools outside the site need in order to use its database and brokers.
+//! What applications, hosts and deployment tools outside the site need in order to use its database and brokers.
+
+mod account;
 
 use crate::file::Site;
 use crate::secrets::Secrets;
@@ -24,9 +26,7 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
     let users = mariadb::access::declared(site)
         .into_keys()
         .filter(|it| !site.is_control_plane() || !site.services.contains_key(*it));
-    files.extend(
-        users.map(|name| private(&format!("{name}.cnf"), &option_file(site, secrets, name))),
-    );
+    files.extend(users.flat_map(|name| account::files(site, secrets, name)));
     if !site.is_control_plane() {
         return Ok(files);
     }
@@ -75,6 +75,7 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
 /// How to connect, without any password. `path` is the site file's.
 pub fn instructions(site: &Site, path: &str) -> Option<String> {
     let address = crate::file::in_url(site.address.filter(|_| site.kind().has_services())?);
+    let address = account::database_name(site).unwrap_or(&address);
     let reads = String::from_iter(
         site.galera
             .read_port
@@ -112,18 +113,11 @@ pub fn instructions(site: &Site, path: &str) -> Option<String> {
         lines.push(format!(
             "To connect: {render} && cd client && mariadb --defaults-file={first}.cnf"
         ));
+        lines.push(format!(
+            "Settings for PHP, Python, Java, Node.js, Ruby and Go are then in client/{first}/"
+        ));
     }
     Some(lines.join("\n"))
-}
-
-/// The options with which MariaDB's clients log in to a service's account.
-fn option_file(site: &Site, secrets: &Secrets, name: &str) -> String {
-    template!(Options, "account.cnf", {
-        "address": site.virtual_address(),
-        "user": name,
-        "password": secrets.get(&mariadb::secret_of(name)),
-        "has_tls": site.tls().is_offered(),
-    })
 }
 
 #[cfg(test)]

@@ -45,6 +45,13 @@ impl TryFrom<String> for Network {
     }
 }
 
+impl From<IpAddr> for Network {
+    fn from(address: IpAddr) -> Self {
+        let prefix = None;
+        Self { address, prefix }
+    }
+}
+
 impl std::fmt::Display for Network {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self.prefix {
@@ -61,6 +68,12 @@ impl Network {
         let base = |address| Self { address, prefix }.base().address;
         self.address.is_ipv4() == interface.address.is_ipv4()
             && base(self.address) == base(interface.address)
+    }
+
+    /// Whether they have an address in common.
+    pub(crate) fn overlaps(self, other: Self) -> bool {
+        let has = |network: Self, address| network.contains(Self::from(address));
+        has(self, other.address) || has(other, self.address)
     }
 
     /// The same network, named by its first address. Without a prefix length it is one address.

@@ -214,6 +214,12 @@ impl Site {
             })
         };
         refuse(&[], |key| ["rabbitmq", "region", "storage"].contains(&key))?;
+        source.require(
+            self.security.iter().all(|it| it.api_name.is_none()),
+            &["security", "api_name"],
+            "a site with kind = \"mariadb\" does not use `api_name`",
+            "to give the database a DNS name, set database_names = [\"NAME\"]",
+        )?;
         refuse(&["security"], |key| {
             key.starts_with("api_") || key == "token_key_rotation"
         })?;
@@ -314,6 +320,7 @@ mod tests {
             ("\"/dbmnt\"", "\"/\""),
             ("\"/dbmnt\"", "\"/a/../etc\""),
             ("mysql_id = 306", "mysql_id = 0"),
+            ("tls = true", "accounts_without_tls = [\"nova\"]"),
             ("# sbd = \"WWID\"", "sbd = \"3600b\""),
             ("# sbd = \"WWID\"", "sbd = \"3600a\""),
             ("[\"nova\"]", "[\"mysql\"]"),
@@ -357,6 +364,21 @@ mod tests {
             ("[backup]", "[rabbitmq]\n[backup]"),
             ("tls = true", "api_name = \"db.example.org\""),
             ("databases = [\"app\"]", "run = true"),
+            ("tls = true", "database_names = \"db.example.org\""),
+            ("tls = true", "database_names = [\"db.example.org:3306\"]"),
+            ("tls = true", "database_names = [\"10.0.0.100\"]"),
+            ("tls = true", "accounts_without_tls = [\"app@%\"]"),
+            ("tls = true", "accounts_without_tls = [\"root\"]"),
+            (
+                "tls = true",
+                "accounts_without_tls = [\"app\"]\ntls = \"optional\"",
+            ),
+            (
+                "tls = true",
+                "accounts_without_tls = [\"app\"]\nfirewall = false",
+            ),
+            ("tls = true", "networks_without_tls = [\"10.0.6.0/24\"]"),
+            ("tls = true", "networks_without_tls = [\"fd00::/64\"]"),
         ] {
             let line = line_number(&good, good.find(right).expect(right));
             let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();

@@ -39,6 +39,15 @@ pub fn every_fencing_level() -> String {
         .replace("# watchdog = ", "watchdog = ")
 }
 
+/// A database site with a DNS name, exceptions from TLS and a port for reads.
+pub fn with_exceptions() -> String {
+    database_example()
+        .replace("# database_names", "database_names")
+        .replace("# accounts_without", "accounts_without")
+        .replace("# networks_without", "networks_without")
+        .replace("# [galera]\n# read_port", "[galera]\nread_port")
+}
+
 /// A site file without one table.
 pub fn without(table: &str, text: &str) -> String {
     let tables = text.split("\n\n").filter(|it| !it.starts_with(table));
@@ -77,7 +86,7 @@ apis = [{ unit = "wiki", port = 80, own_port = 8080, health = "/ping" }]
 "#;
 
 /// Together they take every branch of the templates.
-fn examples() -> [(&'static str, String); 22] {
+fn examples() -> [(&'static str, String); 23] {
     let other = without("[security]", &example())
         .replace("\"tiebreaker\"", "\"controller\"")
         .replace("\"quorum\"", "\"mirrored\"")
@@ -144,6 +153,7 @@ fn examples() -> [(&'static str, String); 22] {
             example().replace("[backup]", "[backup]\nhost = \"c1\""),
         ),
         ("database site", database_example()),
+        ("names and exceptions", with_exceptions()),
     ]
 }
 

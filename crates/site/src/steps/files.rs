@@ -211,6 +211,16 @@ pub fn forget_previous() -> Script {
     cmd!["rm", "-rf", format!("{STATE}/previous")].then(sh!(forget_foreign_files))
 }
 
+/// The present version of one file must stay, whatever fails later.
+pub fn forget_previous_of(path: &str) -> Script {
+    cmd!["rm", "-f", format!("{STATE}/previous/{}", quote::url(path))]
+}
+
+/// Removes a file that `up` has written, with its record.
+pub fn remove(path: &str) -> Script {
+    sh!(remove_file, path, quote::url(path))
+}
+
 /// The first arguments of the script file's functions: the path, the name of its record, owner, group and mode.
 fn attributes(file: &File) -> [String; 5] {
     [

@@ -48,6 +48,12 @@ replace_file() {
     echo "$sum" >"$record"
 }
 
+# remove_file PATH RECORD
+remove_file() {
+    rm -f "$STATE/files/$2" "$1"
+    sync "$(dirname "$1")"
+}
+
 # put_file_back PATH RECORD: prints the path if it had an earlier version.
 put_file_back() {
     local previous="$STATE/previous/$2"

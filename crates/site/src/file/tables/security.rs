@@ -13,6 +13,12 @@ pub struct Settings {
     pub(crate) firewall: bool,
     /// Who may reach the database and the brokers, beside the hosts. `None` is anyone.
     pub(crate) client_networks: Option<Vec<Network>>,
+    /// DNS names of the virtual address, for the database's certificate. Clients' settings get the first.
+    pub(crate) database_names: Vec<String>,
+    /// Database accounts that may log in without TLS.
+    pub(crate) accounts_without_tls: Vec<String>,
+    /// Networks from which every database account may do so.
+    pub(crate) networks_without_tls: Vec<Network>,
     /// The DNS name of the public APIs.
     pub(crate) api_name: Option<String>,
     /// The file with their certificate chain, relative to the site file.
@@ -28,11 +34,22 @@ impl Default for Settings {
             tls: Tls::Required,
             firewall: true,
             client_networks: None,
+            database_names: Vec::new(),
+            accounts_without_tls: Vec::new(),
+            networks_without_tls: Vec::new(),
             api_name: None,
             api_certificate: None,
             api_key: None,
             token_key_rotation: "1d".into(),
         }
+    }
+}
+
+impl Settings {
+    /// Whether some of the database's clients need TLS, and others do not.
+    pub(crate) fn has_exceptions(&self) -> bool {
+        let is_empty = self.accounts_without_tls.is_empty() && self.networks_without_tls.is_empty();
+        self.tls.is_required() && !is_empty
     }
 }
 

@@ -320,6 +320,7 @@ impl Service for Galera {
         if run.site.is_like_one_server() {
             mariadb::time_zones::ensure(run, lead)?;
         }
+        super::security::exceptions::grant(run)?;
         accounts::ensure(run, lead, Passwords::AlsoOld)
     }
 

@@ -4,7 +4,7 @@ mod runtime;
 
 use quorate_probe::settings as probes;
 
-pub use runtime::is_served;
+pub use runtime::{checks_tls, is_served};
 
 use serde_json::json;
 
@@ -35,6 +35,12 @@ const CERTIFICATE: &str = "proxy";
 
 const HOLD_FILE: &str = "/etc/haproxy/haproxy-hold.lua";
 const HOLD: &str = include_str!("templates/haproxy-hold.lua");
+
+pub const SETTINGS_FILE: &str = "/etc/haproxy/haproxy.cfg";
+
+/// The filter that requires TLS of the database's clients if the site has exceptions.
+const TLS_FILE: &str = "/etc/haproxy/haproxy-tls.lua";
+const TLS: &str = include_str!("templates/haproxy-tls.lua");
 
 pub struct Haproxy;
 
@@ -75,6 +81,15 @@ impl Service for Haproxy {
                     .map(|host| json!([host, site.address_of(host)])),
             )
         };
+        let exceptions = security::exceptions::of(site).map(|settings| {
+            let networks = settings.networks_without_tls.iter();
+            json!({
+                "file": TLS_FILE,
+                "variable": quorate_probe::haproxy::TLS_REFUSAL,
+                "accounts": settings.accounts_without_tls,
+                "networks": Vec::from_iter(networks.map(|network| network.base().to_string())),
+            })
+        });
         let settings = template!(Haproxy, "haproxy.cfg", {
             "socket": ADMIN_SOCKET,
             "agent": {"address": watch::AGENT.ip(), "port": watch::AGENT.port()},
@@ -90,11 +105,16 @@ impl Service for Haproxy {
             "tls": security::tls_files(site, CERTIFICATE),
             "public": has_public.then_some(PUBLIC_FILE),
             "clients": security::firewall::clients(site),
+            "exceptions": exceptions,
         });
         let mut files = vec![
             File::verbatim(HOLD_FILE, HOLD),
-            File::new("/etc/haproxy/haproxy.cfg", &settings).verified_by(sh!(verify_haproxy, HOLD)),
+            File::new(SETTINGS_FILE, &settings).verified_by(sh!(verify_haproxy, HOLD)),
         ];
+        if exceptions.is_some() {
+            // It must exist before the settings name it.
+            files.insert(0, File::verbatim(TLS_FILE, TLS));
+        }
         files.extend(has_public.then(|| {
             File::secret(PUBLIC_FILE, secrets.get(PUBLIC_SECRET))
                 .verified_by(sh!(verify_public_certificate))

@@ -1,11 +1,26 @@
 //! Asks the running HAProxy of every controller about its servers.
 
 use quorate_model::services::statistics;
+use quorate_probe::haproxy::TLS_REFUSAL;
 
 use super::{ADMIN_SOCKET, SCRIPTS};
 use crate::Result;
 use crate::host::sh;
 use crate::steps::{Run, require};
+
+/// Checks that no HAProxy runs without the filter that requires TLS of the database's clients.
+pub fn checks_tls(run: &Run<'_>) -> Result<()> {
+    let question = format!("get var {TLS_REFUSAL}");
+    let script = sh!(tell_haproxy, ADMIN_SOCKET, question);
+    let check = |host: &str| {
+        let answer = run.sh(host, &script)?;
+        require(
+            answer.is_empty() || answer.starts_with(TLS_REFUSAL),
+            format!("HAProxy on {host} has not loaded its new settings"),
+        )
+    };
+    run.each(&run.controllers(), check).map(drop)
+}
 
 /// Checks that every HAProxy sends clients to the host. `BACKEND` stands for any host.
 pub fn is_served(run: &Run<'_>, backend: &str, host: &str) -> Result<()> {

@@ -23,7 +23,7 @@ verify_haproxy() {
 }
 
 verify_haproxy_with() {
-    with_file "$(sed "s|lua-load .*|lua-load $2|" "$1")
+    with_file "$(sed "s|/etc/haproxy/haproxy-hold.lua|$2|" "$1")
 " haproxy -c -f
 }
 

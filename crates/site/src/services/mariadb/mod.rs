@@ -31,6 +31,9 @@ pub const UNIT: &str = "mariadb";
 /// The system user and database account of Galera's health check. It authenticates by its socket, so it has no password.
 pub const CHECK_USER: &str = "clustercheck";
 
+/// The accounts of MariaDB and of Quorate.
+pub const INTERNAL_ACCOUNTS: [&str; 5] = ["root", "mysql", CHECK_USER, ACCOUNT, account::NAME];
+
 /// The name of the secret with root's password.
 pub const ROOT_SECRET: &str = "mariadb.root";
 
@@ -235,10 +238,7 @@ pub fn validate(site: &Site, source: &Source<'_>) -> Result<()> {
             &format!("`{name}` is the name of an internal database account"),
             "choose another name for the service",
         )?;
-        let (settings, mut seen) = (
-            &site.services[name],
-            vec!["root", "mysql", CHECK_USER, ACCOUNT, account::NAME],
-        );
+        let (settings, mut seen) = (&site.services[name], INTERNAL_ACCOUNTS.to_vec());
         for (key, users) in [
             ("read_write", &settings.read_write),
             ("read_only", &settings.read_only),

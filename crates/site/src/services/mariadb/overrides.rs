@@ -14,7 +14,11 @@ pub fn warnings(run: &Run<'_>, host: &str) -> Result<Vec<String>> {
     let own_path = installation(run.site).own_option_file;
     let listing = run.sh(host, &sh!(option_files_beside, own_path))?;
     let mut warnings = Vec::new();
-    for path in listing.lines().filter(|it| *it > own_path) {
+    let exceptions = services::security::exceptions::option_path(run.site);
+    for path in listing
+        .lines()
+        .filter(|it| *it > own_path && *it != exceptions)
+    {
         let services = services::on(run.site, host);
         let mut files = services
             .iter()

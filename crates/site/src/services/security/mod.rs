@@ -1,6 +1,7 @@
 //! What `[security]` adds to every host: the site's CA, the renewal of certificates and token keys, and the firewall.
 
 pub mod authorities;
+pub mod exceptions;
 pub mod firewall;
 mod settings;
 mod steps;
@@ -132,11 +133,13 @@ impl Service for Security<'_> {
     }
 
     fn inspect(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        steps::inspect(run)
+        steps::inspect(run)?;
+        exceptions::inspect(run)
     }
 
     fn before_files(&self, run: &Run<'_>, lead: &str) -> Result<()> {
         steps::record_level(run, lead)?;
+        exceptions::withdraw(run)?;
         steps::change_authority(run)?;
         steps::accept_token_keys(run, self)
     }
@@ -178,6 +181,9 @@ impl Security<'_> {
         names.extend([site.address_of(host), site.virtual_address()].map(|it| it.to_string()));
         let has_public = self.0.api_certificate.is_some();
         names.extend(self.0.api_name.clone().filter(|_| !has_public));
+        if site.hosts[host].role != Role::Tiebreaker {
+            names.extend(self.0.database_names.iter().cloned());
+        }
         let tls = host::Tls {
             issuer: ISSUER_FILE.into(),
             trusted: TRUSTED_FILE.into(),

@@ -6,6 +6,19 @@ use crate::file::{Kind, Site, Source, period_s};
 
 const KEY_PERIODS_S: std::ops::RangeInclusive<u32> = 6 * 3600..=365 * 86_400;
 
+const NAME_BYTES_MAX: usize = 253;
+const DATABASE_NAMES_MAX: usize = 50;
+
+fn is_dns_name(name: &str) -> bool {
+    let is_label = |label: &str| {
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-';
+        (1..=63).contains(&label.len()) && label.chars().all(is_allowed)
+    };
+    name.len() <= NAME_BYTES_MAX
+        && name.split('.').all(is_label)
+        && name.contains(char::is_alphabetic)
+}
+
 impl Settings {
     pub(super) fn key_period_s(&self) -> Option<u32> {
         period_s(&self.token_key_rotation).filter(|it| KEY_PERIODS_S.contains(it))
@@ -48,13 +61,11 @@ impl Settings {
             "the agent for mirrored queues is not supported with TLS",
             "use quorum queues, or set tls = false in [security]",
         )?;
+        self.validate_database_names(source)?;
+        super::exceptions::validate(self, site, source)?;
         if let Some(name) = &self.api_name {
-            let is_label = |label: &str| {
-                let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-';
-                (1..=63).contains(&label.len()) && label.chars().all(is_allowed)
-            };
             require(
-                name.split('.').all(is_label) && name.contains(char::is_alphabetic),
+                is_dns_name(name),
                 "api_name",
                 &format!("{name:?} is not a DNS name"),
                 "give a name that resolves to the virtual address, such as \"cloud.example.org\"",
@@ -78,5 +89,31 @@ impl Settings {
             "`api_key` needs `api_certificate`",
             "add api_certificate = \"FILE\"",
         )
+    }
+
+    fn validate_database_names(&self, source: &Source<'_>) -> Result<()> {
+        let require = |holds, message: &str, help: &str| {
+            source.require(holds, &["security", "database_names"], message, help)
+        };
+        require(
+            self.database_names.len() <= DATABASE_NAMES_MAX,
+            &format!("there are more than {DATABASE_NAMES_MAX} names"),
+            "let the applications share a name",
+        )?;
+        for name in &self.database_names {
+            require(
+                is_dns_name(name),
+                &format!("{name:?} is not a DNS name"),
+                "give a name such as \"db.example.org\", without a port, a wildcard or a final dot; the certificate always has the virtual address",
+            )?;
+            // HAProxy would prefer the site's own certificate for that name.
+            let public = self.api_certificate.as_ref().and(self.api_name.as_ref());
+            require(
+                public.is_none_or(|public| !public.eq_ignore_ascii_case(name)),
+                &format!("{name:?} is the name of `api_certificate`"),
+                "give the database another name",
+            )?;
+        }
+        Ok(())
     }
 }

@@ -39,6 +39,7 @@ pub fn warnings(site: &Site) -> Vec<String> {
         _ => None,
     };
     let mut all = Vec::from_iter(links.into_iter().filter_map(clear));
+    all.extend(super::exceptions::warnings(site));
     let others = match &site.security {
         None => vec![
             (

@@ -1,0 +1,114 @@
+//! The settings with which clients log in to one database account: an option file, and a directory for an application.
+
+use serde_json::json;
+
+use crate::file::{Site, in_url};
+use crate::secrets::Secrets;
+use crate::services::{mariadb, security};
+use crate::steps::files::File;
+use crate::template::{Format, fill};
+
+/// The files of an application's directory, each with its format and its template.
+const LANGUAGES: [(&str, Format, &str); 6] = [
+    (
+        "database.php",
+        Format::Script,
+        include_str!("templates/database.php.j2"),
+    ),
+    (
+        "database.py",
+        Format::Code,
+        include_str!("templates/database.py.j2"),
+    ),
+    (
+        "database.properties",
+        Format::Properties,
+        include_str!("templates/database.properties.j2"),
+    ),
+    (
+        "database.cjs",
+        Format::Code,
+        include_str!("templates/database.cjs.j2"),
+    ),
+    (
+        "database.rb",
+        Format::Script,
+        include_str!("templates/database.rb.j2"),
+    ),
+    (
+        "database.go",
+        Format::Code,
+        include_str!("templates/database.go.j2"),
+    ),
+];
+
+/// For Python's mysqlclient. MariaDB's library reads the first option, and MySQL's the second.
+const VERIFY: &str = "[client]\nssl-verify-server-cert = 1\nssl-mode = VERIFY_IDENTITY\n";
+
+/// The DNS name by which clients should connect.
+pub fn database_name(site: &Site) -> Option<&String> {
+    site.security.as_ref()?.database_names.first()
+}
+
+/// The first database of the account's own service, or else the first to which it has access.
+fn first_database<'s>(site: &'s Site, user: &'s str) -> &'s str {
+    let databases = match site.services.contains_key(user) {
+        true => site.databases_of(user),
+        false => Vec::from_iter(mariadb::access::declared(site)[user].keys().copied()),
+    };
+    databases.first().copied().unwrap_or_default()
+}
+
+pub fn files(site: &Site, secrets: &Secrets, user: &str) -> Vec<File> {
+    let (name, address) = (database_name(site).cloned(), site.virtual_address());
+    let trusted = security::authorities::trusted(secrets).concat();
+    let has_tls = site.tls().is_offered();
+    let values = json!({
+        "has_name": name.is_some(),
+        "host": name.clone().unwrap_or_else(|| address.to_string()),
+        "host_in_url": name.unwrap_or_else(|| in_url(address)),
+        "port": mariadb::PORT,
+        "database": first_database(site, user),
+        "user": user,
+        "password": secrets.get(&mariadb::secret_of(user)),
+        "has_tls": has_tls,
+        "trusted": trusted,
+    });
+    let private = |path: String, format, template| {
+        let text = fill(format, &path, template, &values);
+        File::verbatim(path, &text).with_mode(0o600)
+    };
+    let options = include_str!("templates/account.cnf.j2");
+    let mut files = vec![private(format!("{user}.cnf"), Format::Options, options)];
+    files.extend(
+        LANGUAGES
+            .map(|(name, format, template)| private(format!("{user}/{name}"), format, template)),
+    );
+    if has_tls {
+        files.push(File::verbatim(format!("{user}/ca.pem"), &trusted));
+        files.push(File::verbatim(format!("{user}/verify.cnf"), VERIFY));
+    }
+    files
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::blueprint::tests::database_example;
+    use crate::services::tests::{inputs, with_exceptions, without};
+
+    /// The lab test connects with these files.
+    #[test]
+    fn each_language_gets_the_name_or_the_address() {
+        let plain = without("[security]", &database_example()).replace("\"10.0.0.", "\"fd00::");
+        let mut text = String::new();
+        for example in [with_exceptions(), plain] {
+            let (site, secrets) = inputs(&example.replace("services.app", "services.nova"));
+            for file in files(&site, &secrets, "nova") {
+                let shown = file.text.split("-----BEGIN").next().unwrap_or_default();
+                text += &format!("==== {} {:o}\n{shown}\n", file.path, file.mode);
+            }
+        }
+        insta::assert_snapshot!(text);
+    }
+}
