@@ -4,6 +4,7 @@
 mod amqp;
 pub mod haproxy;
 mod http;
+pub mod logins;
 pub mod memcached;
 pub mod rabbitmq;
 pub mod settings;

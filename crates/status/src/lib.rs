@@ -23,6 +23,7 @@ pub mod inputs;
 pub mod instances;
 pub mod lines;
 pub mod links;
+pub mod logins;
 pub mod matrix;
 pub mod metrics;
 pub mod operation;

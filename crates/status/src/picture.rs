@@ -87,6 +87,9 @@ pub struct Picture {
     /// An import of databases that has not ended.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub import: Option<crate::import::Import>,
+    /// The clients that the database has recently refused for lack of TLS.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub refused_logins: Vec<crate::logins::RefusedLogin>,
     /// Servers that run an older program than the one installed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub outdated: Vec<crate::outdated::Outdated>,
@@ -322,6 +325,7 @@ impl Picture {
             galera,
             backups,
             credentials,
+            refused_logins: crate::logins::all(state, local.wall_ms),
             outdated: crate::outdated::all(state, &resources),
             resources,
             failures,

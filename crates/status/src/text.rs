@@ -18,6 +18,10 @@ pub fn status(picture: &Picture, zone: &TimeZone) -> String {
     }
     out.extend(picture.import.as_ref().map(crate::import::Import::summary));
     blocked(&mut out, picture);
+    if !picture.refused_logins.is_empty() {
+        let has_galera = !picture.galera.is_empty();
+        out += &crate::logins::summary(&picture.refused_logins, picture.at_ms, has_galera);
+    }
     head(&mut out, picture, zone);
     nodes(&mut out, picture);
     resources(&mut out, picture);

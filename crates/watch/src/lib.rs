@@ -18,6 +18,7 @@ mod engines;
 mod files;
 mod host;
 mod import;
+mod logins;
 mod probes;
 mod proxy;
 mod queues;
@@ -89,6 +90,11 @@ pub fn run(settings: Settings, context: &Context) -> String {
         if own.keeps_servers_equal {
             board.spawn("engines", move || engines::run(board, own));
         }
+        let mut refusals = logins::Refusals::new(board, own);
+        board.task("logins", logins::EVERY, move || {
+            refusals.check();
+            Ok(Vec::new())
+        });
         match database::Keeper::new(board, own) {
             Ok(mut keeper) => board.task("database", database::EVERY, move || keeper.check()),
             Err(error) => return error.to_string(),
