@@ -45,6 +45,8 @@ pub fn lints(tally: &mut Tally) {
         "crates/e2e/assets/applications/django/overrides.py",
         "crates/e2e/assets/applications/django/urls.py",
         "crates/e2e/assets/capture.py",
+        "crates/e2e/assets/drivers/clear.py",
+        "crates/e2e/assets/drivers/connect.py",
         "crates/e2e/assets/judge.py",
         "crates/e2e/assets/openstack_client.py",
         "crates/e2e/assets/redfish.py",
@@ -63,6 +65,7 @@ pub fn lints(tally: &mut Tally) {
     shellcheck.args([
         "crates/site",
         "crates/e2e/assets/applications",
+        "crates/e2e/assets/drivers",
         "crates/lab/assets/check-machine.sh",
         "-name",
         "*.sh",

@@ -17,6 +17,7 @@ pub const ALL: &[Label] = &[
     tests("first-site", "The README's site: an import, a lost host, a dropped table", &[LAB, SITE], &["e2e/first_site::"]),
     tests("database-operations", "A new account, a reboot, an update and a rebuild", &[LAB, SITE], &["e2e/database_site::a_"]),
     tests("database-accounts", "Changed accounts, scheduled events, and a failing switchover", &[LAB, SITE], &["e2e/served::database::accounts"]),
+    tests("database-connect", "Each language's driver, DNS names, and exceptions from TLS", &[LAB, SITE], &["e2e/served::connect::"]).preparing(install::ensure_npm),
     tests("database-repairs", "Servers whose accounts, schemas or rows differ", &[LAB, SITE], &["e2e/served::database::servers"]),
     tests("applications", "WordPress, MediaWiki, Django and two pools, through a switchover and a pulled cord",
         &[LAB, SITE, &["mariadb-server", "openssl"]], &["e2e/served::applications::", "e2e/applications::each_"]).preparing(install::ensure_npm),

@@ -7,6 +7,7 @@ mod broker_data;
 mod broker_faults;
 mod capture;
 mod cloud;
+mod connect;
 mod database;
 mod hangs;
 mod hardware;
