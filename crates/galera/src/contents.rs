@@ -32,6 +32,8 @@ pub struct Contents {
     pub without_key: Option<String>,
     /// Events that the writer does not run, because it is not known whether they are enabled.
     pub idle_events: Option<String>,
+    /// Definers that do not exist, each with what fails without it.
+    pub missing_definers: Option<String>,
     /// How many minutes of recent writes its gcache holds.
     pub gcache_minutes: Option<u64>,
 }
@@ -159,6 +161,18 @@ pub fn problems(all: &[(&str, Contents)], writer: Option<&str>) -> Vec<Problem> 
                 "Galera does not replicate the rows of {tables}, so a failover or a restore loses them"
             ),
             format!("to convert the tables to InnoDB, run on {source}: quorate database repair"),
+        );
+    }
+    if let Some(definers) = &own.missing_definers {
+        add(
+            "galera-definers-missing",
+            first,
+            format!(
+                "views, triggers, routines or events fail, because their definers do not exist: {definers}"
+            ),
+            format!(
+                "to create the accounts, locked, run on {first}: quorate database repair-definers"
+            ),
         );
     }
     if let Some(events) = &own.idle_events {

@@ -4,10 +4,11 @@ use quorate_backup::compare::checksum_query;
 use quorate_mariadb::statement::qualified;
 use quorate_mariadb::{Database, Login};
 
+use crate::load::Logins;
 use crate::source::{connect, members};
 use crate::target::Target;
 use crate::{
-    Error, LONG, Names, Progress, Result, SHORT, check_interrupt, column, is_among, load, value,
+    Error, LONG, Names, Progress, Result, SHORT, check_interrupt, column, is_among, value,
 };
 
 fn sums(
@@ -34,14 +35,22 @@ fn sums(
     tables.iter().enumerate().map(sum).collect()
 }
 
-/// Returns the numbers of tables, rows and servers of the site. `password` is that of the loader's account.
+/// What was found equal.
+pub struct Compared {
+    pub tables: usize,
+    pub rows: u64,
+    /// The site's servers, by their names in Galera.
+    pub servers: Vec<String>,
+}
+
+/// Only the servers that are in the cluster now are compared.
 pub fn run(
     target: &mut Target,
     source: Option<Database>,
     names: &Names,
-    password: &str,
+    logins: &Logins,
     progress: Progress<'_>,
-) -> Result<(usize, u64, usize)> {
+) -> Result<Compared> {
     let (own, mut tables) = (&mut target.database, Vec::new());
     for (old, new) in names {
         for name in column(
@@ -63,8 +72,9 @@ pub fn run(
         port: value(own, "SELECT @@port")?
             .parse()
             .map_err(Error::failed)?,
-        user: load::ACCOUNT.to_owned(),
-        password: password.to_owned(),
+        user: logins.owner.user.clone(),
+        password: logins.password.clone(),
+        is_plain: false,
         trusted: std::fs::read_to_string(value(own, "SELECT @@ssl_ca")?).ok(),
     };
     let mut servers = Result::<Vec<_>>::from_iter(
@@ -76,6 +86,10 @@ pub fn run(
         servers.push(("the site".to_owned(), Database::own(&target.socket)?));
     }
     let count = servers.len();
+    let nodes = servers
+        .iter_mut()
+        .map(|(_, server)| value(server, "SELECT @@wsrep_node_name"));
+    let nodes = Result::from_iter(nodes)?;
     servers.extend(source.map(|it| ("the source".to_owned(), it)));
     let tables = &tables;
     let all = std::thread::scope(|scope| {
@@ -99,12 +113,12 @@ pub fn run(
                 .help("stop the source's clients during the copy; or convert its tables to InnoDB, and use --follow"));
         }
     }
-    Ok((
-        tables.len(),
-        all[0]
+    Ok(Compared {
+        tables: tables.len(),
+        rows: all[0]
             .iter()
             .filter_map(|it| it.first()?.parse::<u64>().ok())
             .sum(),
-        count,
-    ))
+        servers: nodes,
+    })
 }

@@ -1,24 +1,25 @@
 //! The copy. Its databases are closed to clients until it is complete and compared.
 
-use std::io::BufRead;
 use std::time::Instant;
 
 use quorate_backup::size;
-use quorate_mariadb::Database;
 use quorate_mariadb::statement::{literal, qualified};
+use quorate_mariadb::{Database, definers};
 use quorate_status::duration;
 use quorate_status::import::Phase;
 use serde::Serialize;
 
 use crate::accounts::{self, Identity};
-use crate::dump::{Dump, Facts, Part};
+use crate::dump::{Dump, Facts, Part, Reader};
 use crate::follow::Follower;
-use crate::load::{self, Loader};
+use crate::load::{Loader, Logins};
 use crate::record::{self, POSITION, Record};
 use crate::source::{self, Position, Server, Source};
 use crate::survey::{Request, Survey};
 use crate::target::{Target, end_sessions};
-use crate::{Error, Progress, Result, SHORT, check_interrupt, cloud, compare, is_among, run_all};
+use crate::{
+    Error, Progress, Result, SHORT, check_interrupt, cloud, compare, is_among, run_all, usable,
+};
 
 /// What was copied.
 #[derive(Serialize)]
@@ -33,6 +34,9 @@ pub struct Copied {
     pub rows: u64,
     /// How many servers of the site were compared.
     pub servers: usize,
+    /// Their names.
+    #[serde(skip)]
+    pub server_names: Vec<String>,
 }
 
 /// After a failure the site is as it was, or else its `status` says so.
@@ -43,16 +47,19 @@ pub fn run(
     progress: Progress<'_>,
 ) -> Result<Copied> {
     let (_lock, databases) = (target.lock()?, &survey.rules.databases);
-    let (access, present) = (
+    let (mut access, present) = (
         accounts::access(&mut target.database, databases)?,
         record::present(&mut target.database)?,
     );
+    // An earlier import may have left an account with the owner's name, which no object needs any more.
+    access.retain(|grant| grant.holder != survey.owner);
     let mut record = Record {
         id: quorate_backup::random_word(),
         source: request.source.to_string(),
         phase: Phase::Copying,
         followed: None,
         rules: survey.rules.clone(),
+        owner: Some(survey.owner.clone()),
         created: survey
             .rules
             .definers
@@ -121,30 +128,31 @@ fn fill(
     progress: Progress<'_>,
 ) -> Result<Copied> {
     let (names, traits, began) = (&survey.databases, target.traits()?, Instant::now());
-    let password = load::prepare(
+    let databases = record.rules.databases.clone();
+    let logins = Logins::create(
         &mut target.database,
-        &record.rules.databases,
+        &databases,
+        &survey.owner,
         &record.created,
     )?;
-    let (input, server) = match &request.source {
-        Source::File(path) => (source::read_file(path)?, None),
+    let (reader, server) = match &request.source {
+        Source::Files { .. } => (
+            Reader::of_scripts(&survey.scripts, traits.packet_bytes),
+            None,
+        ),
         Source::Server(login) => {
             let mut server = Server::connect(login)?;
             if request.follows {
                 record.follow(login, server.identity()?)?;
             }
-            (
-                server.dump(
-                    names,
-                    request.follows.then_some("--master-data=1").as_slice(),
-                )?,
-                Some(server),
-            )
+            let options = request.follows.then_some("--master-data=1");
+            let output = server.dump(names, options.as_slice())?;
+            (Reader::of_output(output, traits.packet_bytes), Some(server))
         }
     };
     let facts = pump(
-        Dump::new(input, names, &traits),
-        Loader::connect(&target.socket, &password)?,
+        Dump::new(reader, names, &traits),
+        Loader::connect(&target.socket, &logins, survey.transactions)?,
         survey.bytes,
         progress,
     )?;
@@ -158,12 +166,14 @@ fn fill(
         progress("applying what was written during the copy");
         Follower::new(record, &target.socket)?.apply_exactly(&snapshot(source)?)?;
     }
-    let (tables, rows, servers) = compare::run(target, source, names, &password, progress)?;
+    let compared = compare::run(target, source, names, &logins, progress)?;
     progress("creating the accounts");
     for event in &facts.events {
         record.events.extend(enabling(&mut target.database, event)?);
     }
     record.create_accounts(&mut target.database, &survey.source_accounts)?;
+    progress("checking the views, triggers and routines");
+    hand_over(target, &logins, survey)?;
     request
         .keystone
         .as_deref()
@@ -172,16 +182,39 @@ fn fill(
     Ok(Copied {
         bytes: facts.bytes,
         copy_s,
-        tables,
-        rows,
-        servers,
+        tables: compared.tables,
+        rows: compared.rows,
+        servers: compared.servers.len(),
+        server_names: compared.servers,
     })
+}
+
+/// Leaves the accounts as they will stay, and fails if an object does not work with them, unless the plan has said so.
+fn hand_over(target: &mut Target, logins: &Logins, survey: &Survey) -> Result {
+    let site = &mut target.database;
+    let mut reader = logins.close(site, &target.socket)?;
+    let mut failures = usable::failures(site, &mut reader, &survey.rules.databases)?;
+    failures.retain(|object, _| !survey.unusable.contains_key(object));
+    if let Some((object, cause)) = failures.first_key_value() {
+        return Err(
+            Error::failed(format!("{object} would fail for clients: {cause}"))
+                .help("correct or drop it at the source"),
+        );
+    }
+    let objects = definers::objects(site)?;
+    if objects
+        .iter()
+        .all(|object| object.definer.user != logins.owner.user)
+    {
+        site.query(&logins.owner.removal(), SHORT)?;
+    }
+    Ok(())
 }
 
 /// Reads the next statements while the server runs one.
 fn pump(
-    mut dump: Dump<'_, impl BufRead + Send>,
-    mut loader: Loader,
+    mut dump: Dump<'_>,
+    mut loader: Loader<'_>,
     total: u64,
     progress: Progress<'_>,
 ) -> Result<Facts> {
@@ -241,28 +274,36 @@ fn snapshot(source: &mut Database) -> Result<Position> {
     })
 }
 
-/// `ALTER EVENT` would take the definer and the mode from its session. An event that has expired is gone.
-fn enabling(database: &mut Database, [schema, name]: &[String; 2]) -> Result<Option<String>> {
-    let found = database
-        .rows(
-            &format!(
-                "SELECT definer, sql_mode FROM mysql.event WHERE db = {} AND name = {}",
-                literal(schema),
-                literal(name)
-            ),
-            SHORT,
-        )?
-        .pop();
-    Ok(found.map(|[definer, mode]| {
-        let (user, host) = definer.rsplit_once('@').unwrap_or_default();
+/// `ALTER EVENT` would take the definer, the mode and the character set from its session. An event that has expired is gone.
+fn enabling(database: &mut Database, [schema, name]: &[String; 2]) -> Result<Vec<String>> {
+    let query = format!(
+        "SELECT definer, sql_mode, character_set_client, collation_connection FROM mysql.event WHERE db = {} AND name = {}",
+        literal(schema),
+        literal(name)
+    );
+    let Some([definer, mode, character_set, collation]) = database.rows(&query, SHORT)?.pop()
+    else {
+        return Ok(Vec::new());
+    };
+    let (user, host) = definer.rsplit_once('@').unwrap_or_default();
+    let definer = Identity {
+        user: user.into(),
+        host: host.into(),
+    };
+    let statement = format!(
+        "SET STATEMENT sql_mode = '{mode}' FOR ALTER DEFINER = {} EVENT {} ENABLE",
+        definer.sql(),
+        qualified(schema, name)
+    );
+    // The names in the statement are UTF-8.
+    if !statement.is_ascii() && !character_set.starts_with("utf8") {
+        return Ok(vec![statement]);
+    }
+    Ok(vec![
         format!(
-            "SET STATEMENT sql_mode = '{mode}' FOR ALTER DEFINER = {} EVENT {} ENABLE",
-            Identity {
-                user: user.into(),
-                host: host.into()
-            }
-            .sql(),
-            qualified(schema, name)
-        )
-    }))
+            "SET character_set_client = '{character_set}', collation_connection = '{collation}'"
+        ),
+        statement,
+        "SET NAMES utf8mb4".to_owned(),
+    ])
 }

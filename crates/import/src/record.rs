@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::accounts::{self, Accounts, Identity, Rules};
 use crate::finding::Kind;
 use crate::target::end_sessions;
-use crate::{Error, Names, Result, SHORT, load, run_all};
+use crate::{Error, Names, Result, SHORT, is_among, load, run_all};
 
 const RECORD: &str = "record";
 pub const POSITION: &str = "position";
@@ -25,6 +25,9 @@ pub struct Record {
     /// The server that is followed, with its password encrypted, and its identity.
     pub followed: Option<(Login, String)>,
     pub rules: Rules,
+    /// The account that runs the dump's statements. It is absent in a record of version 1.1.
+    #[serde(default)]
+    pub owner: Option<Identity>,
     pub created: Vec<Identity>,
     pub logins: Vec<Identity>,
     /// Statements that remove the copy. All statements here are safe to repeat.
@@ -229,16 +232,29 @@ impl Record {
     /// Removes all that the import has created.
     pub fn cancel(&mut self, database: &mut Database) -> Result {
         self.save(database, Phase::Cancelling)?;
-        end_sessions(database, &format!("user = '{}'", load::ACCOUNT), SHORT)?;
+        let mut users = vec![self.temporary_account().to_owned()];
+        users.extend(self.owner.as_ref().map(|owner| owner.user.clone()));
+        end_sessions(database, &is_among("user", &users), SHORT)?;
         self.end(
             database,
             &[
                 self.removal.clone(),
-                self.created.iter().map(Identity::removal).collect(),
+                self.created
+                    .iter()
+                    .chain(&self.owner)
+                    .map(Identity::removal)
+                    .collect(),
                 self.regrants.clone(),
             ]
             .concat(),
         )
+    }
+
+    fn temporary_account(&self) -> &'static str {
+        match self.owner {
+            Some(_) => load::ACCOUNT,
+            None => load::FORMER_ACCOUNT,
+        }
     }
 
     fn end(&self, database: &mut Database, statements: &[String]) -> Result {
@@ -246,7 +262,7 @@ impl Record {
         run_all(
             database,
             &[
-                format!("DROP USER IF EXISTS {}", load::ACCOUNT),
+                format!("DROP USER IF EXISTS {}", self.temporary_account()),
                 format!("DELETE FROM {TABLE}"),
             ],
         )

@@ -1,15 +1,13 @@
 //! Where the data comes from.
 
 use std::fmt;
-use std::fs::File;
 use std::io::BufReader;
-use std::os::unix::fs::FileExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use quorate_backup::{cannot, tool};
-use quorate_mariadb::{Database, Login};
+use quorate_backup::tool;
+use quorate_mariadb::{Database, Login, SqlError};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
@@ -18,17 +16,16 @@ use crate::pipe::Pipe;
 use crate::{Error, Names, Result, SHORT, column, is_among, value};
 
 const SILENCE_MAX: Duration = Duration::from_secs(120);
-const DECOMPRESSORS: [(&[u8], &str); 4] = [
-    (b"\x1f\x8b", "gzip"),
-    (b"\x28\xb5\x2f\xfd", "zstd"),
-    (b"\xfd7zXZ", "xz"),
-    (b"BZh", "bzip2"),
-];
 
 /// A dump or a server.
 pub enum Source {
-    /// It is read twice.
-    File(PathBuf),
+    /// They are read twice.
+    Files {
+        /// Scripts, archives or directories, in their order.
+        paths: Vec<PathBuf>,
+        /// The scripts to run from an archive or a directory. If it is empty, they are found.
+        chosen: Vec<String>,
+    },
     /// MariaDB or MySQL.
     Server(Login),
 }
@@ -36,7 +33,10 @@ pub enum Source {
 impl fmt::Display for Source {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::File(path) => path.display().fmt(out),
+            Self::Files { paths, .. } => match &paths[..] {
+                [first, _, ..] => write!(out, "{} and {} more", first.display(), paths.len() - 1),
+                _ => paths.iter().try_for_each(|path| path.display().fmt(out)),
+            },
             Self::Server(login) => login.fmt(out),
         }
     }
@@ -49,27 +49,27 @@ pub(crate) struct Position {
     pub offset: u64,
 }
 
-pub(crate) fn read_file(path: &Path) -> Result<BufReader<Pipe>> {
-    if !path.metadata().map_err(cannot("read", path))?.is_file() {
-        return Err(
-            Error::failed(format!("{} is not a regular file", path.display()))
-                .help("save the dump as one file, which is read twice"),
-        );
-    }
-    let (file, mut magic) = (File::open(path).map_err(cannot("read", path))?, [0; 8]);
-    file.read_at(&mut magic, 0).map_err(cannot("read", path))?;
-    let words = DECOMPRESSORS
-        .iter()
-        .find(|it| magic.starts_with(it.0))
-        .map_or(vec!["cat"], |it| vec![it.1, "-dc"]);
-    Pipe::open(tool::command(&words).stdin(file), SILENCE_MAX)
-}
-
 pub(crate) fn connect(login: &Login) -> Result<Database> {
     Database::remote(login, Duration::from_secs(10)).map_err(|error| {
-        Error::failed(format!("{login}: {error}")).help(
-            "check the address, the password, and that the account admits all servers of the site",
-        )
+        // The driver passes the errors of its TLS library on as text.
+        let (text, is_tls) = (error.to_string(), !matches!(error, SqlError::Refused(_)));
+        let (cause, help) = if is_tls && text.contains("UnsupportedCertVersion") {
+            (
+                "its certificate has the obsolete format X.509 version 1",
+                "pass --no-tls on a network that you trust; or sign the certificate again with `openssl x509 -req ... -extfile <(echo subjectAltName=IP:ADDRESS)`, and run FLUSH SSL at the source",
+            )
+        } else if is_tls && ["certificate", "alert", "incompatible", "handshake"].iter().any(|word| text.contains(word)) {
+            (
+                &*text,
+                "check the source's certificate and --ca; or, on a network that you trust, pass --no-tls",
+            )
+        } else {
+            (
+                &*text,
+                "check the address, the password, and that the account admits all servers of the site",
+            )
+        };
+        Error::failed(format!("{login}: {cause}")).help(help)
     })
 }
 
@@ -130,6 +130,7 @@ impl Server {
             user,
             password,
             trusted,
+            is_plain,
         } = &self.login;
         let mut command = tool::command(&[
             name,
@@ -148,6 +149,7 @@ impl Server {
                     .map_err(Error::failed)?;
                 command.args(["--ssl-ca=ca.pem", "--ssl-verify-server-cert"])
             }
+            None if *is_plain => command.arg("--skip-ssl"),
             None => command.arg("--skip-ssl-verify-server-cert"),
         };
         Ok(command)

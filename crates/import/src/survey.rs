@@ -1,18 +1,20 @@
 //! Examines the source and the site, and changes neither.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use serde::Serialize;
 
-use crate::accounts::{self, Accounts, Rules};
-use crate::dump::{Dump, Facts, INTERNAL, Part, Statement};
+use crate::accounts::{self, Accounts, Identity, Rules};
+use crate::dump::{Dump, Facts, INTERNAL, Reader};
 use crate::finding::{Finding, Kind};
+use crate::load::{self, Transactions};
 use crate::record::{self, Record};
-use crate::source::{self, Server, Source};
-use crate::target::Target;
-use crate::trial::{self, Trial};
-use crate::{Error, Names, Progress, Result, Wishes, cloud, column, is_among, value};
+use crate::script::{Script, Scripts};
+use crate::source::{Server, Source};
+use crate::target::{Target, Traits};
+use crate::trial::{self, Sample, Trial};
+use crate::{Error, Names, Progress, Result, Wishes, cloud, column, differences, is_among, value};
 
 /// What the operator asks for.
 pub struct Request {
@@ -43,6 +45,15 @@ pub struct Survey {
     pub(crate) rules: Rules,
     #[serde(skip)]
     pub(crate) source_accounts: Accounts,
+    #[serde(skip)]
+    pub(crate) scripts: Vec<Script>,
+    #[serde(skip)]
+    pub(crate) owner: Identity,
+    #[serde(skip)]
+    pub(crate) transactions: Transactions,
+    /// The objects that will fail for clients, each with the cause.
+    #[serde(skip)]
+    pub(crate) unusable: BTreeMap<String, String>,
 }
 
 fn require_all(chosen: &Names, found: &Names) -> Result {
@@ -57,13 +68,14 @@ fn require_all(chosen: &Names, found: &Names) -> Result {
     }
 }
 
-/// All statements but those with rows.
+/// Reads the definitions of a server, or else the scripts.
 fn definitions(
     request: &Request,
     server: Option<&mut Server>,
-    target: &mut Target,
+    scripts: &[Script],
+    traits: &Traits,
     progress: Progress<'_>,
-) -> Result<(Vec<Statement>, Facts)> {
+) -> Result<(Sample, Facts)> {
     let chosen = &request.databases;
     if let Some(name) = chosen
         .keys()
@@ -75,8 +87,8 @@ fn definitions(
                 .help("leave it out; accounts are copied without it"),
         );
     }
-    let input = match (server, &request.source) {
-        (Some(server), _) => {
+    let reader = match server {
+        Some(server) => {
             let all = column(&mut server.database, "SHOW DATABASES")?
                 .into_iter()
                 .filter(|it| !INTERNAL.contains(&&**it) && !it.starts_with("#mysql50#"));
@@ -85,19 +97,18 @@ fn definitions(
                 .map(|it| (it.clone(), it))
                 .collect();
             require_all(chosen, &found)?;
-            server.dump(&found, &["--no-data"])?
+            Reader::of_output(server.dump(&found, &["--no-data"])?, traits.packet_bytes)
         }
-        (None, Source::File(path)) => source::read_file(path)?,
-        (None, Source::Server(_)) => unreachable!("the caller connects"),
+        None => Reader::of_scripts(scripts, traits.packet_bytes),
     };
-    let traits = target.traits()?;
-    let (mut dump, mut all) = (Dump::new(input, chosen, &traits), Vec::new());
+    let (mut dump, mut all) = (Dump::new(reader, chosen, traits), Sample::default());
     while let Some(statement) = dump.next()? {
         progress(&format!("reading {}", statement.subject));
-        all.extend(
-            Some(statement)
-                .filter(|it| it.part != Part::Rows || it.subject.ends_with(cloud::VERSIONS)),
-        );
+        all.add(statement);
+    }
+    if dump.facts.bytes == 0 {
+        return Err(Error::failed(format!("{} is empty", request.source))
+            .help("check that the export has succeeded, and copy it again"));
     }
     require_all(chosen, &dump.facts.databases)?;
     Ok((all, dump.facts))
@@ -115,6 +126,17 @@ fn sizes(server: &mut Server, names: &Names) -> Result<[u64; 2]> {
     Ok([0, 1].map(|at| sums.get(at).and_then(|it| it.parse().ok()).unwrap_or(0)))
 }
 
+fn replaced_definers(facts: &Facts, owner: &Identity) -> Option<Finding> {
+    Kind::Note.listing(
+        &format!(
+            "the locked account {}, which has privileges only on the imported databases, replaces these definers",
+            owner.user
+        ),
+        &Vec::from_iter(facts.replaced_definers.iter().map(Identity::sql)),
+        "if their routines or triggers use other databases, grant it those privileges afterwards",
+    )
+}
+
 /// Finds all obstacles at once.
 pub fn run(request: &Request, target: &mut Target, progress: Progress<'_>) -> Result<Survey> {
     if let Some(record) = Record::latest(&mut target.database)? {
@@ -124,22 +146,41 @@ pub fn run(request: &Request, target: &mut Target, progress: Progress<'_>) -> Re
             ),
         );
     }
-    let mut server = match &request.source {
-        Source::Server(login) => Some(Server::connect(login)?),
-        Source::File(_) => None,
+    let traits = target.traits()?;
+    let (mut server, scripts) = match &request.source {
+        Source::Server(login) => (Some(Server::connect(login)?), Scripts::default()),
+        Source::Files { paths, chosen } => {
+            (None, Scripts::open(paths, chosen, traits.packet_bytes)?)
+        }
     };
     if let Some(server) = &mut server
         && let Some(obstacle) = server.missing_privileges(false)?
     {
         return Err(Error::failed(obstacle.what).help(obstacle.fix));
     }
-    let (statements, facts) = definitions(request, server.as_mut(), target, progress)?;
+    let (sample, facts) = definitions(request, server.as_mut(), &scripts.all, &traits, progress)?;
     let (names, mut findings) = (&facts.databases, facts.findings.clone());
     let databases = Vec::from_iter(names.values().cloned());
+    let owner = load::owner_for(&mut target.database, &databases)?;
+    let transactions = match facts.has_rollback {
+        true => Transactions::AsWritten,
+        false => Transactions::Batched,
+    };
+    findings.extend(scripts.findings);
+    findings.extend(replaced_definers(&facts, &owner));
+    progress("comparing the settings, and searching for large rows");
+    let source = server.as_mut().map(|server| &mut server.database);
+    findings.extend(differences::find(
+        &mut target.database,
+        source,
+        &facts,
+        request.follows,
+    )?);
 
     progress("trying the definitions on a scratch server");
     let mut trial = Trial::start(target)?;
-    findings.extend(trial.run(&statements, &facts)?);
+    let logins = trial.create_logins(&facts, &owner)?;
+    findings.extend(trial.run(&sample, &facts, &logins, transactions)?);
     findings.extend(trial.advice(target, &databases)?);
     findings.extend(target.names_in_use(&databases)?);
     findings.extend(cloud::missing_keys(request.keystone.as_deref(), &databases));
@@ -167,7 +208,7 @@ pub fn run(request: &Request, target: &mut Target, progress: Progress<'_>) -> Re
             )
         }
     };
-    let (is_proxied, own) = (target.traits()?.is_galera, &mut target.database);
+    let (is_proxied, own) = (traits.is_galera, &mut target.database);
     // The rows also pass through the binary log.
     let room = quorate_backup::disk::require_room(
         value(own, "SELECT @@datadir")?.as_ref(),
@@ -194,7 +235,11 @@ pub fn run(request: &Request, target: &mut Target, progress: Progress<'_>) -> Re
         wishes: request.wishes.clone(),
         databases,
         definers: facts.definers,
-        declared: access.into_iter().map(|it| it.holder.user).collect(),
+        declared: access
+            .into_iter()
+            .filter(|grant| !grant.holder.is_internal())
+            .map(|it| it.holder.user)
+            .collect(),
         importer: server.map(|it| it.login.user),
         is_proxied,
         plugins: column(
@@ -203,6 +248,13 @@ pub fn run(request: &Request, target: &mut Target, progress: Progress<'_>) -> Re
         )?,
     };
     let plan = rules.plan(&source_accounts, &record::present(own)?);
+    let unusable = trial.unusable(&logins, &plan, &rules.databases)?;
+    findings.extend(unusable.iter().map(|(object, cause)| {
+        Kind::Change.of(
+            format!("{object} will fail for clients: {cause}"),
+            "correct or drop it at the source, or grant its definer the privileges afterwards",
+        )
+    }));
     findings.extend(plan.findings);
     Ok(Survey {
         databases: facts.databases,
@@ -211,5 +263,9 @@ pub fn run(request: &Request, target: &mut Target, progress: Progress<'_>) -> Re
         findings,
         rules,
         source_accounts,
+        scripts: scripts.all,
+        owner,
+        transactions,
+        unusable,
     })
 }

@@ -1,5 +1,6 @@
 //! The site's server on this host.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
 
@@ -15,6 +16,8 @@ pub(crate) struct Traits {
     pub is_galera: bool,
     pub has_mysql_collations: bool,
     pub packet_bytes: usize,
+    /// The names of the site's accounts and roles.
+    pub users: BTreeSet<String>,
 }
 
 /// A connection as Quorate's administrator.
@@ -60,8 +63,10 @@ impl Target {
     }
 
     pub(crate) fn traits(&mut self) -> Result<Traits> {
+        let users = column(&mut self.database, "SELECT User FROM mysql.global_priv")?;
         let mut ask = |query| value(&mut self.database, query);
         Ok(Traits {
+            users: users.into_iter().collect(),
             is_galera: ask("SELECT @@global.wsrep_on")? == "1",
             has_mysql_collations: ask("SELECT _utf8mb4'' COLLATE utf8mb4_0900_ai_ci").is_ok(),
             packet_bytes: ask("SELECT @@global.max_allowed_packet")?

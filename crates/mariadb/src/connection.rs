@@ -99,7 +99,7 @@ impl Database {
     /// Connects to a server on another host.
     pub fn remote(login: &Login, limit: Duration) -> Result<Self> {
         let mut database = Self::new("", "", None)?;
-        database.options = login.options(true);
+        database.options = login.options(!login.is_plain);
         let without_tls = mysql_async::DriverError::NoClientSslFlagFromServer.to_string();
         match database.query("DO 1", limit) {
             Err(error) if login.trusted.is_none() && error.to_string().contains(&without_tls) => {

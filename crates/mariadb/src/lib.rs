@@ -4,6 +4,7 @@
 
 pub mod account;
 mod connection;
+pub mod definers;
 pub mod engines;
 pub mod events;
 pub mod imports;

@@ -21,6 +21,9 @@ pub struct Login {
     pub password: String,
     /// The CAs as PEM. Without them, TLS is used if the server offers it, and is not verified.
     pub trusted: Option<String>,
+    /// TLS is not used, even if the server offers it.
+    #[serde(default)]
+    pub is_plain: bool,
 }
 
 impl fmt::Display for Login {

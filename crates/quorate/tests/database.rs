@@ -2,6 +2,7 @@
 
 mod administrator;
 mod import;
+mod scripts;
 
 use std::path::Path;
 use std::time::Duration;

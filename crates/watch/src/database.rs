@@ -11,7 +11,7 @@ use quorate_galera::contents::{Contents, some_of};
 use quorate_galera::{Cluster, Role};
 use quorate_mariadb::account::Account;
 use quorate_mariadb::inventory::{self, ACCOUNTS, Inventory};
-use quorate_mariadb::{Database, Result, SqlError, events};
+use quorate_mariadb::{Database, Result, SqlError, definers, events};
 use quorate_probe::settings;
 use quorate_status::events::Event;
 use quorate_status::galera::roster::Roster;
@@ -335,6 +335,7 @@ impl Keeper {
                 .iter()
                 .map(|it| format!("{} ({})", it.name, it.engine)),
         );
+        contents.missing_definers = some_of(definers::descriptions(&definers::missing(database)?));
         contents.with_own_rows = some_of(with_rows);
         contents.without_key = some_of(
             inventory

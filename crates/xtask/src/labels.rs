@@ -22,6 +22,7 @@ pub const ALL: &[Label] = &[
     tests("applications", "WordPress, MediaWiki, Django and two pools, through a switchover and a pulled cord",
         &[LAB, SITE, &["mariadb-server", "openssl"]], &["e2e/served::applications::", "e2e/applications::each_"]).preparing(install::ensure_npm),
     tests("import-follow", "An import that is interrupted, follows across failovers, and cuts over", &[LAB, SITE, MYSQL], &["e2e/served::import::following"]),
+    tests("import-scripts", "Scripts and archives, an absent server, and missing definers", &[LAB, SITE], &["e2e/served::scripts::"]),
     tests("import-mysql", "Imports from MySQL 8.0", &[LAB, SITE], &["e2e/served::import::mysql"]).preparing(install::ensure_mysql),
     tests("import-sizes", "The copy and the pause at 0.1 and 1 GB", &[LAB, SITE, MYSQL], &["e2e/served::import::sizes"]),
     tests("import-accounts", "Declared accounts, and the port for reads", &[LAB, SITE, MYSQL], &["e2e/served::import::declared"]),

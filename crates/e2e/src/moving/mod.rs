@@ -14,6 +14,12 @@ use crate::wait::until;
 
 /// The database `shop` with its accounts.
 pub const SHOP: &str = include_str!("../../assets/shop.sql");
+/// A directory with scripts in the forms that people and tools write.
+#[must_use]
+pub fn scripts() -> PathBuf {
+    quorate_testing::cargo::workspace().join("crates/e2e/assets/scripts")
+}
+
 /// The password of the account `mover`, which has all privileges.
 pub const PASSWORD: &str = "mover's $ecret";
 
@@ -26,13 +32,17 @@ pub struct OldServer {
     process: Child,
 }
 
+fn free_port() -> Result<u16, LabError> {
+    std::net::TcpListener::bind("127.0.0.1:0")
+        .and_then(|listener| listener.local_addr())
+        .map(|address| address.port())
+        .io("cannot listen on", "127.0.0.1")
+}
+
 impl OldServer {
     /// This machine's MariaDB, or the MySQL that is installed in a directory. It listens in a lab's network, or else on the loopback.
     pub fn start(name: &str, lab: Option<&Lab>, mysql: Option<&Path>) -> Result<Self, LabError> {
-        let free = std::net::TcpListener::bind("127.0.0.1:0")
-            .and_then(|it| it.local_addr())
-            .io("cannot listen on", "127.0.0.1")?;
-        let (address, port) = lab.map_or(("127.0.0.1", free.port()), |_| (LAB_ADDRESS, 3306));
+        let (address, port) = lab.map_or(("127.0.0.1", free_port()?), |_| (LAB_ADDRESS, 3306));
         Self::launch(name, lab, mysql, (address, port), "")?.with_shop()
     }
 
@@ -47,6 +57,17 @@ impl OldServer {
             "$({create}) --ssl-cert=$PWD/own.pem --ssl-key=$PWD/own.key --require-secure-transport"
         );
         Self::launch("tls", Some(lab), None, (LAB_ADDRESS, 3306), &options)?.with_shop()
+    }
+
+    /// A MariaDB on the loopback whose certificate is X.509 version 1. `None` if this machine's OpenSSL no longer writes those.
+    pub fn start_with_old_certificate(name: &str) -> Result<Option<Self>, LabError> {
+        let create = "openssl req -newkey rsa:2048 -nodes -subj /CN=old -keyout own.key -out request.pem; openssl x509 -req -in request.pem -signkey own.key -out own.pem";
+        let options = format!("$({create}) --ssl-cert=$PWD/own.pem --ssl-key=$PWD/own.key");
+        let server = Self::launch(name, None, None, ("127.0.0.1", free_port()?), &options)?;
+        let is_old = server
+            .shell("openssl x509 -in own.pem -text")?
+            .contains("Version: 1 ");
+        is_old.then(|| server.with_shop()).transpose()
     }
 
     /// Two servers of a Galera cluster.

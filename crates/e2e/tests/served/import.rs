@@ -38,7 +38,12 @@ pub(super) fn import(from: &str, options: &str) -> String {
 
 impl Scene<'_> {
     /// The rows of a query at the virtual address.
-    fn ask(&self, (user, password): (&str, &str), port: &str, query: &str) -> Option<String> {
+    pub(super) fn ask(
+        &self,
+        (user, password): (&str, &str),
+        port: &str,
+        query: &str,
+    ) -> Option<String> {
         let mut client = self.workstation().command([
             "mariadb",
             "--no-defaults",

@@ -19,6 +19,7 @@ mod neighbours;
 mod origins;
 mod plans;
 mod restores;
+mod scripts;
 mod services;
 mod upgrade;
 mod waits;

@@ -47,8 +47,20 @@ impl Identity {
         ["localhost", "127.0.0.1", "::1"].contains(&&*self.host)
     }
 
+    /// Whether an import may create it as a definer. With the name of one of the site's `users`, it could get that account's privileges.
+    pub fn can_be_created(&self, users: &BTreeSet<String>) -> bool {
+        let is_plain = |name: &str| {
+            !name.is_empty() && name.trim() == name && !name.contains(char::is_control)
+        };
+        is_plain(&self.user)
+            && is_plain(&self.host)
+            && !self.host.contains('@')
+            && !self.is_internal()
+            && !users.contains(&self.user)
+    }
+
     /// It belongs to the server or to its cluster.
-    fn is_internal(&self) -> bool {
+    pub fn is_internal(&self) -> bool {
         [
             "",
             "root",

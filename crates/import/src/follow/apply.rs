@@ -4,12 +4,20 @@ use std::collections::BTreeMap;
 
 use data_encoding::BASE64;
 use quorate_backup::binlog::{Content, as_whole_statement, table_id};
+use quorate_backup::size;
 use quorate_mariadb::Database;
-use quorate_mariadb::statement::{literal, qualified, redacted};
+use quorate_mariadb::statement::{literal, qualified, quoted, redacted};
 
 use super::statement::{Meaning, meaning};
+use crate::differences::larger_packets;
 use crate::dump::narrowed;
-use crate::{Error, LONG, Result, column};
+use crate::{Error, LONG, Result, column, value};
+
+/// What a statement needs beside the events.
+const OVERHEAD_BYTES: usize = 100;
+/// A table is emptied in transactions of about this size, and of at most this many rows.
+const DELETION_BYTES: u64 = 1 << 20;
+const DELETION_ROWS_MAX: usize = 5000;
 
 pub struct Applier {
     pub database: Database,
@@ -18,6 +26,18 @@ pub struct Applier {
     tables: BTreeMap<u64, Vec<u8>>,
     /// How many events have changed rows.
     pub changes: u64,
+    /// The work that the last transaction has left.
+    pub truncation: Option<Truncation>,
+    packet_bytes: usize,
+}
+
+/// A table that must be emptied. `TRUNCATE` would commit without the position, and one `DELETE` can be too large for Galera.
+pub struct Truncation {
+    table: String,
+    /// An expression for the size of a row.
+    row_bytes: String,
+    /// How many rows are measured for the next step.
+    lookahead: usize,
 }
 
 fn cannot_follow(what: &str) -> Error {
@@ -27,8 +47,13 @@ fn cannot_follow(what: &str) -> Error {
 
 impl Applier {
     pub fn new(socket: &str, followed: Vec<String>) -> Result<Self> {
+        let mut database = Database::own(socket)?;
         Ok(Self {
-            database: Database::own(socket)?,
+            packet_bytes: value(&mut database, "SELECT @@max_allowed_packet")?
+                .parse()
+                .map_err(Error::failed)?,
+            truncation: None,
+            database,
             followed,
             tables: BTreeMap::new(),
             changes: 0,
@@ -45,7 +70,22 @@ impl Applier {
     }
 
     pub fn send(&mut self, events: &[u8]) -> Result {
-        self.run(format!("BINLOG '{}'", BASE64.encode(events)))
+        let text = BASE64.encode(events);
+        if text.len() + OVERHEAD_BYTES <= self.packet_bytes {
+            return self.run(format!("BINLOG '{text}'"));
+        }
+        // The server accepts an event in two parts, and no more.
+        let (first, second) = text.split_at(text.len() / 2);
+        if second.len() + OVERHEAD_BYTES > self.packet_bytes {
+            return Err(Error::failed(format!(
+                "the source has logged a change of {} in one row, which is more than the site accepts",
+                size(events.len() as u64)
+            ))
+            .help(format!("{}; the import then continues", larger_packets(second.len() as u64))));
+        }
+        self.run(format!("SET @binlog_fragment_0 = '{first}'"))?;
+        self.run(format!("SET @binlog_fragment_1 = '{second}'"))?;
+        self.run("BINLOG @binlog_fragment_0, @binlog_fragment_1")
     }
 
     pub fn take(&mut self, format: &[u8], event: &[u8]) -> Result {
@@ -68,7 +108,9 @@ impl Applier {
             } => match meaning(&text, &database, &self.followed) {
                 Meaning::Nothing => {}
                 Meaning::Savepoint => self.run(narrowed(&text))?,
-                Meaning::Truncation(table) if !has_failed => self.empty(&table)?,
+                Meaning::Truncation(table) if !has_failed => {
+                    self.truncation = Some(self.truncation_of(&table)?)
+                }
                 _ => {
                     return Err(cannot_follow(&format!(
                         "{:.120}",
@@ -82,8 +124,7 @@ impl Applier {
         Ok(())
     }
 
-    /// `TRUNCATE` would commit without the position.
-    fn empty(&mut self, [schema, name]: &[String; 2]) -> Result {
+    fn truncation_of(&mut self, [schema, name]: &[String; 2]) -> Result<Truncation> {
         let triggers = format!(
             "SELECT 1 FROM information_schema.triggers WHERE event_manipulation = 'DELETE' AND event_object_schema = {} AND event_object_table = {}",
             literal(schema),
@@ -95,9 +136,39 @@ impl Applier {
             )));
         }
         self.changes += 1;
+        let table = qualified(schema, name);
+        let columns = self
+            .database
+            .query(&format!("SHOW COLUMNS FROM {table}"), LONG)?;
+        let lengths = columns
+            .iter()
+            .map(|column| format!(" + IFNULL(LENGTH({}), 0)", quoted(&column[0])));
+        Ok(Truncation {
+            table,
+            row_bytes: format!("0{}", String::from_iter(lengths)),
+            lookahead: 1,
+        })
+    }
+
+    /// Deletes the next rows. Returns false if there was none.
+    pub fn delete_some(&mut self, truncation: &mut Truncation) -> Result<bool> {
+        let Truncation {
+            table,
+            row_bytes,
+            lookahead,
+        } = truncation;
+        let sizes = format!("SELECT {row_bytes} FROM {table} LIMIT {lookahead}");
+        let (mut count, mut bytes) = (0, 0);
+        for size in column(&mut self.database, &sizes)? {
+            if bytes < DELETION_BYTES {
+                count += 1;
+                bytes += size.parse().unwrap_or(0);
+            }
+        }
+        *lookahead = (4 * count).clamp(1, DELETION_ROWS_MAX);
         self.run(format!(
-            "SET STATEMENT foreign_key_checks = 0 FOR DELETE FROM {}",
-            qualified(schema, name)
-        ))
+            "SET STATEMENT foreign_key_checks = 0 FOR DELETE FROM {table} LIMIT {count}"
+        ))?;
+        Ok(count > 0)
     }
 }

@@ -137,7 +137,7 @@ impl Follower {
                 },
             );
             self.apply_file(&mut at, stop, deadline)?;
-            if at.offset == before {
+            if at.offset == before && Instant::now() <= deadline {
                 return Err(Error::failed(format!(
                     "the source sends nothing after {}:{before}",
                     at.file
@@ -170,6 +170,31 @@ impl Follower {
         Ok(Reader::new(Pipe::open(&mut command, self.patience)?))
     }
 
+    /// Commits with this position. It fails if another server has stored one meanwhile.
+    fn commit(&mut self, at: &Position) -> Result {
+        // An event sets the session's time, and the backups go by that of the last statement.
+        self.applier.run("SET timestamp = DEFAULT")?;
+        self.stored = record::replace(&mut self.applier.database, POSITION, &self.stored, at)?;
+        self.applier.run("COMMIT")
+    }
+
+    /// Does the work of a `TRUNCATE`, if the last transaction was one. Returns false if the time is over first.
+    ///
+    /// Each step commits with the position before it, so any server can continue.
+    fn empty_table(&mut self, before: &Position, deadline: Instant) -> Result<bool> {
+        let Some(mut truncation) = self.applier.truncation.take() else {
+            return Ok(true);
+        };
+        while self.applier.delete_some(&mut truncation)? {
+            self.commit(before)?;
+            crate::check_interrupt()?;
+            if Instant::now() > deadline {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     fn apply_file(&mut self, at: &mut Position, stop: u64, deadline: Instant) -> Result {
         let mut reader = self.read(at)?;
         reader.read()?;
@@ -187,6 +212,9 @@ impl Follower {
                     Ok(())
                 }
             })?;
+            if !self.empty_table(at, deadline)? {
+                return self.applier.run("SET autocommit = 1");
+            }
             at.offset = stop.min(skipped + reader.offset());
             match &item {
                 Some(Item::Transaction(it)) if stated_end == skipped + reader.offset() => {
@@ -202,11 +230,7 @@ impl Follower {
             }
             let is_last = item.is_none() || at.offset == stop || Instant::now() > deadline;
             if is_last || at.offset - committed >= BATCH_BYTES {
-                // An event sets the session's time, and the backups go by that of the last statement.
-                self.applier.run("SET timestamp = DEFAULT")?;
-                self.stored =
-                    record::replace(&mut self.applier.database, POSITION, &self.stored, at)?;
-                self.applier.run("COMMIT")?;
+                self.commit(at)?;
                 committed = at.offset;
             }
             if is_last {

@@ -1,6 +1,7 @@
 //! `quorate database`.
 
 mod cluster;
+mod definers;
 mod holds;
 mod import;
 mod list;
@@ -54,6 +55,8 @@ enum Action {
     Claim,
     /// Give all Galera servers the data and accounts of this one, and convert tables that are not replicated.
     Repair,
+    /// Create the missing accounts as which views, triggers, routines and events run.
+    RepairDefiners(definers::Args),
     /// Copy databases and their accounts from a server or a dump into this site.
     Import(import::Args),
     /// Make the source of an import with --follow read-only, and let this site take its writes.
@@ -164,6 +167,7 @@ pub fn run(args: Args, context: &Context) -> Result {
         Action::Import(import) => import::run(import, &args.config, context),
         Action::Cutover => import::cut_over(&args.config, context),
         Action::Repair => repair::run(&args.config, context),
+        Action::RepairDefiners(repair) => definers::run(&repair, &args.config, context),
         Action::Run { service } => service::run(service, &args.config, context),
     }
 }

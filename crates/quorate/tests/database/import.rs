@@ -8,16 +8,22 @@ const ROWS: &str = "USE shop; SELECT id, name, old, HEX(picture), facts, flags +
 const CONTENTS: &str =
     "SHOW DATABASES; SELECT User, Host FROM mysql.global_priv ORDER BY 1, 2; SHOW TABLES FROM d";
 
-fn pair(name: &str) -> Option<(OldServer, Standalone)> {
+/// It has the settings of a site, and the password of an [`OldServer`].
+pub(super) fn site(name: &str) -> Option<Standalone> {
     let site = server(name)?;
     site.sql("SET GLOBAL log_bin_trust_function_creators = 1")
         .unwrap();
     std::fs::write(site.path("password"), format!("\u{feff}{PASSWORD}\r\n")).unwrap();
+    Some(site)
+}
+
+pub(super) fn pair(name: &str) -> Option<(OldServer, Standalone)> {
+    let site = site(name)?;
     Some((OldServer::start(name, None, None).unwrap(), site))
 }
 
 #[track_caller]
-fn run(site: &Standalone, line: &str, expected: &[&str]) -> Value {
+pub(super) fn run(site: &Standalone, line: &str, expected: &[&str]) -> Value {
     let answer = site.json(&Vec::from_iter(line.split(' '))).unwrap();
     let text = answer.to_string();
     assert!(
@@ -27,7 +33,7 @@ fn run(site: &Standalone, line: &str, expected: &[&str]) -> Value {
     answer
 }
 
-fn as_user(site: &Standalone, user: &str, statement: &str) -> Option<String> {
+pub(super) fn as_user(site: &Standalone, user: &str, statement: &str) -> Option<String> {
     site.shell(&format!(
         "mariadb --no-defaults -S run/socket -u {user} -p{user}-secret -NBe '{statement}' shop"
     ))
@@ -44,7 +50,8 @@ fn a_dump_of_all_databases_brings_accounts_and_harms_nothing() {
         old.directory.display()
     );
     site.shell(&format!("{dump} --routines --events >all.sql; {dump} | zstd >bare.zst; gzip -k all.sql; xz -k all.sql; bzip2 -k all.sql; head -c -9 all.sql.gz >cut.gz; head -n -20 all.sql >cut.sql
-        {{ cat all.sql; echo 'USE shop; DELETE FROM d.t;'; }} >other.sql")).unwrap();
+        {{ cat all.sql; echo 'USE shop; DELETE FROM d.t;'; }} >other.sql
+        {{ cat other.sql; printf 'DELETE FROM legacy WHERE %5000000s;' 0; }} >large.sql")).unwrap();
     let before = site.sql(CONTENTS).unwrap();
     for (options, expected) in [
         ("cut.gz", "unexpected end"),
@@ -54,7 +61,9 @@ fn a_dump_of_all_databases_brings_accounts_and_harms_nothing() {
         ("all.sql", "not confirmed"),
         ("all.sql.xz", "not confirmed"),
         ("all.sql.bz2", "not confirmed"),
-        ("other.sql --yes", "nothing was imported"),
+        ("other.sql --yes", "DELETE command denied"),
+        // The plan tries the rows only of a small dump.
+        ("large.sql --yes", "nothing was imported"),
     ] {
         run(&site, &format!("import {options}"), &[expected]);
         assert_eq!(site.sql(CONTENTS).unwrap(), before, "{options}");
@@ -169,4 +178,103 @@ fn a_cutover_takes_every_change_or_leaves_the_source_writable() {
             .unwrap(),
         "0\n"
     );
+}
+
+#[test]
+fn large_rows_are_found_by_the_plan_or_followed() {
+    let Some((old, site)) = pair("import-large") else {
+        return;
+    };
+    let import = format!(
+        "import --from {} --password-file password --follow",
+        old.from
+    );
+    let store = |kilobytes: u32| {
+        old.sql(&format!(
+            "REPLACE shop.file VALUES (1, RPAD(UUID(), {kilobytes} << 10, 'x'))"
+        ))
+        .unwrap()
+    };
+    site.sql("SET GLOBAL max_allowed_packet = 1 << 20").unwrap();
+    old.sql("CREATE TABLE shop.file (n INT PRIMARY KEY, content LONGBLOB); SET GLOBAL sql_mode = '', GLOBAL time_zone = '+02:17';
+        INSERT INTO mysql.time_zone_name VALUES ('Here', 1)").unwrap();
+    store(600);
+    run(
+        &site,
+        &format!("{import} --plan"),
+        &[
+            "a row of shop.file needs",
+            r#"max_allowed_packet = \"4M"#,
+            "sql_mode is",
+            "+02:17",
+            "CONVERT_TZ",
+        ],
+    );
+    store(500);
+    run(
+        &site,
+        &format!("{import} --yes"),
+        &["\"rows\":8", "can stop the import"],
+    );
+    // The first change fits in two statements, and the second does not.
+    store(499);
+    store(2000);
+    run(
+        &site,
+        "cutover --yes",
+        &["a change of 2.6 MB in one row", "max_allowed_packet"],
+    );
+    assert_eq!(
+        site.sql("SELECT LENGTH(content) >> 10 FROM shop.file")
+            .unwrap(),
+        "499"
+    );
+    site.sql("SET GLOBAL max_allowed_packet = 4 << 20").unwrap();
+    run(&site, "cutover --yes", &["pause_s"]);
+    let sum = "SELECT MD5(content) FROM shop.file";
+    assert_eq!(site.sql(sum).unwrap(), old.sql(sum).unwrap());
+}
+
+#[test]
+fn a_table_is_emptied_in_small_transactions() {
+    let Some((old, site)) = pair("import-truncate") else {
+        return;
+    };
+    old.fill(12).unwrap();
+    old.sql("UPDATE shop.bulk SET text = '' WHERE id < 9000")
+        .unwrap();
+    run(
+        &site,
+        &format!(
+            "import --from {} --password-file password --follow --yes",
+            old.from
+        ),
+        &["\"rows\":48007"],
+    );
+    site.sql("SET GLOBAL max_binlog_cache_size = 2 << 20")
+        .unwrap();
+    old.sql("USE shop; CALL place(3); TRUNCATE bulk; INSERT INTO bulk VALUES (1, 2, 'new')")
+        .unwrap();
+    run(&site, "cutover --yes", &["pause_s"]);
+    let rows = "SELECT * FROM shop.bulk, shop.total";
+    assert_eq!(site.sql(rows).unwrap(), "1\t2\tnew\t3");
+}
+
+#[test]
+fn a_source_with_an_obsolete_certificate_is_imported_without_tls() {
+    let Some(site) = site("import-certificate") else {
+        return;
+    };
+    let Some(old) = OldServer::start_with_old_certificate("certificate").unwrap() else {
+        return quorate_testing::skip("it needs an OpenSSL that writes X.509 version 1");
+    };
+    let import = format!(
+        "import --from {} --password-file password --follow --yes",
+        old.from
+    );
+    run(&site, &import, &["X.509 version 1", "--no-tls"]);
+    run(&site, &format!("{import} --no-tls"), &["\"rows\":7"]);
+    old.sql("CALL shop.place(3)").unwrap();
+    run(&site, "cutover --yes", &["pause_s"]);
+    assert_eq!(site.sql("SELECT * FROM shop.total").unwrap(), "3");
 }

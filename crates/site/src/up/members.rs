@@ -261,6 +261,7 @@ pub const DATA_PROBLEMS: &[&str] = &[
     "galera-tables-unreadable",
     "galera-not-replicated",
     "galera-events-idle",
+    "galera-definers-missing",
 ];
 
 /// Waits until nothing needs attention. Problems with a `tolerated` code are only warnings.

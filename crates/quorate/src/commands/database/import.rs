@@ -6,8 +6,11 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
 use quorate_backup::{cannot, size};
+use quorate_client::connection;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
+use quorate_core::api::admin::LocalView;
+use quorate_core::state::ClusterState;
 use quorate_import::finding::Kind;
 use quorate_import::source::Source;
 use quorate_import::survey::{self, Request, Survey};
@@ -15,6 +18,7 @@ use quorate_import::target::Target;
 use quorate_import::{INTERRUPTED, Names, Wishes, copy, cutover};
 use quorate_mariadb::{Login, account};
 use quorate_probe::settings::{self, Settings};
+use quorate_status::galera::roster::Roster;
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -26,9 +30,12 @@ const SMALL_FILE_BYTES: u64 = 1 << 20;
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("source").required(true))]
 pub struct Args {
-    /// A dump of MariaDB or MySQL: plain, or compressed with gzip, zstd, xz or bzip2.
+    /// Dumps or scripts, in their order: plain, compressed with gzip, zstd, xz or bzip2, or in a zip or tar archive or a directory.
     #[arg(group = "source")]
-    dump: Option<PathBuf>,
+    dump: Vec<PathBuf>,
+    /// Run these files of the archive or the directory, in this order.
+    #[arg(long, value_name = "FILE", value_delimiter = ',', conflicts_with_all = ["from", "cancel"])]
+    script: Vec<String>,
     /// A running MariaDB or MySQL.
     #[arg(
         long,
@@ -43,6 +50,9 @@ pub struct Args {
     /// Require TLS, and verify the source with the CAs in this file.
     #[arg(long, value_name = "FILE", conflicts_with = "dump")]
     ca: Option<PathBuf>,
+    /// Connect without TLS, even if the source offers it.
+    #[arg(long, conflicts_with_all = ["dump", "ca"])]
+    no_tls: bool,
     /// Let the source keep serving, and apply its changes until `quorate database cutover`.
     #[arg(long, conflicts_with = "dump")]
     follow: bool,
@@ -137,9 +147,13 @@ impl Args {
                     user: user.to_owned(),
                     password: read_small(&file)?,
                     trusted: self.ca.as_deref().map(read_small).transpose()?,
+                    is_plain: self.no_tls,
                 })
             }
-            None => Source::File(self.dump.unwrap_or_default()),
+            None => Source::Files {
+                paths: self.dump,
+                chosen: self.script,
+            },
         };
         let databases = Names::from_iter(
             self.database
@@ -174,7 +188,7 @@ impl Args {
     }
 }
 
-fn writer(config: &Path) -> Result<Target> {
+pub(super) fn writer(config: &Path) -> Result<Target> {
     let watched = quorate_backup::config::read::<Settings>(settings::FILE.as_ref())
         .ok()
         .and_then(|it| it.database);
@@ -258,6 +272,42 @@ fn describe(survey: &Survey) -> String {
     text
 }
 
+/// The cluster's state and the site's Galera servers, if this host is one of them.
+pub(super) fn galera(context: &Context) -> Option<(ClusterState, LocalView, Roster)> {
+    let settings = quorate_backup::config::read::<Settings>(settings::FILE.as_ref()).ok()?;
+    let (state, local) = connection::fetch(context).ok()?;
+    let roster = Roster::named(&state, &settings.database?.resource)?;
+    Some((state, local, roster))
+}
+
+/// Says what was compared, and returns the servers that were not.
+fn report_checksums(source: &Source, copied: &copy::Copied, context: &Context) -> Vec<String> {
+    let mut absent = galera(context).map_or(Vec::new(), |(_, _, roster)| roster.servers);
+    let total = absent.len();
+    absent.retain(|server| !copied.server_names.contains(server));
+    // Servers that were adopted may have other names in Galera.
+    absent.retain(|_| copied.servers < total);
+    let servers = match (copied.servers, &absent[..]) {
+        (count, []) => format!("the site's {count} servers"),
+        _ => copied.server_names.join(", "),
+    };
+    context.note(&match (source, copied.servers) {
+        (Source::Files { .. }, 1) => {
+            "No checksums were compared: a dump has none, and only one server has the copy."
+                .to_owned()
+        }
+        (Source::Files { .. }, _) => format!("The checksums are equal on {servers}."),
+        (_, 1) if absent.is_empty() => "The checksums equal the source's.".to_owned(),
+        _ => format!("The checksums on {servers} equal the source's."),
+    });
+    for server in &absent {
+        eprintln!(
+            "warning: {server} is not in the cluster, so it was not compared; it gets the copy when it rejoins"
+        );
+    }
+    absent
+}
+
 pub fn run(args: Args, config: &Path, context: &Context) -> Result {
     if args.cancel {
         return cancel(&mut writer(config)?, context);
@@ -267,7 +317,7 @@ pub fn run(args: Args, config: &Path, context: &Context) -> Result {
         survey::run(&request, &mut target, progress)
     })?;
     let has = |kind| survey.findings.iter().any(|it| it.kind == kind);
-    let end = |copied: Option<&copy::Copied>, text: &str| match context.json {
+    let end = |copied: Option<serde_json::Value>, text: &str| match context.json {
         true => println!("{}", json!({"plan": survey, "copied": copied})),
         false => println!("{text}"),
     };
@@ -296,22 +346,14 @@ pub fn run(args: Args, config: &Path, context: &Context) -> Result {
         copy_s,
         tables,
         rows,
-        servers,
+        ..
     } = copied;
     context.note(&format!(
         "Copied {} in {copy_s:.1} s. Tables: {tables}. Rows: {rows}.",
         size(bytes)
     ));
-    match (&request.source, servers) {
-        (Source::File(_), 1) => {}
-        (Source::File(_), _) => context.note(&format!(
-            "The checksums are equal on the site's {servers} servers."
-        )),
-        (_, 1) => context.note("The checksums equal the source's."),
-        _ => context.note(&format!(
-            "The checksums on the site's {servers} servers equal the source's."
-        )),
-    }
+    let mut result = json!(copied);
+    result["not_compared"] = json!(report_checksums(&request.source, &copied, context));
     if let Ok(config) = read_config(config)
         && let Err(error) = super::take_base(&config, context)
     {
@@ -321,7 +363,7 @@ pub fn run(args: Args, config: &Path, context: &Context) -> Result {
         );
     }
     end(
-        Some(&copied),
+        Some(result),
         if request.follows {
             "The site follows the source. To move the writes here, run `quorate database cutover`."
         } else {

@@ -114,8 +114,11 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
         );
         missing.push(("set root's password".to_owned(), statement));
     }
-    let is_unsafe =
-        |a: &&&str| a.starts_with("''@") || a.starts_with("'root'@") && **a != "'root'@'localhost'";
+    // A locked account of root may be a definer.
+    let is_unsafe = |a: &&&str| {
+        a.starts_with("''@")
+            || a.starts_with("'root'@") && **a != "'root'@'localhost'" && !is_locked(a)
+    };
     for account in accounts.keys().filter(is_unsafe) {
         missing.push((format!("drop {account}"), format!("DROP USER {account}")));
     }
