@@ -1,5 +1,6 @@
 //! All members' records, with what Quorate knows about their hosts.
 
+use crate::confirmation::ConfirmedView;
 use crate::health::Health;
 use crate::record::{Bound, History, Phase, Record};
 
@@ -16,6 +17,15 @@ pub enum Host {
     Fenced,
 }
 
+/// One period in which the resource is stopped on a node. If two states of the log show the same one, the member has not run in between.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Downtime {
+    /// The last entry with which the node has booted, left or been fenced.
+    pub last_entry: u64,
+    /// The number of the resource's last operation on the node.
+    pub last_call: i64,
+}
+
 /// A server or the arbitrator.
 #[derive(Debug, Clone)]
 pub struct Member {
@@ -27,6 +37,8 @@ pub struct Member {
     pub host: Host,
     /// The host's current boot.
     pub boot: u64,
+    /// Its downtime, unless a process of it may exist or may start.
+    pub downtime: Option<Downtime>,
     /// The epoch in which an operator has told it to bootstrap, whatever is lost.
     pub forced_in: Option<u64>,
     /// What it reports about its server.
@@ -41,13 +53,19 @@ impl Member {
     /// Its phase, corrected for what has happened to its host since.
     #[must_use]
     pub fn phase(&self) -> Phase {
-        let is_gone = self.host == Host::Fenced || self.boot != self.record.boot;
+        let is_gone = self.is_fenced() || self.boot != self.record.boot;
         let cannot_start = self.record.phase == Phase::Waiting && self.host != Host::Online;
         if is_gone || cannot_start {
             Phase::Stopped
         } else {
             self.record.phase
         }
+    }
+
+    /// The others may continue without it. If its server still runs, that must not become the writer.
+    #[must_use]
+    pub fn is_fenced(&self) -> bool {
+        self.host == Host::Fenced
     }
 
     /// It is an up-to-date server on a host that responds.
@@ -113,33 +131,29 @@ impl Cluster {
             })
     }
 
-    /// The history as a serving member records it. `view` is its primary view, and it has committed `seqno` since that began.
-    #[must_use]
-    pub fn history_in_view(&self, view: &[String], seqno: i64) -> History {
+    /// The history as a serving member records it: with a bound for each server that its confirmed view has left behind.
+    pub(crate) fn history_in_view(&self, confirmed: Option<&ConfirmedView>) -> History {
         let mut history = self.history();
-        // A server that is only cut off can return without a new term.
-        for gone in self
-            .servers
-            .iter()
-            .filter(|it| !it.phase().is_running() && !view.contains(&it.name))
-        {
-            if history.bound_of(gone).is_none() {
-                history.behind.insert(
-                    gone.name.clone(),
-                    Bound {
-                        term: gone.record.term,
-                        seqno,
-                        is_fork: false,
-                    },
-                );
+        let Some(confirmed) = confirmed else {
+            return history;
+        };
+        for server in &self.servers {
+            // Only an absent server gets one: a server that is only cut off can return without a new term.
+            let (absence, term) = (confirmed.absence_of(&server.name), server.record.term);
+            if absence.is_some_and(|it| it.term == term) && history.bound_of(server).is_none() {
+                let bound = Bound {
+                    term,
+                    seqno: confirmed.seqno,
+                    is_fork: false,
+                };
+                history.behind.insert(server.name.clone(), bound);
             }
         }
         history
     }
 
     /// The history that begins when `winner` bootstraps at `seqno`. The caller fills in the UUID.
-    #[must_use]
-    pub fn history_after_bootstrap(&self, winner: &str, seqno: i64) -> History {
+    pub(crate) fn history_after_bootstrap(&self, winner: &str, seqno: i64) -> History {
         let before = self.history();
         let bound = |server: &Member| {
             let earlier = before.bound_of(server).filter(|bound| bound.is_fork);
@@ -165,11 +179,13 @@ impl Cluster {
 }
 
 impl History {
-    /// The server's bound, if it still holds.
+    /// The server's bound, if it still holds. A term that began in an earlier epoch does not end it: that record was delayed, and
+    /// is about a primary component that the cluster has given up.
     pub(crate) fn bound_of(&self, server: &Member) -> Option<Bound> {
+        let is_outdated = server.record.history.epoch < self.epoch;
         self.behind
             .get(&server.name)
             .copied()
-            .filter(|bound| bound.term == server.record.term)
+            .filter(|bound| bound.term == server.record.term || is_outdated)
     }
 }

@@ -166,8 +166,12 @@ impl Cluster {
         history: &History,
     ) -> Option<Obstacle> {
         let bound = history.bound_of(server).map(|bound| bound.seqno);
+        // A server that is only paused can still record its bootstrap, with the same epoch as the winner's.
+        let may_bootstrap =
+            server.record.phase == Phase::Bootstrapping && server.downtime.is_none();
         let up_to = match data {
             Data::At(own) => Some(own),
+            Data::Unknown if may_bootstrap => None,
             Data::Unknown => bound,
             // Waiting does not repair such files. It is worthwhile only if they can hold the sole copy of an acknowledged transaction.
             Data::Zero | Data::Foreign | Data::Diverged => {

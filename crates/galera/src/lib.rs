@@ -6,27 +6,32 @@
 
 mod backlog;
 mod cluster;
+mod confirmation;
 pub mod contents;
 mod diagnosis;
 mod election;
 pub mod gcache;
 mod health;
+mod keeper;
 mod position;
 mod problems;
 mod record;
 mod retries;
 mod session;
 mod supervision;
+mod survivor;
 #[cfg(test)]
 mod tests;
 pub mod verdict;
 mod writer;
 
 pub use backlog::QUEUE_MAX;
-pub use cluster::{Cluster, Host, LastWriter, Member};
+pub use cluster::{Cluster, Downtime, Host, LastWriter, Member};
+pub use confirmation::{Absences, ConfirmedView};
 pub use diagnosis::{Diagnosis, Disk, Findings, Role, Sample, is_on};
 pub use election::{Data, Election, Obstacle, Outcome};
 pub use health::{Health, Inspection, Kind, Symptom};
+pub use keeper::RecordKeeper;
 pub use position::{Grastate, Position, with_safe_to_bootstrap};
 pub use problems::Problem;
 pub use record::{Bound, History, Phase, Record};

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 const ZERO_UUID: &str = "00000000-0000-0000-0000-000000000000";
 
 /// A point in the history of a Galera cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Position {
     /// The cluster's state UUID.
     pub uuid: String,

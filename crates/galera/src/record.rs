@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::position::Position;
 
 /// What a member is doing.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Phase {
     /// The resource does not run there.
@@ -44,7 +44,7 @@ impl Phase {
 }
 
 /// One member's record.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Record {
     /// The boot of the host in which `phase` was recorded.
@@ -64,7 +64,7 @@ pub struct Record {
 }
 
 /// What must be known to restart the cluster after a full outage.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default)]
 pub struct History {
     /// The number of bootstraps so far.
@@ -76,7 +76,7 @@ pub struct History {
 }
 
 /// A server holds no acknowledged transaction after `seqno`. This is true until its term changes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Bound {
     /// The server's term.
     pub term: u64,

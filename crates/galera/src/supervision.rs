@@ -3,9 +3,11 @@
 use std::fmt;
 
 use crate::cluster::{Cluster, Host, Member};
+use crate::confirmation::ConfirmedView;
 use crate::diagnosis::Findings;
 use crate::election::{Data, Outcome, data_of};
 use crate::health::Kind;
+use crate::position::Position;
 use crate::record::Phase;
 
 /// How long servers outside the primary component get to form it again, if none serves.
@@ -71,8 +73,12 @@ pub struct Observation {
     pub silent_ms: u64,
     /// For how long a starting server has not changed its files.
     pub idle_ms: u64,
-    /// Its last primary view: each member's name and UUID.
+    /// The last primary view that it has reported: each member's name and UUID, sorted. It can be out of date.
     pub view: Vec<(String, String)>,
+    /// The last view that was confirmed.
+    pub confirmed: Option<ConfirmedView>,
+    /// Its position when it last served.
+    pub position: Option<Position>,
     /// The UUIDs on its eviction list.
     pub evicted: Vec<String>,
     /// The UUIDs in its view that no supervisor has started.
@@ -87,13 +93,19 @@ pub struct Observation {
     pub findings: Findings,
 }
 
+impl Observation {
+    pub(crate) fn view_names(&self) -> Vec<String> {
+        self.view.iter().map(|(name, _)| name.clone()).collect()
+    }
+}
+
 /// What to do with a running server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
     /// Nothing.
     Continue,
-    /// Evict the members with these UUIDs.
-    Evict(Vec<String>),
+    /// Evict the member with this UUID.
+    Evict(String),
     /// Empty the eviction list. While it has entries, a joining member suspends all writes for the suspect timeout.
     ForgetEvictions,
     /// Declare it the primary component.
@@ -287,18 +299,11 @@ impl Cluster {
     }
 
     fn eviction(&self, name: &str, server: &Observation) -> Option<Step> {
-        let is_dead =
-            |it: &Member| it.is_managed && (!it.phase().is_running() || it.host == Host::Isolated);
-        let is_new =
-            |uuid: &&String| !server.evicted.contains(uuid) && !server.unsupervised.contains(uuid);
-        let dead = (server.view.iter())
-            .filter(|(other, _)| other != name && self.member(other).is_some_and(is_dead));
-        let uuids = Vec::from_iter(dead.map(|(_, uuid)| uuid).filter(is_new).cloned());
         let is_evicting = (server.view.iter()).any(|(_, uuid)| server.evicted.contains(uuid));
-        if uuids.is_empty() {
-            (!server.evicted.is_empty() && !is_evicting).then_some(Step::ForgetEvictions)
-        } else {
-            Some(Step::Evict(uuids))
+        match self.member_to_evict(name, server) {
+            _ if is_evicting => None,
+            Some(uuid) => Some(Step::Evict(uuid.to_owned())),
+            None => (!server.evicted.is_empty()).then_some(Step::ForgetEvictions),
         }
     }
 
@@ -347,16 +352,8 @@ impl Cluster {
 
     fn step_outside(&self, name: &str, server: &Observation) -> Step {
         let mut running = self.others(name).filter(|it| it.phase().is_running());
-        let is_alone = running.clone().next().is_none();
-        // Half of a view cannot have continued by itself, so the survivor has received every transaction.
-        let is_fenced = |other: &str| self.member(other).is_some_and(|it| it.host == Host::Fenced);
-        let is_survivor = matches!(&server.view[..], [(a, _), (b, _)] if (a == name && is_fenced(b)) || (b == name && is_fenced(a)));
-        if is_alone {
-            return if is_survivor {
-                Step::BecomePrimary
-            } else {
-                Step::Restart
-            };
+        if running.clone().next().is_none() {
+            return self.step_alone(name, server);
         }
         // Its fencing is awaited.
         if running.any(|it| it.host != Host::Online) {

@@ -166,6 +166,7 @@ fn donor(facts: &Facts, memory: Memory, policy: Policy) -> Verdict {
 }
 
 #[cfg(test)]
+#[expect(clippy::disallowed_methods, reason = "nothing else makes an `Instant`")]
 mod tests {
     use super::*;
 

@@ -88,6 +88,11 @@ fn start(call: &Call) -> Outcome {
         database(call).ok_or_else(|| Failure::error("no Galera server runs on this node"))??;
     let snapshot = daemon::state_at_start(&call.resource)?;
     let roster = roster_named(&snapshot.0, &call.get("galera"))?;
+    if roster.member(&snapshot.0, &snapshot.1.name).is_fenced() {
+        return Err(Failure::error(
+            "this node's lease has ended, and its Galera server has not been restarted since",
+        ));
+    }
     remove_file(&RunFiles::of(&roster.id).last_write)?;
     set_writer_mark(
         &roster,

@@ -1,5 +1,5 @@
 use super::*;
-use crate::{Bound, LastWriter, Launch, Obstacle, Outcome};
+use crate::{Bound, Data, Downtime, LastWriter, Launch, Obstacle, Outcome};
 
 /// What the log says about a server.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -150,6 +150,28 @@ fn a_bound_ends_when_the_server_has_served_again() {
 }
 
 #[test]
+fn a_delayed_record_from_an_earlier_epoch_ends_no_fork() {
+    let history = build(&[Is::Waiting(10), Is::Crashed]).history_after_bootstrap("a", 10);
+    let mut cluster = build(&[Is::Waiting(15), Is::Waiting(20)]);
+    cluster.servers[0].record.history = history;
+    cluster.servers[1].record.term += 1;
+    assert_eq!(cluster.election().data[1], Data::Diverged);
+    assert_eq!(cluster.election().outcome, wins("a"));
+}
+
+#[test]
+fn a_bootstrap_is_awaited_until_its_server_is_certainly_gone() {
+    let mut cluster = build(&[Is::Waiting(10), Is::CrashedBefore(10)]);
+    cluster.servers[1].record.phase = Phase::Bootstrapping;
+    assert_eq!(cluster.election().outcome, waits_for_b(None));
+    cluster.servers[1].downtime = Some(Downtime {
+        last_entry: 1,
+        last_call: 1,
+    });
+    assert_eq!(cluster.election().outcome, wins("a"));
+}
+
+#[test]
 fn without_a_history_all_servers_must_agree_on_the_uuid() {
     for (other, outcome) in [
         (Is::Zero, wins("a")),
@@ -205,8 +227,9 @@ fn discarded_transactions_neither_win_nor_rejoin() {
 
 #[test]
 fn only_a_server_that_is_gone_gets_a_bound() {
-    let cluster = build(&[Is::Waiting(10), Is::Crashed, Is::Unfenced]);
-    let history = cluster.history_in_view(&["a".to_owned()], 40);
+    let mut cluster = build(&[Is::Waiting(10), Is::Crashed, Is::Unfenced]);
+    cluster.servers[0].record.phase = Phase::Synced;
+    let history = cluster.history_in_view(confirmed_in(&cluster, &["a"], 40).confirmed.as_ref());
     assert_eq!(Vec::from_iter(history.behind.keys()), ["b"]);
     assert_eq!(history.behind["b"].seqno, 40);
 }

@@ -1,10 +1,11 @@
 mod election;
 mod health;
 mod supervision;
+mod survivor;
 
 use crate::{
-    Cluster, Ending, Grastate, Health, History, Host, Limits, Member, Phase, Position, Record,
-    Retries, with_safe_to_bootstrap,
+    Cluster, Ending, Grastate, Health, History, Host, Limits, Member, Observation, Phase, Position,
+    Record, Retries, with_safe_to_bootstrap,
 };
 
 const TRANSFER_MS: u64 = 300_000;
@@ -40,6 +41,7 @@ fn member(name: &str, phase: Phase) -> Member {
         },
         host: Host::Online,
         boot: 0,
+        downtime: None,
         forced_in: None,
         health: Health::default(),
         is_managed: true,
@@ -53,6 +55,20 @@ fn cluster(servers: impl Into<Vec<Member>>) -> Cluster {
         has_quorum: true,
         ..Cluster::default()
     }
+}
+
+/// A synced server whose view was confirmed while the log showed `cluster`.
+fn confirmed_in(cluster: &Cluster, names: &[&str], seqno: i64) -> Observation {
+    let entry = |name: &&str| ((*name).to_owned(), format!("uuid-{name}"));
+    let mut server = Observation {
+        phase: Phase::Synced,
+        view: names.iter().map(entry).collect(),
+        position: Some(at(UUID, seqno)),
+        ..Observation::default()
+    };
+    let absences = cluster.absences_to_confirm(&server).unwrap();
+    server.confirmed = absences.confirmed_by(server.view_names(), seqno);
+    server
 }
 
 fn grastate(uuid: &str, seqno: i64) -> String {

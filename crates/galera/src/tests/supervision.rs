@@ -36,7 +36,7 @@ fn only_a_dead_or_fenced_member_is_evicted_and_only_with_quorum() {
     ] {
         let mut cluster = with_b(phase, host);
         let expected = if is_evicted {
-            Step::Evict(vec!["uuid-b".to_owned()])
+            Step::Evict("uuid-b".to_owned())
         } else {
             Step::Continue
         };
@@ -48,38 +48,6 @@ fn only_a_dead_or_fenced_member_is_evicted_and_only_with_quorum() {
         cluster.has_quorum = false;
         assert_eq!(cluster.step("a", &server, LIMITS), Step::Continue);
     }
-}
-
-#[test]
-fn one_of_two_becomes_primary_only_after_the_other_is_powered_off() {
-    let step = |phase, host, view: &[&str]| {
-        let server = Observation {
-            phase_ms: 3_600_000,
-            ..in_view(Phase::NonPrimary, view)
-        };
-        with_b(phase, host).step("a", &server, LIMITS)
-    };
-    assert_eq!(
-        step(Phase::Synced, Host::Fenced, &["a", "b"]),
-        Step::BecomePrimary
-    );
-    assert_eq!(
-        step(Phase::Synced, Host::Offline, &["a", "b"]),
-        Step::Continue
-    );
-    assert_eq!(
-        step(Phase::Synced, Host::Isolated, &["a", "b"]),
-        Step::Continue
-    );
-    assert_eq!(
-        step(Phase::Stopped, Host::Online, &["a", "b"]),
-        Step::Restart
-    );
-    // The other server and the arbitrator may have continued together.
-    assert_eq!(
-        step(Phase::Synced, Host::Fenced, &["a", "b", "t"]),
-        Step::Restart
-    );
 }
 
 #[test]

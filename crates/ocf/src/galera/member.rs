@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use quorate_galera::{Cluster, Data, Launch, Outcome as Election, Phase, Position};
+use quorate_galera::{Cluster, Data, Launch, Outcome as Election, Phase, Position, RecordKeeper};
 
 use super::files::{self, DataDirectory};
 use super::running::Running;
@@ -50,9 +50,8 @@ fn run(supervisor: &mut Supervisor<'_>) -> Outcome<Infallible> {
             continue;
         };
         start(supervisor, &launch, &position, &cluster)?;
-        let new_history = (launch == Launch::Bootstrap)
-            .then(|| cluster.history_after_bootstrap(&supervisor.own.name, position.seqno));
-        let reason = Running::new(supervisor, new_history)?.attend()?;
+        let keeper = RecordKeeper::new(&cluster, &supervisor.own.name, &launch, &position);
+        let reason = Running::new(supervisor, keeper)?.attend()?;
         supervisor.note(&format!("{reason}; restarting it."));
         supervisor.own.record.phase = Phase::NonPrimary;
         let _ = supervisor.publish_idle();

@@ -2,6 +2,7 @@
 //! turn, starts the server, and keeps the member's record in the cluster's log.
 
 mod arbitrator;
+mod confirmer;
 mod disk;
 mod files;
 pub mod log;

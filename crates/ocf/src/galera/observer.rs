@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
-use quorate_galera::{Cluster, Diagnosis, Disk, Observation, Phase, Role, Sample, Session};
+use quorate_galera::{
+    Cluster, Diagnosis, Disk, Observation, Phase, Position, Role, Sample, Session,
+};
 use quorate_status::galera::roster::Load;
 
 use super::files;
@@ -34,7 +36,7 @@ const VARIABLES: &str = "SHOW GLOBAL VARIABLES WHERE Variable_name IN \
     ('wsrep_on', 'wsrep_reject_queries', 'wsrep_desync', 'read_only', 'tx_read_only', 'transaction_read_only', 'max_connections', \
     'bind_address', 'port')";
 /// The server updates this table in order with the transactions. The query does not wait for a client's lock.
-const VIEW: &str = "SET STATEMENT lock_wait_timeout = 0 FOR SELECT node_name, node_uuid FROM mysql.wsrep_cluster_members";
+pub const VIEW: &str = "SET STATEMENT lock_wait_timeout = 0 FOR SELECT node_name, node_uuid FROM mysql.wsrep_cluster_members";
 
 /// The answers to one round of queries.
 struct Answers {
@@ -102,8 +104,6 @@ pub struct Observer {
     pub database: Worker<Database>,
     /// What is known of the server.
     pub seen: Observation,
-    /// The state UUID and the last transaction.
-    pub position: Option<(String, i64)>,
     /// Its queue and flow control, for display.
     pub load: Load,
     /// The last request that the server refused, until one succeeds.
@@ -133,7 +133,6 @@ impl Observer {
                 phase,
                 ..Observation::default()
             },
-            position: None,
             load: Load::default(),
             refusal: None,
             socket_filter: None,
@@ -262,8 +261,8 @@ impl Observer {
                 paused_ms: number("wsrep_flow_control_paused_ns") / 1_000_000,
             };
             let seqno = value("wsrep_last_committed").parse().ok();
-            self.position =
-                seqno.map(|seqno| (value("wsrep_cluster_state_uuid").to_owned(), seqno));
+            let uuid = value("wsrep_cluster_state_uuid").to_owned();
+            self.seen.position = seqno.map(|seqno| Position { uuid, seqno });
         }
         self.seen.is_inconsistent = value("wsrep_local_state_comment") == "Inconsistent";
         self.seen.evicted = value("wsrep_evs_evict_list")

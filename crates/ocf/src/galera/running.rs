@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use quorate_galera::{Candidacy, Cluster, History, Kind, Offer, SET_READ_ONLY, Step, Symptom};
+use quorate_galera::{Candidacy, Cluster, Kind, Offer, RecordKeeper, SET_READ_ONLY, Step, Symptom};
 use quorate_status::galera::notice::Notice;
 use quorate_status::sections::{self, Update};
 
+use super::confirmer::Confirmer;
 use super::observer::{Observer, QUERY_LIMIT, WORKER_LIMIT};
 use super::supervisor::Supervisor;
 use super::worker::{Pending, Worker, millis};
@@ -23,15 +24,14 @@ const READ_ONLY_EVERY: Duration = Duration::from_secs(3);
 pub struct Running<'s, 'c> {
     supervisor: &'s mut Supervisor<'c>,
     observer: Observer,
-    /// A second connection, for a statement that can wait for a client's lock.
+    /// A second connection, for statements that can wait for a client's lock.
     control: Worker<Database>,
+    confirmer: Confirmer,
     read_only: Option<Pending<bool>>,
     read_only_at: Option<Instant>,
     candidacy: Candidacy,
     closed_sessions: BTreeSet<u64>,
-    /// What a bootstrapping server records when it first serves.
-    new_history: Option<History>,
-    has_served: bool,
+    keeper: RecordKeeper,
     /// When the eviction list last had an entry.
     evicted_at: Option<Instant>,
     /// The seqno and the load, as they were last reported.
@@ -45,18 +45,18 @@ pub struct Running<'s, 'c> {
 }
 
 impl<'s, 'c> Running<'s, 'c> {
-    pub fn new(supervisor: &'s mut Supervisor<'c>, new_history: Option<History>) -> Outcome<Self> {
+    pub fn new(supervisor: &'s mut Supervisor<'c>, keeper: RecordKeeper) -> Outcome<Self> {
         let (call, phase) = (supervisor.call, supervisor.own.record.phase);
         Ok(Self {
             supervisor,
             observer: Observer::new(access(call).open()?, phase, call.path("datadir")),
             control: Worker::new(access(call).open()?),
+            confirmer: Confirmer::default(),
             read_only: None,
             read_only_at: None,
             candidacy: Candidacy::default(),
             closed_sessions: BTreeSet::new(),
-            new_history,
-            has_served: false,
+            keeper,
             evicted_at: None,
             reported: [None, None],
             socket_filter: None,
@@ -77,7 +77,7 @@ impl<'s, 'c> Running<'s, 'c> {
             let limits = own.roster.limits(millis(transfer_timeout));
             match cluster.step(&own.name, &self.observer.seen, limits) {
                 Step::Continue => self.test_eviction(),
-                Step::Evict(uuids) => uuids.iter().for_each(|uuid| self.evict(uuid)),
+                Step::Evict(uuid) => self.evict(&uuid),
                 Step::ForgetEvictions => self.set_option("evs.evict="),
                 Step::BecomePrimary => self.set_option("pc.bootstrap=YES"),
                 Step::MakeReadOnly => self.make_read_only(),
@@ -103,6 +103,7 @@ impl<'s, 'c> Running<'s, 'c> {
                 }
                 Step::Fail(trouble) => return Err(Failure::error(trouble)),
             }
+            (self.confirmer).poll(&self.control, &cluster, &mut self.observer.seen);
             self.record(&cluster)?;
             let (now_ms, findings) = (self.observer.now_ms(), &self.observer.seen.findings);
             let name = self.supervisor.own.name.clone();
@@ -254,54 +255,37 @@ impl<'s, 'c> Running<'s, 'c> {
     }
 
     fn record(&mut self, cluster: &Cluster) -> Outcome {
-        let is_serving = self.observer.seen.phase.is_serving() && self.observer.position.is_some();
-        if is_serving && !std::mem::replace(&mut self.has_served, true) {
+        let (seen, before) = (&self.observer.seen, &self.supervisor.own.record);
+        let mut record = self.keeper.next(before, cluster, seen);
+        record.problem.clone_from(&self.observer.refusal);
+        if !seen.evicted.is_empty() {
+            self.evicted_at = Some(Instant::now());
+        }
+        // An evicted member joins again when it is no longer in the recorded view.
+        if (self.evicted_at).is_some_and(|at| at.elapsed() < arbitrator::FORGETS_WITHIN) {
+            record.view.clone_from(&before.view);
+        }
+        if record.term != before.term {
             files::flush(self.supervisor.call)?;
-            self.supervisor.own.record.term += 1;
             self.supervisor.begin_serving();
             // It takes its place now, while `max_connections` leaves one.
             let keep_open = "SET wait_timeout = 31536000";
             self.control.submit(|it| it.query(keep_open, WORKER_LIMIT));
         }
+        self.supervisor.own.record = record;
         self.report_health();
-        let (seen, record) = (&self.observer.seen, &mut self.supervisor.own.record);
-        record.phase = seen.phase;
-        record.problem.clone_from(&self.observer.refusal);
-        let Some((uuid, seqno)) = self.observer.position.as_ref().filter(|_| is_serving) else {
-            return Ok(());
-        };
-        let view = Vec::from_iter(seen.view.iter().map(|(name, _)| name.clone()));
-        if !seen.evicted.is_empty() {
-            self.evicted_at = Some(Instant::now());
-        }
-        // An evicted member joins again when it is no longer in the recorded view.
-        if self
-            .evicted_at
-            .is_none_or(|at| at.elapsed() >= arbitrator::FORGETS_WITHIN)
-        {
-            record.view.clone_from(&view);
-        }
-        if let Some(history) = self.new_history.take() {
-            record.history = History {
-                uuid: uuid.clone(),
-                ..history
-            };
-        }
-        // Until its own new epoch is in the log, the log's history is out of date.
-        let history = cluster.history_in_view(&view, *seqno);
-        if history.epoch >= record.history.epoch {
-            record.history = history;
-        }
         Ok(())
     }
 
     fn report_figures(&mut self) {
-        let Some((_, seqno)) = self.observer.position else {
+        let Some(position) = &self.observer.seen.position else {
             return;
         };
         let own = &self.supervisor.own;
         let figures = [
-            sections::SEQNO.of(&own.roster.id).set(Some(&seqno)),
+            sections::SEQNO
+                .of(&own.roster.id)
+                .set(Some(&position.seqno)),
             sections::LOAD
                 .of(&own.roster.id)
                 .set(Some(&self.observer.load)),

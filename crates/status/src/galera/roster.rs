@@ -9,7 +9,7 @@ use quorate_core::api::admin::LocalView;
 use quorate_core::api::evidence::Evidence;
 use quorate_core::state::facts::{self, Quorum};
 use quorate_core::state::{ClusterState, NodeStatus, Presence};
-use quorate_galera::{Cluster, Health, Host, LastWriter, Limits, Member};
+use quorate_galera::{Cluster, Downtime, Health, Host, LastWriter, Limits, Member};
 use quorate_model::cib::{Primitive, SetKind};
 use quorate_scheduler::standing::{self, Standing};
 use serde::{Deserialize, Serialize};
@@ -257,19 +257,23 @@ impl Roster {
         let evidence = node
             .and_then(|node| node.certificate.as_ref())
             .map(|it| it.evidence);
+        let host = match node.map(|node| node.presence) {
+            _ if node.is_some_and(|it| it.has_revoked(&self.id)) => Host::Fenced,
+            Some(Presence::Online) => Host::Online,
+            Some(Presence::Fenced) if evidence.is_some_and(|it| it != Evidence::Device) => {
+                Host::Fenced
+            }
+            Some(Presence::Fenced) => Host::Isolated,
+            _ if node.is_some_and(|it| it.is_released_from(&self.id)) => Host::Fenced,
+            _ => Host::Offline,
+        };
         Member {
             name: name.to_owned(),
             record: sections::MEMBER.of(&self.id).on(node).unwrap_or_default(),
-            host: match node.map(|node| node.presence) {
-                _ if node.is_some_and(|it| it.has_revoked(&self.id)) => Host::Fenced,
-                Some(Presence::Online) => Host::Online,
-                Some(Presence::Fenced) if evidence.is_some_and(|it| it != Evidence::Device) => {
-                    Host::Fenced
-                }
-                Some(Presence::Fenced) => Host::Isolated,
-                _ if node.is_some_and(|it| it.is_released_from(&self.id)) => Host::Fenced,
-                _ => Host::Offline,
-            },
+            host,
+            downtime: self
+                .downtime(state, name)
+                .filter(|_| host != Host::Isolated),
             boot: state.boot(&name.into()).0,
             forced_in: node.and_then(|it| {
                 it.permanent
@@ -281,6 +285,20 @@ impl Roster {
             is_managed: true,
             is_standby: false,
         }
+    }
+
+    /// A node is a holder from before the start until after the stop, so every run leaves a trace that is compared here.
+    fn downtime(&self, state: &ClusterState, name: &str) -> Option<Downtime> {
+        let node = state.node(&name.into())?;
+        let is_held = (state.holders_of(&self.id)).any(|(holder, _)| holder.0 == name);
+        let operations = (node.resources.get(&self.id).into_iter())
+            .flat_map(|record| record.operations.values());
+        let last_call = operations.map(|operation| operation.call_id).max();
+        (!is_held && !node.has_revoked(&self.id)).then(|| Downtime {
+            last_entry: node.booted_at.max(node.ended_at).0,
+            // After a cleanup, any operation on the node may have been this resource's.
+            last_call: last_call.unwrap_or(node.next_call),
+        })
     }
 
     fn health(&self, node: Option<&NodeStatus>) -> Option<Health> {
@@ -323,5 +341,52 @@ impl Roster {
             inspections: of_each_node(sections::INSPECTION.of(&self.id)).collect(),
             writer,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_core::base::ids::LogIndex;
+    use quorate_core::state::{Holder, ResourceRecord};
+    use quorate_fixtures::{cluster, op};
+
+    use super::*;
+
+    #[test]
+    fn a_downtime_ends_with_any_run_of_the_member() {
+        let roster = Roster::new("galera", "n1 n2", "w");
+        let stopped_by_call = |call| {
+            let (mut state, _) = cluster();
+            let node = state.nodes.get_mut("w").unwrap();
+            let record = ResourceRecord {
+                operations: [("last".into(), op("stop", call, 0, 0).into())].into(),
+                ..ResourceRecord::default()
+            };
+            node.resources.insert("galera".into(), record.into());
+            node.next_call = call;
+            state
+        };
+        let downtime_after = |change: &dyn Fn(&mut NodeStatus)| {
+            let mut state = stopped_by_call(5);
+            change(state.nodes.get_mut("w").unwrap());
+            roster.member(&state, "w").downtime
+        };
+        let first = downtime_after(&|_| ());
+        assert!(first.is_some());
+        assert_eq!(downtime_after(&|node| node.next_call += 1), first);
+
+        assert_ne!(roster.member(&stopped_by_call(7), "w").downtime, first);
+        assert_ne!(downtime_after(&|node| node.ended_at = LogIndex(9)), first);
+        assert_ne!(downtime_after(&|node| node.booted_at = LogIndex(9)), first);
+        let after_cleanup = downtime_after(&|node| {
+            node.resources.clear();
+            node.next_call += 2;
+        });
+        assert_ne!(after_cleanup, first);
+
+        let mut starting = stopped_by_call(5);
+        let holders = starting.holders.entry("galera".into()).or_default();
+        holders.insert("w".into(), Holder::default());
+        assert_eq!(roster.member(&starting, "w").downtime, None);
     }
 }
