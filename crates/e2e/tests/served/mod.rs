@@ -21,6 +21,7 @@ mod plans;
 mod restores;
 mod scripts;
 mod services;
+mod survivor;
 mod upgrade;
 mod waits;
 
