@@ -115,6 +115,11 @@ fn mediawiki_finds_its_pages(visitor: &Visitor) {
     let oldest = &titles("allpages", "apprefix=Entry&aplimit=1")[0];
     let found = titles("search", "srwhat=title&srsearch=Entry&srlimit=max");
     assert!(found.contains(oldest), "{oldest} is not in {found:?}");
+    // The installer indexes this page right after it has created the table.
+    assert_eq!(
+        titles("search", "srwhat=title&srsearch=Main"),
+        ["Main Page"]
+    );
 }
 
 fn the_judge_notices_a_loss_in_each_application(scene: &Scene<'_>) {
