@@ -170,7 +170,7 @@ pub struct Diagnosis {
     inspection: Option<Inspection>,
     lock_holders: Vec<(u64, String)>,
     backlog: Backlog,
-    /// The table in which the applier was last seen searching for a row, while the server is behind.
+    /// The tables in which the applier was last seen searching for a row, while the server is behind.
     searched_table: Option<String>,
 }
 
@@ -236,9 +236,11 @@ impl Diagnosis {
             queue: count("wsrep_local_recv_queue"),
         };
         self.backlog.note(reading);
-        let searched = sample.sessions.iter().find_map(Session::searched_table);
+        let is_searching = |it: &&Session| it.searches_row() && !it.written_tables.is_empty();
+        let searching = sample.sessions.iter().find(is_searching);
         let is_stalled = (self.committed).is_some_and(|(_, since_ms)| since_ms < now_ms);
-        self.searched_table = (searched.filter(|_| is_stalled).map(str::to_owned))
+        self.searched_table = (searching.filter(|_| is_stalled))
+            .map(|applier| applier.written_tables[..applier.written_tables.len().min(3)].join(" or "))
             .or(self.searched_table.take())
             .filter(|_| reading.queue > 0);
     }

@@ -26,6 +26,13 @@ impl RecordKeeper {
         }
     }
 
+    /// Whether a request for a full state transfer, which names the record's current term, is still open. Until this run has served,
+    /// that term is the previous run's, and the launch has already met the request.
+    #[must_use]
+    pub fn needs_copy(&self, is_requested: bool) -> bool {
+        is_requested && self.has_served
+    }
+
     /// The record that replaces `before`. Its term rises when the server first serves; the server's files must be on the disk
     /// before that is published.
     #[must_use]

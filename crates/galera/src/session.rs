@@ -44,6 +44,8 @@ pub struct Session {
     pub statement: String,
     /// The modes of the metadata locks that it holds, if the server can list them.
     pub locks: Vec<String>,
+    /// The quoted names of the tables that it has locked to change rows.
+    pub written_tables: Vec<String>,
 }
 
 impl Session {
@@ -111,10 +113,10 @@ impl Session {
         self.is_client() && (self.state == "Commit" || is_write && self.is_waiting())
     }
 
-    /// The table in which it searches for a row to change, if it is an applier.
-    pub(crate) fn searched_table(&self) -> Option<&str> {
-        let (activity, table) = self.state.split_once(" on table ")?;
-        (!self.is_client() && activity.contains("find_row")).then_some(table)
+    /// It is an applier that searches for a row to change.
+    #[must_use]
+    pub fn searches_row(&self) -> bool {
+        !self.is_client() && self.state.contains("find_row")
     }
 
     fn is_long_write(&self) -> bool {

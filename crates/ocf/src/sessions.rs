@@ -27,7 +27,7 @@ pub fn list(database: &mut Database, limit: Duration) -> Result<Vec<Session>, Sq
                 seconds: seconds.parse().unwrap_or(0),
                 state: state.clone(),
                 statement: quorate_mariadb::statement::redacted(statement),
-                locks: Vec::new(),
+                ..Session::default()
             })
         }
         _ => None,
@@ -38,15 +38,16 @@ pub fn list(database: &mut Database, limit: Duration) -> Result<Vec<Session>, Sq
 
 /// Adds their locks, if the server has [`LOCKS_PLUGIN`].
 pub fn add_locks(database: &mut Database, sessions: &mut [Session], limit: Duration) {
-    let query = "SELECT DISTINCT thread_id, lock_mode FROM information_schema.metadata_lock_info";
-    let mut locks = BTreeMap::<String, Vec<String>>::new();
+    let query = "SELECT DISTINCT thread_id, lock_mode, \
+        IF(lock_mode = 'MDL_SHARED_WRITE', CONCAT('`', table_schema, '`.`', table_name, '`'), '') FROM information_schema.metadata_lock_info";
+    let mut by_id = BTreeMap::from_iter(sessions.iter_mut().map(|it| (it.id.to_string(), it)));
     for row in database.query(query, limit).unwrap_or_default() {
-        if let Ok([id, mode]) = <[String; 2]>::try_from(row) {
-            locks.entry(id).or_default().push(mode);
+        if let Ok([id, mode, table]) = <[String; 3]>::try_from(row)
+            && let Some(session) = by_id.get_mut(&id)
+        {
+            session.locks.push(mode);
+            (session.written_tables).extend((!table.is_empty()).then_some(table));
         }
-    }
-    for session in sessions {
-        session.locks = locks.remove(&session.id.to_string()).unwrap_or_default();
     }
 }
 

@@ -15,6 +15,7 @@ fn client(id: u64, state: &str, statement: &str, locks: &[&str]) -> Session {
         state: state.to_owned(),
         statement: statement.to_owned(),
         locks: locks.iter().map(|it| (*it).to_owned()).collect(),
+        written_tables: Vec::new(),
     }
 }
 
@@ -474,4 +475,16 @@ fn a_server_whose_files_are_deleted_restarts_unless_it_is_the_last() {
         step(&with(site(), 0, Kind::FilesLost), "b", lost(600_000)),
         Step::Continue
     );
+}
+
+#[test]
+fn a_server_that_is_behind_names_the_table_that_it_searches() {
+    let searching = Session {
+        written_tables: vec!["`shop`.`log`".to_owned()],
+        ..applier("Delete_rows_log_event::find_row()", "")
+    };
+    let queue = [("wsrep_local_recv_queue", "40")];
+    let findings = lasting(12, &sample(Role::Reader, &queue, &[searching]));
+    let behind = Symptom::new(Kind::Behind, "`shop`.`log`");
+    assert!(findings.symptoms.iter().any(|(it, _)| *it == behind));
 }

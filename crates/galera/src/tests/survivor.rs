@@ -192,6 +192,16 @@ fn next_record(cluster: &Cluster, server: &Observation) -> Record {
 }
 
 #[test]
+fn a_request_for_a_copy_does_not_restart_the_server_that_has_just_got_it() {
+    let (cluster, launch) = (pair(), Launch::Bootstrap);
+    let mut keeper = RecordKeeper::new(&cluster, "a", &launch, &at(UUID, 1));
+    assert!(!keeper.needs_copy(true));
+    let server = confirmed_in(&cluster, &["a", "b"], 10);
+    let _ = keeper.next(&cluster.servers[0].record, &cluster, &server);
+    assert!(keeper.needs_copy(true));
+}
+
+#[test]
 fn a_view_from_before_a_server_has_served_gives_it_no_bound() {
     let mut cluster = pair();
     cluster.servers[1].record.phase = Phase::Waiting;

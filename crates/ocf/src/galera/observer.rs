@@ -80,7 +80,7 @@ fn sample(
     let role = Some(role()).filter(|it| *it == before).unwrap_or_default();
     let mut sessions = sessions::list(database, WORKER_LIMIT)?;
     // Listing the locks takes time on a busy server. They matter only if a statement lasts, or if Galera is paused.
-    let lasts = |it: &Session| it.seconds > 0 && !it.statement.is_empty();
+    let lasts = |it: &Session| it.seconds > 0 && (!it.statement.is_empty() || it.searches_row());
     let is_paused = status.get("wsrep_local_state").is_some_and(|it| it != "4");
     if sessions.iter().any(lasts) || is_paused || sampling.inspection.is_some() {
         sessions::add_locks(database, &mut sessions, WORKER_LIMIT);
