@@ -42,7 +42,7 @@ const LANGUAGES: [(&str, Format, &str); 6] = [
     ),
 ];
 
-/// For Python's mysqlclient. MariaDB's library reads the first option, and MySQL's the second.
+/// For the drivers of Python and Ruby that use a C library. MariaDB's reads the first option, and MySQL's the second.
 const VERIFY: &str = "[client]\nssl-verify-server-cert = 1\nssl-mode = VERIFY_IDENTITY\n";
 
 /// The DNS name by which clients should connect.
